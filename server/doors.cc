@@ -68,7 +68,8 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
       config_(std::make_unique<ConfigService>(dependencies.kernel, dependencies.queries,
                                               ConfigOptionsOf(dependencies.on_config_deleted))),
       prober_(dependencies.loop, check_targets_),
-      dns_(options, dependencies.loop.io(), dependencies.kernel, *registry_, dependencies.random),
+      dns_({options.listen_dns_urls, options.dns_domain, options.dns_ttl, options.dns_rate_limit},
+           dependencies.loop.io(), dependencies.kernel, *registry_, dependencies.random),
       http_doors_(options, dependencies.loop.io(), dependencies.kernel, *registry_, *config_,
                   dependencies.random),
       rpc_(dependencies.loop.io(), RpcOptions(options)) {

@@ -11,7 +11,6 @@
 #include "raft/conf_change.h"
 #include "storage/file_blob_store.h"
 #include "storage/inline_work.h"
-#include "storage/memory_blob_store.h"
 #include "storage/mvcc/checkpoint.h"
 #include "storage/mvcc/cluster_meta.h"
 #include "storage/mvcc/state_record.h"
@@ -24,6 +23,20 @@ namespace cairn::storage {
 namespace {
 
 constexpr uint64_t kProgressEvery = 4096;
+
+// An empty, read-only blob store. A store that opens with it builds its index from all events.
+class NoCheckpoints : public BlobStore {
+ public:
+  absl::StatusOr<std::unique_ptr<BlobWriter>> Create(std::string_view /*name*/) override {
+    return absl::FailedPreconditionError("verification writes no checkpoints");
+  }
+  absl::StatusOr<std::string> Read(std::string_view /*name*/) const override { return NoSuchCheckpoint(); }
+  absl::Status Remove(std::string_view /*name*/) override { return NoSuchCheckpoint(); }
+  std::vector<std::string> List() const override { return {}; }
+
+ private:
+  static absl::Status NoSuchCheckpoint() { return absl::NotFoundError("verification reads no checkpoints"); }
+};
 
 absl::StatusOr<std::unique_ptr<DataDir>> Lock(const std::string& path) {
   const absl::StatusOr<std::optional<Identity>> identity = PeekIdentity(path);
@@ -170,8 +183,7 @@ class Verifier {
   // What a start does: leases, members, and the index from all events.
   void Index(StateEngine* engine) {
     Count("index", 0, 0);
-    MemoryBlobDisk no_checkpoints;
-    MemoryBlobStore blobs(&no_checkpoints);
+    NoCheckpoints blobs;
     const absl::StatusOr<std::unique_ptr<Store>> store =
         Store::Open(StoreOptions(), engine, &blobs, kOffloadInline);
     if (!store.ok()) return AddIfError("index", store.status());

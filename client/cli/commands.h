@@ -4,9 +4,8 @@
 #ifndef CAIRN_CLIENT_CLI_COMMANDS_H_
 #define CAIRN_CLIENT_CLI_COMMANDS_H_
 
-#include <memory>
-
 #include "CLI/CLI.hpp"
+#include "client/cli/runs.h"
 #include "client/cli/session.h"
 
 namespace cairn::client {
@@ -24,15 +23,6 @@ void AddDoctorCommand(CLI::App& app, Action* action);        // doctor
 // service register, deregister, drain, status, list, discover, watch
 void AddServiceCommands(CLI::App& app, Action* action);
 void AddConfigCommands(CLI::App& app, Action* action);  // config get, set, publish, rollout start, …
-
-// A command line that got to `command` asks for `run` with what was parsed into `arguments`.
-template <typename Arguments>
-void Runs(CLI::App* command, Action* action, const std::shared_ptr<Arguments>& arguments,
-          int (*run)(Session&, const Arguments&)) {
-  command->callback([action, arguments, run] {
-    *action = [arguments, run](Session& session) { return run(session, *arguments); };
-  });
-}
 
 // Accepts an id in hexadecimal digits only.
 CLI::Validator IsId();

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
 #include "client/cli/progress.h"
+#include "client/cli/runs.h"
 #include "client/cli/table.h"
 #include "client/cli/text.h"
 #include "client/offline/commands.h"

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/url.h"
 
 namespace cairn::server {
 namespace {
@@ -23,10 +22,10 @@ std::vector<boost::asio::ip::address> AddressesOfMembers(const Kernel& kernel) {
   return addresses;
 }
 
-DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kernel) {
+DnsResponderOptions ResponderOptions(const DnsDoor::Options& options, const Kernel& kernel) {
   DnsResponderOptions responder;
-  responder.domain = options.dns_domain;
-  responder.ttl = options.dns_ttl;
+  responder.domain = options.domain;
+  responder.ttl = options.ttl;
   responder.name_servers = [&kernel] { return AddressesOfMembers(kernel); };
   responder.serving = [&kernel] {
     return kernel.GetIntegrity().quarantine.empty() && !kernel.IsCatchingUp();
@@ -34,9 +33,9 @@ DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kerne
   return responder;
 }
 
-DnsServerOptions ServerOptions(const Options& options) {
+DnsServerOptions ServerOptions(const DnsDoor::Options& options) {
   DnsServerOptions server;
-  server.answers_per_second = static_cast<double>(options.dns_rate_limit);
+  server.answers_per_second = static_cast<double>(options.rate_limit);
   return server;
 }
 
@@ -64,7 +63,7 @@ const char* NameOf(DnsCode code) {
 
 DnsDoor::DnsDoor(const Options& options, boost::asio::io_context& io, const Kernel& kernel,
                  const Registry& registry, Random& random)
-    : urls_(options.listen_dns_urls),
+    : urls_(options.urls),
       responder_(ResponderOptions(options, kernel), registry, random),
       server_(io, ServerOptions(options), responder_) {}
 

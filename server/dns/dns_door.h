@@ -5,21 +5,31 @@
 #ifndef CAIRN_SERVER_DNS_DNS_DOOR_H_
 #define CAIRN_SERVER_DNS_DNS_DOOR_H_
 
+#include <cstdint>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "boost/asio/io_context.hpp"
+#include "server/dns/dns_name.h"
 #include "server/dns/dns_responder.h"
 #include "server/dns/dns_server.h"
 #include "server/kernel/kernel.h"
 #include "server/metrics/families.h"
-#include "server/options.h"
 #include "server/rpc/tcp_listener.h"
+#include "server/url.h"
 
 namespace cairn::server {
 
 class DnsDoor {
  public:
+  struct Options {
+    std::vector<Url> urls;  // Empty if DNS is not served.
+    DnsLabels domain;
+    absl::Duration ttl;
+    int64_t rate_limit = 0;  // UDP answers per second for each source network. 0 means no limit.
+  };
+
   DnsDoor(const Options& options, boost::asio::io_context& io, const Kernel& kernel, const Registry& registry,
           Random& random);
 
