@@ -26,11 +26,12 @@ include(CairnTargets)
 
 # The order is the order of dependence: a folder links only what stands above it (docs/architecture.md).
 add_subdirectory(proto)
+add_subdirectory(common)
 add_subdirectory(raft)
 add_subdirectory(storage)
-add_subdirectory(client/balance) # shared by the server and the client library
 add_subdirectory(server)
 add_subdirectory(client)
+add_subdirectory(tests/engines EXCLUDE_FROM_ALL)
 if(CAIRN_TESTS)
   enable_testing()
   add_subdirectory(tests)

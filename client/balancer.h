@@ -7,7 +7,7 @@
 //   });
 //
 // Who is picked: healthy instances (client/registry_client.h) that have the wanted port and are not ejected
-// (client/balance/outlier.h), by the policy (client/balance/picker.h). When all of them are ejected,
+// (common/balance/outlier.h), by the policy (common/balance/picker.h). When all of them are ejected,
 // ejections do not count.
 //
 // Thread safety: all methods from any thread.
@@ -30,9 +30,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
-#include "client/balance/outlier.h"
-#include "client/balance/picker.h"
 #include "client/service_resolver.h"
+#include "common/balance/outlier.h"
+#include "common/balance/picker.h"
 
 namespace cairn::client {
 

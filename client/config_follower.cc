@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/snapshot_envelope.h"
-#include "proto/utf8.h"
+#include "common/utf8.h"
 
 namespace cairn::client {
 namespace {

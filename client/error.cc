@@ -30,7 +30,7 @@ bool IsTransient(grpc::StatusCode code) {
 }
 
 // The error that the text names. Behind it cairn's own APIs say what to do, and sometimes more
-// (server/kernel/client_status.h).
+// (server/core/kernel/client_status.h).
 const ErrorInfo* FindError(std::string_view text) {
   for (;;) {
     if (const ErrorInfo* info = FindErrorByText(text)) return info;

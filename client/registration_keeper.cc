@@ -7,9 +7,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "proto/absl_view.h"
+#include "common/absl_view.h"
+#include "common/utf8.h"
 #include "proto/errors.h"
-#include "proto/utf8.h"
 
 namespace cairn::client {
 namespace {

@@ -37,7 +37,7 @@ if(CAIRN_SANITIZE MATCHES address)
   set_source_files_properties(${message_sources} PROPERTIES
     COMPILE_OPTIONS "-O0;-fno-sanitize=all" SKIP_PRECOMPILE_HEADERS ON)
 endif()
-cairn_library(cairn_proto SOURCES errors.cc properties.cc utf8.cc SEPARATE ${message_sources}
+cairn_library(cairn_proto SOURCES errors.cc SEPARATE ${message_sources}
   LINK protobuf::libprotobuf absl::status absl::statusor absl::strings)
 
 cairn_generate(service_sources GRPC PROTOS proto/etcd/rpc.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto)

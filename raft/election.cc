@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/raft.h"
 
 namespace cairn::raft {

@@ -1,6 +1,6 @@
 #include "raft/inflights.h"
 
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::raft {
 

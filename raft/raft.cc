@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::raft {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/conf_change.h"
 
 namespace cairn::raft {

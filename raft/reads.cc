@@ -1,7 +1,7 @@
 // Linearizable reads without a log entry: Raft paper §8, thesis §6.4.
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/raft.h"
 
 namespace cairn::raft {

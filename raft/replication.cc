@@ -3,7 +3,7 @@
 #include <tuple>
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/raft.h"
 
 namespace cairn::raft {

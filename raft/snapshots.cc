@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/conf_change.h"
 #include "raft/raft.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "raft/strong_int.h"
+#include "common/strong_int.h"
 
 namespace cairn::raft {
 

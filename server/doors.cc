@@ -5,16 +5,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "server/admin/admin_service.h"
-#include "server/config/config_metrics.h"
-#include "server/config/grpc_door.h"
-#include "server/http/health.h"
-#include "server/http/http_router.h"
-#include "server/kernel/leader_needs.h"
-#include "server/metrics/metrics.h"
-#include "server/registry/grpc_door.h"
-#include "server/registry/registry_metrics.h"
-#include "server/rpc/reflection.h"
+#include "server/api/admin/admin_service.h"
+#include "server/api/config/grpc_door.h"
+#include "server/api/metrics/health.h"
+#include "server/api/metrics/metrics.h"
+#include "server/api/registry/grpc_door.h"
+#include "server/core/kernel/leader_needs.h"
+#include "server/services/config/config_metrics.h"
+#include "server/services/registry/registry_metrics.h"
+#include "server/wire/http/http_router.h"
+#include "server/wire/rpc/reflection.h"
 
 namespace cairn::server {
 namespace {

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/consul/consul_door.h"
-#include "server/http/health.h"
-#include "server/http_config/config_routes.h"
-#include "server/http_registry/plain_registry.h"
-#include "server/http_registry/registry_routes.h"
-#include "server/kernel/leader_needs.h"
+#include "server/api/config/config_routes.h"
+#include "server/api/consul/consul_door.h"
+#include "server/api/metrics/health.h"
+#include "server/api/registry/plain_registry.h"
+#include "server/api/registry/registry_routes.h"
+#include "server/core/kernel/leader_needs.h"
 
 namespace cairn::server {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/identity.h"
+#include "server/wire/transport/identity.h"
 
 namespace cairn::server {
 namespace {

@@ -17,13 +17,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/url.h"
 #include "proto/internal/peer.pb.h"
 #include "raft/types.h"
-#include "server/asio_loop.h"
-#include "server/log.h"
-#include "server/transport/member_inquiry.h"
-#include "server/transport/transport_options.h"
-#include "server/url.h"
+#include "server/loop/asio_loop.h"
+#include "server/telemetry/log.h"
+#include "server/wire/transport/member_inquiry.h"
+#include "server/wire/transport/transport_options.h"
 
 namespace cairn::server {
 

@@ -21,11 +21,11 @@
 #include <string>
 #include <thread>
 
-#include "server/asio_loop.h"
-#include "server/log.h"
+#include "server/loop/asio_loop.h"
+#include "server/loop/system_random.h"
 #include "server/options.h"
 #include "server/server.h"
-#include "server/system_random.h"
+#include "server/telemetry/log.h"
 
 namespace cairn::server {
 namespace {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "proto/absl_view.h"
+#include "common/absl_view.h"
 #include "server/settings.h"
 
 namespace cairn::server {

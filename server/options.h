@@ -17,12 +17,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "server/cidr.h"
-#include "server/dns/dns_name.h"
-#include "server/guard/auto_compaction.h"
-#include "server/identity.h"
-#include "server/log.h"
-#include "server/url.h"
+#include "common/cidr.h"
+#include "common/url.h"
+#include "server/api/dns/dns_name.h"
+#include "server/core/guard/auto_compaction.h"
+#include "server/telemetry/log.h"
+#include "server/wire/transport/identity.h"
 
 namespace cairn::server {
 

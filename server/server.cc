@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "server/transport/transport_metrics.h"
-#include "server/version.h"
+#include "common/version.h"
+#include "server/wire/transport/transport_metrics.h"
 
 namespace cairn::server {
 namespace {

@@ -12,8 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
-#include "proto/absl_view.h"
-#include "server/version.h"
+#include "common/absl_view.h"
+#include "common/version.h"
 
 namespace cairn::server {
 namespace {

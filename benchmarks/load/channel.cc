@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
-#include "server/rpc/nghttp2.h"
+#include "common/check.h"
+#include "server/wire/rpc/nghttp2.h"
 
 namespace cairn::load {
 namespace {

@@ -17,7 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "benchmarks/load/reactor.h"
-#include "server/rpc/framing.h"
+#include "server/wire/rpc/framing.h"
 
 namespace cairn::load {
 

@@ -7,7 +7,7 @@
 #include <array>
 #include <utility>
 
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::load {
 

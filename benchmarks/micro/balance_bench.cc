@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "benchmark/benchmark.h"
-#include "client/balance/outlier.h"
-#include "client/balance/picker.h"
+#include "common/balance/outlier.h"
+#include "common/balance/picker.h"
 
 namespace cairn::balance {
 namespace {

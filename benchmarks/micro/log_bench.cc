@@ -13,8 +13,8 @@
 #include <utility>
 
 #include "benchmark/benchmark.h"
-#include "raft/check.h"
-#include "storage/rocksdb_log_store.h"
+#include "common/check.h"
+#include "storage/disk/rocksdb_log_store.h"
 
 namespace cairn::storage {
 namespace {

@@ -31,13 +31,13 @@
 #include <vector>
 
 #include "benchmark/benchmark.h"
-#include "raft/check.h"
-#include "storage/file_blob_store.h"
+#include "common/check.h"
+#include "storage/disk/file_blob_store.h"
+#include "storage/disk/rocksdb_state_engine.h"
+#include "storage/disk/serial_worker.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/wire.h"
-#include "storage/registry/registry_rules.h"
-#include "storage/rocksdb_state_engine.h"
-#include "storage/serial_worker.h"
+#include "storage/tables/registry/registry_rules.h"
 
 namespace cairn::storage {
 namespace {

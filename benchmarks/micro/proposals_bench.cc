@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "benchmark/benchmark.h"
-#include "raft/check.h"
-#include "server/node/proposals.h"
+#include "common/check.h"
+#include "server/core/node/proposals.h"
 
 namespace cairn::server {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "benchmark/benchmark.h"
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/raft.h"
 
 namespace cairn::raft {

@@ -14,8 +14,8 @@
 
 #include "benchmark/benchmark.h"
 #include "benchmarks/load/pool.h"
-#include "raft/check.h"
-#include "server/rpc/server.h"
+#include "common/check.h"
+#include "server/wire/rpc/server.h"
 
 namespace cairn::rpc {
 namespace {

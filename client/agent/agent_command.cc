@@ -11,7 +11,7 @@
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/commands.h"
-#include "client/cli/runs.h"
+#include "client/terminal/runs.h"
 
 namespace cairn::agent {
 namespace {

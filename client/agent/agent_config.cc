@@ -17,12 +17,12 @@
 #include "absl/strings/str_cat.h"
 #include "client/agent/template_text.h"
 #include "client/agent/yaml_section.h"
-#include "client/cli/service_text.h"
 #include "client/registry_client.h"
+#include "client/terminal/service_text.h"
+#include "common/names/names.h"
+#include "common/utf8.h"
 #include "google/protobuf/message.h"
 #include "google/protobuf/util/message_differencer.h"
-#include "proto/utf8.h"
-#include "server/registry/names.h"
 
 namespace cairn::agent {
 namespace {

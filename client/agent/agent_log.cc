@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/time/clock.h"
-#include "client/cli/json.h"
+#include "client/terminal/json.h"
 
 namespace cairn::agent {
 namespace {

@@ -3,7 +3,7 @@
 #define CAIRN_CLIENT_AGENT_COMMANDS_H_
 
 #include "CLI/CLI.hpp"
-#include "client/cli/session.h"
+#include "client/terminal/session.h"
 
 namespace cairn::agent {
 

@@ -8,9 +8,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
+#include "common/utf8.h"
 #include "google/protobuf/util/json_util.h"
-#include "proto/utf8.h"
 
 namespace cairn::agent {
 namespace {

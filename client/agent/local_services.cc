@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "boost/asio/post.hpp"
-#include "client/cli/service_text.h"
 #include "client/error.h"
+#include "client/terminal/service_text.h"
 
 namespace cairn::agent {
 namespace {

@@ -18,9 +18,9 @@
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/check_runner.h"
-#include "client/cli/json.h"
 #include "client/registration_keeper.h"
 #include "client/registry_client.h"
+#include "client/terminal/json.h"
 
 namespace cairn::agent {
 

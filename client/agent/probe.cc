@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/agent/command.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::agent {
 namespace {

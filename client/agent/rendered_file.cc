@@ -18,7 +18,7 @@
 #include "boost/asio/io_context.hpp"
 #include "client/agent/command.h"
 #include "client/agent/file_swap.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::agent {
 namespace {

@@ -25,8 +25,8 @@
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/template_text.h"
-#include "client/cli/json.h"
 #include "client/config_follower.h"
+#include "client/terminal/json.h"
 
 namespace cairn::agent {
 

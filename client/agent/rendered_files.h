@@ -13,7 +13,7 @@
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/rendered_file.h"
-#include "client/cli/json.h"
+#include "client/terminal/json.h"
 
 namespace cairn::agent {
 

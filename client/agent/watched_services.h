@@ -14,8 +14,8 @@
 #include "absl/status/statusor.h"
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
-#include "client/cli/json.h"
 #include "client/service_resolver.h"
+#include "client/terminal/json.h"
 
 namespace cairn::agent {
 

@@ -12,9 +12,9 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster_view.h"
 #include "client/cli/commands.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/endpoint.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

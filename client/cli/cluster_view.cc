@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/text.h"
 #include "client/endpoint.h"
 #include "client/error.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/cli/session.h"
+#include "client/terminal/session.h"
 #include "proto/cairn/v1/admin.pb.h"
 
 namespace cairn::client {

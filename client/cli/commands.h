@@ -5,8 +5,8 @@
 #define CAIRN_CLIENT_CLI_COMMANDS_H_
 
 #include "CLI/CLI.hpp"
-#include "client/cli/runs.h"
-#include "client/cli/session.h"
+#include "client/terminal/runs.h"
+#include "client/terminal/session.h"
 
 namespace cairn::client {
 

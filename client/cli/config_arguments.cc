@@ -13,8 +13,8 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_diff.h"
 #include "client/cli/config_text.h"
-#include "client/cli/text.h"
 #include "client/config_client.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
-#include "client/cli/session.h"
+#include "client/terminal/session.h"
 #include "proto/cairn/v1/config.pb.h"
 
 namespace cairn::client {

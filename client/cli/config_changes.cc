@@ -10,10 +10,10 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_text.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/config_client.h"
-#include "proto/utf8.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+#include "common/utf8.h"
 
 namespace cairn::client {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/cli/config_text.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -9,10 +9,10 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/json.h"
 #include "client/cli/line_files.h"
-#include "client/cli/text.h"
-#include "proto/utf8.h"
+#include "client/terminal/json.h"
+#include "client/terminal/text.h"
+#include "common/utf8.h"
 #include "yaml-cpp/yaml.h"
 
 namespace cairn::client {

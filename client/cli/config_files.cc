@@ -21,8 +21,8 @@
 #include "client/cli/config_documents.h"
 #include "client/cli/config_text.h"
 #include "client/cli/replace_file.h"
-#include "client/cli/text.h"
 #include "client/config_client.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -14,9 +14,9 @@
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_diff.h"
 #include "client/cli/config_text.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/config_client.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -12,11 +12,11 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_text.h"
-#include "client/cli/progress.h"
 #include "client/cli/rollout_syntax.h"
-#include "client/cli/service_text.h"
-#include "client/cli/text.h"
 #include "client/config_client.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/service_text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

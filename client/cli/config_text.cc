@@ -9,8 +9,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "client/cli/rollout_syntax.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

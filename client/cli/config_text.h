@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/cli/json.h"
+#include "client/terminal/json.h"
 #include "proto/cairn/v1/config.pb.h"
 
 namespace cairn::client {

@@ -12,9 +12,9 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_text.h"
-#include "client/cli/text.h"
 #include "client/config_follower.h"
 #include "client/config_watcher.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -10,7 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

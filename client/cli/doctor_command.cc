@@ -12,9 +12,9 @@
 #include "absl/time/clock.h"
 #include "client/cli/commands.h"
 #include "client/cli/doctor.h"
-#include "client/cli/progress.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 

@@ -8,8 +8,8 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_arguments.h"
 #include "client/cli/key_arguments.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 
 #include "client/cli/commands.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/lease_keeper.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

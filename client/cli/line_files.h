@@ -9,11 +9,11 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "proto/properties.h"
+#include "common/properties.h"
 
 namespace cairn::client {
 
-// As ReadProperties (proto/properties.h) takes them.
+// As ReadProperties (common/properties.h) takes them.
 std::string WriteProperties(const KeyValues& pairs);
 
 // `KEY=VALUE`, with or without `export` before it; # begins a comment, behind a value only after a blank. A

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster_view.h"
 #include "client/cli/commands.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

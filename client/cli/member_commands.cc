@@ -16,10 +16,10 @@
 #include "absl/strings/str_split.h"
 #include "client/cli/cluster_view.h"
 #include "client/cli/commands.h"
-#include "client/cli/progress.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/endpoint.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -10,8 +10,8 @@
 #include "client/cli/capacity.h"
 #include "client/cli/capacity_data.h"
 #include "client/cli/commands.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

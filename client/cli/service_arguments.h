@@ -9,7 +9,7 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
-#include "client/cli/session.h"
+#include "client/terminal/session.h"
 #include "proto/cairn/v1/registry.pb.h"
 
 namespace cairn::client {

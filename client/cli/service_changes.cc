@@ -13,10 +13,10 @@
 #include "absl/strings/str_join.h"
 #include "client/cli/commands.h"
 #include "client/cli/service_arguments.h"
-#include "client/cli/service_text.h"
-#include "client/cli/text.h"
 #include "client/registration_keeper.h"
 #include "client/registry_client.h"
+#include "client/terminal/service_text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

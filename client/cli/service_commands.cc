@@ -13,11 +13,11 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/commands.h"
 #include "client/cli/service_arguments.h"
-#include "client/cli/service_text.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/registry_client.h"
 #include "client/registry_watcher.h"
+#include "client/terminal/service_text.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -6,10 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "client/cli/commands.h"
-#include "client/cli/progress.h"
 #include "client/cli/snapshot_file.h"
-#include "client/cli/text.h"
 #include "client/offline/commands.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

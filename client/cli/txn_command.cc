@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "client/cli/commands.h"
-#include "client/cli/text.h"
 #include "client/cli/txn_syntax.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

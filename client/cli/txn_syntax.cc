@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/text.h"
 #include "client/cli/txn_tokens.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "client/cli/commands.h"
 #include "client/cli/key_arguments.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 #include "client/watcher.h"
 
 namespace cairn::client {

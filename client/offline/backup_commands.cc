@@ -7,13 +7,13 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/progress.h"
-#include "client/cli/runs.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/offline/commands.h"
 #include "client/offline/plan.h"
-#include "storage/restore.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/runs.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+#include "storage/recovery/restore.h"
 
 namespace cairn::client {
 namespace {

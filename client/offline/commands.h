@@ -4,7 +4,7 @@
 #define CAIRN_CLIENT_OFFLINE_COMMANDS_H_
 
 #include "CLI/CLI.hpp"
-#include "client/cli/session.h"
+#include "client/terminal/session.h"
 
 namespace cairn::client {
 

@@ -9,8 +9,8 @@
 #include "absl/time/civil_time.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "client/cli/text.h"
 #include "client/endpoint.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -10,8 +10,8 @@
 
 #include "CLI/CLI.hpp"
 #include "absl/status/statusor.h"
-#include "client/cli/session.h"
-#include "storage/restore.h"
+#include "client/terminal/session.h"
+#include "storage/recovery/restore.h"
 
 namespace cairn::client {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "storage/verify.h"
+#include "storage/recovery/verify.h"
 
 namespace cairn::client {
 

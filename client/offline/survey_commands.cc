@@ -5,15 +5,15 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/progress.h"
-#include "client/cli/runs.h"
-#include "client/cli/table.h"
-#include "client/cli/text.h"
 #include "client/offline/commands.h"
 #include "client/offline/plan.h"
 #include "client/offline/recovery.h"
-#include "storage/restore.h"
-#include "storage/verify.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/runs.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+#include "storage/recovery/restore.h"
+#include "storage/recovery/verify.h"
 
 namespace cairn::client {
 namespace {

@@ -1,30 +1,7 @@
 # The replicated store with revisions.
 cairn_library(cairn_mvcc
-  SOURCES
-    apply.cc
-    checkpoint.cc
-    checkpointing.cc
-    cluster_changes.cc
-    cluster_meta.cc
-    compaction.cc
-    counted_tree.cc
-    event_scan.cc
-    hash_kv.cc
-    key_index.cc
-    key_record.cc
-    key_table.cc
-    lease_table.cc
-    member_table.cc
-    read_parts.cc
-    reads.cc
-    request_check.cc
-    state_record.cc
-    state_rewrite.cc
-    store_impl.cc
-    space_scan.cc
-    tables.cc
-    txn.cc
-    value_fetcher.cc
-    wire.cc
-  LINK cairn_proto cairn_raft cairn_config_rules cairn_consul_rules cairn_registry_rules cairn_v2_rules cairn_storage absl::flat_hash_map absl::flat_hash_set absl::status absl::statusor
-       absl::strings absl::time PkgConfig::XXHASH)
+  SOURCES apply.cc checkpoint.cc checkpointing.cc cluster_changes.cc cluster_meta.cc compaction.cc counted_tree.cc
+          event_scan.cc hash_kv.cc key_index.cc key_record.cc key_table.cc lease_table.cc member_table.cc
+          read_parts.cc reads.cc request_check.cc space_scan.cc state_record.cc state_rewrite.cc store_impl.cc
+          tables.cc txn.cc value_fetcher.cc wire.cc
+  LINK cairn_config_rules cairn_consul_rules cairn_registry_rules cairn_v2_rules)

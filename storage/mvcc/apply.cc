@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
-#include "storage/coding.h"
+#include "common/check.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <utility>
 
-#include "storage/coding.h"
 #include "storage/mvcc/wire.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "storage/blob_store.h"
 #include "storage/mvcc/checkpoint.h"
 #include "storage/mvcc/store_impl.h"
+#include "storage/ports/blob_store.h"
 
 namespace cairn::storage {
 

@@ -1,11 +1,11 @@
 // Applying what concerns the cluster: configurations, members, alarms.
 #include <algorithm>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/conf_change.h"
-#include "storage/consul/consul_rules.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
+#include "storage/tables/consul/consul_rules.h"
 
 namespace cairn::storage {
 

@@ -4,7 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "raft/conf_change.h"
-#include "storage/coding.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -16,7 +16,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "raft/types.h"
 #include "storage/mvcc/member_table.h"
-#include "storage/state_engine.h"
+#include "storage/ports/state_engine.h"
 
 namespace cairn::storage {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::storage {
 

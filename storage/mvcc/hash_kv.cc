@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "storage/coding.h"
 #include "storage/mvcc/failed_run.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "storage/mvcc/key_index.h"
-#include "storage/registry/tables.h"
+#include "storage/ports/tables.h"
 
 namespace cairn::storage {
 

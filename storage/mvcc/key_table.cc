@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::storage {
 namespace {

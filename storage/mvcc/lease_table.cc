@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "raft/check.h"
-#include "storage/coding.h"
+#include "common/check.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -1,7 +1,7 @@
 // Reads of the visible revision: ranges, and transactions that only read.
 #include <algorithm>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "storage/mvcc/failed_run.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"

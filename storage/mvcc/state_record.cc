@@ -2,7 +2,7 @@
 
 #include <xxhash.h>
 
-#include "storage/coding.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

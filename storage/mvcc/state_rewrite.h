@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
-#include "storage/state_engine.h"
-#include "storage/types.h"
+#include "storage/ports/state_engine.h"
+#include "storage/ports/types.h"
 
 namespace cairn::storage {
 

@@ -27,10 +27,10 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
-#include "storage/blob_store.h"
-#include "storage/registry/tables.h"
-#include "storage/state_engine.h"
-#include "storage/types.h"
+#include "storage/ports/blob_store.h"
+#include "storage/ports/state_engine.h"
+#include "storage/ports/tables.h"
+#include "storage/ports/types.h"
 
 namespace cairn::storage {
 

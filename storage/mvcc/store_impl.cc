@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
+#include "common/check.h"
 #include "storage/mvcc/checkpointing.h"
 #include "storage/mvcc/event_chunk.h"
 #include "storage/mvcc/wire.h"

@@ -1,23 +1,23 @@
 // The system space as the rules of its tables change it while a command is applied.
-#include "storage/registry/tables.h"
+#include "storage/ports/tables.h"
 
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "raft/check.h"
-#include "storage/config/config_rules.h"
-#include "storage/consul/consul_records.h"
-#include "storage/consul/consul_rules.h"
-#include "storage/consul/pending_keys.h"
-#include "storage/consul/session_rules.h"
+#include "common/check.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
-#include "storage/registry/instance_record.h"
-#include "storage/registry/registry_rules.h"
-#include "storage/v2keys/v2_record.h"
-#include "storage/v2keys/v2_rules.h"
+#include "storage/tables/config/config_rules.h"
+#include "storage/tables/consul/consul_records.h"
+#include "storage/tables/consul/consul_rules.h"
+#include "storage/tables/consul/pending_keys.h"
+#include "storage/tables/consul/session_rules.h"
+#include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
+#include "storage/tables/v2keys/v2_record.h"
+#include "storage/tables/v2keys/v2_rules.h"
 
 namespace cairn::storage {
 
@@ -85,7 +85,7 @@ class StoreImpl::Tables final : public TableTxn {
 
   void EndLease(int64_t id) override { store_->ForgetLease(id, outcome_); }
 
-  // A change of one instance may show others otherwise (storage/registry/service_floor.h).
+  // A change of one instance may show others otherwise (storage/tables/registry/service_floor.h).
   void EndSessionsOfChangedInstances() {
     for (const std::string& key : changed_instances_) OnInstanceChanged(key, this);
   }

@@ -3,7 +3,7 @@
 #include <limits>
 #include <set>
 
-#include "raft/check.h"
+#include "common/check.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
 

@@ -15,7 +15,7 @@
 #include "storage/mvcc/key_record.h"
 #include "storage/mvcc/value_cache.h"
 #include "storage/mvcc/wire.h"
-#include "storage/state_engine.h"
+#include "storage/ports/state_engine.h"
 
 namespace cairn::storage {
 

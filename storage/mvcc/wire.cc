@@ -3,7 +3,7 @@
 #include <xxhash.h>
 
 #include "absl/strings/str_cat.h"
-#include "storage/coding.h"
+#include "storage/ports/coding.h"
 
 namespace cairn::storage {
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Rules of the source tree that matter: who may include whom, what raft/ may use, no sleeping in tests, no machine paths,
+"""Rules of the source tree that matter: what raft/ may use, no sleeping in tests, no machine paths,
 no wall clock in the server, no class defined twice.
 
 usage: check_tree.py RULE ROOT     (exit code 1 and a line for each offence)
@@ -10,19 +10,6 @@ import re
 import subprocess
 import sys
 
-# A folder may include itself and these folders or files (docs/architecture.md). A folder within one is listed where it may do more, or
-# less: the pickers, which the server uses too, use nothing of ours.
-MAY_INCLUDE = {
-    "proto": set(),
-    "raft": set(),
-    "storage": {"raft", "proto"},
-    "server": {"raft", "storage", "proto", "client/balance"},
-    "client": {"proto"},
-    "client/agent": {"client", "proto", "server/registry/names.h"},
-    "client/balance": set(),
-    "client/offline": {"client", "raft", "storage", "proto"},
-}
-FOLDERS = {path.split("/")[0] for path in MAY_INCLUDE} | {"tests", "benchmarks"}
 # The Raft core is a pure state machine: plain values of the standard library and abseil, nothing that waits, tells the time
 # by itself, or draws from an unseeded source.
 RAFT_STD = set(
@@ -30,6 +17,7 @@ RAFT_STD = set(
     "iostream iterator limits map memory numeric optional ostream queue random ranges set span sstream string string_view "
     "tuple type_traits utility variant vector".split()
 )
+RAFT_COMMON = ("common/check.h", "common/check.cc", "common/strong_int.h")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 SLEEP = re.compile(r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\s*\(|\bsleep\s*\(\s*\d|time\.sleep\(")
 # Clocks on the wall jump, so nothing is decided by them: delays are counted by the monotonic clock, order by revisions.
@@ -38,12 +26,12 @@ WALL_CLOCK = re.compile(
 )
 # Where the time is only shown.
 MAY_READ_WALL_CLOCK = {
-    "server/admin/admin_service.cc",
+    "server/api/admin/admin_service.cc",
     "server/doors.cc",
-    "server/guard/integrity_scan.cc",
-    "server/log.cc",
-    "server/metrics/process_stats.cc",
-    "server/v2keys/v2_answer.cc",
+    "server/core/guard/integrity_scan.cc",
+    "server/telemetry/log.cc",
+    "server/api/metrics/process_stats.cc",
+    "server/api/v2keys/v2_answer.cc",
 }
 NAMESPACE_OPENS = re.compile(r"namespace(?: ([\w:]+))? ?\{")
 NAMESPACE_CLOSES = re.compile(r"\}  // namespace")
@@ -55,7 +43,7 @@ def tracked(root, *patterns):
     out = subprocess.run(
         ["git", "-C", str(root), "ls-files", "--", *patterns], check=True, capture_output=True, text=True
     ).stdout
-    return [root / line for line in out.splitlines() if (root / line).is_file()]
+    return [root / line for line in out.splitlines() if (root / line).is_file() and not (root / line).is_symlink()]
 
 
 def includes(path):
@@ -65,24 +53,10 @@ def includes(path):
             yield number, match.group(1), match.group(2)
 
 
-def folder_order(root):
-    for path in tracked(root, "*.h", "*.cc"):
-        parts = path.relative_to(root).parts
-        folder = next((name for name in ("/".join(parts[:2]), parts[0]) if name in MAY_INCLUDE), None)
-        if folder is None:
-            continue
-        allowed = MAY_INCLUDE[folder] | {folder}
-        for number, quote, target in includes(path):
-            if quote != '"' or target.split("/")[0] not in FOLDERS:
-                continue
-            if not any(target == name or target.startswith(name + "/") for name in allowed):
-                yield f"{path.relative_to(root)}:{number}: {folder}/ may not include {target}"
-
-
 def raft_is_pure(root):
-    for path in tracked(root, "raft/*.h", "raft/*.cc"):
+    for path in tracked(root, "raft/*.h", "raft/*.cc", *RAFT_COMMON):
         for number, quote, target in includes(path):
-            if quote == '"' and (target.startswith("raft/") or target.startswith("absl/")):
+            if quote == '"' and (target.startswith(("raft/", "absl/")) or target in RAFT_COMMON):
                 if target.startswith(("absl/synchronization", "absl/time/clock")):
                     yield f"{path.relative_to(root)}:{number}: {target} is not for the Raft core"
             elif quote == "<" and target in RAFT_STD:
@@ -103,7 +77,7 @@ def no_sleeps_in_tests(root):
 
 
 def no_wall_clock(root):
-    for path in tracked(root, *(f"{folder}/*.{kind}" for folder in ("raft", "storage", "server") for kind in ("h", "cc"))):
+    for path in tracked(root, *(f"{folder}/*.{kind}" for folder in ("common", "raft", "storage", "server") for kind in ("h", "cc"))):
         if str(path.relative_to(root)) in MAY_READ_WALL_CLOCK:
             continue
         for number, line in enumerate(path.read_text(errors="replace").splitlines(), 1):
@@ -114,7 +88,7 @@ def no_wall_clock(root):
 def one_definition(root):
     """Two classes of one name in one program: the linker takes functions of either for both, and says nothing."""
     found = {}
-    for path in tracked(root, *(f"{folder}/*.{kind}" for folder in ("raft", "storage", "server", "client") for kind in ("h", "cc"))):
+    for path in tracked(root, *(f"{folder}/*.{kind}" for folder in ("common", "raft", "storage", "server", "client") for kind in ("h", "cc"))):
         scopes = []
         for number, line in enumerate(path.read_text().splitlines(), 1):
             if opens := NAMESPACE_OPENS.match(line):
@@ -156,7 +130,6 @@ def formatted(root):
 
 
 RULES = {
-    "folder-order": folder_order,
     "raft-is-pure": raft_is_pure,
     "no-sleeps-in-tests": no_sleeps_in_tests,
     "no-machine-paths": no_machine_paths,

@@ -17,11 +17,11 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
-#include "storage/data_dir.h"
-#include "storage/memory_blob_store.h"
+#include "storage/disk/data_dir.h"
+#include "storage/disk/rocksdb_log_store.h"
+#include "storage/disk/rocksdb_state_engine.h"
 #include "storage/mvcc/store.h"
-#include "storage/rocksdb_log_store.h"
-#include "storage/rocksdb_state_engine.h"
+#include "tests/engines/memory_blob_store.h"
 
 namespace cairn {
 namespace {

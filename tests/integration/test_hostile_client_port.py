@@ -16,7 +16,7 @@ from http2 import (
     ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, SETTINGS,
     WINDOW_UPDATE, Connection, call_headers, frame, header_block, message)
 
-HANDSHAKE_SECONDS = 10  # server/rpc/server.h
+HANDSHAKE_SECONDS = 10  # server/wire/rpc/server.h
 CUT_OFF_SECONDS = 30  # to take note of a flood, say so, and close, on a machine with other things to do
 ANSWER_SECONDS = 20  # for what is answered or ended at once
 SEED = 20261

@@ -14,7 +14,7 @@ from harness import wait_until
 from harness.api import load_messages
 
 HELLO, BATCH = 1, 2
-HANDSHAKE_SECONDS = 3  # server/transport/transport_options.h
+HANDSHAKE_SECONDS = 3  # server/wire/transport/transport_options.h
 SEED = 20263
 
 _xxhash = ctypes.CDLL("libxxhash.so.0")

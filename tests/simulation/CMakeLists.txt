@@ -25,7 +25,7 @@ cairn_library(cairn_simulation
     verdict.cc
     watcher.cc
   SEPARATE cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
-  LINK cairn_config cairn_health cairn_registry cairn_guard cairn_node cairn_keeper cairn_storage cairn_mvcc cairn_watch cairn_raft cairn_proto)
+  LINK cairn_config cairn_health cairn_registry cairn_guard cairn_node cairn_memory_engines)
 cairn_program(simulate SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
 if(NOT CAIRN_TESTS)
   return()

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/simulation/member.h"
 
 namespace cairn::sim {

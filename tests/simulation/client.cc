@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/check.h"
 #include "proto/etcd/rpc.pb.h"
-#include "raft/check.h"
 
 namespace cairn::sim {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "storage/config/config_keys.h"
+#include "storage/tables/config/config_keys.h"
 
 namespace cairn::sim {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::sim {
 namespace {

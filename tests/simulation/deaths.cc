@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "raft/check.h"
+#include "common/check.h"
 
 namespace cairn::sim {
 namespace {

@@ -1,5 +1,5 @@
-// Runs that end their process in the middle: by a failed check of the code under test (raft/check.h), or by a
-// signal. What is known of such a run is told all the same; and a process that must go on has them run in a
+// Runs that end their process in the middle: by a failed check of the code under test (common/check.h), or by
+// a signal. What is known of such a run is told all the same; and a process that must go on has them run in a
 // child.
 //
 // Thread safety: none; the only thread.

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
-#include "raft/check.h"
+#include "common/check.h"
+#include "storage/mvcc/state_keeper.h"
 #include "storage/mvcc/store.h"
-#include "storage/state_keeper.h"
 
 namespace cairn::sim {
 

@@ -11,8 +11,8 @@
 #include <memory>
 #include <string>
 
-#include "server/guard/guard.h"
-#include "server/log.h"
+#include "server/core/guard/guard.h"
+#include "server/telemetry/log.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/scheduler.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "storage/registry/instance_record.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::sim {
 namespace {

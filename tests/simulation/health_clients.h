@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "server/health/health_service.h"
-#include "server/registry/registry_service.h"
+#include "server/services/health/health_service.h"
+#include "server/services/registry/registry_service.h"
 #include "tests/simulation/client.h"
 #include "tests/simulation/health_history.h"
 #include "tests/simulation/member.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
+#include "common/check.h"
 #include "raft/conf_change.h"
 #include "raft/quorum.h"
 

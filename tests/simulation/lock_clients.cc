@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "storage/consul/consul_records.h"
+#include "storage/tables/consul/consul_records.h"
 
 namespace cairn::sim {
 namespace {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "proto/internal/consul.pb.h"
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/simulation/client.h"
 #include "tests/simulation/lock_history.h"
 #include "tests/simulation/member.h"

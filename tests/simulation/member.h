@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "server/node/node.h"
-#include "storage/memory_log_store.h"
-#include "storage/memory_state_keeper.h"
+#include "server/core/node/node.h"
+#include "tests/engines/memory_log_store.h"
+#include "tests/engines/memory_state_keeper.h"
 #include "tests/simulation/network.h"
 #include "tests/simulation/scheduler.h"
 #include "tests/simulation/sim_loop.h"

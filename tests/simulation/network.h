@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/ports.h"
+#include "server/loop/ports.h"
 #include "tests/simulation/scheduler.h"
 
 namespace cairn::sim {

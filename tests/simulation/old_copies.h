@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "storage/memory_log_store.h"
+#include "tests/engines/memory_log_store.h"
 #include "tests/simulation/machines.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/scheduler.h"

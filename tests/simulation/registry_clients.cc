@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
-#include "storage/registry/instance_record.h"
+#include "common/check.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::sim {
 namespace {

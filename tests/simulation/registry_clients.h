@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "server/registry/registry_service.h"
+#include "server/services/registry/registry_service.h"
 #include "tests/simulation/client.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/registry_history.h"

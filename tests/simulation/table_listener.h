@@ -11,9 +11,9 @@
 #include <string_view>
 #include <utility>
 
+#include "common/check.h"
 #include "proto/etcd/kv.pb.h"
-#include "raft/check.h"
-#include "server/kernel/system_listener.h"
+#include "server/core/kernel/system_listener.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/member.h"
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
+#include "common/check.h"
 #include "tests/simulation/bounds.h"
 #include "tests/simulation/cluster.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "proto/etcd/rpc.pb.h"
-#include "server/watch/watch_hub.h"
+#include "server/core/watch/watch_hub.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/member.h"
 

@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
-#include "server/ports.h"
+#include "server/loop/ports.h"
 
 namespace cairn::server {
 

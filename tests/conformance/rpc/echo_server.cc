@@ -14,9 +14,9 @@
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/signal_set.hpp"
 #include "boost/asio/steady_timer.hpp"
-#include "server/rpc/health.h"
-#include "server/rpc/reflection.h"
-#include "server/rpc/server.h"
+#include "server/wire/rpc/health.h"
+#include "server/wire/rpc/reflection.h"
+#include "server/wire/rpc/server.h"
 #include "tests/conformance/rpc/echo.pb.h"
 
 namespace {

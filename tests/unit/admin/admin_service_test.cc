@@ -1,5 +1,5 @@
 // cairn.v1.Admin over a real connection, on a kernel without Raft.
-#include "server/admin/admin_service.h"
+#include "server/api/admin/admin_service.h"
 
 #include <memory>
 #include <string>

@@ -1,4 +1,4 @@
-#include "server/admin/diagnosis.h"
+#include "server/api/admin/diagnosis.h"
 
 #include <string>
 #include <vector>

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/balance/picker.h"
+#include "common/balance/picker.h"
 #include "gtest/gtest.h"
 
 namespace cairn::balance {

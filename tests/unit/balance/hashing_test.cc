@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/balance/maglev.h"
-#include "client/balance/ring_hash.h"
+#include "common/balance/maglev.h"
+#include "common/balance/ring_hash.h"
 #include "gmock/gmock.h"
 #include "tests/unit/balance/draws.h"
 

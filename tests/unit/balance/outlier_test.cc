@@ -1,9 +1,9 @@
-#include "client/balance/outlier.h"
+#include "common/balance/outlier.h"
 
 #include <string>
 #include <vector>
 
-#include "client/balance/random.h"
+#include "common/balance/random.h"
 #include "gtest/gtest.h"
 
 namespace cairn::balance {

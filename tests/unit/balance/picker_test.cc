@@ -1,5 +1,5 @@
 // What holds of every policy, and what round robin, weighted random and least request promise.
-#include "client/balance/picker.h"
+#include "common/balance/picker.h"
 
 #include <algorithm>
 #include <memory>
@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "client/balance/random.h"
+#include "common/balance/random.h"
 #include "gmock/gmock.h"
 #include "tests/unit/balance/draws.h"
 

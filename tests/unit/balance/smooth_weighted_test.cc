@@ -1,4 +1,4 @@
-#include "client/balance/smooth_weighted.h"
+#include "common/balance/smooth_weighted.h"
 
 #include <algorithm>
 #include <deque>
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/balance/random.h"
+#include "common/balance/random.h"
 #include "gmock/gmock.h"
 #include "tests/unit/balance/draws.h"
 

@@ -1,4 +1,4 @@
-#include "client/balance/zone_first.h"
+#include "common/balance/zone_first.h"
 
 #include <memory>
 #include <string>

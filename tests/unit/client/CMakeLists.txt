@@ -14,11 +14,11 @@ cairn_test(client_test
     snapshot_command_test.cc
     text_test.cc
     txn_syntax_test.cc
-  LINK cairn_cli cairn_client cairn_offline
+  LINK cairn_commands
   LABELS unit)
 
 # What has threads of its own.
 cairn_test(client_services_test SOURCES balancer_test.cc config_follower_test.cc registry_test.cc LINK cairn_client LABELS unit threads)
 
 # What reads files of strangers.
-cairn_test(client_documents_test SOURCES config_documents_test.cc durable_file_test.cc replace_file_test.cc LINK cairn_cli_text LABELS unit sanitized)
+cairn_test(client_documents_test SOURCES config_documents_test.cc durable_file_test.cc replace_file_test.cc LINK cairn_cli_files LABELS unit sanitized)

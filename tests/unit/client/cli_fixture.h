@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/cli.h"
-#include "client/cli/json.h"
+#include "client/cairn/cli.h"
+#include "client/terminal/json.h"
 #include "gtest/gtest.h"
 #include "tests/unit/client/fake_member.h"
 

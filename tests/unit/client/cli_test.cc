@@ -1,5 +1,5 @@
 // The program as a whole: command lines in, text and exit codes out.
-#include "client/cli/cli.h"
+#include "client/cairn/cli.h"
 
 #include <unistd.h>
 

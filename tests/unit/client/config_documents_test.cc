@@ -12,9 +12,9 @@
 #include "client/cli/config_text.h"
 #include "client/cli/line_files.h"
 #include "client/cli/rollout_syntax.h"
+#include "common/properties.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "proto/properties.h"
 
 namespace cairn::client {
 namespace {

@@ -1,5 +1,5 @@
 // The published schema of `-o json` (client/README.md): a change here breaks scripts.
-#include "client/cli/json.h"
+#include "client/terminal/json.h"
 
 #include <string>
 

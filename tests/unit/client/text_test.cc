@@ -1,9 +1,9 @@
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 
 #include <sstream>
 #include <string>
 
-#include "client/cli/table.h"
+#include "client/terminal/table.h"
 #include "gtest/gtest.h"
 
 namespace cairn::client {

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/text.h"
+#include "client/terminal/text.h"
 #include "gtest/gtest.h"
 
 namespace cairn::client {

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/config/config_service.h"
+#include "server/services/config/config_service.h"
 #include "tests/unit/etcd/local_kernel.h"
 
 namespace cairn::server {

@@ -1,4 +1,4 @@
-#include "storage/config/config_rules.h"
+#include "storage/tables/config/config_rules.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/config/limits.h"
+#include "storage/tables/config/limits.h"
 #include "tests/unit/config/rules_fixture.h"
 
 namespace cairn::storage {

@@ -1,4 +1,4 @@
-#include "server/config/config_service.h"
+#include "server/services/config/config_service.h"
 
 #include <cstdint>
 #include <memory>
@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/config/limits.h"
-#include "server/config/names.h"
-#include "storage/config/config_keys.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "storage/tables/config/config_keys.h"
 #include "tests/unit/config/config_fixture.h"
 
 namespace cairn::server {

@@ -7,7 +7,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/config/limits.h"
+#include "server/services/config/limits.h"
 #include "tests/unit/config/config_fixture.h"
 
 namespace cairn::server {

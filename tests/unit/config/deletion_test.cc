@@ -1,10 +1,10 @@
-#include "storage/config/deletion.h"
+#include "storage/tables/config/deletion.h"
 
 #include <string>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/config/limits.h"
+#include "storage/tables/config/limits.h"
 #include "tests/unit/config/rules_fixture.h"
 
 namespace cairn::storage {

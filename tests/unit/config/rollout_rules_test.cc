@@ -1,4 +1,4 @@
-#include "storage/config/rollout_rules.h"
+#include "storage/tables/config/rollout_rules.h"
 
 #include <cstdint>
 

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "storage/config/config_keys.h"
-#include "storage/config/config_rules.h"
+#include "storage/tables/config/config_keys.h"
+#include "storage/tables/config/config_rules.h"
 #include "tests/unit/mvcc/fake_tables.h"
 
 namespace cairn::storage {

@@ -1,11 +1,11 @@
-#include "server/config/validation.h"
+#include "server/services/config/validation.h"
 
 #include <string>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/config/documents.h"
+#include "server/services/config/documents.h"
 
 namespace cairn::server {
 namespace {

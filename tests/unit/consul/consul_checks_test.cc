@@ -1,13 +1,13 @@
 // Checks of Consul's services and nodes: registered, reported, shown.
-#include "server/consul/consul_checks.h"
+#include "server/api/consul/consul_checks.h"
 
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "common/names/names.h"
 #include "gmock/gmock.h"
-#include "server/registry/names.h"
 #include "tests/unit/consul/consul_fixture.h"
 
 namespace cairn::server {

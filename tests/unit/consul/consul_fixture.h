@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/consul/consul_door.h"
+#include "server/api/consul/consul_door.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/http/fake_responder.h"
 #include "tests/unit/http_registry/fake_registry.h"

@@ -1,5 +1,5 @@
 // Consul's keys, transactions and sessions at the door: over the real store, beside etcd's API.
-#include "server/consul/consul_store.h"
+#include "server/api/consul/consul_store.h"
 
 #include <memory>
 #include <string>
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gmock/gmock.h"
-#include "server/consul/consul_door.h"
+#include "server/api/consul/consul_door.h"
 #include "tests/unit/etcd/local_kernel.h"
 #include "tests/unit/http/fake_responder.h"
 #include "tests/unit/http_registry/fake_registry.h"

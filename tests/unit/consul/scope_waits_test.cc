@@ -1,4 +1,4 @@
-#include "server/consul/scope_waits.h"
+#include "server/api/consul/scope_waits.h"
 
 #include <memory>
 #include <string>

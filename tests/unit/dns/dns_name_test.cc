@@ -1,4 +1,4 @@
-#include "server/dns/dns_name.h"
+#include "server/api/dns/dns_name.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"

@@ -1,4 +1,4 @@
-#include "server/dns/dns_packet.h"
+#include "server/api/dns/dns_packet.h"
 
 #include "gmock/gmock.h"
 #include "tests/unit/dns/dns_messages.h"

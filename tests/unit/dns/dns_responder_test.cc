@@ -1,4 +1,4 @@
-#include "server/dns/dns_responder.h"
+#include "server/api/dns/dns_responder.h"
 
 #include <map>
 #include <set>

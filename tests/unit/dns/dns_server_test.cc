@@ -1,5 +1,5 @@
 // Real sockets on loopback, driven by hand: the loop runs when the test says so.
-#include "server/dns/dns_server.h"
+#include "server/api/dns/dns_server.h"
 
 #include <array>
 #include <functional>

@@ -7,8 +7,8 @@
 #include <tuple>
 #include <utility>
 
-#include "server/ports.h"
-#include "server/registry/registry.h"
+#include "server/loop/ports.h"
+#include "server/services/registry/registry.h"
 
 namespace cairn::server {
 

@@ -1,4 +1,4 @@
-#include "server/dns/rate_limit.h"
+#include "server/api/dns/rate_limit.h"
 
 #include "gtest/gtest.h"
 

@@ -1,4 +1,4 @@
-#include "server/dns/service_records.h"
+#include "server/api/dns/service_records.h"
 
 #include <map>
 

@@ -14,8 +14,8 @@
 #include "grpcpp/grpcpp.h"
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.grpc.pb.h"
-#include "server/etcd/door.h"
-#include "server/etcd/watch_service.h"
+#include "server/api/etcd/door.h"
+#include "server/api/etcd/watch_service.h"
 #include "tests/unit/etcd/local_kernel.h"
 
 namespace cairn::server {

@@ -1,4 +1,4 @@
-#include "server/etcd/header.h"
+#include "server/api/etcd/header.h"
 
 #include <cstdint>
 #include <limits>

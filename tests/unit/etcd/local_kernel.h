@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/kernel/kernel.h"
-#include "server/kernel/system_listener.h"
-#include "server/watch/watch_hub.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/system_listener.h"
+#include "server/core/watch/watch_hub.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/mvcc/store_fixture.h"
 

@@ -1,5 +1,5 @@
 // etcdserverpb.Maintenance.Snapshot over a real connection, of a snapshot in memory.
-#include "server/etcd/snapshot_stream.h"
+#include "server/api/etcd/snapshot_stream.h"
 
 #include <xxhash.h>
 

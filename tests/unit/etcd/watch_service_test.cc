@@ -1,6 +1,6 @@
 // Watch over real connections: what a client sees of it when it is slow, leaves, asks for much, or the member
 // has no leader or stops. What the hub itself promises is tested in tests/unit/watch.
-#include "server/etcd/watch_service.h"
+#include "server/api/etcd/watch_service.h"
 
 #include <algorithm>
 #include <functional>

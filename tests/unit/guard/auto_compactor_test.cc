@@ -1,4 +1,4 @@
-#include "server/guard/auto_compactor.h"
+#include "server/core/guard/auto_compactor.h"
 
 #include "gtest/gtest.h"
 #include "tests/unit/guard/guard_kernel.h"

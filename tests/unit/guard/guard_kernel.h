@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "raft/check.h"
-#include "server/guard/volume.h"
-#include "server/kernel/kernel.h"
-#include "server/log.h"
+#include "common/check.h"
+#include "server/core/guard/volume.h"
+#include "server/core/kernel/kernel.h"
+#include "server/telemetry/log.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/watch/fake_store.h"
 

@@ -1,4 +1,4 @@
-#include "server/guard/integrity_scan.h"
+#include "server/core/guard/integrity_scan.h"
 
 #include "gtest/gtest.h"
 #include "tests/unit/guard/guard_kernel.h"

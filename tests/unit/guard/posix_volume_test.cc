@@ -3,7 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "server/guard/volume.h"
+#include "server/core/guard/volume.h"
 #include "tests/unit/storage/storage_test_util.h"
 
 namespace cairn::server {

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "gmock/gmock.h"
-#include "server/guard/guard.h"
-#include "storage/free_space.h"
+#include "server/core/guard/guard.h"
+#include "storage/ports/free_space.h"
 #include "tests/unit/guard/guard_kernel.h"
 
 namespace cairn::server {

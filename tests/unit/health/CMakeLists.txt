@@ -4,5 +4,5 @@ cairn_test(health_test
   LABELS unit sanitized)
 cairn_test(prober_test
   SOURCES asio_prober_test.cc grpc_exchange_test.cc
-  LINK cairn_prober cairn_server_base PkgConfig::NGHTTP2 OpenSSL::SSL OpenSSL::Crypto
+  LINK cairn_prober PkgConfig::NGHTTP2 OpenSSL::SSL OpenSSL::Crypto
   LABELS unit sanitized threads)

@@ -1,5 +1,5 @@
 // Checks against real sockets on loopback: servers that redirect, send without end, say nothing, hang up.
-#include "server/health/asio_prober.h"
+#include "server/services/health/asio_prober.h"
 
 #include <atomic>
 #include <functional>
@@ -17,7 +17,7 @@
 #include "boost/asio/write.hpp"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/asio_loop.h"
+#include "server/loop/asio_loop.h"
 
 namespace cairn::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/health/check_targets.h"
+#include "server/services/health/check_targets.h"
 
 #include <string>
 

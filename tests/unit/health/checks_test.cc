@@ -1,10 +1,10 @@
-#include "server/registry/checks.h"
+#include "common/names/checks.h"
 
 #include <string>
 
+#include "common/names/names.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/registry/names.h"
 
 namespace cairn::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/health/grpc_exchange.h"
+#include "server/services/health/grpc_exchange.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "server/health/health_plan.h"
+#include "server/services/health/health_plan.h"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/health/streak.h"
+#include "server/services/health/streak.h"
 
 namespace cairn::server {
 namespace {

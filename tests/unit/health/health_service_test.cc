@@ -1,4 +1,4 @@
-#include "server/health/health_service.h"
+#include "server/services/health/health_service.h"
 
 #include <map>
 #include <memory>

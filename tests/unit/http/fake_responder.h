@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "server/http/http_router.h"
+#include "server/wire/http/http_router.h"
 
 namespace cairn::server {
 

@@ -1,4 +1,4 @@
-#include "server/http/health.h"
+#include "server/api/metrics/health.h"
 
 #include <memory>
 #include <string>

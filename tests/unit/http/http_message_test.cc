@@ -1,4 +1,4 @@
-#include "server/http/http_message.h"
+#include "server/wire/http/http_message.h"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "server/http/http_router.h"
+#include "server/wire/http/http_router.h"
 
 #include <string>
 #include <utility>

@@ -1,5 +1,5 @@
 // The HTTP server over real connections: what keeps a connection, what ends it, and what a client may cost.
-#include "server/http/http_server.h"
+#include "server/wire/http/http_server.h"
 
 #include <chrono>
 #include <future>

@@ -1,4 +1,4 @@
-#include "server/http/watch_events.h"
+#include "server/api/shared/watch_events.h"
 
 #include <memory>
 #include <string>

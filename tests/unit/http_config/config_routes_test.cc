@@ -1,4 +1,4 @@
-#include "server/http_config/config_routes.h"
+#include "server/api/config/config_routes.h"
 
 #include <yaml-cpp/yaml.h>
 

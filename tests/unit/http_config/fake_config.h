@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/config/config.h"
+#include "server/services/config/config.h"
 
 namespace cairn::server {
 

@@ -1,9 +1,9 @@
-#include "server/http_kv/kv_json.h"
+#include "server/api/keys/kv_json.h"
 
 #include <string>
 
+#include "common/utf8.h"
 #include "gtest/gtest.h"
-#include "proto/utf8.h"
 
 namespace cairn::server {
 namespace {

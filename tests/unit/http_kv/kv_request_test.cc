@@ -1,4 +1,4 @@
-#include "server/http_kv/kv_request.h"
+#include "server/api/keys/kv_request.h"
 
 #include <yaml-cpp/yaml.h>
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/http_kv/kv_door.h"
+#include "server/api/keys/kv_door.h"
 
 namespace cairn::server {
 namespace {

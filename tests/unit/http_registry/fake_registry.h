@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/registry/limits.h"
-#include "server/registry/registry.h"
+#include "common/names/limits.h"
+#include "server/services/registry/registry.h"
 
 namespace cairn::server {
 

@@ -1,4 +1,4 @@
-#include "server/http_registry/plain_registry.h"
+#include "server/api/registry/plain_registry.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "server/http_registry/registry_routes.h"
+#include "server/api/registry/registry_routes.h"
 
 #include <yaml-cpp/yaml.h>
 
@@ -9,7 +9,7 @@
 #include "gmock/gmock.h"
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
-#include "server/http_registry/plain_registry.h"
+#include "server/api/registry/plain_registry.h"
 #include "tests/unit/http/fake_responder.h"
 #include "tests/unit/http_registry/fake_registry.h"
 

@@ -1,4 +1,4 @@
-#include "server/metrics/families.h"
+#include "server/telemetry/families.h"
 
 #include <string>
 

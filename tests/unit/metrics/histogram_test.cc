@@ -1,7 +1,7 @@
-#include "server/metrics/histogram.h"
+#include "server/telemetry/histogram.h"
 
 #include "gmock/gmock.h"
-#include "server/metrics/recent_durations.h"
+#include "server/telemetry/recent_durations.h"
 
 namespace cairn::server {
 namespace {

@@ -1,5 +1,5 @@
 // What a scrape shows, by its families: names are an interface that dashboards and alerts rest on.
-#include "server/metrics/metrics.h"
+#include "server/api/metrics/metrics.h"
 
 #include <map>
 #include <memory>
@@ -11,7 +11,7 @@
 
 #include "boost/asio/io_context.hpp"
 #include "gmock/gmock.h"
-#include "server/etcd/door.h"
+#include "server/api/etcd/door.h"
 #include "tests/unit/etcd/local_kernel.h"
 #include "tests/unit/http/fake_responder.h"
 

@@ -1,4 +1,4 @@
-#include "server/metrics/process_stats.h"
+#include "server/api/metrics/process_stats.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "server/transport/transport_metrics.h"
+#include "server/wire/transport/transport_metrics.h"
 
 #include <string>
 

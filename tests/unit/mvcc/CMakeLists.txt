@@ -1,5 +1,5 @@
 add_library(mvcc_store_disk STATIC store_disk.cc)
-target_link_libraries(mvcc_store_disk PUBLIC cairn_mvcc storage_fault_fs PRIVATE GTest::gtest)
+target_link_libraries(mvcc_store_disk PUBLIC storage_fault_fs PRIVATE GTest::gtest)
 
 cairn_test(mvcc_test
   SOURCES

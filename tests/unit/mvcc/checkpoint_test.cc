@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "storage/coding.h"
+#include "storage/ports/coding.h"
 #include "tests/unit/mvcc/store_fixture.h"
 
 namespace cairn::storage {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "storage/consul/consul_records.h"
+#include "storage/tables/consul/consul_records.h"
 #include "tests/unit/mvcc/consul_commands.h"
 #include "tests/unit/mvcc/registry_commands.h"
 #include "tests/unit/mvcc/store_fixture.h"

@@ -1,5 +1,5 @@
 // The rules of Consul's keys and sessions, on tables in maps.
-#include "storage/consul/consul_rules.h"
+#include "storage/tables/consul/consul_rules.h"
 
 #include <optional>
 #include <string>
@@ -8,10 +8,10 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/consul/consul_records.h"
-#include "storage/consul/kv_rules.h"
-#include "storage/consul/session_rules.h"
-#include "storage/registry/registry_rules.h"
+#include "storage/tables/consul/consul_records.h"
+#include "storage/tables/consul/kv_rules.h"
+#include "storage/tables/consul/session_rules.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/mvcc/consul_commands.h"
 #include "tests/unit/mvcc/fake_tables.h"
 #include "tests/unit/mvcc/registry_commands.h"

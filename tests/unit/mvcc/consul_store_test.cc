@@ -5,7 +5,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/consul/consul_records.h"
+#include "storage/tables/consul/consul_records.h"
 #include "tests/unit/mvcc/cluster_commands.h"
 #include "tests/unit/mvcc/consul_commands.h"
 #include "tests/unit/mvcc/registry_commands.h"

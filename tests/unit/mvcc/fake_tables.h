@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "storage/registry/tables.h"
+#include "storage/ports/tables.h"
 
 namespace cairn::storage {
 

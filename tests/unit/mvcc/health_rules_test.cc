@@ -1,5 +1,5 @@
 // What results of checks do to records: generations, epochs, damping, and the floor of a service.
-#include "storage/registry/health_rules.h"
+#include "storage/tables/registry/health_rules.h"
 
 #include <algorithm>
 #include <string>
@@ -7,8 +7,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/registry/instance_record.h"
-#include "storage/registry/registry_rules.h"
+#include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/mvcc/fake_tables.h"
 #include "tests/unit/mvcc/registry_commands.h"
 

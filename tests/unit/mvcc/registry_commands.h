@@ -7,7 +7,7 @@
 
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/internal/command.pb.h"
-#include "storage/registry/instance_record.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::storage {
 

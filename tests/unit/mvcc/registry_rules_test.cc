@@ -1,10 +1,10 @@
-#include "storage/registry/registry_rules.h"
+#include "storage/tables/registry/registry_rules.h"
 
 #include <string>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/registry/instance_record.h"
+#include "storage/tables/registry/instance_record.h"
 #include "tests/unit/mvcc/fake_tables.h"
 #include "tests/unit/mvcc/registry_commands.h"
 

@@ -4,11 +4,11 @@
 #include <iterator>
 #include <utility>
 
-#include "raft/check.h"
-#include "storage/file_blob_store.h"
-#include "storage/memory_blob_store.h"
-#include "storage/memory_state_engine.h"
-#include "storage/rocksdb_state_engine.h"
+#include "common/check.h"
+#include "storage/disk/file_blob_store.h"
+#include "storage/disk/rocksdb_state_engine.h"
+#include "tests/engines/memory_blob_store.h"
+#include "tests/engines/memory_state_engine.h"
 #include "tests/unit/storage/fault_fs.h"
 #include "tests/unit/storage/storage_test_util.h"
 

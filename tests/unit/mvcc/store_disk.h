@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "storage/blob_store.h"
-#include "storage/state_engine.h"
+#include "storage/ports/blob_store.h"
+#include "storage/ports/state_engine.h"
 #include "tests/unit/storage/manual_loop.h"
 
 namespace cairn::storage {

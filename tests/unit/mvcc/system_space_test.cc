@@ -8,7 +8,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "storage/mvcc/state_rewrite.h"
-#include "storage/registry/registry_rules.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/mvcc/cluster_commands.h"
 #include "tests/unit/mvcc/registry_commands.h"
 #include "tests/unit/mvcc/store_fixture.h"

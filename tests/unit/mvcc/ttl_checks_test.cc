@@ -1,5 +1,5 @@
 // Checks that an instance's owner reports: each lives and runs out for itself.
-#include "storage/registry/ttl_checks.h"
+#include "storage/tables/registry/ttl_checks.h"
 
 #include <iterator>
 #include <random>
@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "storage/registry/instance_record.h"
-#include "storage/registry/registry_rules.h"
+#include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/mvcc/fake_tables.h"
 #include "tests/unit/mvcc/registry_commands.h"
 

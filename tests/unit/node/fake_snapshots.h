@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-#include "raft/check.h"
-#include "server/ports.h"
-#include "storage/state_keeper.h"
+#include "common/check.h"
+#include "server/loop/ports.h"
+#include "storage/mvcc/state_keeper.h"
 
 namespace cairn::server {
 

@@ -1,4 +1,4 @@
-#include "server/node/founding.h"
+#include "server/core/node/founding.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

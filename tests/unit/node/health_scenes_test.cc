@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/health/health_service.h"
-#include "server/node/node.h"
-#include "server/registry/registry_service.h"
+#include "server/core/node/node.h"
+#include "server/services/health/health_service.h"
+#include "server/services/registry/registry_service.h"
 #include "tests/unit/mvcc/registry_commands.h"
 #include "tests/unit/node/scenes_fixture.h"
 

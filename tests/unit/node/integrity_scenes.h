@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/simulation/differing_store.h"
 #include "tests/unit/node/scenes_fixture.h"
 

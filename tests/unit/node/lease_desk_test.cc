@@ -1,4 +1,4 @@
-#include "server/node/lease_desk.h"
+#include "server/core/node/lease_desk.h"
 
 #include <vector>
 

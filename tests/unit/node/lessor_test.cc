@@ -1,5 +1,5 @@
-// The rules of lease time (docs of server/lease/lessor.h), one test each.
-#include "server/lease/lessor.h"
+// The rules of lease time (docs of server/core/lease/lessor.h), one test each.
+#include "server/core/lease/lessor.h"
 
 #include <optional>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/node/log_cutter.h"
+#include "server/core/node/log_cutter.h"
 
 #include <optional>
 

@@ -1,4 +1,4 @@
-#include "server/node/member_changes.h"
+#include "server/core/node/member_changes.h"
 
 #include <gtest/gtest.h>
 

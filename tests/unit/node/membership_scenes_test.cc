@@ -8,7 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/conf_change.h"
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/unit/node/scenes_fixture.h"
 
 namespace cairn::server {

@@ -1,6 +1,6 @@
 // Scripted scenes with whole members on the simulator's network, disks and clock: what callers of the kernel
 // are told, and when.
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 
 #include <functional>
 #include <memory>

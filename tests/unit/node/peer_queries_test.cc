@@ -1,4 +1,4 @@
-#include "server/node/peer_queries.h"
+#include "server/core/node/peer_queries.h"
 
 #include <optional>
 #include <string>

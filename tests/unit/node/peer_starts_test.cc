@@ -1,4 +1,4 @@
-#include "server/node/peer_starts.h"
+#include "server/core/node/peer_starts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "server/node/proposals.h"
+#include "server/core/node/proposals.h"
 
 #include <string>
 #include <vector>

@@ -1,5 +1,5 @@
 // Linearizable reads wait for a confirmation that began after they arrived (thesis §6.4).
-#include "server/node/read_barriers.h"
+#include "server/core/node/read_barriers.h"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "server/node/read_runner.h"
+#include "server/core/node/read_runner.h"
 
 #include <set>
 #include <string>

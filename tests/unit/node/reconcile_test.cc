@@ -1,4 +1,4 @@
-#include "server/node/reconcile.h"
+#include "server/core/node/reconcile.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/kernel/system_listener.h"
-#include "server/node/node.h"
+#include "server/core/kernel/system_listener.h"
+#include "server/core/node/node.h"
 #include "tests/unit/mvcc/registry_commands.h"
 #include "tests/unit/node/scenes_fixture.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/network.h"
 #include "tests/simulation/scheduler.h"

@@ -7,8 +7,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/node/snapshot_receiver.h"
-#include "server/node/snapshot_sender.h"
+#include "server/core/node/snapshot_receiver.h"
+#include "server/core/node/snapshot_sender.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/node/fake_snapshots.h"
 

@@ -1,4 +1,4 @@
-#include "server/node/state_hashes.h"
+#include "server/core/node/state_hashes.h"
 
 #include <utility>
 #include <vector>

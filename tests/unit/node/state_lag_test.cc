@@ -1,4 +1,4 @@
-#include "server/node/state_lag.h"
+#include "server/core/node/state_lag.h"
 
 #include "gtest/gtest.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "server/node/node.h"
+#include "server/core/node/node.h"
 #include "tests/unit/node/scenes_fixture.h"
 
 namespace cairn::server {

@@ -1,4 +1,4 @@
-#include "server/registry/catalog.h"
+#include "server/services/registry/catalog.h"
 
 #include <map>
 #include <random>

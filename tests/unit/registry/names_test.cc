@@ -1,13 +1,13 @@
-#include "server/registry/names.h"
+#include "common/names/names.h"
 
 #include <functional>
 #include <string>
 #include <vector>
 
+#include "common/names/limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/registry/limits.h"
-#include "server/registry/selector.h"
+#include "server/services/registry/selector.h"
 
 namespace cairn::server {
 namespace {

@@ -1,13 +1,13 @@
-#include "server/registry/picks.h"
+#include "server/services/registry/picks.h"
 
 #include <map>
 #include <set>
 #include <string>
 
+#include "common/names/limits.h"
+#include "common/names/names.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/registry/limits.h"
-#include "server/registry/names.h"
 #include "tests/unit/registry/registry_fixture.h"
 
 namespace cairn::server {

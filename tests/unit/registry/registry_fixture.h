@@ -12,9 +12,9 @@
 #include "gtest/gtest.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/internal/registry.pb.h"
-#include "server/registry/catalog.h"
-#include "server/registry/registry.h"
-#include "storage/registry/instance_record.h"
+#include "server/services/registry/catalog.h"
+#include "server/services/registry/registry.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 

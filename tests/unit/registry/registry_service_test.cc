@@ -1,4 +1,4 @@
-#include "server/registry/registry_service.h"
+#include "server/services/registry/registry_service.h"
 
 #include <map>
 #include <memory>

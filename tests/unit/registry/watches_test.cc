@@ -1,4 +1,4 @@
-#include "server/registry/watches.h"
+#include "server/services/registry/watches.h"
 
 #include <functional>
 #include <memory>
@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/names/limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "server/kernel/fresh_reads.h"
-#include "server/registry/limits.h"
+#include "server/core/kernel/fresh_reads.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/registry/registry_fixture.h"
 

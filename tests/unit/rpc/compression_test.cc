@@ -1,4 +1,4 @@
-#include "server/rpc/compression.h"
+#include "server/wire/rpc/compression.h"
 
 #include <gtest/gtest.h>
 

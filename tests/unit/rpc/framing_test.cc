@@ -1,4 +1,4 @@
-#include "server/rpc/framing.h"
+#include "server/wire/rpc/framing.h"
 
 #include <gtest/gtest.h>
 

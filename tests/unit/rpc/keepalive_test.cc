@@ -1,4 +1,4 @@
-#include "server/rpc/keepalive.h"
+#include "server/wire/rpc/keepalive.h"
 
 #include <gtest/gtest.h>
 

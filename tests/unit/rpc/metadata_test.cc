@@ -1,4 +1,4 @@
-#include "server/rpc/metadata.h"
+#include "server/wire/rpc/metadata.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/rpc/output_queue.h"
+#include "server/wire/rpc/output_queue.h"
 
 #include <gtest/gtest.h>
 

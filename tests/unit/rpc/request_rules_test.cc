@@ -1,4 +1,4 @@
-#include "server/rpc/request_rules.h"
+#include "server/wire/rpc/request_rules.h"
 
 #include <gtest/gtest.h>
 

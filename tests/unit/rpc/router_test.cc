@@ -1,4 +1,4 @@
-#include "server/rpc/router.h"
+#include "server/wire/rpc/router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

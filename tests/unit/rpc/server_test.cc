@@ -1,6 +1,6 @@
 // What a server does with its connections, seen by a client that writes its own bytes. Server and client
 // share one thread.
-#include "server/rpc/server.h"
+#include "server/wire/rpc/server.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

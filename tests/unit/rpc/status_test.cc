@@ -1,4 +1,4 @@
-#include "server/rpc/status.h"
+#include "server/wire/rpc/status.h"
 
 #include <gtest/gtest.h>
 

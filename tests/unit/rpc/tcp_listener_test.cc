@@ -1,4 +1,4 @@
-#include "server/rpc/tcp_listener.h"
+#include "server/wire/rpc/tcp_listener.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>

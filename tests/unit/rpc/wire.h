@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/rpc/framing.h"
+#include "server/wire/rpc/framing.h"
 
 namespace cairn::rpc {
 

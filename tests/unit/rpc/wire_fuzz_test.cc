@@ -18,8 +18,8 @@
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/write.hpp"
-#include "server/rpc/framing.h"
-#include "server/rpc/server.h"
+#include "server/wire/rpc/framing.h"
+#include "server/wire/rpc/server.h"
 #include "tests/unit/rpc/wire.h"
 
 namespace cairn::rpc {

@@ -1,12 +1,12 @@
-cairn_test(storage_blob_store_test SOURCES blob_store_test.cc gradual_delete_test.cc LINK cairn_storage LABELS unit sanitized optimized)
-cairn_test(storage_data_dir_test SOURCES data_dir_test.cc LINK cairn_keeper LABELS unit sanitized optimized)
-cairn_test(storage_log_store_contract_test SOURCES log_store_contract_test.cc LINK cairn_storage LABELS unit sanitized optimized)
-cairn_test(storage_state_engine_contract_test SOURCES state_engine_contract_test.cc LINK cairn_storage LABELS unit sanitized optimized)
+cairn_test(storage_blob_store_test SOURCES blob_store_test.cc gradual_delete_test.cc LINK cairn_memory_engines LABELS unit sanitized optimized)
+cairn_test(storage_data_dir_test SOURCES data_dir_test.cc LINK cairn_recovery LABELS unit sanitized optimized)
+cairn_test(storage_log_store_contract_test SOURCES log_store_contract_test.cc LINK cairn_memory_engines LABELS unit sanitized optimized)
+cairn_test(storage_state_engine_contract_test SOURCES state_engine_contract_test.cc LINK cairn_memory_engines LABELS unit sanitized optimized)
 
 add_library(storage_fault_fs STATIC fault_fs.cc)
-target_link_libraries(storage_fault_fs PUBLIC cairn_storage)
+target_link_libraries(storage_fault_fs PUBLIC cairn_memory_engines)
 
-cairn_test(storage_log_tail_test SOURCES log_tail_test.cc steady_rate_limiter_test.cc LINK cairn_storage LABELS unit sanitized optimized)
+cairn_test(storage_log_tail_test SOURCES log_tail_test.cc steady_rate_limiter_test.cc LINK cairn_memory_engines LABELS unit sanitized optimized)
 cairn_test(storage_rocksdb_log_store_test SOURCES rocksdb_log_store_test.cc LINK storage_fault_fs LABELS unit sanitized optimized threads)
 cairn_test(storage_log_store_crash_test SOURCES log_store_crash_test.cc LINK storage_fault_fs LABELS unit sanitized optimized threads)
 cairn_test(storage_rocksdb_state_engine_test SOURCES rocksdb_state_engine_test.cc LINK storage_fault_fs LABELS unit sanitized optimized threads)
@@ -24,8 +24,8 @@ add_test(NAME storage_log_store_crash_test_fails_without_sync
                  --gtest_filter=LogStoreCrashTest.AcknowledgedWritesAndHardStateSurviveAPowerCut)
 set_tests_properties(storage_log_store_crash_test_fails_without_sync PROPERTIES WILL_FAIL TRUE LABELS unit TIMEOUT 120)
 
-cairn_test(storage_state_keeper_contract_test SOURCES state_keeper_contract_test.cc LINK cairn_keeper storage_fault_fs LABELS unit sanitized optimized threads)
-cairn_test(storage_backup_test SOURCES backup_test.cc free_space_test.cc LINK cairn_keeper OpenSSL::Crypto LABELS unit sanitized optimized)
-cairn_test(storage_verify_test SOURCES verify_test.cc LINK cairn_keeper LABELS unit sanitized optimized)
-cairn_test(storage_crash_sweep_test SOURCES crash_sweep_test.cc crash_world.cc LINK cairn_keeper storage_fault_fs LABELS unit TIMEOUT 1500)
+cairn_test(storage_state_keeper_contract_test SOURCES state_keeper_contract_test.cc LINK cairn_recovery storage_fault_fs LABELS unit sanitized optimized threads)
+cairn_test(storage_backup_test SOURCES backup_test.cc free_space_test.cc LINK cairn_recovery OpenSSL::Crypto LABELS unit sanitized optimized)
+cairn_test(storage_verify_test SOURCES verify_test.cc LINK cairn_recovery LABELS unit sanitized optimized)
+cairn_test(storage_crash_sweep_test SOURCES crash_sweep_test.cc crash_world.cc LINK cairn_recovery storage_fault_fs LABELS unit TIMEOUT 1500)
 set_tests_properties(storage_crash_sweep_test PROPERTIES COST 1000) # the longest: `ctest -j` begins with it

@@ -8,8 +8,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/file_blob_store.h"
-#include "storage/memory_blob_store.h"
+#include "storage/disk/file_blob_store.h"
+#include "tests/engines/memory_blob_store.h"
 #include "tests/unit/storage/storage_test_util.h"
 
 namespace cairn::storage {

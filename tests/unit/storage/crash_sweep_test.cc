@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "storage/file_util.h"
+#include "storage/disk/file_util.h"
 #include "tests/unit/storage/crash_world.h"
 #include "tests/unit/storage/storage_test_util.h"
 

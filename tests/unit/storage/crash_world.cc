@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "raft/check.h"
-#include "storage/memory_state_keeper.h"
+#include "common/check.h"
+#include "tests/engines/memory_state_keeper.h"
 #include "tests/unit/storage/keeper_test_util.h"
 #include "tests/unit/storage/storage_test_util.h"
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/member_storage.h"
+#include "storage/disk/member_storage.h"
 #include "tests/unit/storage/fault_fs.h"
 #include "tests/unit/storage/manual_loop.h"
 

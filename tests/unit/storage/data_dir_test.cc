@@ -1,4 +1,4 @@
-#include "storage/data_dir.h"
+#include "storage/disk/data_dir.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/member_storage.h"
+#include "storage/disk/member_storage.h"
 #include "tests/unit/storage/keeper_test_util.h"
 #include "tests/unit/storage/manual_loop.h"
 #include "tests/unit/storage/storage_test_util.h"

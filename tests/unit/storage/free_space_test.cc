@@ -1,4 +1,4 @@
-#include "storage/free_space.h"
+#include "storage/ports/free_space.h"
 
 #include "gtest/gtest.h"
 

@@ -1,4 +1,4 @@
-#include "storage/gradual_delete.h"
+#include "storage/disk/gradual_delete.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -10,7 +10,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "storage/file_util.h"
+#include "storage/disk/file_util.h"
 #include "tests/unit/storage/storage_test_util.h"
 
 namespace cairn::storage {

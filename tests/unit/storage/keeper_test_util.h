@@ -11,7 +11,7 @@
 #include "gtest/gtest.h"
 #include "proto/internal/command.pb.h"
 #include "raft/conf_change.h"
-#include "storage/state_keeper.h"
+#include "storage/mvcc/state_keeper.h"
 #include "tests/unit/storage/manual_loop.h"
 
 namespace cairn::storage {

@@ -5,8 +5,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/memory_log_store.h"
-#include "storage/rocksdb_log_store.h"
+#include "storage/disk/rocksdb_log_store.h"
+#include "tests/engines/memory_log_store.h"
 #include "tests/unit/storage/manual_loop.h"
 #include "tests/unit/storage/storage_test_util.h"
 

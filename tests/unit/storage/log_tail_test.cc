@@ -1,4 +1,4 @@
-#include "storage/log_tail.h"
+#include "storage/disk/log_tail.h"
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "storage/post.h"
+#include "storage/ports/post.h"
 
 namespace cairn::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/rocksdb_log_store.h"
+#include "storage/disk/rocksdb_log_store.h"
 
 #include <atomic>
 #include <filesystem>
@@ -10,7 +10,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/raft.h"
-#include "storage/log_record.h"
+#include "storage/disk/log_record.h"
 #include "tests/unit/storage/fault_fs.h"
 #include "tests/unit/storage/manual_loop.h"
 #include "tests/unit/storage/storage_test_util.h"

@@ -1,4 +1,4 @@
-#include "storage/rocksdb_state_engine.h"
+#include "storage/disk/rocksdb_state_engine.h"
 
 #include <algorithm>
 #include <condition_variable>

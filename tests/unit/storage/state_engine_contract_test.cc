@@ -5,8 +5,8 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/memory_state_engine.h"
-#include "storage/rocksdb_state_engine.h"
+#include "storage/disk/rocksdb_state_engine.h"
+#include "tests/engines/memory_state_engine.h"
 #include "tests/unit/storage/manual_loop.h"
 #include "tests/unit/storage/storage_test_util.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "storage/rocksdb_state_engine.h"
+#include "storage/disk/rocksdb_state_engine.h"
 #include "tests/unit/storage/fault_fs.h"
 #include "tests/unit/storage/manual_loop.h"
 #include "tests/unit/storage/storage_test_util.h"

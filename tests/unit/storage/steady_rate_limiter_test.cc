@@ -1,4 +1,4 @@
-#include "storage/steady_rate_limiter.h"
+#include "storage/disk/steady_rate_limiter.h"
 
 #include "gtest/gtest.h"
 

@@ -11,7 +11,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/types.h"
-#include "storage/log_store.h"
+#include "storage/ports/log_store.h"
 
 namespace cairn::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/verify.h"
+#include "storage/recovery/verify.h"
 
 #include <filesystem>
 #include <fstream>
@@ -9,9 +9,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "rocksdb/db.h"
-#include "storage/file_util.h"
-#include "storage/log_record.h"
-#include "storage/member_storage.h"
+#include "storage/disk/file_util.h"
+#include "storage/disk/log_record.h"
+#include "storage/disk/member_storage.h"
 #include "storage/mvcc/state_record.h"
 #include "tests/unit/storage/keeper_test_util.h"
 #include "tests/unit/storage/manual_loop.h"

@@ -1,4 +1,4 @@
-#include "server/cidr.h"
+#include "common/cidr.h"
 
 #include "gtest/gtest.h"
 

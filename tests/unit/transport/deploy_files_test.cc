@@ -7,9 +7,9 @@
 #include <sstream>
 #include <string>
 
-#include "server/identity.h"
 #include "server/options.h"
 #include "server/settings.h"
+#include "server/wire/transport/identity.h"
 
 namespace cairn::server {
 namespace {

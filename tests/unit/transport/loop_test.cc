@@ -5,8 +5,8 @@
 #include <random>
 #include <thread>
 
-#include "server/asio_loop.h"
-#include "server/timer_heap.h"
+#include "server/loop/asio_loop.h"
+#include "server/loop/timer_heap.h"
 
 namespace cairn::server {
 namespace {

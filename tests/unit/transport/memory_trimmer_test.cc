@@ -1,4 +1,4 @@
-#include "server/memory_trimmer.h"
+#include "server/loop/memory_trimmer.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/name_lookups.h"
+#include "server/loop/name_lookups.h"
 
 #include <future>
 #include <memory>

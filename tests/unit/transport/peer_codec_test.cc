@@ -1,4 +1,4 @@
-#include "server/transport/peer_codec.h"
+#include "server/wire/transport/peer_codec.h"
 
 #include <gmock/gmock.h>
 #include <google/protobuf/stubs/logging.h>

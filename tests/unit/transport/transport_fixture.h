@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include "server/system_random.h"
-#include "server/transport/peer_codec.h"
-#include "server/transport/transport.h"
+#include "server/loop/system_random.h"
+#include "server/wire/transport/peer_codec.h"
+#include "server/wire/transport/transport.h"
 
 namespace cairn::server {
 

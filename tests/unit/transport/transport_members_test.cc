@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "absl/strings/str_cat.h"
-#include "server/transport/member_inquiry.h"
+#include "server/wire/transport/member_inquiry.h"
 #include "tests/unit/transport/transport_fixture.h"
 
 namespace cairn::server {

@@ -1,4 +1,4 @@
-#include "server/transport/transport.h"
+#include "server/wire/transport/transport.h"
 
 #include <gmock/gmock.h>
 #include <sys/resource.h>
@@ -8,8 +8,8 @@
 #include <random>
 
 #include "absl/strings/str_cat.h"
-#include "server/transport/member_inquiry.h"
-#include "storage/file_util.h"
+#include "server/wire/transport/member_inquiry.h"
+#include "storage/disk/file_util.h"
 #include "tests/unit/transport/transport_fixture.h"
 
 namespace cairn::server {

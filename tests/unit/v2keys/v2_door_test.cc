@@ -1,5 +1,5 @@
 // The v2 keys API at the door, over the real store.
-#include "server/v2keys/v2_door.h"
+#include "server/api/v2keys/v2_door.h"
 
 #include <string>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "server/v2keys/v2_request.h"
+#include "server/api/v2keys/v2_request.h"
 
 #include <optional>
 #include <string>

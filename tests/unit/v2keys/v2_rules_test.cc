@@ -1,11 +1,11 @@
-#include "storage/v2keys/v2_rules.h"
+#include "storage/tables/v2keys/v2_rules.h"
 
 #include <string>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "storage/v2keys/v2_record.h"
+#include "storage/tables/v2keys/v2_record.h"
 #include "tests/unit/mvcc/fake_tables.h"
 
 namespace cairn::storage {

@@ -1,4 +1,4 @@
-#include "server/v2keys/v2_tree.h"
+#include "server/api/v2keys/v2_tree.h"
 
 #include <memory>
 #include <string>

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/check.h"
 #include "proto/etcd/rpc.pb.h"
-#include "raft/check.h"
-#include "server/watch/watch_hub.h"
+#include "server/core/watch/watch_hub.h"
 
 namespace cairn::server {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "proto/etcd/kv.pb.h"
-#include "server/ports.h"
+#include "server/loop/ports.h"
 #include "storage/mvcc/store.h"
 
 namespace cairn::server {

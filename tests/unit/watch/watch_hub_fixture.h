@@ -11,7 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "server/watch/watch_hub.h"
+#include "server/core/watch/watch_hub.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/watch/fake_sink.h"
 #include "tests/unit/watch/fake_store.h"

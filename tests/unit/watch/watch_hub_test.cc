@@ -1,4 +1,4 @@
-#include "server/watch/watch_hub.h"
+#include "server/core/watch/watch_hub.h"
 
 #include <string>
 #include <vector>

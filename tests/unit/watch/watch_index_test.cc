@@ -1,4 +1,4 @@
-#include "server/watch/watch_index.h"
+#include "server/core/watch/watch_index.h"
 
 #include <algorithm>
 #include <random>

@@ -1,0 +1,318 @@
+#include "client/terminal/service_text.h"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <charconv>
+#include <cstdint>
+#include <map>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/registry_client.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+struct NamedState {
+  const char* name;
+  v1::InstanceState state;
+};
+constexpr std::array<NamedState, 5> kStates = {{{"starting", v1::INSTANCE_STATE_STARTING},
+                                                {"passing", v1::INSTANCE_STATE_PASSING},
+                                                {"warning", v1::INSTANCE_STATE_WARNING},
+                                                {"critical", v1::INSTANCE_STATE_CRITICAL},
+                                                {"draining", v1::INSTANCE_STATE_DRAINING}}};
+
+absl::Status Bad(std::string_view what, std::string_view text, std::string_view form) {
+  return absl::InvalidArgumentError(
+      absl::StrCat(std::string(what), " '", std::string(text), "': write ", std::string(form)));
+}
+
+bool ParseNumber(std::string_view text, uint32_t* number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
+  return error == std::errc() && end == text.data() + text.size() && !text.empty();
+}
+
+std::string OrDash(const std::string& text) { return text.empty() ? "-" : Printable(text); }
+
+std::string PortText(const v1::Port& port) {
+  return absl::StrCat(port.name().empty() ? "" : absl::StrCat(port.name(), "="), port.number(),
+                      port.protocol().empty() ? "" : absl::StrCat("/", port.protocol()));
+}
+
+uint32_t WeightOf(const v1::Instance& instance) { return instance.has_weight() ? instance.weight() : 1; }
+
+// Metadata in the order of keys, whatever the order in memory.
+std::map<std::string, std::string> MetadataOf(const v1::Instance& instance) {
+  return {instance.metadata().begin(), instance.metadata().end()};
+}
+
+// Why it is in this state, as far as the registry says.
+std::string StateText(const v1::Instance& instance) {
+  std::string text = StateName(instance.state());
+  if (instance.expired()) text += ", TTL ran out";
+  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED) text += ", set by hand";
+  if (instance.held()) text += ", held: it has failed";
+  return text;
+}
+
+}  // namespace
+
+std::string StateName(v1::InstanceState state) {
+  for (const NamedState& each : kStates) {
+    if (each.state == state) return each.name;
+  }
+  return "";
+}
+
+std::vector<std::string> SettableStates() {
+  std::vector<std::string> names;
+  for (const NamedState& each : kStates) {
+    if (each.state != v1::INSTANCE_STATE_DRAINING) names.emplace_back(each.name);
+  }
+  return names;
+}
+
+v1::InstanceState ParseState(std::string_view name) {
+  for (const NamedState& each : kStates) {
+    if (each.name == name && each.state != v1::INSTANCE_STATE_DRAINING) return each.state;
+  }
+  return v1::INSTANCE_STATE_UNSPECIFIED;
+}
+
+absl::StatusOr<v1::Port> ParsePort(std::string_view text) {
+  v1::Port port;
+  std::string_view rest = text;
+  if (const size_t equals = rest.find('='); equals != std::string_view::npos) {
+    port.set_name(std::string(rest.substr(0, equals)));
+    rest.remove_prefix(equals + 1);
+  }
+  if (const size_t slash = rest.find('/'); slash != std::string_view::npos) {
+    port.set_protocol(std::string(rest.substr(slash + 1)));
+    rest = rest.substr(0, slash);
+  }
+  uint32_t number = 0;
+  if (!ParseNumber(rest, &number) || number == 0 || number > 65535) {
+    return Bad("port", text, "[NAME=]NUMBER[/PROTOCOL], as in 8080 or metrics=9100/http");
+  }
+  port.set_number(number);
+  return port;
+}
+
+namespace {
+
+constexpr std::string_view kTtlCheck = "ttl/";
+
+absl::StatusOr<v1::Check> ParseTtlCheck(std::string_view text) {
+  const std::string_view rest = text.substr(kTtlCheck.size());
+  const size_t equals = rest.find('=');
+  if (equals == 0 || equals == std::string_view::npos)
+    return Bad("check", text, "ttl/NAME=TIME, as in ttl/disk=30s");
+  const absl::StatusOr<uint32_t> ttl = ParseSeconds(rest.substr(equals + 1));
+  if (!ttl.ok()) return ttl.status();
+  v1::Check check;
+  check.set_id(std::string(rest.substr(0, equals)));
+  check.mutable_ttl()->set_ttl_s(*ttl);
+  return check;
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Check> ParseCheck(std::string_view text) {
+  constexpr std::string_view kForm =
+      "KIND[:PORT][/PATH] with tcp, http, https or grpc, as in http:8080/health, or ttl/NAME=TIME";
+  if (text.starts_with(kTtlCheck)) return ParseTtlCheck(text);
+  v1::Check check;
+  std::string_view rest = text;
+  const size_t slash = rest.find('/');
+  const std::string path(slash == std::string_view::npos ? std::string_view() : rest.substr(slash));
+  rest = rest.substr(0, slash);
+  if (const size_t colon = rest.find(':'); colon != std::string_view::npos) {
+    uint32_t port = 0;
+    if (!ParseNumber(rest.substr(colon + 1), &port) || port == 0 || port > 65535)
+      return Bad("check", text, kForm);
+    check.set_port(port);
+    rest = rest.substr(0, colon);
+  }
+  if (rest == "http" || rest == "https") {
+    check.mutable_http()->set_path(path);
+    check.mutable_http()->set_tls(rest == "https");
+  } else if (rest == "grpc") {
+    check.mutable_grpc()->set_service(path.empty() ? path : path.substr(1));
+  } else if (rest == "tcp" && path.empty()) {
+    check.mutable_tcp();
+  } else {
+    return Bad("check", text, kForm);
+  }
+  check.set_id(check.port() == 0 ? std::string(rest) : absl::StrCat(std::string(rest), ":", check.port()));
+  return check;
+}
+
+absl::Status ParseAddress(std::string_view text, v1::Instance* instance) {
+  constexpr std::string_view kForm = "HOST, HOST:PORT, IPV6 or [IPV6]:PORT";
+  std::string_view host = text;
+  std::string_view port;
+  if (!text.empty() && text.front() == '[') {
+    const size_t bracket = text.find(']');
+    if (bracket == std::string_view::npos) return Bad("address", text, kForm);
+    host = text.substr(1, bracket - 1);
+    if (bracket + 1 < text.size()) {
+      if (text[bracket + 1] != ':') return Bad("address", text, kForm);
+      port = text.substr(bracket + 2);
+      if (port.empty()) return Bad("address", text, kForm);
+    }
+  } else if (const size_t colon = text.find(':');
+             colon != std::string_view::npos && text.find(':', colon + 1) == std::string_view::npos) {
+    host = text.substr(0, colon);
+    port = text.substr(colon + 1);
+    if (port.empty()) return Bad("address", text, kForm);
+  }
+  if (host.empty()) return Bad("address", text, kForm);
+  instance->set_address(std::string(host));
+  if (port.empty()) return absl::OkStatus();
+  const absl::StatusOr<v1::Port> parsed = ParsePort(port);
+  if (!parsed.ok() || !parsed->name().empty() || !parsed->protocol().empty())
+    return Bad("address", text, kForm);
+  *instance->add_ports() = *parsed;
+  return absl::OkStatus();
+}
+
+std::string DefaultId(const v1::Instance& instance) {
+  std::string id = instance.address();
+  if (!instance.ports().empty()) {
+    const bool is_v6 = id.find(':') != std::string::npos;  // a port behind ":" would look like a part of it
+    absl::StrAppend(&id, is_v6 ? "/" : ":", instance.ports(0).number());
+  }
+  const bool may_begin_an_id = !id.empty() && std::isalnum(static_cast<unsigned char>(id.front())) != 0;
+  return may_begin_an_id ? id : absl::StrCat(instance.service(), "@", id);
+}
+
+absl::StatusOr<std::pair<std::string, std::string>> ParsePair(std::string_view text) {
+  const size_t equals = text.find('=');
+  if (equals == std::string_view::npos || equals == 0) return Bad("metadata", text, "KEY=VALUE");
+  return std::pair(std::string(text.substr(0, equals)), std::string(text.substr(equals + 1)));
+}
+
+absl::StatusOr<uint32_t> ParseSeconds(std::string_view text) {
+  const absl::StatusOr<absl::Duration> time = ParseTimeout(text);
+  if (!time.ok()) return time.status();
+  const int64_t seconds = absl::ToInt64Seconds(*time);
+  if (absl::Seconds(seconds) != *time || seconds > UINT32_MAX)
+    return Bad("time", text, "whole seconds, as in 30s");
+  return static_cast<uint32_t>(seconds);
+}
+
+Json ToJson(const v1::RegistryHeader& header) {
+  Json json = {{"cluster_id", FormatId(header.cluster_id())},
+               {"member_id", FormatId(header.member_id())},
+               {"revision", header.revision()}};
+  if (header.age_ms() != 0) json["age_ms"] = header.age_ms();
+  return json;
+}
+
+Json ToJson(const v1::Instance& instance) {
+  Json json = {{"namespace", instance.namespace_()},
+               {"service", instance.service()},
+               {"id", instance.id()},
+               {"address", BytesToJson(instance.address())},
+               {"ports", Json::array()}};
+  for (const v1::Port& port : instance.ports()) {
+    Json each = {{"number", port.number()}};
+    if (!port.name().empty()) each["name"] = BytesToJson(port.name());
+    if (!port.protocol().empty()) each["protocol"] = BytesToJson(port.protocol());
+    json["ports"].push_back(std::move(each));
+  }
+  if (!instance.zone().empty()) json["zone"] = BytesToJson(instance.zone());
+  json["weight"] = WeightOf(instance);
+  json["priority"] = instance.priority();
+  if (!instance.version().empty()) json["version"] = BytesToJson(instance.version());
+  json["tags"] = Json::array();
+  for (const std::string& tag : instance.tags()) json["tags"].push_back(BytesToJson(tag));
+  json["metadata"] = Json::object();
+  for (const auto& [key, value] : MetadataOf(instance)) json["metadata"][key] = BytesToJson(value);
+  json["ttl_s"] = instance.ttl_s();
+  if (instance.remove_after_s() != 0) json["remove_after_s"] = instance.remove_after_s();
+  json["state"] = StateName(instance.state());
+  if (instance.set_state() != v1::INSTANCE_STATE_UNSPECIFIED)
+    json["set_state"] = StateName(instance.set_state());
+  if (instance.draining()) json["draining"] = true;
+  if (instance.expired()) json["expired"] = true;
+  if (!instance.note().empty()) json["note"] = BytesToJson(instance.note());
+  if (instance.held()) json["held"] = true;
+  if (instance.check_status_size() > 0) {
+    json["checks"] = Json::array();
+    for (const v1::CheckStatus& check : instance.check_status()) {
+      Json each = {{"id", check.id()}, {"state", StateName(check.state())}};
+      if (!check.note().empty()) each["note"] = BytesToJson(check.note());
+      json["checks"].push_back(std::move(each));
+    }
+  }
+  json["generation"] = instance.generation();
+  json["create_revision"] = instance.create_revision();
+  json["mod_revision"] = instance.mod_revision();
+  return json;
+}
+
+Json ToJson(const v1::ServiceSummary& summary) {
+  return {{"namespace", summary.namespace_()},
+          {"service", summary.service()},
+          {"instances", summary.instances()},
+          {"healthy", summary.healthy()},
+          {"degraded", summary.degraded()},
+          {"tags", std::vector<std::string>(summary.tags().begin(), summary.tags().end())},
+          {"mod_revision", summary.mod_revision()}};
+}
+
+Json ToJson(const v1::Subscriber& subscriber) {
+  return {{"member", FormatId(subscriber.member_id())},
+          {"namespace", subscriber.namespace_()},
+          {"service", subscriber.service()},
+          {"client_name", BytesToJson(subscriber.client_name())},
+          {"peer_address", BytesToJson(subscriber.peer_address())},
+          {"revision", subscriber.revision()},
+          {"watching_ms", subscriber.watching_ms()}};
+}
+
+void PrintInstances(std::ostream& out, const std::vector<v1::Instance>& instances) {
+  Table table({"ID", "TARGET", "STATE", "ZONE", ">WEIGHT", "VERSION", "TAGS"});
+  for (const v1::Instance& instance : instances) {
+    table.Add({Printable(instance.id()), Printable(*TargetOf(instance)), StateText(instance),
+               OrDash(instance.zone()), absl::StrCat(WeightOf(instance)), OrDash(instance.version()),
+               OrDash(absl::StrJoin(instance.tags(), " "))});
+  }
+  table.Print(out);
+}
+
+void PrintInstance(std::ostream& out, const v1::Instance& instance) {
+  const auto line = [&](std::string_view name, const std::string& value) {
+    if (!value.empty())
+      out << name << std::string(name.size() < 14 ? 14 - name.size() : 1, ' ') << value << '\n';
+  };
+  line("instance",
+       Printable(absl::StrCat(instance.namespace_(), "/", instance.service(), " ", instance.id())));
+  line("state", StateText(instance));
+  line("note", Printable(instance.note()));
+  line("address", Printable(instance.address()));
+  std::vector<std::string> ports;
+  for (const v1::Port& port : instance.ports()) ports.push_back(PortText(port));
+  line("ports", Printable(absl::StrJoin(ports, " ")));
+  line("zone", Printable(instance.zone()));
+  line("weight", absl::StrCat(WeightOf(instance), ", priority ", instance.priority()));
+  line("version", Printable(instance.version()));
+  line("tags", Printable(absl::StrJoin(instance.tags(), " ")));
+  std::vector<std::string> metadata;
+  for (const auto& [key, value] : MetadataOf(instance)) metadata.push_back(absl::StrCat(key, "=", value));
+  line("metadata", Printable(absl::StrJoin(metadata, " ")));
+  line("ttl", instance.ttl_s() == 0 ? "none: permanent" : absl::StrCat(instance.ttl_s(), " s"));
+  for (const v1::CheckStatus& check : instance.check_status()) {
+    line("check", Printable(absl::StrCat(check.id(), ": ", StateName(check.state()),
+                                         check.note().empty() ? "" : ", ", check.note())));
+  }
+  line("generation",
+       absl::StrCat(instance.generation(), ", last changed at revision ", instance.mod_revision()));
+}
+
+}  // namespace cairn::client

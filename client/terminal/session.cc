@@ -1,0 +1,90 @@
+#include "client/terminal/session.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/endpoint.h"
+#include "client/error.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+
+Format FormatOf(const GlobalOptions& options) {
+  return options.output == "json" ? Format::kJson : Format::kTable;
+}
+
+absl::StatusOr<std::unique_ptr<Session>> Session::Create(const GlobalOptions& options, Streams streams) {
+  ClientOptions client_options;
+  absl::StatusOr<std::vector<std::string>> endpoints = ParseEndpoints(options.endpoints);
+  if (!endpoints.ok()) return endpoints.status();
+  client_options.endpoints = *std::move(endpoints);
+  absl::StatusOr<absl::Duration> timeout = ParseTimeout(options.timeout);
+  if (!timeout.ok()) return timeout.status();
+  client_options.timeout = *timeout;
+  absl::StatusOr<std::unique_ptr<Client>> client = Client::Create(client_options);
+  if (!client.ok()) return client.status();
+  return std::unique_ptr<Session>(new Session(*std::move(client), FormatOf(options), streams));
+}
+
+std::unique_ptr<Client> Session::ClientOf(const std::string& endpoint, Absent absent) const {
+  ClientOptions options = client_->options();
+  options.endpoints = {endpoint};
+  options.insistent = absent == Absent::kWait;
+  absl::StatusOr<std::unique_ptr<Client>> client = Client::Create(options);
+  return client.ok() ? *std::move(client) : nullptr;
+}
+
+std::unique_ptr<Client> Session::WatchingClient() {
+  ClientOptions options = client_->options();
+  options.on_trouble = [this](const absl::Status& why) {
+    Note(absl::StrCat("no answer for now, going on: ", Printable(std::string(why.message()))));
+  };
+  return *Client::Create(options);
+}
+
+void Session::Note(std::string_view text) {
+  if (json()) {
+    streams_.err << Json{{"note", BytesToJson(text)}}.dump() << '\n';
+  } else {
+    streams_.err << "cairn: " << text << '\n';
+  }
+}
+
+absl::Status Session::Confirm(std::string_view what, bool yes) {
+  if (yes) return absl::OkStatus();
+  if (!streams_.interactive) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("not without confirmation: ", std::string(what),
+                     "; there is no terminal to ask at, so say --yes if it is meant"));
+  }
+  streams_.err << what << "\nType yes to go on: " << std::flush;
+  std::string answer;
+  std::getline(streams_.in, answer);
+  if (answer == "yes" || answer == "y") return absl::OkStatus();
+  return absl::AbortedError("not confirmed: nothing has changed");
+}
+
+int Session::Fail(const absl::Status& status) {
+  PrintError(streams_.err, format_, status, NextStep(status));
+  return OutcomeUnknown(status) ? kExitOutcomeUnknown : kExitFailed;
+}
+
+int Session::FailUsage(const absl::Status& status) {
+  PrintError(streams_.err, format_, status, "");
+  return kExitUsage;
+}
+
+void PrintError(std::ostream& err, Format format, const absl::Status& status, std::string_view next_step) {
+  const std::string message(status.message());
+  if (format == Format::kTable) {
+    err << "cairn: " << Printable(message) << '\n';
+    if (!next_step.empty()) err << "  next: " << next_step << '\n';
+    return;
+  }
+  Json error = {{"code", absl::StatusCodeToString(status.code())}, {"message", BytesToJson(message)}};
+  if (!next_step.empty()) error["next_step"] = next_step;
+  error["outcome_unknown"] = OutcomeUnknown(status);
+  err << Json{{"error", error}}.dump() << '\n';
+}
+
+}  // namespace cairn::client

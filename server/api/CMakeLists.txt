@@ -1,0 +1,11 @@
+# Each API decodes a request, checks its form and translates it for the kernel or a service.
+add_subdirectory(shared)
+add_subdirectory(etcd)
+add_subdirectory(metrics)
+add_subdirectory(admin)
+add_subdirectory(registry)
+add_subdirectory(config)
+add_subdirectory(keys)
+add_subdirectory(v2keys)
+add_subdirectory(consul)
+add_subdirectory(dns)

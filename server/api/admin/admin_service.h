@@ -1,0 +1,33 @@
+// cairn.v1.Admin (proto/cairn/v1/admin.proto): replacing members in one step, promotion by itself, integrity,
+// what a doctor finds. Served by learners too: what it tells is this member's own, what it changes goes
+// through the leader.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_
+#define CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_
+
+#include <string>
+
+#include "absl/time/time.h"
+#include "server/core/kernel/kernel.h"
+#include "server/loop/ports.h"
+#include "server/telemetry/sync_stats.h"
+#include "server/wire/rpc/server.h"
+
+namespace cairn::server {
+
+// All outlive the server's handlers and every call under way.
+struct AdminOptions {
+  Kernel* kernel = nullptr;
+  Random* random = nullptr;  // picks the ids of members
+  const SyncStats* syncs = nullptr;
+  std::string name;  // of this member
+  std::string data_dir;
+  absl::Duration election_timeout = absl::Seconds(1);
+};
+
+void RegisterAdminService(rpc::Server& server, const AdminOptions& options);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_

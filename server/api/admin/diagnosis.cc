@@ -1,0 +1,324 @@
+#include "server/api/admin/diagnosis.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "server/wire/transport/identity.h"
+#include "storage/ports/free_space.h"
+
+namespace cairn::server {
+namespace {
+
+using v1::Finding;
+
+// A median above it costs every write; one sync above half an election timeout costs a leader its office.
+constexpr absl::Duration kSlowSync = absl::Milliseconds(10);
+// A follower so far behind would take a while to replace the leader.
+constexpr uint64_t kFarBehindEntries = 10'000;
+constexpr uint64_t kApplyFarBehindEntries = 5'000;
+constexpr double kLittleFreeSpace = 0.10;
+constexpr double kQuotaNote = 0.80;
+constexpr double kQuotaWarning = 0.90;
+
+std::string Mebibytes(uint64_t bytes) {
+  return absl::StrFormat("%.1f MiB", static_cast<double>(bytes) / (1 << 20));
+}
+
+std::string NameOf(const Measurements& measured, raft::NodeId id) {
+  for (const MemberInfo& member : measured.members) {
+    if (member.id == id && !member.name.empty())
+      return absl::StrCat(member.name, " (", FormatId(id.value()), ")");
+  }
+  return FormatId(id.value());
+}
+
+class Findings {
+ public:
+  explicit Findings(const Measurements& measured) : measured_(measured) {}
+
+  void Add(Finding::Severity severity, const std::string& check, raft::NodeId member, std::string text,
+           std::string next_step = "") {
+    Finding& finding = all_.emplace_back();
+    finding.set_severity(severity);
+    finding.set_check(check);
+    finding.set_member_id(member.value());
+    finding.set_text(std::move(text));
+    finding.set_next_step(std::move(next_step));
+  }
+  std::vector<Finding> Sorted() && {
+    std::stable_sort(all_.begin(), all_.end(),
+                     [](const Finding& a, const Finding& b) { return a.severity() > b.severity(); });
+    return std::move(all_);
+  }
+
+  void JudgeQuorum();
+  void JudgePeers();
+  void JudgeProgress();
+  void JudgeSyncs();
+  void JudgeDiskSpace();
+  void JudgeQuota();
+  void JudgeAlarms();
+  void JudgeIntegrity();
+
+ private:
+  // Before that this member knows the others from its settings alone.
+  bool HasBegun() const {
+    return std::any_of(measured_.members.begin(), measured_.members.end(),
+                       [](const MemberInfo& member) { return member.started; });
+  }
+  bool Connected(raft::NodeId id) const {
+    const std::vector<raft::NodeId>& connected = measured_.status.connected;
+    return id == measured_.self || std::find(connected.begin(), connected.end(), id) != connected.end();
+  }
+
+  const Measurements& measured_;
+  std::vector<Finding> all_;
+};
+
+void Findings::JudgeQuorum() {
+  if (!HasBegun()) {
+    return Add(
+        Finding::CRITICAL, "quorum", {},
+        "the cluster has not begun: a new one does when all of its members have been up at once",
+        "start them all; if the cluster runs already, this member has yet to hear from it: see its log");
+  }
+  size_t voters = 0;
+  size_t reachable = 0;
+  for (const MemberInfo& member : measured_.members) {
+    if (!member.votes) continue;
+    ++voters;
+    reachable += Connected(member.id) ? 1 : 0;
+  }
+  const size_t quorum = voters / 2 + 1;
+  const std::string counted = absl::StrCat(
+      reachable, " of ", voters, " voting members are reachable from here, ", quorum, " are needed");
+  if (!measured_.status.leader) {
+    Add(Finding::CRITICAL, "quorum", {},
+        absl::StrCat("no leader is known since ", absl::FormatDuration(measured_.time_without_leader), "; ",
+                     counted),
+        "start the members that are down, or mend the network between them; if their disks are lost, see "
+        "`cairn recover`");
+    return;
+  }
+  if (reachable < quorum) {
+    return Add(Finding::CRITICAL, "quorum", {},
+               counted + "; the leader is cut off from this member, or about to step down",
+               "start the members that are down, or mend the network between them");
+  }
+  if (voters == 1) {
+    return Add(Finding::NOTE, "quorum", {}, "a single voting member: when it fails, everything stops",
+               "add two members for a cluster that survives the loss of one");
+  }
+  if (reachable == quorum) {
+    return Add(Finding::WARNING, "quorum", {}, counted + ": one more failure loses the quorum",
+               reachable < voters ? "start or replace the members that are down"
+                                  : "add a member: an even number survives no more failures than one less");
+  }
+  if (voters % 2 == 0) {
+    return Add(Finding::NOTE, "quorum", {},
+               absl::StrCat(counted, "; ", voters, " members survive no more failures than ", voters - 1),
+               "add or remove a member");
+  }
+  Add(Finding::OK, "quorum", {}, counted);
+}
+
+void Findings::JudgePeers() {
+  bool all_well = true;
+  for (const MemberInfo& member : measured_.members) {
+    if (!HasBegun()) {
+      if (Connected(member.id)) continue;
+      all_well = false;
+      Add(Finding::WARNING, "peer", member.id, absl::StrCat(NameOf(measured_, member.id), " is waited for"),
+          "start it; if it runs, see its log and its peer URLs");
+    } else if (!member.started) {
+      all_well = false;
+      Add(Finding::WARNING, "peer", member.id,
+          absl::StrCat(NameOf(measured_, member.id), " was added and has never been started"),
+          "start it with --initial-cluster-state existing, or remove it");
+    } else if (!member.problem.empty()) {
+      all_well = false;
+      Add(Finding::CRITICAL, "peer", member.id, member.problem,
+          absl::StrCat(
+              "give it its newest data directory back, or put a new member in its place: cairn member "
+              "replace ",
+              FormatId(member.id.value())));
+    } else if (!Connected(member.id)) {
+      all_well = false;
+      Add(Finding::WARNING, "peer", member.id,
+          absl::StrCat("no connection to and from ", NameOf(measured_, member.id)),
+          "see whether it runs, and whether each of the two reaches the other's peer URLs");
+    }
+  }
+  if (all_well) {
+    Add(Finding::OK, "peer", {},
+        absl::StrCat("connected to all ", measured_.members.size() - 1, " other members"));
+  }
+}
+
+void Findings::JudgeProgress() {
+  const KernelStatus& status = measured_.status;
+  bool all_well = true;
+  const uint64_t unapplied = status.committed_index.value() - status.applied_index.value();
+  if (unapplied > kApplyFarBehindEntries) {
+    all_well = false;
+    Add(Finding::WARNING, "progress", measured_.self,
+        absl::StrCat("this member has ", unapplied, " committed entries to apply"),
+        "see whether its disk or its processor is overloaded");
+  }
+  for (const raft::PeerStatus& peer : status.peers) {
+    if (peer.id == measured_.self) continue;
+    const uint64_t behind = status.last_index.value() - std::min(peer.match, status.last_index).value();
+    const std::string who = absl::StrCat(peer.learner ? "learner " : "", NameOf(measured_, peer.id));
+    if (peer.snapshot) {
+      all_well = false;
+      Add(Finding::NOTE, "progress", peer.id, absl::StrCat(who, " is behind the log and gets a snapshot"));
+    } else if (peer.active && behind > kFarBehindEntries) {
+      all_well = false;
+      Add(Finding::WARNING, "progress", peer.id,
+          absl::StrCat(who, " is ", behind, " entries behind the leader"),
+          "see whether its disk or its network is slow");
+    }
+  }
+  if (all_well) Add(Finding::OK, "progress", {}, "nobody is far behind, as far as this member knows");
+}
+
+void Findings::JudgeSyncs() {
+  if (measured_.syncs == 0) return Add(Finding::OK, "disk-sync", measured_.self, "no syncs yet");
+  const std::string text = absl::StrCat("the last ", measured_.syncs, " syncs of the log took ",
+                                        absl::FormatDuration(measured_.sync_median), " in the median, ",
+                                        absl::FormatDuration(measured_.sync_longest), " at worst");
+  if (measured_.sync_longest > measured_.election_timeout / 2) {
+    return Add(Finding::WARNING, "disk-sync", measured_.self, text + ": long enough to lose the leadership",
+               "use a disk of its own for the data directory, a faster one, or a larger --election-timeout");
+  }
+  if (measured_.sync_median > kSlowSync) {
+    return Add(Finding::WARNING, "disk-sync", measured_.self, text + ": every write waits so long",
+               "use a faster disk, or one with less other work");
+  }
+  Add(Finding::OK, "disk-sync", measured_.self, text);
+}
+
+void Findings::JudgeDiskSpace() {
+  if (measured_.engine_refuses) {
+    Add(Finding::CRITICAL, "disk-space", measured_.self,
+        "the state takes no writes: the disk is full, most likely",
+        "make room on the data directory's file system; writes go on by themselves");
+  }
+  if (!measured_.disk) {
+    return Add(Finding::WARNING, "disk-space", measured_.self,
+               "the free space of the data directory cannot be read");
+  }
+  const uint64_t free = measured_.disk->free_bytes;
+  const double part =
+      static_cast<double>(free) / static_cast<double>(std::max<uint64_t>(1, measured_.disk->total_bytes));
+  const std::string text = absl::StrFormat("%s free of %s (%.0f %%)", Mebibytes(free),
+                                           Mebibytes(measured_.disk->total_bytes), 100 * part);
+  const std::string next = "make room, or move the data directory to a larger disk";
+  // As the guard does: an alarm that stands goes only when there is somewhat more.
+  const bool alarmed =
+      std::any_of(measured_.alarms.begin(), measured_.alarms.end(), [this](const auto& alarm) {
+        return alarm.memberid() == measured_.self.value() &&
+               alarm.alarm() == etcdserverpb::AlarmType::NOSPACE;
+      });
+  const uint64_t volume = measured_.disk->total_bytes;
+  const uint64_t needed = alarmed ? storage::EnoughSpaceMark(volume) : storage::FreeSpaceMark(volume);
+  if (free < needed) {
+    return Add(Finding::CRITICAL, "disk-space", measured_.self,
+               absl::StrCat(text, ", ", Mebibytes(needed), " are needed"), next);
+  }
+  if (part < kLittleFreeSpace) return Add(Finding::WARNING, "disk-space", measured_.self, text, next);
+  if (free < measured_.status.disk_bytes) {
+    return Add(Finding::WARNING, "disk-space", measured_.self,
+               text + ", less than the state takes: a snapshot of another member would not fit", next);
+  }
+  Add(Finding::OK, "disk-space", measured_.self, text);
+}
+
+void Findings::JudgeQuota() {
+  const KernelStatus& status = measured_.status;
+  if (status.quota_bytes == 0) return Add(Finding::OK, "quota", measured_.self, "no quota");
+  const double used = static_cast<double>(status.disk_bytes) / static_cast<double>(status.quota_bytes);
+  const std::string text = absl::StrFormat("the state takes %s of %s (%.0f %%)", Mebibytes(status.disk_bytes),
+                                           Mebibytes(status.quota_bytes), 100 * used);
+  const std::string next = "compact, delete what is not needed, or raise --quota-backend-bytes";
+  if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + ": writes are refused", next);
+  if (used >= kQuotaWarning) return Add(Finding::WARNING, "quota", measured_.self, text, next);
+  if (used >= kQuotaNote) return Add(Finding::NOTE, "quota", measured_.self, text, next);
+  Add(Finding::OK, "quota", measured_.self, text);
+}
+
+void Findings::JudgeAlarms() {
+  for (const etcdserverpb::AlarmMember& alarm : measured_.alarms) {
+    const raft::NodeId member(alarm.memberid());
+    const bool corrupt = alarm.alarm() == etcdserverpb::AlarmType::CORRUPT;
+    Add(Finding::CRITICAL, "alarm", member,
+        absl::StrCat("alarm ", AlarmType_Name(alarm.alarm()), " of ", NameOf(measured_, member),
+                     corrupt ? ": its state differs from the others'" : ": the cluster takes no writes"),
+        corrupt ? "see that member's log; replace it if it is not rebuilt by itself"
+                : "make room (compact, delete, or a larger quota or disk), then `cairn alarm disarm`");
+  }
+  if (measured_.alarms.empty()) Add(Finding::OK, "alarm", {}, "no alarms");
+}
+
+void Findings::JudgeIntegrity() {
+  const IntegrityStatus& integrity = measured_.integrity;
+  bool all_well = true;
+  if (integrity.writes_stopped) {
+    all_well = false;
+    Add(Finding::CRITICAL, "integrity", {},
+        "the members' states differ and no majority agrees: nobody takes writes",
+        "stop all members, compare their data with `cairn verify`, and go on with one of them: `cairn "
+        "recover`");
+  }
+  if (!integrity.quarantine.empty()) {
+    all_well = false;
+    Add(Finding::CRITICAL, "integrity", measured_.self,
+        absl::StrCat("this member serves nothing until its state has been replaced: ", integrity.quarantine),
+        "wait until it has been rebuilt from another member; replace it if that does not come about");
+  }
+  for (const raft::NodeId member : integrity.diverged) {
+    all_well = false;
+    Add(Finding::CRITICAL, "integrity", member,
+        absl::StrCat("the state of ", NameOf(measured_, member), " differs from the majority's"),
+        "see its log; replace it if it is not rebuilt by itself, and test its memory and disk");
+  }
+  const ScanReport& scan = integrity.scan;
+  if (!scan.damage.ok()) {
+    all_well = false;
+    Add(Finding::CRITICAL, "integrity", measured_.self,
+        absl::StrCat("reading everything stored found damage: ", std::string(scan.damage.message())),
+        "it is rebuilt from the others by itself; a single member: restore a backup made before, or copy "
+        "the keys that can still be read to another cluster");
+  }
+  if (!all_well) return;
+  std::string text =
+      absl::StrCat("a majority agrees with this member up to index ", integrity.agreed_index.value());
+  if (scan.passes == 0) {
+    absl::StrAppend(&text, "; what it has stored has not been read through yet");
+  } else {
+    absl::StrAppend(&text, "; what it has stored was read through ", absl::FormatTime(scan.ended_at),
+                    " without finding damage: ", scan.events, " events, ", scan.bytes, " bytes, ",
+                    scan.log_entries, " entries of the log");
+  }
+  Add(Finding::OK, "integrity", {}, text);
+}
+
+}  // namespace
+
+std::vector<Finding> Diagnose(const Measurements& measured) {
+  Findings findings(measured);
+  findings.JudgeQuorum();
+  findings.JudgePeers();
+  findings.JudgeProgress();
+  findings.JudgeSyncs();
+  findings.JudgeDiskSpace();
+  findings.JudgeQuota();
+  findings.JudgeAlarms();
+  findings.JudgeIntegrity();
+  return std::move(findings).Sorted();
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,27 @@
+// /v1/config/…: the configuration's API (proto/cairn/v1/config.proto) over HTTP and JSON. Of each call a POST
+// takes the request message; those that read can also be asked by GET with a query (those of `client` and
+// `read` stand beside the other parameters). docs/openapi/config.yaml describes every path.
+//
+//   POST, GET get list describe history release diff draft rollout clients
+//   POST      edit-draft discard-draft publish rollback set-retention delete promote-rollout abort-rollout
+//             report
+//   GET       watch: server-sent events (config_events.h)
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_
+#define CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_
+
+#include <cstddef>
+
+#include "server/services/config/config.h"
+#include "server/wire/http/http_router.h"
+
+namespace cairn::server {
+
+// `config` outlives the router. `max_request_bytes` is what a command may have; a body that brings items may
+// be three times that, for JSON escapes what is no plain text.
+void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request_bytes);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_

@@ -1,0 +1,259 @@
+#include <algorithm>
+#include <map>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
+#include "common/names/limits.h"
+#include "common/utf8.h"
+#include "server/api/consul/consul_checks.h"
+#include "server/api/consul/consul_door.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+using cairn::v1::InstanceState;
+
+constexpr size_t kMaxCheckHints = 100'000;
+
+// Consul takes any output of a check, and what is said of a check must not cost its service the TTL: what the
+// registry has no notes of, control characters and bytes that are no text, is replaced, the rest cut off.
+std::string NoteOf(std::string_view output) {
+  std::string note;
+  while (!output.empty()) {
+    const size_t length = Utf8Length(output);
+    std::string_view shown = length == 0 ? "?" : output.substr(0, length);
+    if (absl::ascii_iscntrl(static_cast<unsigned char>(shown[0]))) shown = " ";
+    if (note.size() + shown.size() > registry_limits::kNoteBytes) break;
+    note.append(shown);
+    output.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return note;
+}
+
+}  // namespace
+
+// --- Reports ---
+
+void ConsulDoor::Report(const std::string& node, const std::string& check, InstanceState state,
+                        const std::string& note, int tries, HttpReply reply) {
+  const auto hint = checks_.find({node, check});
+  if (hint == checks_.end()) {
+    WhenCurrent([self = shared_from_this(), node, check, state, note, tries,
+                 reply = std::move(reply)](absl::Status status) mutable {
+      if (!status.ok()) return reply(ConsulError(status));
+      Instances found = self->WithCheck(node, check);
+      std::erase_if(found, [&](const Instance& i) { return !ReportedCheck(check, i).has_value(); });
+      if (found.empty()) return reply(ConsulError(UnknownConsulCheck(check)));
+      // Other doors' instances have checks of the same names.
+      const auto newest = std::max_element(
+          found.begin(), found.end(),
+          [](const Instance& a, const Instance& b) { return a.generation() < b.generation(); });
+      if (self->checks_.size() >= kMaxCheckHints) self->checks_.clear();
+      Reported& known = self->checks_[{node, check}];
+      known.check = *ReportedCheck(check, *newest);
+      known.instance.set_namespace_(newest->namespace_());
+      known.instance.set_service(newest->service());
+      known.instance.set_id(newest->id());
+      known.instance.set_generation(newest->generation());
+      self->Report(node, check, state, note, tries, std::move(reply));
+    });
+    return;
+  }
+  cairn::v1::HeartbeatRequest call;
+  cairn::v1::Heartbeat* beat = call.add_heartbeats();
+  *beat->mutable_instance() = hint->second.instance;
+  beat->set_check(hint->second.check);
+  beat->set_state(state);
+  beat->set_note(NoteOf(note));
+  options_.registry->Heartbeat(
+      std::move(call), [self = shared_from_this(), node, check, state, note, tries,
+                        reply = std::move(reply)](absl::StatusOr<cairn::v1::HeartbeatResponse> done) mutable {
+        if (!done.ok()) return reply(ConsulError(done.status()));
+        if (done->not_found().empty()) return reply(ConsulDone());
+        self->checks_.erase({node, check});
+        if (tries <= 1) return reply(ConsulError(UnknownConsulCheck(check)));
+        self->Report(node, check, state, note, tries - 1, std::move(reply));
+      });
+}
+
+// --- Maintenance ---
+
+void ConsulDoor::SetStates(Instances instances, InstanceState state, const std::string& note, Finished done) {
+  if (instances.empty()) return done(absl::OkStatus());
+  cairn::v1::SetStatusRequest call;
+  call.mutable_instance()->set_service(instances.back().service());
+  call.mutable_instance()->set_id(instances.back().id());
+  call.set_state(state);
+  call.set_note(note);
+  instances.pop_back();
+  options_.registry->SetStatus(
+      std::move(call), [self = shared_from_this(), instances = std::move(instances), state, note,
+                        done = std::move(done)](absl::StatusOr<cairn::v1::SetStatusResponse> set) mutable {
+        if (!set.ok() && !absl::IsNotFound(set.status())) return done(set.status());
+        self->SetStates(std::move(instances), state, note, std::move(done));
+      });
+}
+
+void ConsulDoor::MaintainService(const Instance& instance, bool on, const std::string& reason,
+                                 HttpReply reply) {
+  std::string note = reason.empty() ? "Maintenance mode is enabled for this service" : NoteOf(reason);
+  if (!on) note = MaintenanceOf(NodeOf(instance));  // which goes on
+  const InstanceState state =
+      note.empty() ? cairn::v1::INSTANCE_STATE_UNSPECIFIED : cairn::v1::INSTANCE_STATE_CRITICAL;
+  SetStates({instance}, state, note, ReplyToConsul(std::move(reply)));
+}
+
+std::string ConsulDoor::MaintenanceOf(const std::string& node) const {
+  std::string note;
+  options_.registry->VisitNode(kConsulNodes, node, [&note](const Instance& own) {
+    note = NodeMaintenanceOf(own);
+    return false;
+  });
+  return note;
+}
+
+void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::string& reason, HttpReply reply) {
+  std::string note;
+  if (on) note = NoteOf(std::string(kNodeMaintenance) + (reason.empty() ? "" : ": " + reason));
+  const auto change = [node, note](const Instances& known) -> absl::StatusOr<Instance> {
+    if (known.empty() && note.empty()) return absl::NotFoundError("the node is in no maintenance");
+    Instance own = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
+    SetNodeMaintenance(note, &own);
+    return own;
+  };
+  // Before its services, so that one that registers meanwhile is not passed over.
+  ChangeInstance(
+      {kConsulNodes, node.node, InstanceIdOf(node.node, "")}, change, kMostTries,
+      [self = shared_from_this(), node = node.node, on, note,
+       done = ReplyToConsul(std::move(reply))](absl::StatusOr<Instance> own) mutable {
+        if (!own.ok() && (on || !absl::IsNotFound(own.status()))) return done(own.status());
+        Instances services = self->ServicesOf(node);
+        std::erase_if(services,
+                      [on](const Instance& i) { return on ? IsSetByHand(i) : !IsInNodeMaintenance(i); });
+        self->SetStates(std::move(services),
+                        on ? cairn::v1::INSTANCE_STATE_CRITICAL : cairn::v1::INSTANCE_STATE_UNSPECIFIED, note,
+                        [self, own = std::move(own), done = std::move(done)](absl::Status status) mutable {
+                          if (!status.ok() || !own.ok()) return done(status);
+                          self->RemoveIfBare(*own, std::move(done));
+                        });
+      });
+}
+
+// --- Routes ---
+
+void ConsulDoor::AddAgent(HttpRouter& router) {
+  const auto self = shared_from_this();
+  router.Add("PUT", "/v1/agent/service/register", [self](const HttpRequest& request, HttpReply reply) {
+    self->RegisterService(request, std::move(reply));
+  });
+  router.Add("PUT", "/v1/agent/check/register", [self](const HttpRequest& request, HttpReply reply) {
+    self->RegisterCheck(request, std::move(reply));
+  });
+  router.Add("PUT", "/v1/catalog/register", [self](const HttpRequest& request, HttpReply reply) {
+    self->RegisterCatalog(request, std::move(reply));
+  });
+  router.Add("PUT", "/v1/catalog/deregister", [self](const HttpRequest& request, HttpReply reply) {
+    self->DeregisterCatalog(request, std::move(reply));
+  });
+
+  // What acts on one service of the caller's: finds it first.
+  using Act = std::function<void(const HttpRequest&, const Instance&, HttpReply)>;
+  const auto on_service = [self](const Act& act) {
+    return [self, act](const HttpRequest& request, HttpReply reply) {
+      self->WhenCurrent([self, act, request, reply = std::move(reply)](absl::Status status) mutable {
+        if (!status.ok()) return reply(ConsulError(status));
+        const std::string node = self->CallerOf(request).node;
+        Instances found = self->ServicesOf(node);
+        std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != request.below; });
+        if (found.empty()) return reply(ConsulError(UnknownConsulService(request.below)));
+        act(request, found[0], std::move(reply));
+      });
+    };
+  };
+  const HttpHandler deregister =
+      on_service([self](const HttpRequest&, const Instance& instance, HttpReply reply) {
+        self->RemoveInstances({instance}, ReplyToConsul(std::move(reply)));
+      });
+  const auto maintain = [](const HttpRequest& request, bool* on, std::string* reason) {
+    const std::string* enable = request.Query("enable");
+    if (enable == nullptr || !absl::SimpleAtob(*enable, on)) return false;
+    if (const std::string* why = request.Query("reason")) *reason = *why;
+    return true;
+  };
+  router.Add(
+      "PUT", "/v1/agent/service/maintenance/*",
+      on_service([self, maintain](const HttpRequest& request, const Instance& instance, HttpReply reply) {
+        bool on = false;
+        std::string reason;
+        if (!maintain(request, &on, &reason)) {
+          return reply(HttpResponse::Text(400, "Missing value for enable\n"));
+        }
+        self->MaintainService(instance, on, reason, std::move(reply));
+      }));
+  router.Add("PUT", "/v1/agent/maintenance", [self, maintain](const HttpRequest& request, HttpReply reply) {
+    bool on = false;
+    std::string reason;
+    if (!maintain(request, &on, &reason)) return reply(HttpResponse::Text(400, "Missing value for enable\n"));
+    self->MaintainNode(self->CallerOf(request), on, reason, std::move(reply));
+  });
+
+  const HttpHandler remove_check = [self](const HttpRequest& request, HttpReply reply) {
+    self->RemoveCheck(self->CallerOf(request).node, request.below, ReplyToConsul(std::move(reply)));
+  };
+  const auto report = [self](InstanceState state) -> HttpHandler {
+    return [self, state](const HttpRequest& request, HttpReply reply) {
+      const std::string* note = request.Query("note");
+      self->Report(self->CallerOf(request).node, request.below, state, note == nullptr ? "" : *note,
+                   kMostTries, std::move(reply));
+    };
+  };
+  // Older clients GET where Consul now wants PUT.
+  for (const char* method : {"PUT", "GET"}) {
+    router.Add(method, "/v1/agent/service/deregister/*", deregister);
+    router.Add(method, "/v1/agent/check/deregister/*", remove_check);
+    router.Add(method, "/v1/agent/check/pass/*", report(cairn::v1::INSTANCE_STATE_PASSING));
+    router.Add(method, "/v1/agent/check/warn/*", report(cairn::v1::INSTANCE_STATE_WARNING));
+    router.Add(method, "/v1/agent/check/fail/*", report(cairn::v1::INSTANCE_STATE_CRITICAL));
+  }
+  router.Add("PUT", "/v1/agent/check/update/*", [self](const HttpRequest& request, HttpReply reply) {
+    const auto body = ParseConsulObject(request.body);
+    if (!body) return reply(ConsulNoObject());
+    const auto state = ParseConsulStatus(ConsulTextOf(*body, "Status"));
+    if (!state) return reply(HttpResponse::Text(400, "Status is passing, warning or critical\n"));
+    self->Report(self->CallerOf(request).node, request.below, *state, ConsulTextOf(*body, "Output"),
+                 kMostTries, std::move(reply));
+  });
+
+  const Instance sample = SampleOfConsul();
+  AddRead(router, "/v1/agent/services", {.of_caller = true, .sample = AgentServiceJson(sample)},
+          [self](const HttpRequest& request, const ConsulFilter& filter) {
+            std::map<std::string, Json> services;
+            for (const Instance& i : self->ServicesOf(self->CallerOf(request).node)) {
+              Json service = AgentServiceJson(i);
+              if (filter.Takes(service)) services[ServiceIdOf(i)] = std::move(service);
+            }
+            return ConsulObjectOf(services);
+          });
+  AddRead(router, "/v1/agent/checks",
+          {.of_caller = true, .nodes = NodesRead::kAll, .sample = ChecksJson(sample).front()},
+          [self](const HttpRequest& request, const ConsulFilter& filter) {
+            const std::string node = self->CallerOf(request).node;
+            std::map<std::string, Json> checks;
+            Instances all = self->ServicesOf(node);
+            for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) all.push_back(std::move(own));
+            for (const Instance& i : all) {
+              for (Json& check : ChecksJson(i)) {
+                const std::string id = check["CheckID"].get<std::string>();
+                if (filter.Takes(check)) checks[id] = std::move(check);
+              }
+            }
+            return ConsulObjectOf(checks);
+          });
+}
+
+}  // namespace cairn::server

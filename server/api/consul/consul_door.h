@@ -1,0 +1,186 @@
+// Consul's HTTP API over the registry: agent, catalog, health, status, events (docs/http.md lists the paths).
+// Every member is the agent of everybody: a node is a caller's address (consul_instance.h).
+//
+// Reads are linearizable; while there is no quorum they answer with what this member has and say so
+// (X-Consul-KnownLeader: false, X-Consul-LastContact), unless ?consistent is asked for. ?stale answers so
+// always. A blocking query (?index=N&wait=T) waits until what was asked for has changed after revision N;
+// changes elsewhere do not wake it. What was asked for includes the checks of the nodes that are shown.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      shared by the handlers that AddTo adds; what it was given outlives the router.
+#ifndef CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_
+#define CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server/api/consul/answer_cache.h"
+#include "server/api/consul/consul_filter.h"
+#include "server/api/consul/consul_instance.h"
+#include "server/api/consul/consul_query.h"
+#include "server/core/kernel/kernel.h"
+#include "server/loop/ports.h"
+#include "server/services/registry/registry.h"
+#include "server/wire/http/http_router.h"
+
+namespace cairn::server {
+
+struct ConsulDoorOptions {
+  Registry* registry = nullptr;
+  Random* random = nullptr;
+  Loop* loop = nullptr;
+  raft::NodeId self;
+  std::string name;     // of this member
+  std::string address;  // MemberAddress
+  // Kernel's.
+  std::function<std::vector<MemberInfo>()> members;
+  std::function<raft::NodeId()> leader;
+  // None has been known for so long that a linearizable read would only run out of time.
+  std::function<bool()> leader_is_lost;
+  // Held replies; one more is refused with 429.
+  size_t max_blocking = 4'000;
+};
+
+class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
+ public:
+  explicit ConsulDoor(const ConsulDoorOptions& options) : options_(options) {}
+
+  // May be called for several ports.
+  void AddTo(HttpRouter& router);
+
+ private:
+  using Instance = cairn::v1::Instance;
+  using Instances = std::vector<Instance>;
+  using Finished = absl::AnyInvocable<void(absl::Status)>;
+  using Change = std::function<absl::StatusOr<Instance>(const Instances& known)>;
+  using Changed = absl::AnyInvocable<void(absl::StatusOr<Instance> registered)>;
+  using Json = ConsulJson;
+  using Render = std::function<Json(const HttpRequest& request, const ConsulFilter& filter)>;
+  // Whose nodes' checks an answer depends on.
+  enum class NodesRead { kNone, kOfService, kAll };
+  struct ReadKind {
+    bool one_service = false;  // the path's rest names it; otherwise the answer depends on all
+    bool of_caller = false;    // the answer is about the caller's node
+    NodesRead nodes = NodesRead::kNone;
+    Json sample;  // of an entry, for ConsulFilter
+  };
+  // Where an instance is: a service's, or a node's own (consul_instance.h).
+  struct Place {
+    std::string name_space;
+    std::string node;
+    std::string id;
+    std::string service = "";  // empty: whichever has the id
+  };
+  // A check that is reported.
+  struct Reported {
+    cairn::v1::InstanceId instance;
+    std::string check;  // as heartbeats name it
+  };
+  struct Read;
+  class Held;
+  // A read whose answer may be given.
+  struct Due {
+    std::shared_ptr<Read> read;
+    cairn::v1::RegistryHeader header;
+    bool stale = false;
+    HttpReply reply;
+  };
+
+  ConsulCaller CallerOf(const HttpRequest& request) const {
+    return server::CallerOf(request.peer, options_.address);
+  }
+
+  // --- Reads (consul_reads.cc) ---
+  void AddReads(HttpRouter& router);
+  void AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render);
+  void BeginRead(const HttpRequest& request, const ReadKind& kind, const Render& render, HttpReply reply);
+  void Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale);
+  bool IsDegraded(const RegistryScope& scope) const;
+  // Gives answers in later turns of the loop, each of which does a little of them: one change may wake
+  // thousands, and the loop has elections to keep.
+  void AnswerInTurn(Due due);
+  void PostAnswers();
+  void AnswerSome();
+  HttpResponse Respond(const Read& read, const cairn::v1::RegistryHeader& header);
+  // The revision of the last change of what the answer depends on.
+  storage::Revision IndexOf(const Read& read);
+  storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);
+
+  // --- What is registered (consul_registration.cc) ---
+  void RegisterService(const HttpRequest& request, HttpReply reply);
+  void RegisterCheck(const HttpRequest& request, HttpReply reply);
+  void RegisterCatalog(const HttpRequest& request, HttpReply reply);
+  void DeregisterCatalog(const HttpRequest& request, HttpReply reply);
+  // Replaces what the node has under that ID, of any service.
+  void RegisterInstance(Instance instance, bool keep_checks, Finished done);
+  // The service has registered anew: the life that was to end is over.
+  void EndDrain(const Instance& instance, Finished done);
+  // Of a change of an instance that others change at the same time: each time one of them has got on.
+  static constexpr int kMostTries = 100;
+  // Registers what `change` makes of the instances that are known by the id (of several services at worst),
+  // and begins again when somebody else was faster. Touches no other instance, and none at all when nothing
+  // would change: as in Consul, whoever waits for a change is left to wait.
+  void ChangeInstance(const Place& place, const Change& change, int tries, Changed done);
+  // Whether the registration of `wanted` would be no change. When in doubt it is one.
+  bool IsRegistered(const Instance& wanted, const Instances& known) const;
+  // As in Consul a node has one check of an id, and one service: whatever had those of `owner`, which has
+  // just been registered, loses them. A service whose ID was taken goes; a check whose id was taken goes on
+  // under another. A service whose node is in maintenance is so, too.
+  void TakeNames(const Instance& owner, bool takes_service_id, Finished done);
+  void RenameChecks(const Instance& owner, Instances instances, Finished done);
+  void RemoveInstances(Instances instances, Finished done);
+  void RemoveCheck(const std::string& node, const std::string& check, Finished done);
+  // A node's own instance, once there is nothing more to be kept in it.
+  void RemoveIfBare(const Instance& instance, Finished done);
+  // Calls back when this member's view is current, or why it cannot be.
+  void WhenCurrent(absl::AnyInvocable<void(absl::Status)> done);
+  Instances Find(const RegistryScope& scope, const std::function<bool(const Instance&)>& wanted) const;
+  // The services of the node. What acts on one node looks at no other: thousands may ask at the same time.
+  Instances ServicesOf(const std::string& node) const;
+  // What of the node has the check: services, or the node itself.
+  Instances WithCheck(const std::string& node, const std::string& check) const;
+
+  // --- The agent (consul_agent.cc) ---
+  void AddAgent(HttpRouter& router);
+  // Sets them by hand; UNSPECIFIED: no more.
+  void SetStates(Instances instances, cairn::v1::InstanceState state, const std::string& note, Finished done);
+  void MaintainService(const Instance& instance, bool on, const std::string& reason, HttpReply reply);
+  // Takes out what is in use, and puts back only that.
+  void MaintainNode(const ConsulCaller& node, bool on, const std::string& reason, HttpReply reply);
+  // The note of the node's maintenance; empty: it is in none.
+  std::string MaintenanceOf(const std::string& node) const;
+  // agent/check/pass and the like.
+  void Report(const std::string& node, const std::string& check, cairn::v1::InstanceState state,
+              const std::string& note, int tries, HttpReply reply);
+
+  // --- Status, members, events (consul_status.cc) ---
+  void AddStatus(HttpRouter& router);
+  Json MemberJson(const MemberInfo& member) const;
+
+  const ConsulDoorOptions options_;
+  size_t blocking_ = 0;
+  AnswerCache answers_;
+  std::deque<Due> due_;
+  bool answering_ = false;  // AnswerSome is posted, or runs
+  // By service, as last looked up: all who wait for it ask each time the check of any node has changed.
+  // Bounded.
+  struct NodesChanged {
+    storage::Revision service, nodes;  // what it was looked up at
+    storage::Revision at;
+  };
+  std::map<std::string, NodesChanged> nodes_changed_;
+  // Node and check → where it is, as last found: reports need not look through all instances. A hint: checks
+  // come and go with a registration, so with the generation the registry answers NOT_FOUND when it is out of
+  // date. Bounded.
+  std::map<std::pair<std::string, std::string>, Reported> checks_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_

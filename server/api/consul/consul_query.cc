@@ -1,0 +1,146 @@
+#include "server/api/consul/consul_query.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr absl::Duration kDefaultWait = absl::Minutes(5);
+constexpr absl::Duration kMaxWait = absl::Minutes(10);
+constexpr int64_t kJitterPart = 16;  // of the wait, so that clients do not all come back at once
+
+// What the answer does not show is refused rather than left out in silence.
+std::optional<HttpResponse> RefuseUnknown(const HttpRequest& request) {
+  static constexpr std::string_view kNotServed[] = {"node-meta", "partition", "peer"};
+  for (const std::string_view name : kNotServed) {
+    const std::string* value = request.Query(name);
+    if (value != nullptr && !value->empty()) {
+      return HttpResponse::Text(400, "?" + std::string(name) + " is not served: leave it out\n");
+    }
+  }
+  const std::string* name_space = request.Query("ns");
+  if (name_space != nullptr && *name_space != "default" && !name_space->empty()) {
+    return HttpResponse::Text(400, "there is no namespace but default here\n");
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool HasQuery(const HttpRequest& request, std::string_view name) { return request.Query(name) != nullptr; }
+
+ConsulJson ParseConsulJson(const std::string& body) {
+  constexpr ptrdiff_t kMostFields = 4'096;  // each name is compared with all before it
+  if (std::count(body.begin(), body.end(), ':') > kMostFields) {
+    return ConsulJson(ConsulJson::value_t::discarded);
+  }
+  return ConsulJson::parse(body, nullptr, /*allow_exceptions=*/false);
+}
+
+std::optional<ConsulJson> ParseConsulObject(const std::string& body) {
+  ConsulJson json = ParseConsulJson(body);
+  if (!json.is_object()) return std::nullopt;
+  return json;
+}
+
+HttpResponse ConsulNoObject() {
+  return HttpResponse::Text(400, "Request decode failed: a JSON object is wanted\n");
+}
+
+std::string ConsulTextOf(const ConsulJson& object, std::string_view name) {
+  const ConsulJson* field = FindField(object, name);
+  return field != nullptr && field->is_string() ? field->get<std::string>() : std::string();
+}
+
+std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, Random& random, ConsulQuery* query) {
+  if (auto refused = RefuseDatacenter(request)) return refused;
+  if (auto refused = RefuseUnknown(request)) return refused;
+  query->stale = HasQuery(request, "stale");
+  query->consistent = HasQuery(request, "consistent");
+  if (query->stale && query->consistent) {
+    return HttpResponse::Text(400, "Cannot specify ?stale with ?consistent, conflicting semantics.\n");
+  }
+  if (const std::string* text = request.Query("index"); text != nullptr && !text->empty()) {
+    if (!absl::SimpleAtoi(*text, &query->index) || query->index < 0) {
+      return HttpResponse::Text(400, "Invalid index\n");
+    }
+  }
+  if (const std::string* text = request.Query("filter")) query->filter = *text;
+  query->wait = kDefaultWait;
+  if (const std::string* text = request.Query("wait"); text != nullptr && !text->empty()) {
+    const absl::StatusOr<absl::Duration> given = ParseConsulDuration(*text);
+    if (!given.ok()) return HttpResponse::Text(400, "Invalid wait time\n");
+    if (*given > absl::ZeroDuration()) query->wait = std::min(*given, kMaxWait);
+  }
+  const int64_t jitter_ms = absl::ToInt64Milliseconds(query->wait) / kJitterPart;
+  query->wait += absl::Milliseconds(static_cast<int64_t>(random.Next() % (jitter_ms + 1)));
+  return std::nullopt;
+}
+
+void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms, HttpResponse* response) {
+  response->headers.emplace_back("X-Consul-Index", std::to_string(std::max<int64_t>(index.value(), 1)));
+  response->headers.emplace_back("X-Consul-KnownLeader", known_leader ? "true" : "false");
+  response->headers.emplace_back("X-Consul-LastContact", std::to_string(age_ms));
+}
+
+HttpResponse ConsulAnswer(const ConsulJson& json) {
+  HttpResponse response =
+      HttpResponse::Text(200, json.dump(-1, ' ', false, ConsulJson::error_handler_t::replace));
+  response.content_type = "application/json";
+  return response;
+}
+
+HttpResponse ConsulDone() {
+  HttpResponse response;
+  response.content_type = "";
+  return response;
+}
+
+HttpResponse ConsulError(const absl::Status& status) {
+  switch (status.code()) {
+    case absl::StatusCode::kInvalidArgument:
+      return HttpResponse::Text(400, absl::StrCat(status.message(), "\n"));
+    case absl::StatusCode::kNotFound:
+      return HttpResponse::Text(404, absl::StrCat(status.message(), "\n"));
+    case absl::StatusCode::kResourceExhausted:
+      return HttpResponse::Text(429, absl::StrCat(status.message(), "\n"));
+    case absl::StatusCode::kUnavailable:
+      return HttpResponse::Text(500, absl::StrCat("No cluster leader: ", status.message(), "\n"));
+    default:
+      return HttpResponse::Text(500, absl::StrCat(status.message(), "\n"));
+  }
+}
+
+absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply) {
+  return [reply = std::move(reply)](absl::Status status) mutable {
+    reply(status.ok() ? ConsulDone() : ConsulError(status));
+  };
+}
+
+absl::Status UnknownConsulCheck(const std::string& check) {
+  return absl::NotFoundError("Unknown check ID \"" + check +
+                             "\". Ensure that the check ID is passed, not the check name.");
+}
+
+absl::Status UnknownConsulService(const std::string& id) {
+  return absl::NotFoundError("Unknown service ID \"" + id +
+                             "\". Ensure that the service ID is passed, not the service name.");
+}
+
+absl::Status ConsulStatusOf(ClientError error) {
+  const ErrorInfo& info = InfoOf(error);
+  return absl::Status(static_cast<absl::StatusCode>(info.code), std::string(info.text));
+}
+
+std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request) {
+  const std::string* dc = request.Query("dc");
+  if (dc == nullptr || dc->empty() || *dc == kConsulDatacenter) return std::nullopt;
+  return HttpResponse::Text(500, "No path to datacenter\n");
+}
+
+}  // namespace cairn::server

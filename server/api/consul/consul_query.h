@@ -1,0 +1,65 @@
+// What all reads of Consul's API may be asked with: consistency, and a blocking query's index and wait.
+//
+// Thread safety: free functions.
+#ifndef CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_
+#define CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "proto/errors.h"
+#include "server/api/consul/consul_instance.h"
+#include "server/loop/ports.h"
+#include "server/wire/http/http_message.h"
+#include "server/wire/http/http_reply.h"
+#include "storage/ports/types.h"
+
+namespace cairn::server {
+
+struct ConsulQuery {
+  bool stale = false;
+  bool consistent = false;
+  int64_t index = 0;    // wait for a change after it; 0: answer at once
+  absl::Duration wait;  // at most, with the jitter
+  std::string filter;   // for ConsulFilter; empty: none
+};
+
+// The answer, where the query is wrong or asks for what is not served.
+std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, Random& random, ConsulQuery* query);
+
+// Whether the parameter is there, whatever its value.
+bool HasQuery(const HttpRequest& request, std::string_view name);
+
+// nullopt: the body is no JSON object; ConsulNoObject says so.
+std::optional<ConsulJson> ParseConsulObject(const std::string& body);
+// Discarded: it is no JSON, or has more fields than any request.
+ConsulJson ParseConsulJson(const std::string& body);
+HttpResponse ConsulNoObject();
+// Of a field, whatever the case of its name; empty: it is not there, or no text.
+std::string ConsulTextOf(const ConsulJson& object, std::string_view name);
+
+// X-Consul-Index, -KnownLeader, -LastContact.
+void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms, HttpResponse* response);
+
+// --- Answers ---
+
+HttpResponse ConsulAnswer(const ConsulJson& json);
+HttpResponse ConsulDone();  // without a body
+HttpResponse ConsulError(const absl::Status& status);
+// Answers without a body, or with the error.
+absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply);
+absl::Status UnknownConsulCheck(const std::string& check);
+absl::Status UnknownConsulService(const std::string& id);
+// What the kernel or the store answered, for ConsulError.
+absl::Status ConsulStatusOf(ClientError error);
+// nullopt: the request's `dc` is ours.
+std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_

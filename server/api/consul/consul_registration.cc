@@ -1,0 +1,352 @@
+// What Consul's clients register and deregister: services, checks, and by the catalog both for other nodes.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/names/limits.h"
+#include "google/protobuf/util/message_differencer.h"
+#include "server/api/consul/consul_checks.h"
+#include "server/api/consul/consul_door.h"
+
+namespace cairn::server {
+namespace {
+
+// Somebody else has registered or removed the instance meanwhile.
+bool IsChanged(const cairn::v1::RegisterResult& result) {
+  const auto code = static_cast<absl::StatusCode>(result.code());
+  return code == absl::StatusCode::kNotFound || code == absl::StatusCode::kFailedPrecondition;
+}
+
+}  // namespace
+
+void ConsulDoor::WhenCurrent(absl::AnyInvocable<void(absl::Status)> done) {
+  options_.registry->Barrier(
+      {}, [done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+        done(header.status());
+      });
+}
+
+ConsulDoor::Instances ConsulDoor::Find(const RegistryScope& scope,
+                                       const std::function<bool(const Instance&)>& wanted) const {
+  Instances found;
+  options_.registry->Visit(scope, [&](const Instance& instance) {
+    if (wanted == nullptr || wanted(instance)) found.push_back(instance);
+    return true;
+  });
+  return found;
+}
+
+ConsulDoor::Instances ConsulDoor::ServicesOf(const std::string& node) const {
+  Instances found;
+  options_.registry->VisitNode("default", node, [&](const Instance& instance) {
+    found.push_back(instance);
+    return true;
+  });
+  return found;
+}
+
+ConsulDoor::Instances ConsulDoor::WithCheck(const std::string& node, const std::string& check) const {
+  Instances found = ServicesOf(node);
+  std::erase_if(found, [&](const Instance& i) { return !HasCheck(check, i); });
+  for (Instance& own : Find({kConsulNodes, node}, [&](const Instance& i) { return HasCheck(check, i); }))
+    found.push_back(std::move(own));
+  return found;
+}
+
+// --- Changes of instances ---
+
+void ConsulDoor::RegisterInstance(Instance instance, bool keep_checks, Finished done) {
+  const Place place{"default", NodeOf(instance), instance.id()};
+  const auto change = [instance = std::move(instance), keep_checks](const Instances& known) {
+    Instance changed = instance;
+    for (const Instance& one : known) {
+      if (one.service() != changed.service()) continue;
+      if (keep_checks) KeepChecks(one, &changed);
+      changed.set_draining(one.draining());    // for EndDrain
+      changed.set_set_state(one.set_state());  // for TakeNames
+    }
+    return changed;
+  };
+  ChangeInstance(
+      place, change, kMostTries,
+      [self = shared_from_this(), done = std::move(done)](absl::StatusOr<Instance> registered) mutable {
+        if (!registered.ok()) return done(registered.status());
+        self->EndDrain(*registered,
+                       [self, registered = *registered, done = std::move(done)](absl::Status status) mutable {
+                         if (!status.ok()) return done(status);
+                         self->TakeNames(registered, /*takes_service_id=*/true, std::move(done));
+                       });
+      });
+}
+
+void ConsulDoor::EndDrain(const Instance& instance, Finished done) {
+  if (!instance.draining()) return done(absl::OkStatus());
+  cairn::v1::DrainRequest call;
+  call.mutable_instance()->set_service(instance.service());
+  call.mutable_instance()->set_id(instance.id());
+  call.mutable_instance()->set_generation(instance.generation());
+  call.set_cancel(true);
+  options_.registry->Drain(
+      std::move(call), [done = std::move(done)](absl::StatusOr<cairn::v1::DrainResponse> ended) mutable {
+        // One that somebody has registered or removed meanwhile is as that says.
+        const bool is_changed =
+            absl::IsNotFound(ended.status()) || absl::IsFailedPrecondition(ended.status());
+        done(is_changed ? absl::OkStatus() : ended.status());
+      });
+}
+
+void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tries, Changed done) {
+  WhenCurrent([self = shared_from_this(), place, change, tries,
+               done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(status);
+    Instances known;
+    self->options_.registry->VisitNode(place.name_space, place.node, [&](const Instance& one) {
+      const bool is_meant = place.service.empty() || one.service() == place.service;
+      if (is_meant && one.id() == place.id) known.push_back(one);
+      return true;
+    });
+    absl::StatusOr<Instance> changed = change(known);
+    if (!changed.ok()) return done(changed.status());
+    if (self->IsRegistered(*changed, known)) return done(known[0]);
+    changed->clear_generation();
+    for (const Instance& one : known) {
+      if (one.service() == changed->service()) changed->set_generation(one.generation());
+    }
+    cairn::v1::RegisterRequest call;
+    call.set_if_unchanged(true);
+    *call.add_instances() = *changed;
+    self->options_.registry->Register(
+        std::move(call), [self, place, change, tries, changed = *std::move(changed), done = std::move(done)](
+                             absl::StatusOr<cairn::v1::RegisterResponse> registered) mutable {
+          if (!registered.ok()) return done(registered.status());
+          const cairn::v1::RegisterResult& result = registered->results(0);
+          if (result.code() == 0) {
+            changed.set_generation(result.generation());
+            return done(std::move(changed));
+          }
+          if (IsChanged(result) && tries > 1) {
+            return self->ChangeInstance(place, change, tries - 1, std::move(done));
+          }
+          done(absl::Status(static_cast<absl::StatusCode>(result.code()), result.error()));
+        });
+  });
+}
+
+bool ConsulDoor::IsRegistered(const Instance& wanted, const Instances& known) const {
+  if (known.size() != 1) return false;
+  const Instance& one = known[0];
+  // A registration ends a drain, takes back what was reported, and begins all TTLs anew.
+  const auto has_ttl = [](const cairn::v1::Check& check) { return check.has_ttl(); };
+  if (one.state() != cairn::v1::INSTANCE_STATE_PASSING || one.held() || IsSetByHand(one)) return false;
+  if (one.ttl_s() != 0 || std::any_of(one.checks().begin(), one.checks().end(), has_ttl)) return false;
+  Instance registered = OwnFieldsOf(one);
+  registered.set_generation(wanted.generation());
+  registered.set_namespace_(wanted.namespace_());  // may be left out there
+  if (!google::protobuf::util::MessageDifferencer::Equals(registered, wanted)) return false;
+  // A check's id that somebody else has, too, is about to be taken from one of them: from whom came first.
+  const std::vector<std::string> checks = SharedChecks(one, one);
+  return std::all_of(checks.begin(), checks.end(),
+                     [&](const std::string& check) { return WithCheck(NodeOf(one), check).size() == 1; });
+}
+
+void ConsulDoor::TakeNames(const Instance& owner, bool takes_service_id, Finished done) {
+  const std::string node = NodeOf(owner);
+  Instances moved;
+  Instances former;
+  const auto look = [&](const Instance& one) {
+    // Itself, or registered since: that takes the names from this one.
+    if (one.generation() >= owner.generation()) return true;
+    if (takes_service_id && one.id() == owner.id()) {
+      moved.push_back(one);
+    } else if (one.id().starts_with(node + "/") && !SharedChecks(owner, one).empty()) {
+      former.push_back(one);
+    }
+    return true;
+  };
+  for (const char* name_space : {"default", kConsulNodes}) {
+    options_.registry->VisitNode(name_space, node, look);
+  }
+  const bool is_set = owner.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  const std::string maintenance = MaintenanceOf(node);
+  if (takes_service_id && !maintenance.empty() && !is_set) {
+    done = [self = shared_from_this(), owner, maintenance,
+            done = std::move(done)](absl::Status status) mutable {
+      if (!status.ok()) return done(status);
+      self->SetStates({owner}, cairn::v1::INSTANCE_STATE_CRITICAL, maintenance, std::move(done));
+    };
+  }
+  RemoveInstances(std::move(moved), [self = shared_from_this(), owner, former = std::move(former),
+                                     done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(status);
+    self->RenameChecks(owner, std::move(former), std::move(done));
+  });
+}
+
+void ConsulDoor::RenameChecks(const Instance& owner, Instances instances, Finished done) {
+  if (instances.empty()) return done(absl::OkStatus());
+  cairn::v1::RegisterRequest call;
+  call.set_if_unchanged(true);
+  while (!instances.empty() && call.instances_size() < registry_limits::kRegistrations) {
+    const Instance& last = instances.back();
+    Instance renamed = OwnFieldsOf(last);
+    renamed.set_generation(last.generation());
+    for (const std::string& check : SharedChecks(owner, last)) RenameCheck(last, check, &renamed);
+    *call.add_instances() = std::move(renamed);
+    instances.pop_back();
+  }
+  // One that somebody has changed meanwhile is as that says.
+  options_.registry->Register(
+      std::move(call), [self = shared_from_this(), owner, instances = std::move(instances),
+                        done = std::move(done)](absl::StatusOr<cairn::v1::RegisterResponse> renamed) mutable {
+        if (!renamed.ok()) return done(renamed.status());
+        self->RenameChecks(owner, std::move(instances), std::move(done));
+      });
+}
+
+void ConsulDoor::RemoveInstances(Instances instances, Finished done) {
+  if (instances.empty()) return done(absl::OkStatus());
+  cairn::v1::DeregisterRequest call;
+  while (!instances.empty() && call.instances_size() < registry_limits::kRemovals) {
+    cairn::v1::InstanceId* id = call.add_instances();
+    id->set_namespace_(instances.back().namespace_());
+    id->set_service(instances.back().service());
+    id->set_id(instances.back().id());
+    id->set_generation(instances.back().generation());
+    instances.pop_back();
+  }
+  options_.registry->Deregister(
+      std::move(call), [self = shared_from_this(), instances = std::move(instances),
+                        done = std::move(done)](absl::StatusOr<cairn::v1::DeregisterResponse> gone) mutable {
+        if (!gone.ok()) return done(gone.status());
+        self->RemoveInstances(std::move(instances), std::move(done));
+      });
+}
+
+void ConsulDoor::RemoveCheck(const std::string& node, const std::string& check, Finished done) {
+  WhenCurrent([self = shared_from_this(), node, check, done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(status);
+    const Instances found = self->WithCheck(node, check);
+    if (found.empty()) return done(UnknownConsulCheck(check));
+    const Place place{found[0].namespace_(), node, found[0].id(), found[0].service()};
+    const auto change = [check](const Instances& known) -> absl::StatusOr<Instance> {
+      if (known.empty()) return UnknownConsulCheck(check);
+      Instance instance = OwnFieldsOf(known[0]);
+      if (!server::RemoveCheck(check, &instance)) return UnknownConsulCheck(check);
+      return instance;
+    };
+    self->ChangeInstance(place, change, kMostTries,
+                         [self, done = std::move(done)](absl::StatusOr<Instance> changed) mutable {
+                           if (!changed.ok()) return done(changed.status());
+                           self->RemoveIfBare(*changed, std::move(done));
+                         });
+  });
+}
+
+void ConsulDoor::RemoveIfBare(const Instance& instance, Finished done) {
+  const bool is_bare =
+      IsConsulNode(instance) && instance.checks().empty() && NodeMaintenanceOf(instance).empty();
+  if (!is_bare) return done(absl::OkStatus());
+  RemoveInstances({instance}, std::move(done));
+}
+
+// --- The agent's registrations ---
+
+void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
+  const auto body = ParseConsulObject(request.body);
+  if (!body) return reply(ConsulNoObject());
+  absl::StatusOr<Instance> instance = InstanceOfService(*body, CallerOf(request));
+  if (!instance.ok()) return reply(ConsulError(instance.status()));
+  const std::string* replace = request.Query("replace-existing-checks");
+  const bool keep_checks = replace == nullptr || *replace == "false";
+  RegisterInstance(*std::move(instance), keep_checks, ReplyToConsul(std::move(reply)));
+}
+
+void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
+  auto body = ParseConsulObject(request.body);
+  if (!body) return reply(ConsulNoObject());
+  const ConsulCaller node = CallerOf(request);
+  const std::string service_id = ConsulTextOf(*body, "ServiceID");
+  const bool of_node = service_id.empty();
+  const std::string name = ConsulTextOf(*body, "Name");
+  if (of_node && name.empty()) return reply(HttpResponse::Text(400, "Missing check name\n"));
+  // Not copied with the function: to copy one that is nested deeply takes much of the stack.
+  const auto check = std::make_shared<const ConsulJson>(std::move(*body));
+  const auto change = [=](const Instances& known) -> absl::StatusOr<Instance> {
+    if (known.empty() && !of_node) return UnknownConsulService(service_id);
+    Instance instance = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
+    const std::string default_id = name.empty() ? "service:" + service_id : name;
+    if (absl::Status added = AddCheck(*check, default_id, &instance); !added.ok()) return added;
+    // There is no service that it could take along.
+    if (of_node) instance.mutable_checks()->rbegin()->clear_remove_after_s();
+    return instance;
+  };
+  const Place place{of_node ? kConsulNodes : "default", node.node, InstanceIdOf(node.node, service_id)};
+  ChangeInstance(place, change, kMostTries,
+                 [self = shared_from_this(),
+                  done = ReplyToConsul(std::move(reply))](absl::StatusOr<Instance> changed) mutable {
+                   if (!changed.ok()) return done(changed.status());
+                   self->TakeNames(*changed, /*takes_service_id=*/false, std::move(done));
+                 });
+}
+
+// --- The catalog's ---
+
+void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
+  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  const auto body = ParseConsulObject(request.body);
+  if (!body) return reply(ConsulNoObject());
+  ConsulCaller node;
+  node.node = ConsulTextOf(*body, "Node");
+  node.address = ConsulTextOf(*body, "Address");
+  if (node.node.empty() || node.address.empty()) {
+    return reply(HttpResponse::Text(400, "Must provide node and address\n"));
+  }
+  if (node.node.find('/') != std::string::npos) {
+    return reply(HttpResponse::Text(400, "a node's name must not have a \"/\"\n"));
+  }
+  const ConsulJson* service = FindField(*body, "Service");
+  if (service == nullptr || FindField(*body, "Check") != nullptr || FindField(*body, "Checks") != nullptr) {
+    return reply(HttpResponse::Text(400,
+                                    "catalog/register takes nodes with a Service and without Check: checks "
+                                    "belong to agent/service/register\n"));
+  }
+  absl::StatusOr<Instance> instance = InstanceOfService(*service, node);
+  if (!instance.ok()) return reply(ConsulError(instance.status()));
+  RegisterInstance(*std::move(instance), /*keep_checks=*/true, ReplyToConsul(std::move(reply)));
+}
+
+void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) {
+  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  const auto body = ParseConsulObject(request.body);
+  if (!body) return reply(ConsulNoObject());
+  const std::string node = ConsulTextOf(*body, "Node");
+  const std::string service_id = ConsulTextOf(*body, "ServiceID");
+  const std::string check = ConsulTextOf(*body, "CheckID");
+  if (node.empty()) return reply(HttpResponse::Text(400, "Must provide node\n"));
+  // Without them the whole node goes, which is not meant by one that cannot be read.
+  for (const char* name : {"ServiceID", "CheckID"}) {
+    const ConsulJson* field = FindField(*body, name);
+    if (field == nullptr || field->is_string()) continue;
+    return reply(HttpResponse::Text(400, std::string("Request decode failed: ") + name + " is not a text\n"));
+  }
+  // What is not there is gone, as in Consul.
+  Finished done = [reply = std::move(reply)](absl::Status status) mutable {
+    reply(status.ok() || absl::IsNotFound(status) ? ConsulAnswer(true) : ConsulError(status));
+  };
+  if (service_id.empty() && !check.empty()) return RemoveCheck(node, check, std::move(done));
+  WhenCurrent(
+      [self = shared_from_this(), node, service_id, done = std::move(done)](absl::Status status) mutable {
+        if (!status.ok()) return done(status);
+        Instances found = self->ServicesOf(node);
+        if (service_id.empty()) {
+          for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
+        } else {
+          std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != service_id; });
+        }
+        self->RemoveInstances(std::move(found), std::move(done));
+      });
+}
+
+}  // namespace cairn::server

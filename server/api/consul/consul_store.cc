@@ -1,0 +1,35 @@
+#include "server/api/consul/consul_store.h"
+
+#include <utility>
+
+namespace cairn::server {
+
+void ConsulStore::AddTo(HttpRouter& router) {
+  AddKeys(router);
+  AddTxn(router);
+  AddSessions(router);
+}
+
+ConsulStoreStats ConsulStore::stats() const {
+  ConsulStoreStats stats;
+  stats.changes = changes_;
+  stats.renewals = renewals_;
+  stats.reads = reads_->reads();
+  stats.wakes = reads_->wakes();
+  stats.held_reads = reads_->blocking();
+  return stats;
+}
+
+void ConsulStore::Propose(internal::ConsulCommand command, Done done) {
+  ++changes_;
+  internal::Command proposed;
+  *proposed.mutable_consul() = std::move(command);
+  options_.kernel->Propose(std::move(proposed), [done = std::move(done)](storage::Result&& result) mutable {
+    if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
+    Result parsed;
+    if (!parsed.ParseFromString(result.body)) return done(absl::InternalError("the answer does not parse"));
+    done(std::move(parsed));
+  });
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,255 @@
+#include "server/api/consul/store_reads.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/errors.h"
+
+namespace cairn::server {
+
+using storage::Revision;
+
+namespace {
+constexpr absl::Duration kTellSlice = absl::Milliseconds(2);
+}  // namespace
+
+struct StoreReads::Read {
+  HttpRequest request;
+  ConsulQuery query;
+  Scopes scopes;
+  RenderRows render;
+  Question question;
+};
+
+// What a look has found, for all who asked.
+struct StoreReads::Answered {
+  absl::StatusOr<ConsulFound> found;
+  Asking left;  // who is not told yet
+  std::optional<HttpResponse> rendered;
+};
+
+// A read that waits for a change. Owned by its connection until it is answered.
+class StoreReads::Held final : public std::enable_shared_from_this<Held> {
+ public:
+  Held(std::shared_ptr<StoreReads> reads, std::shared_ptr<Read> read, HttpReply reply)
+      : reads_(std::move(reads)), read_(std::move(read)), reply_(std::move(reply)) {
+    ++reads_->blocking_;
+  }
+  ~Held() { Drop(); }
+
+  void Begin() {
+    const std::weak_ptr<Held> weak = weak_from_this();
+    reply_->WhenGone([self = shared_from_this()] { self->Drop(); });
+    // Before the first look, so that no change is missed.
+    wait_ = reads_->waits_.Add(read_->scopes, [weak] {
+      if (const auto self = weak.lock()) self->Look();
+    });
+    timer_ = reads_->options_.kernel->loop().After(read_->query.wait, [weak] {
+      if (const auto self = weak.lock()) self->OnTime();
+    });
+    Look();
+  }
+
+  const std::shared_ptr<Read>& read() const { return read_; }
+
+  void OnFound(Answered& answered) {
+    looking_ = false;
+    if (!reply_) return;
+    const absl::StatusOr<ConsulFound>& found = answered.found;
+    if (found.ok() && found->index <= Revision(read_->query.index) && !timed_out_) {
+      if (std::exchange(again_, false)) Look();
+      return;
+    }
+    HttpReply reply = *std::move(reply_);
+    Drop();
+    if (!answered.rendered) {
+      answered.rendered = Render(*read_, found);
+      if (found.ok()) answered.found->rows = {};
+    }
+    const bool is_last = answered.left.empty();
+    reply(reads_->Complete(is_last ? *std::move(answered.rendered) : *answered.rendered, found));
+  }
+
+ private:
+  void OnTime() {
+    timed_out_ = true;
+    Look();
+  }
+
+  void Look() {
+    if (!reply_) return;
+    again_ = looking_;
+    if (looking_) return;
+    looking_ = true;
+    reads_->Ask(shared_from_this());
+  }
+
+  void Drop() {
+    if (!std::exchange(dropped_, true)) --reads_->blocking_;
+    reply_.reset();
+    wait_.reset();
+    timer_.reset();
+  }
+
+  const std::shared_ptr<StoreReads> reads_;
+  const std::shared_ptr<Read> read_;
+  std::optional<HttpReply> reply_;
+  std::unique_ptr<ScopeWaits::Wait> wait_;
+  std::unique_ptr<Timer> timer_;
+  bool looking_ = false;
+  bool again_ = false;  // something changed meanwhile
+  bool timed_out_ = false;
+  bool dropped_ = false;
+};
+
+StoreReads::StoreReads(const ConsulStoreOptions& options)
+    : options_(options), waits_(options.kernel->loop()) {
+  options_.kernel->AddSystemListener(this);
+}
+
+StoreReads::~StoreReads() { options_.kernel->RemoveSystemListener(this); }
+
+void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply) {
+  auto read = std::make_shared<Read>();
+  if (auto refused = ParseConsulQuery(request, *options_.random, &read->query)) {
+    return reply(*std::move(refused));
+  }
+  if (!read->query.filter.empty()) {
+    return reply(HttpResponse::Text(400, "?filter is not served for keys and sessions: leave it out\n"));
+  }
+  read->request = request;
+  read->scopes = std::move(scopes);
+  read->render = std::move(render);
+  read->question = {request.path, request.query};
+  std::erase_if(read->question.second, [](const auto& parameter) {
+    return parameter.first == "index" || parameter.first == "wait";
+  });
+  if (read->query.index != 0) {
+    if (blocking_ >= options_.max_blocking) {
+      return reply(
+          HttpResponse::Text(429, "too many blocking queries wait at this member: ask another one\n"));
+    }
+    return std::make_shared<Held>(shared_from_this(), std::move(read), std::move(reply))->Begin();
+  }
+  const bool stale = read->query.stale;
+  Look(
+      read, stale,
+      [self = shared_from_this(), read, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
+        reply(self->Complete(Render(*read, found), found));
+      });
+}
+
+void StoreReads::Ask(const std::shared_ptr<Held>& held) {
+  const auto [asking, is_first] = asking_.try_emplace(held->read()->question);
+  asking->second.push_back(held);
+  if (is_first) PostLook(held->read());
+}
+
+void StoreReads::PostLook(const std::shared_ptr<Read>& read) {
+  // By then all who were woken with the first have asked.
+  options_.kernel->loop().Post([weak = weak_from_this(), read] {
+    if (const auto self = weak.lock()) self->LookForAll(read);
+  });
+}
+
+void StoreReads::LookForAll(const std::shared_ptr<Read>& read) {
+  // Who asks from now on may have to see what this look misses.
+  Asking asking = std::exchange(asking_.at(read->question), {});
+  Look(read, read->query.stale,
+       [self = shared_from_this(), read,
+        asking = std::move(asking)](absl::StatusOr<ConsulFound> found) mutable {
+         self->TellSome(
+             std::make_shared<Answered>(Answered{std::move(found), std::move(asking), std::nullopt}));
+         const auto next = self->asking_.find(read->question);
+         if (!next->second.empty()) return self->PostLook(read);
+         self->asking_.erase(next);
+       });
+}
+
+void StoreReads::TellSome(const std::shared_ptr<Answered>& answered) {
+  Loop& loop = options_.kernel->loop();
+  const absl::Duration end = loop.Now() + kTellSlice;
+  while (!answered->left.empty()) {
+    const std::shared_ptr<Held> held = answered->left.back().lock();
+    answered->left.pop_back();
+    if (held != nullptr) held->OnFound(*answered);
+    if (loop.Now() < end) continue;
+    return loop.Post([weak = weak_from_this(), answered] {
+      if (const auto self = weak.lock()) self->TellSome(answered);
+    });
+  }
+}
+
+void StoreReads::Look(const std::shared_ptr<Read>& read, bool stale, Done done) {
+  stale = stale || (!read->query.consistent && options_.leader_is_lost());
+  Find(read->scopes, stale,
+       [self = shared_from_this(), read, stale,
+        done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
+         const bool failed = absl::IsUnavailable(found.status()) || absl::IsDeadlineExceeded(found.status());
+         // Where there is a leader, this member is behind: what it has is no answer.
+         if (failed && !self->options_.kernel->leader() && !stale && !read->query.consistent)
+           return self->Look(read, /*stale=*/true, std::move(done));
+         done(std::move(found));
+       });
+}
+
+void StoreReads::Find(Scopes scopes, bool stale, Done done) {
+  cairn::v1::ReadOptions options;
+  options.set_stale(stale);
+  options_.registry->Barrier(
+      options, [self = shared_from_this(), scopes = std::move(scopes),
+                done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+        if (!header.ok()) return done(header.status());
+        self->Scan(std::move(scopes), header->age_ms(), std::move(done));
+      });
+}
+
+void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
+  struct Progress {
+    ConsulFound found;
+    size_t bytes = 0;
+    bool too_large = false;
+  };
+  ++scans_;
+  const auto progress = std::make_shared<Progress>();
+  progress->found.age_ms = age_ms;
+  const Revision compacted = options_.kernel->store().compact_revision();
+  const storage::Space asked = scopes.front().space;
+  const bool one = scopes.front().single;
+  const size_t max_bytes = options_.max_answer_bytes;
+  options_.kernel->Scan(
+      std::move(scopes),
+      [progress, max_bytes](storage::Space space, std::string_view key, const storage::TableValue& value) {
+        progress->found.index = std::max(progress->found.index, value.mod_revision);
+        if (value.version == 0) return true;
+        progress->bytes += key.size() + (value.bytes == nullptr ? 0 : value.bytes->size());
+        progress->too_large = progress->bytes > max_bytes;
+        progress->found.rows.push_back({space, std::string(key), value});
+        return !progress->too_large;
+      },
+      [progress, compacted, asked, one, max_bytes, done = std::move(done)](storage::Result&& result) mutable {
+        if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
+        ConsulFound& found = progress->found;
+        if (progress->too_large) {
+          return done(absl::InvalidArgumentError(absl::StrCat(
+              "the answer has more than ", max_bytes, " bytes: ask with a longer prefix, or for ?keys")));
+        }
+        const bool exact = one && !found.rows.empty() && found.rows.front().space == asked;
+        if (!exact) found.index = std::max(found.index, compacted);
+        done(std::move(found));
+      });
+}
+
+HttpResponse StoreReads::Render(const Read& read, const absl::StatusOr<ConsulFound>& found) {
+  return found.ok() ? read.render(read.request, found->rows) : ConsulError(found.status());
+}
+
+HttpResponse StoreReads::Complete(HttpResponse rendered, const absl::StatusOr<ConsulFound>& found) const {
+  AddConsulHeaders(found.ok() ? found->index : Revision(1), static_cast<bool>(options_.kernel->leader()),
+                   found.ok() ? found->age_ms : 0, &rendered);
+  return rendered;
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,121 @@
+// Reads of Consul's keys and sessions from the store, blocking queries among them.
+//
+// As all reads of Consul's API they are linearizable, and while there is no quorum answered with what this
+// member has (consul_door.h). A blocking query looks again after each change of a key that its answer depends
+// on, and is answered when its index has moved. All who wait for the same look once together, and what they
+// get is rendered once.
+//
+// The index is the newest revision in which something that was asked for has changed or gone. What was gone
+// when its revision was compacted is not known any more, so an answer that might have had it has at least the
+// compact revision: an index never goes back. One key that is there needs no such floor.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      shared by the handlers that use it; what it was given outlives the router.
+#ifndef CAIRN_SERVER_CONSUL_STORE_READS_H_
+#define CAIRN_SERVER_CONSUL_STORE_READS_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "server/api/consul/consul_query.h"
+#include "server/api/consul/scope_waits.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/system_listener.h"
+#include "server/services/registry/registry.h"
+#include "server/wire/http/http_reply.h"
+
+namespace cairn::server {
+
+struct ConsulStoreOptions {
+  Kernel* kernel = nullptr;
+  Registry* registry = nullptr;
+  Random* random = nullptr;
+  std::string address;  // MemberAddress
+  // As ConsulDoorOptions'.
+  std::function<bool()> leader_is_lost;
+  // Held replies; one more is refused with 429.
+  size_t max_blocking = 4'000;
+  // Of one answer's keys and values; a larger one is refused.
+  size_t max_answer_bytes = 32 << 20;
+};
+
+// A record that is there.
+struct ConsulRow {
+  storage::Space space = storage::Space::kEtcd;
+  std::string key;
+  storage::TableValue value;
+};
+
+struct ConsulFound {
+  std::vector<ConsulRow> rows;  // by scope, then key
+  storage::Revision index;
+  int64_t age_ms = 0;  // of what a member without a quorum has
+};
+
+class StoreReads final : public std::enable_shared_from_this<StoreReads>, private SystemListener {
+ public:
+  using Scopes = std::vector<storage::ScanScope>;
+  using Done = absl::AnyInvocable<void(absl::StatusOr<ConsulFound>)>;
+  // Without the headers that all answers have.
+  using RenderRows =
+      std::function<HttpResponse(const HttpRequest& request, const std::vector<ConsulRow>& rows)>;
+
+  explicit StoreReads(const ConsulStoreOptions& options);
+  ~StoreReads() override;
+
+  // Answers the request with what `render` makes of the scopes. The first scope is the one asked about; the
+  // others may only change with it or be there with it.
+  void Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply);
+
+  // Once. Linearizable, or what this member has.
+  void Find(Scopes scopes, bool stale, Done done);
+
+  uint64_t reads() const { return scans_; }
+  uint64_t wakes() const { return waits_.woken(); }  // looks that changes have caused
+  size_t blocking() const { return blocking_; }      // queries now
+
+ private:
+  struct Read;
+  class Held;
+  // What tells one query from another beside how long it waits: path and parameters.
+  using Question = std::pair<std::string, std::vector<std::pair<std::string, std::string>>>;
+  using Asking = std::vector<std::weak_ptr<Held>>;
+  struct Answered;
+
+  // Has a look for the held query, together with all who ask the same until it begins. Until it has ended no
+  // other of theirs does.
+  void Ask(const std::shared_ptr<Held>& held);
+  void PostLook(const std::shared_ptr<Read>& read);
+  void LookForAll(const std::shared_ptr<Read>& read);
+  // In several turns, each of which does a little of it.
+  void TellSome(const std::shared_ptr<Answered>& answered);
+
+  void Look(const std::shared_ptr<Read>& read, bool stale, Done done);
+  void Scan(Scopes scopes, int64_t age_ms, Done done);
+  static HttpResponse Render(const Read& read, const absl::StatusOr<ConsulFound>& found);
+  // With the headers that all answers have.
+  HttpResponse Complete(HttpResponse rendered, const absl::StatusOr<ConsulFound>& found) const;
+
+  // --- SystemListener ---
+  void OnApplied(std::span<const storage::RevisionEvents> events) override { waits_.OnApplied(events); }
+  void OnStateLeaving() override {}
+  void OnStateReplaced(storage::Store& /*store*/) override { waits_.WakeAll(); }
+  void SetOutOfService(std::string_view /*reason*/) override { waits_.WakeAll(); }
+
+  const ConsulStoreOptions options_;
+  ScopeWaits waits_;
+  // Who waits for a look that has not begun. There is an entry as long as one is posted or under way.
+  std::map<Question, Asking> asking_;
+  size_t blocking_ = 0;
+  uint64_t scans_ = 0;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONSUL_STORE_READS_H_

@@ -1,0 +1,107 @@
+// Answers DNS queries about services from the registry: stale reads, so also without a quorum.
+//
+// What a service's answer looks like on the wire is kept, in a few shuffled variants, until the service
+// changes; a client's question then costs a parse and a copy. The one not asked for longest goes first when
+// they take too much memory.
+//
+// Thread safety: none; the core loop's thread.
+// Lifetime:      the registry and the random source outlive it.
+#ifndef CAIRN_SERVER_DNS_DNS_RESPONDER_H_
+#define CAIRN_SERVER_DNS_DNS_RESPONDER_H_
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "boost/asio/ip/address.hpp"
+#include "server/api/dns/dns_name.h"
+#include "server/api/dns/dns_packet.h"
+#include "server/api/dns/service_records.h"
+#include "server/loop/ports.h"
+#include "server/services/registry/registry.h"
+
+namespace cairn::server {
+
+struct DnsResponderOptions {
+  DnsLabels domain;
+  absl::Duration ttl;  // of records, and of the word that there are none; whole seconds
+  // Where the members serve DNS, for NS records.
+  std::function<std::vector<boost::asio::ip::address>()> name_servers;
+  // False: this member's data cannot be trusted; everything is answered SERVFAIL.
+  std::function<bool()> serving;
+  // Memory for answers that are kept, at most; an ordinary one takes a kilobyte or two with its variants.
+  size_t kept_bytes = 32 << 20;
+};
+
+enum class DnsTransport { kUdp, kTcp };
+
+struct DnsStats {
+  uint64_t queries = 0;   // that were answered
+  uint64_t ignored = 0;   // no queries at all
+  uint64_t rendered = 0;  // answers that were not kept from before
+  size_t kept_bytes = 0;  // memory of those that are kept, roughly
+  std::array<uint64_t, 17> by_code{};
+};
+
+class DnsResponder {
+ public:
+  DnsResponder(DnsResponderOptions options, const Registry& registry, Random& random);
+
+  // The answer to one message; empty: none is sent. Valid until the next call.
+  std::string_view Respond(std::string_view message, DnsTransport transport);
+  // "Truncated", for a client over its limit. Likewise.
+  std::string_view RespondTruncated(std::string_view message);
+
+  const DnsStats& stats() const { return stats_; }
+
+ private:
+  struct Variant {
+    std::string wire;
+    uint32_t uses = 0;
+  };
+  // Of one question about a service: what stands on the wire, as of a change of it.
+  struct Kept {
+    std::string key;
+    storage::Revision changed_at;
+    uint64_t rebuilds = 0;  // of the registry, by then
+    DnsService service;
+    std::vector<Variant> variants;
+    size_t next = 0;
+    size_t bytes = 0;  // that it takes, roughly
+  };
+
+  DnsAnswer Answer(const DnsQuery& query, const DnsSubject& subject);
+  DnsAnswer ServiceAnswer(const DnsQuery& query, DnsService* service);
+  DnsAnswer NoRecords(DnsCode code) const;
+  DnsRecord Soa() const;
+  void AddSrv(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const;
+  void AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
+                    DnsAnswer* answer) const;
+  DnsLabels AddressName(const boost::asio::ip::address& address) const;
+  DnsRecord AddressRecord(DnsLabels owner, const boost::asio::ip::address& address) const;
+  std::string_view KeptAnswer(std::string_view message, const DnsQuery& query, const DnsSubject& subject,
+                              size_t limit);
+  void Forget(std::list<Kept>::iterator entry);
+  std::string_view Send(DnsCode code, std::string wire);
+
+  const DnsResponderOptions options_;
+  const Registry& registry_;
+  Random& random_;
+  const uint32_t ttl_s_;
+
+  std::list<Kept> by_use_;  // the one asked for last first
+  std::unordered_map<std::string, std::list<Kept>::iterator> kept_;
+  std::string key_;  // reused
+  std::string out_;
+  DnsStats stats_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_DNS_DNS_RESPONDER_H_

@@ -1,0 +1,118 @@
+#include "server/api/dns/service_records.h"
+
+#include <algorithm>
+#include <cmath>
+#include <limits>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "server/services/registry/selector.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+using cairn::v1::Port;
+
+constexpr uint32_t kMax16 = std::numeric_limits<uint16_t>::max();
+constexpr size_t kMaxLabelBytes = 63;
+constexpr size_t kMaxNameBytes = 253;
+
+bool HasTag(const Instance& instance, const std::string& tag) {
+  return std::any_of(instance.tags().begin(), instance.tags().end(),
+                     [&](const std::string& one) { return absl::EqualsIgnoreCase(one, tag); });
+}
+
+// The port that the question means: "tcp" and none at all mean the first that is not UDP's. So does a tag of
+// the instance where no port fits: Consul's clients name one in the protocol's place.
+uint16_t PortFor(const Instance& instance, const std::string& protocol) {
+  for (const Port& port : instance.ports()) {
+    const bool udp = absl::EqualsIgnoreCase(port.protocol(), "udp");
+    const bool fits = protocol.empty() || absl::EqualsIgnoreCase(protocol, "tcp")
+                          ? !udp
+                          : absl::EqualsIgnoreCase(port.protocol(), protocol) ||
+                                absl::EqualsIgnoreCase(port.name(), protocol);
+    if (fits) return static_cast<uint16_t>(port.number());
+  }
+  return !protocol.empty() && HasTag(instance, protocol) ? PortFor(instance, "") : uint16_t{0};
+}
+
+// False: its address can stand in no DNS record.
+bool SetAddress(const std::string& address, DnsEndpoint* endpoint) {
+  boost::system::error_code error;
+  const auto ip = boost::asio::ip::make_address(address, error);
+  if (!error) {
+    endpoint->ip = ip;
+    return true;
+  }
+  if (address.empty() || address.size() > kMaxNameBytes) return false;
+  absl::string_view name = address;
+  if (absl::EndsWith(name, ".")) name.remove_suffix(1);
+  endpoint->host = absl::StrSplit(name, '.');
+  return std::all_of(endpoint->host.begin(), endpoint->host.end(), [](const std::string& label) {
+    return !label.empty() && label.size() <= kMaxLabelBytes;
+  });
+}
+
+DnsService Find(const Registry& registry, const std::string& name_space, const std::string& service,
+                const DnsSubject& subject) {
+  DnsService found;
+  registry.Visit({name_space, service}, [&](const Instance& instance) {
+    found.exists = true;
+    found.degraded = found.degraded || instance.held();
+    if (!IsHealthy(instance.state())) return true;
+    if (!subject.tag.empty() && !HasTag(instance, subject.tag)) return true;
+    if (!subject.zone.empty() && !absl::EqualsIgnoreCase(instance.zone(), subject.zone)) return true;
+    DnsEndpoint endpoint;
+    endpoint.port = PortFor(instance, subject.protocol);
+    endpoint.priority = static_cast<uint16_t>(std::min(instance.priority(), kMax16));
+    endpoint.weight =
+        instance.has_weight() ? static_cast<uint16_t>(std::min(instance.weight(), kMax16)) : uint16_t{1};
+    if (SetAddress(instance.address(), &endpoint)) found.endpoints.push_back(std::move(endpoint));
+    return true;
+  });
+  return found;
+}
+
+}  // namespace
+
+DnsService FindDnsService(const Registry& registry, const DnsSubject& subject) {
+  const std::string name_space = absl::AsciiStrToLower(subject.name_space);
+  const std::string service = absl::AsciiStrToLower(subject.service);
+  DnsService found = Find(registry, name_space, service, subject);
+  if (found.exists || (name_space == subject.name_space && service == subject.service)) return found;
+  found = Find(registry, subject.name_space, subject.service, subject);
+  found.lower_case = false;
+  return found;
+}
+
+void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random) {
+  // The order of exponential variates with the weights as rates is the order of drawing without replacement
+  // (Efraimidis and Spirakis, 2006).
+  struct Place {
+    uint16_t priority;
+    bool last;
+    double at;
+    size_t index;
+  };
+  std::vector<Place> places;
+  places.reserve(endpoints->size());
+  for (size_t i = 0; i < endpoints->size(); ++i) {
+    const DnsEndpoint& endpoint = (*endpoints)[i];
+    const double uniform = (static_cast<double>(random.Next() >> 11) + 1) * 0x1p-53;  // in (0, 1]
+    const double weight = endpoint.weight == 0 ? 1 : endpoint.weight;
+    places.push_back({endpoint.priority, endpoint.weight == 0, -std::log(uniform) / weight, i});
+  }
+  std::sort(places.begin(), places.end(), [](const Place& a, const Place& b) {
+    return std::tie(a.priority, a.last, a.at, a.index) < std::tie(b.priority, b.last, b.at, b.index);
+  });
+  std::vector<DnsEndpoint> ordered;
+  ordered.reserve(endpoints->size());
+  for (const Place& place : places) ordered.push_back(std::move((*endpoints)[place.index]));
+  *endpoints = std::move(ordered);
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,45 @@
+// Which instances of a service DNS shows, and in which order.
+//
+// Thread safety: value types and free functions.
+#ifndef CAIRN_SERVER_DNS_SERVICE_RECORDS_H_
+#define CAIRN_SERVER_DNS_SERVICE_RECORDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "boost/asio/ip/address.hpp"
+#include "server/api/dns/dns_name.h"
+#include "server/loop/ports.h"
+#include "server/services/registry/registry.h"
+
+namespace cairn::server {
+
+// One healthy instance as a DNS client needs it.
+struct DnsEndpoint {
+  std::optional<boost::asio::ip::address> ip;
+  DnsLabels host;     // without `ip`: its name
+  uint16_t port = 0;  // 0 = none that fits the question
+  uint16_t priority = 0;
+  uint16_t weight = 1;
+};
+
+struct DnsService {
+  bool exists = false;     // there is an instance of it, healthy or not
+  bool degraded = false;   // instances of it are held: what is shown as healthy may not be
+  bool lower_case = true;  // found under the name in lower case, not under the question's own spelling
+  std::vector<DnsEndpoint> endpoints;
+};
+
+// The instances that fit the subject (a kService). DNS does not tell upper from lower case: a service or
+// namespace spelled in lower case goes first; where there is none, the question's own spelling is tried.
+DnsService FindDnsService(const Registry& registry, const DnsSubject& subject);
+
+// By priority; those of the same priority at random, so that each stands first as often as its weight says
+// (RFC 2782). Those of weight 0 come last in their priority.
+void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_DNS_SERVICE_RECORDS_H_

@@ -1,0 +1,87 @@
+#include "server/api/etcd/door_context.h"
+
+#include <utility>
+
+#include "server/api/shared/service_door.h"
+#include "server/core/kernel/leader_needs.h"
+
+namespace cairn::server {
+namespace {
+
+// etcd's log entry around a request: its header with an id (13 bytes), a tag, and the request's length as a
+// varint. Counted the same way, so that what etcd takes is taken here too.
+size_t WrappedSize(size_t bytes) {
+  size_t size = 13 + 1 + 1 + bytes;
+  for (size_t rest = bytes; rest >= 0x80; rest >>= 7) ++size;
+  return size;
+}
+
+}  // namespace
+
+DoorContext::DoorContext(Kernel& kernel, const EtcdDoorOptions& options)
+    : kernel_(kernel), options_(options) {}
+
+HeaderBytes DoorContext::Header(storage::Revision revision) const {
+  return HeaderBytes(kernel_.cluster_id(), kernel_.self(), revision, kernel_.term());
+}
+
+bool DoorContext::TooLarge(size_t bytes) const { return WrappedSize(bytes) > options_.max_request_bytes; }
+
+bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner) const {
+  return Refused(call, on_learner, !kernel_.leader());
+}
+
+bool DoorContext::RefusedStream(rpc::Call& call, OnLearner on_learner) const {
+  return Refused(call, on_learner, LeaderIsLost(kernel_, options_.election_timeout));
+}
+
+bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner, bool leader_is_missing) const {
+  ClientError error = ClientError::kOk;
+  if (on_learner == OnLearner::kRefused && kernel_.is_learner()) {
+    error = ClientError::kNotSupportedForLearner;
+  } else if (leader_is_missing && NeedsLeader(call)) {
+    error = ClientError::kNoLeader;
+  }
+  if (error == ClientError::kOk) return false;
+  call.Finish(InfoOf(error).code, InfoOf(error).text);
+  return true;
+}
+
+void UnaryCall::Answer(storage::Result&& result) {
+  if (result.error != ClientError::kOk) return Fail(result.error);
+  Answer(result.revision, std::move(result.body));
+}
+
+void UnaryCall::Answer(storage::Revision revision, std::string body) {
+  call_->Respond(door_->Header(revision).view(), std::move(body));
+  ReportIfSlow(GrpcCode::kOk);
+}
+
+void UnaryCall::AnswerWhole(const google::protobuf::MessageLite& message) {
+  AnswerWhole(message.SerializeAsString());
+}
+
+void UnaryCall::AnswerWhole(std::string message) {
+  call_->Respond(std::move(message));
+  ReportIfSlow(GrpcCode::kOk);
+}
+
+void UnaryCall::Fail(ClientError error) {
+  const ErrorInfo& info = InfoOf(error);
+  Fail(info.code, info.text);
+}
+
+void UnaryCall::Fail(GrpcCode code, std::string_view text) {
+  call_->Finish(code, text);
+  ReportIfSlow(code);
+}
+
+void UnaryCall::ReportIfSlow(GrpcCode code) {
+  const EtcdDoorOptions& options = door_->options();
+  if (!options.on_slow_request) return;
+  const absl::Duration took = door_->kernel().loop().Now() - arrived_;
+  if (took <= options.slow_request_threshold) return;
+  options.on_slow_request({call_->path(), call_->peer(), took, code});
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,17 @@
+// etcdserverpb.Maintenance.Snapshot: this member's state as one backup file (storage/recovery/backup_file.h),
+// part by part. A part is read off the loop while the client takes the one before it: what a call holds in
+// memory is two parts. What it holds on disk is the snapshot, so there are few at a time, and a client that
+// takes nothing for a while is cut off.
+#ifndef CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_
+#define CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_
+
+#include "server/api/etcd/door_context.h"
+#include "server/wire/rpc/server.h"
+
+namespace cairn::server {
+
+void RegisterSnapshotStream(rpc::Server& server, const DoorContextPtr& door);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_

@@ -1,0 +1,157 @@
+#include "server/api/metrics/health.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "common/version.h"
+#include "nlohmann/json.hpp"
+#include "proto/etcd/rpc.pb.h"
+
+namespace cairn::server {
+namespace {
+
+using etcdserverpb::AlarmMember;
+using etcdserverpb::AlarmType;
+using Json = nlohmann::ordered_json;
+
+HttpResponse JsonResponse(int status, const Json& json) {
+  // What is not UTF-8 is shown as good as it goes.
+  HttpResponse response =
+      HttpResponse::Text(status, json.dump(-1, ' ', false, Json::error_handler_t::replace));
+  response.content_type = "application/json";
+  return response;
+}
+
+// Called back with why the read failed; empty if it did not.
+using ReadDone = absl::AnyInvocable<void(std::string_view)>;
+
+void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
+  etcdserverpb::RangeRequest request;
+  request.set_key("health");
+  request.set_keys_only(true);
+  request.set_serializable(serializable);
+  kernel.Range(std::move(request), [done = std::move(done)](storage::Result&& result) mutable {
+    done(result.error == ClientError::kOk ? std::string_view() : InfoOf(result.error).text);
+  });
+}
+
+// --- /health ---
+
+void AnswerHealth(HttpReply& reply, HealthStats& stats, const std::string& problem) {
+  ++(problem.empty() ? stats.healthy : stats.unhealthy);
+  const Json json = {{"health", problem.empty() ? "true" : "false"}, {"reason", problem}};
+  reply(JsonResponse(problem.empty() ? 200 : 503, json));
+}
+
+void Health(Kernel& kernel, const std::shared_ptr<HealthStats>& stats, const HttpRequest& request,
+            HttpReply reply) {
+  for (const AlarmMember& alarm : kernel.store().Alarms()) {
+    // A minority whose data differs stops only itself: its own reads fail.
+    if (alarm.alarm() == AlarmType::CORRUPT && !kernel.store().corrupt()) continue;
+    const std::string& name = AlarmType_Name(alarm.alarm());
+    if (!request.QueryHas("exclude", name)) return AnswerHealth(reply, *stats, "ALARM " + name);
+  }
+  const bool serializable =
+      request.Query("serializable") != nullptr && *request.Query("serializable") == "true";
+  if (!serializable && !kernel.leader()) return AnswerHealth(reply, *stats, "RAFT NO LEADER");
+  TryRead(kernel, serializable, [stats, reply = std::move(reply)](std::string_view problem) mutable {
+    AnswerHealth(reply, *stats, problem.empty() ? "" : "RANGE ERROR:" + std::string(problem));
+  });
+}
+
+// --- /livez, /readyz ---
+
+struct Check {
+  std::string_view name;
+  void (*run)(Kernel& kernel, ReadDone done);
+};
+
+constexpr Check kDataCorruption = {"data_corruption", [](Kernel& kernel, ReadDone done) {
+                                     done(kernel.store().corrupt() ? "alarm activated: CORRUPT" : "");
+                                   }};
+constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, ReadDone done) {
+                                       TryRead(kernel, /*serializable=*/true, std::move(done));
+                                     }};
+constexpr Check kLinearizableRead = {"linearizable_read", [](Kernel& kernel, ReadDone done) {
+                                       TryRead(kernel, /*serializable=*/false, std::move(done));
+                                     }};
+constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, ReadDone done) {
+                                 done(kernel.is_learner() ? "not supported for learner" : "");
+                               }};
+
+// One request's checks, one after the other.
+class Round : public std::enable_shared_from_this<Round> {
+ public:
+  Round(Kernel& kernel, std::vector<Check> checks, bool verbose, HttpReply reply)
+      : kernel_(kernel), checks_(std::move(checks)), verbose_(verbose), reply_(std::move(reply)) {}
+
+  void RunNext() {
+    if (next_ == checks_.size()) return Answer();
+    checks_[next_].run(kernel_, [self = shared_from_this()](std::string_view problem) {
+      const std::string name(self->checks_[self->next_++].name);
+      if (problem.empty()) {
+        self->lines_ += "[+]" + name + " ok\n";
+      } else {
+        self->failed_ = true;
+        self->lines_ += "[-]" + name + " failed: " + std::string(problem) + "\n";
+      }
+      self->RunNext();
+    });
+  }
+
+ private:
+  void Answer() {
+    if (failed_) return reply_(HttpResponse::Text(503, lines_));
+    reply_(HttpResponse::Text(200, verbose_ ? lines_ + "ok\n" : "ok\n"));
+  }
+
+  Kernel& kernel_;
+  const std::vector<Check> checks_;
+  const bool verbose_;
+  HttpReply reply_;
+  size_t next_ = 0;
+  bool failed_ = false;
+  std::string lines_;
+};
+
+void RegisterChecks(HttpRouter& router, Kernel& kernel, const std::string& path,
+                    const std::vector<Check>& checks) {
+  const auto serve = [&kernel](const std::vector<Check>& all) {
+    return [&kernel, all](const HttpRequest& request, HttpReply reply) {
+      std::vector<Check> wanted;
+      for (const Check& check : all) {
+        if (!request.QueryHas("exclude", check.name)) wanted.push_back(check);
+      }
+      const bool verbose = request.Query("verbose") != nullptr;
+      std::make_shared<Round>(kernel, std::move(wanted), verbose, std::move(reply))->RunNext();
+    };
+  };
+  router.Add("GET", path, serve(checks));
+  for (const Check& check : checks) router.Add("GET", path + "/" + std::string(check.name), serve({check}));
+}
+
+}  // namespace
+
+std::shared_ptr<const HealthStats> RegisterHealth(HttpRouter& router, Kernel& kernel) {
+  auto stats = std::make_shared<HealthStats>();
+  router.Add("GET", "/health", [&kernel, stats](const HttpRequest& request, HttpReply reply) {
+    Health(kernel, stats, request, std::move(reply));
+  });
+  RegisterChecks(router, kernel, "/livez", {kSerializableRead});
+  RegisterChecks(router, kernel, "/readyz",
+                 {kDataCorruption, kSerializableRead, kLinearizableRead, kNonLearner});
+  return stats;
+}
+
+void RegisterVersion(HttpRouter& router) {
+  router.Add("GET", "/version", [](const HttpRequest&, HttpReply reply) {
+    reply(JsonResponse(200, {{"etcdserver", kEtcdApiVersion},
+                             {"etcdcluster", kEtcdApiVersion},
+                             {"storage", kEtcdApiVersion},
+                             {"cairn", kVersion}}));
+  });
+}
+
+}  // namespace cairn::server

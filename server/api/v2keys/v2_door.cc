@@ -1,0 +1,125 @@
+#include "server/api/v2keys/v2_door.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/check.h"
+#include "server/api/v2keys/v2_answer.h"
+#include "server/api/v2keys/v2_watch.h"
+
+namespace cairn::server {
+namespace {
+
+using internal::V2Command;
+
+// As /v2/stats/store counts it.
+std::string CountedAs(const V2Command& command) {
+  const bool compares = command.has_prev_value() || command.prev_index() != 0;
+  if (command.kind() == V2Command::DELETE) return compares ? "compareAndDelete" : "delete";
+  if (compares) return "compareAndSwap";
+  switch (command.kind()) {
+    case V2Command::UPDATE:
+      return "update";
+    case V2Command::SET:
+      return "sets";
+    default:
+      return "create";
+  }
+}
+
+HttpResponse AnswerOfChange(Kernel& kernel, const internal::V2Result& result, bool without_nodes,
+                            int64_t index) {
+  const int64_t now_ms = WallMs();
+  const bool created = result.action() == "create" || (result.action() == "set" && !result.has_previous());
+  V2Json json = {{"action", result.action()}};
+  if (!without_nodes) {
+    json["node"] = V2NodeJson(result.node(), now_ms);
+    if (result.has_previous()) json["prevNode"] = V2NodeJson(result.previous(), now_ms);
+  }
+  return V2Answer(kernel, created ? 201 : 200, json, index);
+}
+
+}  // namespace
+
+V2Door::V2Door(const V2DoorOptions& options)
+    : options_(options), kernel_(*options.kernel), reader_(kernel_), events_(kernel_) {
+  events_.SetOnStateLeaving([this] { reader_.LetGo(); });
+  for (const char* what :
+       {"gets", "sets", "delete", "update", "create", "compareAndSwap", "compareAndDelete"}) {
+    counts_[absl::StrCat(what, "Success")] = 0;
+    counts_[absl::StrCat(what, "Fail")] = 0;
+  }
+}
+
+void V2Door::Count(const std::string& what, bool success) {
+  ++counts_[what + (success ? "Success" : "Fail")];
+}
+
+void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
+  V2Request parsed;
+  if (const std::optional<V2Error> error = ParseV2Request(request, WallMs(), &parsed)) {
+    return reply(V2ErrorAnswer(kernel_, *error, 0));  // it has not looked at the store
+  }
+  if (request.method != "GET" && request.method != "HEAD") return Change(std::move(parsed), std::move(reply));
+  if (!parsed.wait) return Read(parsed, std::move(reply));
+  if (!events_.in_service()) return reply(V2ErrorAnswer(kernel_, ClientError::kCorrupt));
+  if (events_.watchers() >= options_.max_waiting) {
+    return reply(V2ErrorAnswer(kernel_, ClientError::kTooManyRequests));
+  }
+  ServeV2Watch(kernel_, events_, parsed, std::move(reply));
+}
+
+void V2Door::Read(const V2Request& request, HttpReply reply) {
+  auto read = [this, alive = std::weak_ptr<bool>(alive_), path = request.path, recursive = request.recursive,
+               reply = std::move(reply)](ClientError error) mutable {
+    if (alive.expired()) return;
+    if (error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, error));
+    reader_.Read(path, recursive, [this, reply = std::move(reply)](V2ReadResult result) mutable {
+      Count("gets", result.error == ClientError::kOk && result.refused.code == 0);
+      if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
+      if (result.refused.code != 0) return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
+      reply(V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}}, result.revision));
+    });
+  };
+  if (!request.quorum) return read(ClientError::kOk);
+  if (kernel_.is_learner()) return read(ClientError::kNotSupportedForLearner);
+  kernel_.LinearizableBarrier(std::move(read));
+}
+
+void V2Door::Change(V2Request request, HttpReply reply) {
+  if (kernel_.is_learner()) return reply(V2ErrorAnswer(kernel_, ClientError::kNotSupportedForLearner));
+  auto done = [this, alive = std::weak_ptr<bool>(alive_), counted = CountedAs(request.command),
+               without_nodes = request.without_nodes,
+               reply = std::move(reply)](storage::Result&& done) mutable {
+    if (alive.expired()) return;
+    internal::V2Result result;
+    const bool parsed = result.ParseFromString(done.body);
+    CAIRN_CHECK(parsed) << "a V2Command is answered with a V2Result";
+    Count(counted, done.error == ClientError::kOk && result.error() == 0);
+    if (done.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, done.error));
+    const int64_t index = done.revision.value();
+    if (result.error() != 0) {
+      return reply(V2ErrorAnswer(kernel_, V2Error{result.error(), result.cause()}, index));
+    }
+    reply(AnswerOfChange(kernel_, result, without_nodes, index));
+  };
+  internal::Command command;
+  *command.mutable_v2() = std::move(request.command);
+  kernel_.Propose(std::move(command), std::move(done));
+}
+
+void V2Door::AddTo(HttpRouter& router) {
+  const auto serve = [this](const HttpRequest& request, HttpReply reply) {
+    Serve(request, std::move(reply));
+  };
+  for (const char* path : {"/v2/keys", "/v2/keys/*"}) {
+    router.Add("GET", path, serve);
+    router.Add("DELETE", path, serve);
+    // Escapes may treble a value.
+    router.Add("PUT", path, serve, 3 * options_.max_request_bytes);
+    router.Add("POST", path, serve, 3 * options_.max_request_bytes);
+  }
+  AddMembers(router);
+}
+
+}  // namespace cairn::server

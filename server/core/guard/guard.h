@@ -1,0 +1,67 @@
+// What watches over a member's space and data: quota, disk, automatic compaction, verification at rest.
+//
+//   guard = std::make_unique<Guard>(options, node, MakePosixVolume(data_dir), log);
+//   node.SetAdmission(guard.get());
+//   guard->Start();
+//
+// Thread safety: the core loop's thread.
+// Lifetime: shorter than the kernel's, which is told of no admission before the guard goes.
+#ifndef CAIRN_SERVER_GUARD_GUARD_H_
+#define CAIRN_SERVER_GUARD_GUARD_H_
+
+#include <cstdint>
+#include <memory>
+
+#include "server/core/guard/auto_compactor.h"
+#include "server/core/guard/disk_guard.h"
+#include "server/core/guard/integrity_scan.h"
+#include "server/core/guard/quota.h"
+#include "server/core/guard/space_alarm.h"
+#include "server/core/guard/volume.h"
+#include "server/core/kernel/admission.h"
+#include "server/core/kernel/kernel.h"
+#include "server/telemetry/log.h"
+
+namespace cairn::server {
+
+struct GuardOptions {
+  int64_t quota_backend_bytes = 0;  // as etcd: 0 = the default, negative = none
+  AutoCompaction auto_compaction;
+  IntegrityScanOptions integrity;
+};
+
+class Guard final : public Admission {
+ public:
+  Guard(GuardOptions options, Kernel& kernel, std::shared_ptr<Volume> volume, Logger& log);
+
+  void Start();
+  // The engine takes no write: perhaps the disk is full.
+  void OnWriteRefused() { disk_.Look(); }
+
+  ClientError Admit(const internal::Command& command) override;
+  void Describe(KernelStatus* status) const override;
+  void Describe(IntegrityStatus* status) const override;
+
+  const Quota& quota() const { return quota_; }
+  const DiskGuard& disk() const { return disk_; }
+  const IntegrityScan& integrity() const { return integrity_; }
+
+ private:
+  void Tick();
+  // Once, when its size is known: warns of one that the quota may fill for good.
+  void JudgeVolume();
+
+  Kernel& kernel_;
+  Logger& log_;
+  SpaceAlarm alarm_;
+  Quota quota_;
+  DiskGuard disk_;
+  AutoCompactor compactor_;
+  IntegrityScan integrity_;
+  bool volume_judged_ = false;
+  std::unique_ptr<Timer> timer_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_GUARD_GUARD_H_

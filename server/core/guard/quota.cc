@@ -1,0 +1,138 @@
+#include "server/core/guard/quota.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "storage/tables/consul/consul_rules.h"
+
+namespace cairn::server {
+namespace {
+
+// etcd's estimates of what comes on top of key and value.
+constexpr uint64_t kPutOverhead = 256;
+constexpr uint64_t kLeaseOverhead = 64;
+
+constexpr uint64_t kClearPercent = 90;
+// Of what was admitted, no more can be on its way or not yet on the disk: 64 MiB of proposals, and the state
+// engine's buffers. The rest never came to be, as when there was no leader for long.
+constexpr uint64_t kMostUnwritten = uint64_t{128} << 20;
+// A mark that was reached is left this much below it, so that its line is not written again and again.
+constexpr uint64_t kMarkHysteresis = 5;
+
+uint64_t CostOf(const etcdserverpb::PutRequest& put) {
+  return kPutOverhead + put.key().size() + put.value().size();
+}
+
+uint64_t CostOf(const etcdserverpb::TxnRequest& txn) {
+  const auto branch = [](const auto& ops) {
+    uint64_t sum = 0;
+    for (const etcdserverpb::RequestOp& op : ops) {
+      if (op.has_request_put()) sum += CostOf(op.request_put());
+      if (op.has_request_txn()) sum += CostOf(op.request_txn());
+    }
+    return sum;
+  };
+  return std::max(branch(txn.success()), branch(txn.failure()));
+}
+
+// Only a registration takes space: what changes or ends an instance has to go through on a full disk, too.
+uint64_t CostOf(const internal::RegistryCommand& command) {
+  if (!command.has_register_()) return 0;
+  const internal::InstanceRegistration& registration = command.register_();
+  const internal::InstanceKey& key = registration.key();
+  return kPutOverhead + kLeaseOverhead + key.namespace_().size() + key.service().size() + key.id().size() +
+         registration.spec().size();
+}
+
+// Edits and publications bring items; all else of configurations has to go through on a full disk, too.
+uint64_t CostOf(const internal::ConfigCommand& command) {
+  if (!command.has_edit_draft() && !command.has_publish()) return 0;
+  return kPutOverhead + command.ByteSizeLong();
+}
+
+uint64_t CostOf(const internal::ConsulCommand& command) {
+  if (!storage::TakesSpace(command)) return 0;
+  if (command.has_create_session())
+    return kPutOverhead + kLeaseOverhead + command.create_session().ByteSizeLong();
+  uint64_t sum = 0;
+  for (const internal::ConsulOp& op : command.txn().ops()) {
+    sum += kPutOverhead + op.key().size() + op.value().size();
+  }
+  return sum;
+}
+
+// The key, and the record of what the change was.
+uint64_t CostOf(const internal::V2Command& command) {
+  if (command.kind() == internal::V2Command::DELETE) return 0;
+  return 2 * (kPutOverhead + command.path().size()) + command.value().size() +
+         (command.has_ttl_s() ? kLeaseOverhead : 0);
+}
+
+}  // namespace
+
+uint64_t EffectiveQuota(int64_t setting) {
+  if (setting < 0) return 0;
+  return setting == 0 ? kDefaultQuotaBytes : static_cast<uint64_t>(setting);
+}
+
+uint64_t SpaceCost(const internal::Command& command) {
+  if (command.has_put()) return CostOf(command.put());
+  if (command.has_txn()) return CostOf(command.txn());
+  if (command.has_registry()) return CostOf(command.registry());
+  if (command.has_config()) return CostOf(command.config());
+  if (command.has_consul()) return CostOf(command.consul());
+  if (command.has_v2()) return CostOf(command.v2());
+  return command.has_lease_grant() ? kLeaseOverhead : 0;
+}
+
+ClientError Quota::Admit(const internal::Command& command) {
+  if (quota_ == 0) return ClientError::kOk;
+  const uint64_t cost = SpaceCost(command);
+  if (cost == 0) return ClientError::kOk;
+  if (!full_ && used_bytes() + cost <= quota_) {
+    admitted_ = std::min(admitted_ + cost, kMostUnwritten);
+    return ClientError::kOk;
+  }
+  full_ = true;
+  alarm_.Set(SpaceAlarm::Cause::kQuota, true);
+  alarm_.Reconcile();
+  return ClientError::kNoSpace;
+}
+
+void Quota::Tick() {
+  if (quota_ == 0) return alarm_.Set(SpaceAlarm::Cause::kQuota, false);
+  const uint64_t on_disk = kernel_.store().disk_bytes();
+  const storage::Revision removed = kernel_.store().physically_compacted_revision();
+  // What was in memory has been written, or need not be any more.
+  if (on_disk != on_disk_ || removed != removed_) admitted_ = 0;
+  on_disk_ = on_disk;
+  removed_ = removed;
+  // One that stands from before a restart is kept up to the same mark.
+  const bool was_full = full_ || (!ticked_ && alarm_.standing());
+  ticked_ = true;
+  full_ = used_bytes() >= (was_full ? Percent(kClearPercent) : quota_);
+  alarm_.Set(SpaceAlarm::Cause::kQuota, full_);
+  NoteMarks();
+}
+
+void Quota::NoteMarks() {
+  const uint64_t used = used_bytes();
+  const uint64_t reached = used >= Percent(90) ? 90 : used >= Percent(80) ? 80 : 0;
+  if (reached > mark_) {
+    log_.Warn("the state nears its quota: compact, delete, or raise --quota-backend-bytes",
+              {{"used_bytes", used}, {"quota_bytes", quota_}, {"percent", reached}});
+    mark_ = reached;
+  } else if (mark_ != 0 && used < Percent(mark_ - kMarkHysteresis)) {
+    log_.Info("the state is below a mark of its quota again",
+              {{"used_bytes", used}, {"quota_bytes", quota_}, {"percent", mark_}});
+    mark_ = reached;
+  }
+}
+
+std::optional<std::string> Quota::Problem() const {
+  if (quota_ == 0 || (mark_ == 0 && !full_)) return std::nullopt;
+  return absl::StrCat("cairn: ", used_bytes(), " of ", quota_, " bytes of the quota are used",
+                      full_ ? ", puts are refused" : "");
+}
+
+}  // namespace cairn::server

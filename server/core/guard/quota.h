@@ -1,0 +1,68 @@
+// The quota of the replicated state at this member (--quota-backend-bytes): what would not fit is refused
+// before it is replicated, and the alarm NOSPACE raised, as etcd does. Other than there the alarm goes by
+// itself when less than 90 % is used, for our state shrinks after a compaction. At 80 and 90 % a line is
+// written and the status says so.
+//
+// Used is what the state takes on the disk and what was admitted since that number last moved or history was
+// removed; or its live keys and values, where these are more.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_GUARD_QUOTA_H_
+#define CAIRN_SERVER_GUARD_QUOTA_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "server/core/guard/space_alarm.h"
+#include "server/core/kernel/kernel.h"
+#include "server/telemetry/log.h"
+
+namespace cairn::server {
+
+inline constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;    // etcd's
+inline constexpr uint64_t kSuggestedQuotaBytes = uint64_t{8} << 30;  // etcd warns above
+
+// `setting` as etcd takes it: 0 = the default, negative = no quota (0 here).
+uint64_t EffectiveQuota(int64_t setting);
+
+// What a command may add to the state, as etcd counts: both branches of a transaction, nested ones too.
+uint64_t SpaceCost(const internal::Command& command);
+
+class Quota {
+ public:
+  // `quota_bytes` 0: none.
+  Quota(uint64_t quota_bytes, Kernel& kernel, SpaceAlarm& alarm, Logger& log)
+      : quota_(quota_bytes), kernel_(kernel), alarm_(alarm), log_(log) {}
+
+  // Before a command is proposed: kOk or kNoSpace.
+  ClientError Admit(const internal::Command& command);
+  // Measures; to be called about every second.
+  void Tick();
+
+  uint64_t quota_bytes() const { return quota_; }
+  uint64_t used_bytes() const { return std::max(on_disk_ + admitted_, kernel_.store().live_bytes()); }
+  bool full() const { return full_; }
+  // Text for the operator from 80 % on.
+  std::optional<std::string> Problem() const;
+
+ private:
+  uint64_t Percent(uint64_t percent) const { return quota_ / 100 * percent; }
+  void NoteMarks();
+
+  const uint64_t quota_;
+  Kernel& kernel_;
+  SpaceAlarm& alarm_;
+  Logger& log_;
+  uint64_t on_disk_ = 0;
+  storage::Revision removed_;
+  uint64_t admitted_ = 0;  // since on_disk_ changed
+  uint64_t mark_ = 0;      // the highest of 80 and 90 that was told and not left again
+  bool ticked_ = false;
+  bool full_ = false;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_GUARD_QUOTA_H_

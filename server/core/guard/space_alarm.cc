@@ -1,0 +1,62 @@
+#include "server/core/guard/space_alarm.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace cairn::server {
+
+void SpaceAlarm::Set(Cause cause, bool stands) { causes_[static_cast<size_t>(cause)] = stands; }
+
+bool SpaceAlarm::standing() const {
+  const auto alarms = kernel_.store().Alarms();
+  return std::any_of(alarms.begin(), alarms.end(), [&](const etcdserverpb::AlarmMember& alarm) {
+    return alarm.memberid() == kernel_.self().value() && alarm.alarm() == etcdserverpb::NOSPACE;
+  });
+}
+
+bool SpaceAlarm::Counts(Cause cause) const {
+  return cause == Cause::kQuota || kernel_.store().configuration().IsVoter(kernel_.self());
+}
+
+void SpaceAlarm::Reconcile() {
+  if (proposing_) return;
+  const KernelStatus status = kernel_.GetStatus();
+  // One that has not caught up yet may be receiving a state beside its old one, and need more space for a
+  // while.
+  if (status.leader == raft::NodeId() || kernel_.StateAge() != absl::ZeroDuration()) return;
+  // Under load a member with a slow disk is always a little behind. It has to raise its alarm all the same.
+  const bool applied_all = status.applied_index >= status.committed_index;
+  const auto wants = [&](Cause cause) {
+    return causes_[static_cast<size_t>(cause)] == true && Counts(cause);
+  };
+  const bool wanted = wants(Cause::kQuota) || wants(Cause::kVolume);
+  const bool unknown = std::find(causes_.begin(), causes_.end(), std::nullopt) != causes_.end();
+  if (wanted) {
+    ours_ = true;  // whoever raised it
+    if (!standing()) Propose(true);
+  } else if (ours_ && !unknown && applied_all) {
+    Propose(false);
+  }
+}
+
+void SpaceAlarm::Propose(bool raise) {
+  proposing_ = true;
+  const bool stood = standing();
+  internal::Command command;
+  command.mutable_alarm_change()->set_clear(!raise);
+  command.mutable_alarm_change()->set_member_id(kernel_.self().value());
+  command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
+  kernel_.Propose(std::move(command), [this, raise, stood, alive = alive_](storage::Result&& result) {
+    if (!*alive) return;
+    proposing_ = false;
+    if (result.error != ClientError::kOk) return;  // the next Reconcile tries again
+    ours_ = raise;
+    if (raise) {
+      log_.Warn("alarm raised: no space; the cluster takes no puts until there is room again");
+    } else if (stood) {
+      log_.Info("alarm cleared: there is space again");
+    }
+  });
+}
+
+}  // namespace cairn::server

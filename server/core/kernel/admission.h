@@ -1,0 +1,25 @@
+// Who may refuse a command before it is replicated, at the member that takes it.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_KERNEL_ADMISSION_H_
+#define CAIRN_SERVER_KERNEL_ADMISSION_H_
+
+#include "proto/errors.h"
+#include "proto/internal/command.pb.h"
+#include "server/core/kernel/kernel.h"
+
+namespace cairn::server {
+
+class Admission {
+ public:
+  virtual ~Admission() = default;
+  // kOk, or what the caller is told; nothing has happened then.
+  virtual ClientError Admit(const internal::Command& command) = 0;
+  // Fill in what only the refuser knows: quota_bytes, problems; scan.
+  virtual void Describe(KernelStatus* status) const = 0;
+  virtual void Describe(IntegrityStatus* status) const = 0;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_KERNEL_ADMISSION_H_

@@ -1,0 +1,114 @@
+#include "server/core/kernel/table_feed.h"
+
+#include <utility>
+
+#include "common/check.h"
+#include "proto/etcd/kv.pb.h"
+
+namespace cairn::server {
+
+using storage::RevisionEvents;
+
+namespace {
+
+constexpr absl::Duration kScanSlice = absl::Milliseconds(2);
+constexpr absl::Duration kScanRetry = absl::Seconds(1);
+
+}  // namespace
+
+TableFeed::TableFeed(Kernel& kernel, std::string prefix, Owner& owner)
+    : kernel_(kernel), prefix_(std::move(prefix)), owner_(owner) {
+  kernel_.AddSystemListener(this);
+  BeginScan(kernel_.store());
+}
+
+TableFeed::~TableFeed() {
+  *alive_ = false;
+  kernel_.RemoveSystemListener(this);
+}
+
+// --- Reading it from the store ---
+
+void TableFeed::BeginScan(storage::Store& store) {
+  ready_ = false;
+  applied_meanwhile_.clear();
+  owner_.OnReading(store.revision());
+  scan_ = store.StartSystemScan(prefix_, [this](std::string_view key, const storage::TableValue& value) {
+    owner_.OnStored(key, *value.bytes, value.mod_revision);
+  });
+  kernel_.loop().Post([this, scan = ++scan_number_, alive = alive_] {
+    if (*alive) ScanSlice(scan);
+  });
+}
+
+void TableFeed::ScanSlice(uint64_t scan) {
+  if (scan_ == nullptr || scan != scan_number_) return;  // the store has left
+  const auto go_on = [this, scan, alive = alive_] {
+    if (*alive) ScanSlice(scan);
+  };
+  switch (scan_->Resume(kScanSlice, go_on)) {
+    case storage::ReadRun::Step::kWait:
+      return;
+    case storage::ReadRun::Step::kYield:
+      return kernel_.loop().Post(go_on);
+    case storage::ReadRun::Step::kDone:
+      return EndScan();
+  }
+}
+
+void TableFeed::EndScan() {
+  const storage::Result result = scan_->TakeResult();
+  scan_.reset();
+  if (result.error != ClientError::kOk) {
+    // Damaged data: the state is about to be replaced. Until it is, there is no view.
+    retry_timer_ = kernel_.loop().After(kScanRetry, [this] {
+      if (!ready_ && scan_ == nullptr) BeginScan(kernel_.store());
+    });
+    return;
+  }
+  Apply(std::exchange(applied_meanwhile_, {}));
+  ready_ = true;
+  owner_.OnRead();
+}
+
+// --- Following what is applied ---
+
+bool TableFeed::IsOurs(const storage::Event& event) const {
+  return event.space == storage::Space::kSystem && std::string_view(event.key).starts_with(prefix_);
+}
+
+void TableFeed::OnApplied(std::span<const RevisionEvents> events) {
+  if (events.empty()) return;
+  if (ready_) return Apply(events);
+  for (const RevisionEvents& revision : events) {
+    RevisionEvents kept{.revision = revision.revision, .events = {}};
+    for (const storage::Event& event : revision.events) {
+      if (IsOurs(event)) kept.events.push_back(event);
+    }
+    if (!kept.events.empty() || &revision == &events.back()) applied_meanwhile_.push_back(std::move(kept));
+  }
+}
+
+void TableFeed::Apply(std::span<const RevisionEvents> events) {
+  if (events.empty()) return;
+  for (const RevisionEvents& revision : events) {
+    for (const storage::Event& event : revision.events) {
+      if (!IsOurs(event)) continue;
+      mvccpb::Event parsed;
+      CAIRN_CHECK(parsed.ParseFromString(*event.wire)) << "an event that was applied does not parse";
+      const std::string_view value = parsed.kv().value();
+      owner_.OnChanged(parsed.kv().key(), event.is_delete ? nullptr : &value, revision.revision);
+    }
+  }
+  owner_.OnAdvanced(events.back().revision);
+}
+
+void TableFeed::OnStateLeaving() {
+  scan_.reset();
+  retry_timer_.reset();
+  owner_.OnLeaving(std::exchange(ready_, false));
+}
+
+void TableFeed::OnStateReplaced(storage::Store& store) { BeginScan(store); }
+
+}  // namespace cairn::server

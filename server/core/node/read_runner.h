@@ -1,0 +1,83 @@
+// Runs reads of the store in slices, so that long ones do not hold the core loop, however many there are.
+//
+// Thread safety: none; belongs to the core loop.
+#ifndef CAIRN_SERVER_NODE_READ_RUNNER_H_
+#define CAIRN_SERVER_NODE_READ_RUNNER_H_
+
+#include <deque>
+#include <functional>
+#include <list>
+#include <memory>
+#include <utility>
+
+#include "proto/etcd/rpc.pb.h"
+#include "server/core/kernel/kernel.h"
+#include "server/loop/ports.h"
+#include "storage/mvcc/store.h"
+
+namespace cairn::server {
+
+class ReadRunner {
+ public:
+  // A slice of a read takes about so long at most.
+  static constexpr absl::Duration kSlice = absl::Milliseconds(2);
+  // The first one, when others wait for their turn: many may come at once.
+  static constexpr absl::Duration kShortSlice = absl::Microseconds(200);
+  // Of answers that are being put together, in all. Beyond it those are refused that have more than their
+  // share of it: kTooManyRequests.
+  static constexpr size_t kMaxAnswerBytes = size_t{1} << 30;
+
+  // `on_damage` is called, in a later turn, when a read has found what the store holds damaged, unless the
+  // store has been let go by then.
+  ReadRunner(Loop& loop, storage::Store& store, std::function<void()> on_damage)
+      : loop_(loop), store_(&store), on_damage_(std::move(on_damage)) {}
+  ~ReadRunner();
+
+  void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
+  void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
+  void HashKv(storage::Revision at, Kernel::Done done);
+  void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
+
+  // The store is about to be replaced, in two steps: LetGo() leaves nothing that refers to it, Use() names
+  // the new one and answers what was under way with kTimeoutWaitApplied, upon which a client asks again.
+  void LetGo();
+  void Use(storage::Store& store);
+
+  // Answers what is still running with `error`.
+  void FailAll(ClientError error);
+
+  size_t running() const { return jobs_.size(); }
+
+ private:
+  struct Job {
+    etcdserverpb::RangeRequest range;  // the run reads it as long as it lives
+    etcdserverpb::TxnRequest txn;
+    Kernel::Done done;
+    std::unique_ptr<storage::ReadRun> run;
+    size_t answer_bytes = 0;  // when it was last left
+    std::list<Job>::iterator self;
+  };
+
+  Job* NewJob(Kernel::Done done);
+  void Begin(Job* job) { Resume(job, waiting_.empty() ? kSlice : kShortSlice); }
+  void Resume(Job* job, absl::Duration slice);
+  // Each turn of the loop is one job's.
+  void AwaitTurn(Job* job);
+  void PostTurn();
+  // False: there is no room for what its answer has become. Counts it.
+  bool HasRoom(Job* job);
+  void Finish(Job* job, storage::Result result);
+
+  Loop& loop_;
+  storage::Store* store_;
+  const std::function<void()> on_damage_;
+  std::list<Job> jobs_;
+  std::deque<Job*> waiting_;  // for their turn; it is posted while there are any
+  size_t answer_bytes_ = 0;   // of all that were left
+  std::list<Job> spare_;      // at most one: the common read is done in its first slice and allocates nothing
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_NODE_READ_RUNNER_H_

@@ -1,0 +1,4 @@
+# Watches of keys.
+cairn_library(cairn_watch
+  SOURCES catch_up.cc delivery_round.cc event_ring.cc group_delivery.cc watch_hub.cc watch_index.cc watch_message.cc
+  LINK cairn_mvcc)

@@ -1,0 +1,92 @@
+#include "server/loop/name_lookups.h"
+
+#include <algorithm>
+#include <condition_variable>
+#include <cstddef>
+#include <deque>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "boost/asio/post.hpp"
+
+namespace cairn::server {
+
+namespace asio = boost::asio;
+
+struct NameLookups::Shared {
+  struct Waiting {
+    std::shared_ptr<Lookup> lookup;
+    std::string host;
+    std::string port;
+    Done done;
+  };
+
+  Shared(asio::io_context& io, Resolve resolve) : io(io), resolve(std::move(resolve)) {}
+
+  asio::io_context& io;  // until it is closed
+  const Resolve resolve;
+  std::mutex mutex;
+  std::condition_variable changed;
+  bool closed ABSL_GUARDED_BY(mutex) = false;
+  std::deque<Waiting> waiting ABSL_GUARDED_BY(mutex);
+};
+
+std::vector<asio::ip::tcp::endpoint> NameLookups::AddressesIn(const Found& found, size_t round) {
+  std::vector<asio::ip::tcp::endpoint> addresses;
+  for (const auto& one : found) addresses.push_back(one.endpoint());
+  if (addresses.empty()) return addresses;
+  const auto first = addresses.begin() + static_cast<ptrdiff_t>(round % addresses.size());
+  std::rotate(addresses.begin(), first, addresses.end());
+  return addresses;
+}
+
+NameLookups::Found NameLookups::AskTheSystem(const std::string& host, const std::string& port,
+                                             boost::system::error_code& failed) {
+  asio::io_context not_run;
+  return asio::ip::tcp::resolver(not_run).resolve(host, port, failed);
+}
+
+NameLookups::NameLookups(asio::io_context& io, size_t threads, Resolve resolve)
+    : shared_(std::make_shared<Shared>(io, std::move(resolve))) {
+  for (size_t i = 0; i < threads; ++i) std::thread([shared = shared_] { Work(*shared); }).detach();
+}
+
+NameLookups::~NameLookups() {
+  const std::lock_guard lock(shared_->mutex);
+  shared_->closed = true;
+  shared_->waiting.clear();
+  shared_->changed.notify_all();
+}
+
+std::shared_ptr<NameLookups::Lookup> NameLookups::Begin(std::string host, std::string port, Done done) {
+  auto lookup = std::make_shared<Lookup>();
+  const std::lock_guard lock(shared_->mutex);
+  shared_->waiting.push_back({lookup, std::move(host), std::move(port), std::move(done)});
+  shared_->changed.notify_one();
+  return lookup;
+}
+
+void NameLookups::Work(Shared& shared) {
+  std::unique_lock lock(shared.mutex);
+  while (true) {
+    while (!shared.closed && shared.waiting.empty()) shared.changed.wait(lock);
+    if (shared.closed) return;
+    Shared::Waiting next = std::move(shared.waiting.front());
+    shared.waiting.pop_front();
+    if (next.lookup->given_up) continue;
+    next.lookup->begun = true;
+    lock.unlock();
+    boost::system::error_code failed;
+    Found found = shared.resolve(next.host, next.port, failed);
+    lock.lock();
+    // Under the lock: afterwards `io` may be gone.
+    if (shared.closed) return;
+    asio::post(shared.io, [done = std::move(next.done), failed, found = std::move(found)]() mutable {
+      done(failed, std::move(found));
+    });
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,4 @@
+# Services on top of the store.
+add_subdirectory(registry)
+add_subdirectory(config)
+add_subdirectory(health)

@@ -1,0 +1,258 @@
+#include "server/services/config/catalog.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/check.h"
+#include "storage/tables/config/config_keys.h"
+
+namespace cairn::server {
+
+using storage::Revision;
+
+namespace {
+
+// A stop for chains that grew, from below, beyond what a publication allows.
+constexpr size_t kMostReleases = 256;
+
+template <typename Record>
+Record Parse(std::string_view bytes) {
+  Record record;
+  CAIRN_CHECK(record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+      << "a stored record of a configuration does not parse";
+  return record;
+}
+
+}  // namespace
+
+uint64_t ConfigNamespace::ReleaseFor(const ConfigIdentity& client) const {
+  const internal::ConfigRolloutRecord& rollout = head.rollout();
+  return selection != nullptr && selection->Selects(rollout.id(), rollout.step(), client) ? rollout.target()
+                                                                                          : head.current();
+}
+
+// --- Chains ---
+
+std::string ConfigChain::Version() const {
+  std::string version;
+  for (const ReleaseName& release : releases) {
+    absl::StrAppend(&version, version.empty() ? "" : ",", release.name_space, "@", release.number);
+  }
+  return version;
+}
+
+std::optional<std::vector<ReleaseName>> ConfigChain::ParseVersion(std::string_view version) {
+  std::vector<ReleaseName> releases;
+  const absl::string_view text(version.data(), version.size());
+  for (const absl::string_view one : absl::StrSplit(text, ',')) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(one, absl::MaxSplits('@', 1));
+    ReleaseName& release = releases.emplace_back();
+    release.name_space = parts.first;
+    if (parts.first.empty() || !absl::SimpleAtoi(parts.second, &release.number)) return std::nullopt;
+    if (releases.size() > kMostReleases) return std::nullopt;
+    // No chain has a namespace twice. What a stranger makes up would be read and put together.
+    const bool again = std::any_of(releases.begin(), releases.end() - 1, [&](const ReleaseName& before) {
+      return before.name_space == release.name_space;
+    });
+    if (again) return std::nullopt;
+  }
+  return releases;
+}
+
+ConfigChain ConfigCatalog::ChainFor(const std::string& name, const ConfigIdentity& client) const {
+  ConfigChain chain;
+  std::set<std::string_view> seen;
+  struct Next {
+    std::string name;
+    uint64_t pinned;
+  };
+  std::deque<Next> next = {{name, 0}};
+  while (!next.empty() && chain.releases.size() < kMostReleases) {
+    const Next here = std::move(next.front());
+    next.pop_front();
+    const ConfigNamespace* name_space = FindHead(here.name);
+    const bool first = chain.releases.empty();
+    if (name_space == nullptr) {
+      if (first) chain.releases.push_back({here.name, 0});
+      continue;
+    }
+    if (!seen.insert(name_space->name).second) continue;
+    const uint64_t number = here.pinned != 0 ? here.pinned : name_space->ReleaseFor(client);
+    if (here.pinned == 0) {
+      chain.changed = std::max(chain.changed, Revision(name_space->head.changed_revision()));
+      if (name_space->rolling_out() && number == name_space->head.rollout().target()) {
+        chain.given.push_back({name_space->head.rollout().id(), {here.name, number}});
+        if (first) chain.selected_here = true;
+      }
+    }
+    if (number == 0 && !first) continue;
+    chain.releases.push_back({here.name, number});
+    if (number == 0) continue;
+    const google::protobuf::RepeatedPtrField<cairn::v1::ConfigParent>* parents = nullptr;
+    Releases::RecordPtr record;
+    if (number == name_space->head.current()) {
+      parents = &name_space->head.parents();
+    } else if ((record = releases_.Record(chain.releases.back())) != nullptr) {
+      parents = &record->parents();
+    }
+    if (parents == nullptr) continue;
+    for (const cairn::v1::ConfigParent& parent : *parents) {
+      next.push_back({parent.namespace_(), parent.release()});
+    }
+  }
+  return chain;
+}
+
+std::set<std::string> ConfigCatalog::AncestryOf(const std::string& name) const {
+  std::set<std::string> names;
+  std::set<std::pair<std::string, uint64_t>> seen;
+  std::deque<std::pair<std::string, uint64_t>> next = {{name, 0}};  // with the release that is pinned, or 0
+  const auto follow = [&next](const auto& parents) {
+    for (const cairn::v1::ConfigParent& parent : parents) {
+      next.emplace_back(parent.namespace_(), parent.release());
+    }
+  };
+  while (!next.empty() && names.size() < kMostReleases) {
+    const auto [here, pinned] = std::move(next.front());
+    next.pop_front();
+    if (!seen.emplace(here, pinned).second) continue;
+    names.insert(here);
+    if (pinned != 0) {
+      const Releases::RecordPtr record = releases_.Record({here, pinned});
+      if (record != nullptr) follow(record->parents());
+    } else if (const ConfigNamespace* name_space = Find(here); name_space != nullptr) {
+      follow(name_space->head.parents());
+      follow(name_space->head.target_parents());
+    }
+  }
+  return names;
+}
+
+// --- Records ---
+
+void ConfigCatalog::BeginAt(Revision revision) {
+  namespaces_.clear();
+  children_.clear();
+  changed_.clear();
+  leftovers_.clear();
+  revision_ = revision;
+}
+
+const ConfigNamespace* ConfigCatalog::FindHead(std::string_view name) const {
+  const auto found = namespaces_.find(name);
+  return found == namespaces_.end() || !found->second.has_head ? nullptr : &found->second;
+}
+
+const ConfigNamespace* ConfigCatalog::Find(std::string_view name) const {
+  const ConfigNamespace* found = FindHead(name);
+  return found == nullptr || !found->exists() ? nullptr : found;
+}
+
+internal::ConfigHead ConfigCatalog::HeadOf(std::string_view name) const {
+  const ConfigNamespace* found = FindHead(name);
+  return found == nullptr ? internal::ConfigHead() : found->head;
+}
+
+std::vector<std::string> ConfigCatalog::ChildrenOf(const std::string& name) const {
+  const auto found = children_.find(name);
+  if (found == children_.end()) return {};
+  const std::set<std::string> children(found->second.begin(), found->second.end());
+  return {children.begin(), children.end()};
+}
+
+std::set<std::string> ConfigCatalog::TakeChanged() { return std::exchange(changed_, {}); }
+
+void ConfigCatalog::NoteParents(const ConfigNamespace& name_space, bool add) {
+  for (const auto* parents : {&name_space.head.parents(), &name_space.head.target_parents()}) {
+    for (const cairn::v1::ConfigParent& parent : *parents) {
+      std::multiset<std::string>& children = children_[parent.namespace_()];
+      if (add) {
+        children.insert(name_space.name);
+      } else {
+        children.erase(children.find(name_space.name));
+        if (children.empty()) children_.erase(parent.namespace_());
+      }
+    }
+  }
+}
+
+void ConfigCatalog::PutHead(ConfigNamespace* name_space, std::string_view value, Revision revision) {
+  internal::ConfigHead head = Parse<internal::ConfigHead>(value);
+  NoteParents(*name_space, /*add=*/false);
+  const bool same_rollout = name_space->head.rollout().id() == head.rollout().id();
+  name_space->has_head = true;
+  name_space->mod_revision = revision;
+  name_space->head = std::move(head);
+  NoteParents(*name_space, /*add=*/true);
+  if (!name_space->rolling_out()) {
+    name_space->selection = nullptr;
+    return;
+  }
+  if (same_rollout && name_space->selection != nullptr) return;
+  cairn::v1::RolloutPlan plan;
+  plan.ParseFromString(name_space->head.rollout().plan());
+  // It was checked before it was proposed; a plan that a newer member took and this one does not selects
+  // nobody.
+  absl::StatusOr<RolloutSelection> selection = RolloutSelection::Of(plan);
+  name_space->selection =
+      std::make_shared<const RolloutSelection>(selection.ok() ? *std::move(selection) : RolloutSelection());
+  name_space->guard = plan.guard();
+}
+
+void ConfigCatalog::Apply(std::string_view key, const std::string_view* value, Revision revision) {
+  storage::ConfigKey parsed;
+  if (!storage::ParseConfigKey(key, &parsed)) return;
+  if (parsed.kind == storage::ConfigKind::kLeftover) {
+    if (value != nullptr) {
+      leftovers_.emplace(parsed.name_space);
+    } else if (const auto left = leftovers_.find(parsed.name_space); left != leftovers_.end()) {
+      leftovers_.erase(left);
+    }
+    return;
+  }
+  auto found = namespaces_.find(parsed.name_space);
+  if (found == namespaces_.end()) {
+    if (value == nullptr) return;
+    found = namespaces_.emplace(parsed.name_space, ConfigNamespace()).first;
+    found->second.name = found->first;
+  }
+  ConfigNamespace& name_space = found->second;
+  switch (parsed.kind) {
+    case storage::ConfigKind::kHead:
+      changed_.insert(name_space.name);
+      if (value != nullptr) {
+        PutHead(&name_space, *value, revision);
+      } else {
+        NoteParents(name_space, /*add=*/false);
+        name_space.has_head = false;
+        name_space.head.Clear();
+        name_space.selection = nullptr;
+      }
+      break;
+    case storage::ConfigKind::kDraft:
+      if (value != nullptr) {
+        name_space.drafts[std::string(parsed.draft)] = {Parse<internal::ConfigDraftRecord>(*value), revision};
+      } else if (const auto draft = name_space.drafts.find(parsed.draft); draft != name_space.drafts.end()) {
+        name_space.drafts.erase(draft);
+      }
+      break;
+    case storage::ConfigKind::kTotals:
+      if (value != nullptr) {
+        name_space.totals[parsed.member] = Parse<internal::ConfigTotals>(*value);
+      } else {
+        name_space.totals.erase(parsed.member);
+      }
+      break;
+    case storage::ConfigKind::kLeftover:
+      break;  // above
+  }
+  if (!name_space.has_head && name_space.drafts.empty() && name_space.totals.empty()) {
+    namespaces_.erase(found);
+  }
+}
+
+}  // namespace cairn::server

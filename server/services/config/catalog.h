@@ -1,0 +1,109 @@
+// What every member knows of all namespaces without looking into the store: heads, drafts, reports of
+// rollouts. And which releases make up what a client is to have.
+//
+// Thread safety: none; the core loop's thread.
+#ifndef CAIRN_SERVER_CONFIG_CATALOG_H_
+#define CAIRN_SERVER_CONFIG_CATALOG_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "proto/internal/config.pb.h"
+#include "server/services/config/releases.h"
+#include "server/services/config/rollout_selection.h"
+#include "storage/ports/types.h"
+#include "storage/tables/config/deletion.h"
+
+namespace cairn::server {
+
+struct ConfigNamespace {
+  std::string name;
+  bool has_head = false;  // false: only between the records of one revision
+  internal::ConfigHead head;
+  storage::Revision mod_revision;
+  // Of a rollout that runs; null: there is none.
+  std::shared_ptr<const RolloutSelection> selection;
+  cairn::v1::RolloutGuard guard;
+
+  struct Draft {
+    internal::ConfigDraftRecord record;
+    storage::Revision mod_revision;
+  };
+  std::map<std::string, Draft, std::less<>> drafts;
+  std::map<uint64_t, internal::ConfigTotals> totals;  // by member; 0: the guard's clock
+
+  // Clients see it. Of a deleted one the numbers go on, and nothing else.
+  bool exists() const { return has_head && (!storage::IsTombstone(head) || !drafts.empty()); }
+  bool rolling_out() const { return head.rollout().state() == cairn::v1::ROLLOUT_STATE_RUNNING; }
+  // Of this namespace, for this client; 0: there is none.
+  uint64_t ReleaseFor(const ConfigIdentity& client) const;
+};
+
+// The releases that make up a configuration: the namespace's own, then its ancestors', nearest first.
+struct ConfigChain {
+  std::vector<ReleaseName> releases;  // the first may have number 0: there is none
+  storage::Revision changed;          // since when it is so
+  // A release that is among them because its namespace's rollout selects the client.
+  struct Given {
+    int64_t rollout = 0;
+    ReleaseName target;
+  };
+  std::vector<Given> given;
+  bool selected_here = false;  // by the rollout of the namespace itself
+
+  // "tenant/environment/application@number,…".
+  std::string Version() const;
+  // Nullopt: it is no such text.
+  static std::optional<std::vector<ReleaseName>> ParseVersion(std::string_view version);
+};
+
+class ConfigCatalog {
+ public:
+  // `releases` is borrowed.
+  explicit ConfigCatalog(Releases& releases) : releases_(releases) {}
+
+  void BeginAt(storage::Revision revision);
+  // A record under storage::kConfigInMemory; `value` nullptr: it is gone.
+  void Apply(std::string_view key, const std::string_view* value, storage::Revision revision);
+  void Advance(storage::Revision revision) { revision_ = revision; }
+  // Namespaces whose heads have changed since this was last called.
+  std::set<std::string> TakeChanged();
+
+  storage::Revision revision() const { return revision_; }
+  // nullptr: there is none (any more). Valid until the next call of Apply.
+  const ConfigNamespace* Find(std::string_view name) const;
+  // Also of a namespace that is deleted, whose numbers go on; empty: it never was.
+  internal::ConfigHead HeadOf(std::string_view name) const;
+  // Also those that do not exist (any more).
+  const std::map<std::string, ConfigNamespace, std::less<>>& namespaces() const { return namespaces_; }
+  // Namespaces of which a deletion has left something over.
+  const std::set<std::string, std::less<>>& leftovers() const { return leftovers_; }
+  // Those that have it for a parent.
+  std::vector<std::string> ChildrenOf(const std::string& name) const;
+
+  ConfigChain ChainFor(const std::string& name, const ConfigIdentity& client) const;
+  // All namespaces that can have a part in it, for whatever client.
+  std::set<std::string> AncestryOf(const std::string& name) const;
+
+ private:
+  const ConfigNamespace* FindHead(std::string_view name) const;
+  void PutHead(ConfigNamespace* name_space, std::string_view value, storage::Revision revision);
+  void NoteParents(const ConfigNamespace& name_space, bool add);
+
+  Releases& releases_;
+  storage::Revision revision_;
+  std::map<std::string, ConfigNamespace, std::less<>> namespaces_;
+  std::map<std::string, std::multiset<std::string>> children_;
+  std::set<std::string> changed_;
+  std::set<std::string, std::less<>> leftovers_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONFIG_CATALOG_H_

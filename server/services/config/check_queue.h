@@ -1,0 +1,51 @@
+// Checks of documents and schemas, beside the loop: what is hostile may take a good part of a second within
+// its limits (validation.h), and the member goes on meanwhile. One at a time, so that checks never take more
+// than one of the threads that reads of the disk need too.
+//
+// Thread safety: the core loop's thread; checks run on another.
+#ifndef CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_
+#define CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_
+
+#include <deque>
+#include <memory>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "server/loop/ports.h"
+
+namespace cairn::server {
+
+class CheckQueue {
+ public:
+  using Check = absl::AnyInvocable<absl::Status()>;
+  using Done = absl::AnyInvocable<void(absl::Status)>;
+
+  // Borrowed.
+  explicit CheckQueue(Loop& loop) : loop_(loop) {}
+  ~CheckQueue() { *alive_ = false; }
+  CheckQueue(const CheckQueue&) = delete;
+  CheckQueue& operator=(const CheckQueue&) = delete;
+
+  // Calls back once with what the check says, or RESOURCE_EXHAUSTED: too many wait. `check` has all that it
+  // looks at to itself, or shares what nobody changes.
+  void Run(Check check, Done done);
+  // Ends all, telling their callers; what runs just then runs out unheard.
+  void FailAll(const absl::Status& why);
+
+ private:
+  struct Pending {
+    Check check;
+    Done done;  // empty: was told already
+    absl::Status status;
+  };
+  void Next();
+
+  Loop& loop_;
+  std::deque<std::shared_ptr<Pending>> queue_;  // the first is under way
+  bool running_ = false;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_

@@ -1,0 +1,32 @@
+#include "server/services/config/config_metrics.h"
+
+namespace cairn::server {
+
+void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out) {
+  out->Gauge("cairn_config_ready", "Whether this member has read its catalog of configurations: 1 is yes.",
+             stats.ready ? 1 : 0);
+  out->Gauge("cairn_config_namespaces", "Namespaces of dynamic configuration.", stats.namespaces);
+  out->Gauge("cairn_config_rollouts", "Rollouts that are under way.", stats.rollouts);
+  out->Counter("cairn_config_gets_total", "Configurations asked of this member.", stats.gets);
+  out->Counter("cairn_config_publications_total",
+               "Releases published, or found unchanged, by way of this member.", stats.publications);
+  out->Counter("cairn_config_publications_refused_total",
+               "Publications refused: a newer release, a document, a schema, a rollout under way.",
+               stats.refused_publications);
+  out->Counter("cairn_config_guard_aborts_total",
+               "Rollouts whose guard this member, as leader, found broken.", stats.guard_aborts);
+  out->Gauge("cairn_config_watches", "Watches of configurations on this member.", stats.watches.watches);
+  out->Gauge("cairn_config_watches_behind", "Watches whose clients take no more for now.",
+             stats.watches.behind);
+  out->Counter("cairn_config_watch_responses_made_total", "Responses encoded for watches, each once.",
+               stats.watches.responses_made);
+  out->Counter("cairn_config_watch_responses_sent_total", "Responses sent to watches.",
+               stats.watches.responses_sent);
+  out->Counter("cairn_config_watch_full_states_total", "Watches that were sent a full state.",
+               stats.watches.full_states_sent);
+  out->Counter("cairn_config_reports_total", "Reports of clients that watch on this member.",
+               stats.watches.reports);
+  out->Counter("cairn_config_rejections_total", "Of these, rejections.", stats.watches.rejections);
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,14 @@
+// Dynamic configuration in /metrics. docs/configuration.md lists the series.
+#ifndef CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_
+#define CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_
+
+#include "server/services/config/config_service.h"
+#include "server/telemetry/families.h"
+
+namespace cairn::server {
+
+void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_

@@ -1,0 +1,144 @@
+#include "server/services/config/config_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/services/config/limits.h"
+#include "storage/tables/config/config_keys.h"
+
+namespace cairn::server {
+
+ConfigService::ConfigService(Kernel& kernel, MemberQueries& queries, ConfigOptions options)
+    : kernel_(kernel),
+      queries_(queries),
+      options_(std::move(options)),
+      releases_(kernel),
+      catalog_(releases_),
+      views_(releases_),
+      watches_(
+          kernel.loop(), catalog_, views_,
+          [this](std::function<void(bool)> done) {
+            kernel_.LinearizableBarrier(
+                [done = std::move(done)](ClientError error) { done(error == ClientError::kOk); });
+          },
+          [this](storage::Revision revision) { return Header(revision, WatchAgeMs(kernel_)); }),
+      reads_(kernel),
+      checks_(kernel.loop()),
+      fresh_reads_(kernel, *this, {config_limits::kWaitingReads, config_limits::kReadTimeLimit}),
+      desk_(std::make_unique<RolloutDesk>(
+          kernel, catalog_, watches_,
+          [this](internal::ConfigCommand command) { ProposeUnwaited(std::move(command)); },
+          [this](raft::NodeId member, const cairn::v1::ReportConfigRequest& applied) {
+            queries_.Ask(member, QueryKind::kConfigTakeBack, applied.SerializeAsString(),
+                         config_limits::kMemberTimeLimit, [](const absl::StatusOr<std::string>&) {});
+          })),
+      sweeper_(std::make_unique<Sweeper>(kernel, catalog_, [this](internal::ConfigCommand command) {
+        ProposeUnwaited(std::move(command));
+      })) {
+  queries_.SetHandler(QueryKind::kConfigClients,
+                      [this](std::string_view question) { return AnswerClients(question); });
+  queries_.SetHandler(QueryKind::kConfigReport, [this](std::string_view question) {
+    cairn::v1::ReportConfigRequest report;
+    cairn::v1::ReportConfigResponse answer;
+    answer.set_counted(report.ParseFromArray(question.data(), static_cast<int>(question.size())) &&
+                       watches_.Report(report));
+    return answer.SerializeAsString();
+  });
+  queries_.SetHandler(QueryKind::kConfigTakeBack, [this](std::string_view question) {
+    cairn::v1::ReportConfigRequest applied;
+    if (applied.ParseFromArray(question.data(), static_cast<int>(question.size()))) {
+      watches_.TakeBack(applied);
+    }
+    return std::string();
+  });
+  TableFeed::Owner& owner = *this;
+  feed_ = std::make_unique<TableFeed>(kernel_, std::string(storage::kConfigInMemory), owner);
+}
+
+ConfigService::~ConfigService() {
+  Stop();
+  *alive_ = false;
+}
+
+void ConfigService::Stop() {
+  if (!serving_.Stop()) return;
+  queries_.SetHandler(QueryKind::kConfigClients, nullptr);
+  queries_.SetHandler(QueryKind::kConfigReport, nullptr);
+  queries_.SetHandler(QueryKind::kConfigTakeBack, nullptr);
+  desk_->SetPaused(true);
+  sweeper_->SetPaused(true);
+  watches_.EndAll(Serving::Stopping());
+  reads_.FailAll(Serving::Stopping());
+  FailWaitingPublications(Serving::Stopping());
+  checks_.FailAll(Serving::Stopping());
+  fresh_reads_.FailAll(Serving::Stopping());
+}
+
+// --- The catalog ---
+
+void ConfigService::OnReading(storage::Revision revision) { catalog_.BeginAt(revision); }
+
+void ConfigService::OnStored(std::string_view key, std::string_view value, storage::Revision mod_revision) {
+  catalog_.Apply(key, &value, mod_revision);
+}
+
+void ConfigService::OnChanged(std::string_view key, const std::string_view* value,
+                              storage::Revision revision) {
+  catalog_.Apply(key, value, revision);
+}
+
+void ConfigService::OnRead() {
+  catalog_.TakeChanged();
+  desk_->OnChanged();  // these rollouts began before: while it is paused
+  desk_->SetPaused(serving_.stopped());
+  sweeper_->SetPaused(serving_.stopped());
+  sweeper_->OnChanged();
+  watches_.OnRead();
+  fresh_reads_.OnAdvanced();
+}
+
+void ConfigService::OnAdvanced(storage::Revision revision) {
+  catalog_.Advance(revision);
+  // Not yet whole after a start, or a new state: OnRead follows.
+  if (!ready()) return;
+  const std::set<std::string> changed = catalog_.TakeChanged();
+  watches_.OnChanged(changed);
+  if (!changed.empty()) {
+    desk_->OnChanged();
+    sweeper_->OnChanged();
+  }
+  fresh_reads_.OnAdvanced();
+}
+
+void ConfigService::OnLeaving(bool /*was_ready*/) {
+  desk_->SetPaused(true);
+  sweeper_->SetPaused(true);
+  watches_.OnLeaving();
+  reads_.FailAll(absl::UnavailableError("this member gets another state: ask again"));
+  releases_.Forget();
+  views_.Forget();
+}
+
+void ConfigService::OnOutOfService(std::string_view reason) {
+  serving_.SetOutOfService(reason);
+  if (reason.empty()) return;
+  watches_.EndAll(CheckServing());
+  reads_.FailAll(CheckServing());
+  FailWaitingPublications(CheckServing());
+  checks_.FailAll(CheckServing());
+  fresh_reads_.FailAll(CheckServing());
+}
+
+ConfigStats ConfigService::stats() const {
+  ConfigStats stats = counted_;
+  stats.guard_aborts = desk_->aborts();
+  for (const auto& [name, name_space] : catalog_.namespaces()) {
+    stats.namespaces += name_space.exists() ? 1 : 0;
+    stats.rollouts += name_space.rolling_out() ? 1 : 0;
+  }
+  stats.ready = ready();
+  stats.watches = watches_.stats();
+  return stats;
+}
+
+}  // namespace cairn::server

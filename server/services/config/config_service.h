@@ -1,0 +1,190 @@
+// Dynamic configuration on one member: the doors' calls become commands and reads of what it keeps in memory.
+//
+//   Publish, Rollback ─▶ checked on the release that it is based on (CheckQueue), then a command that fails
+//                        if another is current by then                                       (publishing.cc)
+//   drafts, retention, deletion, rollouts ─▶ a command each                                  (writes.cc)
+//   everything that is read ─▶ the catalog and releases, as fresh as was asked for           (reads.cc)
+//   watches ─▶ ConfigWatches; rollouts' totals and guards ─▶ RolloutDesk; what deletions left ─▶ Sweeper
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      kernel, queries and what callers gave outlive it. Stop() before the kernel stops.
+#ifndef CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_
+#define CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "server/core/kernel/fresh_reads.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_queries.h"
+#include "server/core/kernel/serving.h"
+#include "server/core/kernel/table_feed.h"
+#include "server/services/config/catalog.h"
+#include "server/services/config/check_queue.h"
+#include "server/services/config/config.h"
+#include "server/services/config/releases.h"
+#include "server/services/config/rollout_desk.h"
+#include "server/services/config/sweeper.h"
+#include "server/services/config/system_reads.h"
+#include "server/services/config/view.h"
+#include "server/services/config/watches.h"
+
+namespace cairn::server {
+
+struct ConfigDeleted {
+  std::string name_space;
+  uint64_t release = 0;  // that was current; 0 = none
+  std::string author;    // as the client said
+};
+
+struct ConfigOptions {
+  // Milliseconds since 1970: what releases are said to be published at.
+  std::function<int64_t()> wall_clock_ms;
+  // A namespace was deleted by way of this member, and nothing of it tells who did it: for the log. May be
+  // empty.
+  std::function<void(const ConfigDeleted& deleted)> on_deleted;
+};
+
+// Since the process began.
+struct ConfigStats {
+  uint64_t gets = 0;
+  uint64_t publications = 0;
+  uint64_t refused_publications = 0;  // a conflict, a document, a schema
+  uint64_t guard_aborts = 0;          // proposed by this member
+  size_t namespaces = 0;
+  size_t rollouts = 0;  // that run
+  bool ready = false;
+  ConfigWatchStats watches;
+};
+
+class ConfigService final : public Config, private TableFeed::Owner, private FreshReads::Table {
+ public:
+  ConfigService(Kernel& kernel, MemberQueries& queries, ConfigOptions options);
+  ~ConfigService() override;
+
+  // Ends all watches and answers all that waits; what comes later is refused.
+  void Stop();
+
+  ConfigStats stats() const;
+
+  // --- Config ---
+  void Get(cairn::v1::GetConfigRequest request, std::string peer_address,
+           Done<cairn::v1::GetConfigResponse> done) override;
+  void GetEncoded(cairn::v1::GetConfigRequest request, std::string peer_address,
+                  Done<std::string> done) override;
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchConfigRequest request,
+                                                    std::string peer_address, TableWatchSink* sink) override;
+  void EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done) override;
+  void GetDraft(cairn::v1::GetDraftRequest request, Done<cairn::v1::GetDraftResponse> done) override;
+  void DiscardDraft(cairn::v1::DiscardDraftRequest request,
+                    Done<cairn::v1::DiscardDraftResponse> done) override;
+  void Publish(cairn::v1::PublishRequest request, Done<cairn::v1::PublishResponse> done) override;
+  void Rollback(cairn::v1::RollbackRequest request, Done<cairn::v1::PublishResponse> done) override;
+  void List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::ListConfigsResponse> done) override;
+  void Describe(cairn::v1::DescribeConfigRequest request,
+                Done<cairn::v1::DescribeConfigResponse> done) override;
+  void SetRetention(cairn::v1::SetRetentionRequest request,
+                    Done<cairn::v1::SetRetentionResponse> done) override;
+  void Delete(cairn::v1::DeleteConfigRequest request, Done<cairn::v1::DeleteConfigResponse> done) override;
+  void History(cairn::v1::HistoryRequest request, Done<cairn::v1::HistoryResponse> done) override;
+  void GetRelease(cairn::v1::GetReleaseRequest request, Done<cairn::v1::GetReleaseResponse> done) override;
+  void Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1::DiffReleasesResponse> done) override;
+  void GetRollout(cairn::v1::GetRolloutRequest request, Done<cairn::v1::GetRolloutResponse> done) override;
+  void PromoteRollout(cairn::v1::PromoteRolloutRequest request,
+                      Done<cairn::v1::GetRolloutResponse> done) override;
+  void AbortRollout(cairn::v1::AbortRolloutRequest request,
+                    Done<cairn::v1::GetRolloutResponse> done) override;
+  void Report(cairn::v1::ReportConfigRequest request, Done<cairn::v1::ReportConfigResponse> done) override;
+  void Clients(cairn::v1::ListConfigClientsRequest request,
+               Done<cairn::v1::ListConfigClientsResponse> done) override;
+
+ private:
+  class Publishing;
+
+  // --- TableFeed::Owner ---
+  void OnReading(storage::Revision revision) override;
+  void OnStored(std::string_view key, std::string_view value, storage::Revision mod_revision) override;
+  void OnRead() override;
+  void OnChanged(std::string_view key, const std::string_view* value, storage::Revision revision) override;
+  void OnAdvanced(storage::Revision revision) override;
+  void OnLeaving(bool was_ready) override;
+  void OnOutOfService(std::string_view reason) override;
+
+  // --- How fresh (reads.cc) ---
+  // FreshReads::Table
+  absl::Status CheckServing() const override { return serving_.Check(); }
+  bool ready() const override { return feed_ != nullptr && feed_->ready(); }
+  storage::Revision revision() const override { return catalog_.revision(); }
+  cairn::v1::ConfigHeader Header(storage::Revision revision, uint64_t age_ms = 0) const;
+  // Of a release that releases_ has not given.
+  absl::Status WhyMissing(const std::string& name, uint64_t number) const;
+  // Calls back when the catalog is as fresh as `read` asks for.
+  void Barrier(const cairn::v1::ReadOptions& read, Done<cairn::v1::ConfigHeader> done);
+  // Of one namespace that must be there, fresh as asked.
+  template <typename Response>
+  void ReadNamespace(const std::string& name, const cairn::v1::ReadOptions& read, Done<Response> done,
+                     std::function<absl::Status(const ConfigNamespace&, Response*)> fill);
+
+  void FillHistory(const std::string& name, cairn::v1::HistoryResponse response,
+                   Done<cairn::v1::HistoryResponse> done);
+
+  // --- What is shown (shown.cc) ---
+  cairn::v1::ConfigRelease Shown(const ConfigNamespace& name_space,
+                                 const internal::ConfigReleaseRecord& record);
+  cairn::v1::ConfigRelease Shown(const std::string& name, const internal::ConfigHead& head,
+                                 const internal::ConfigReleaseRecord& record);
+  cairn::v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head) const;
+  static cairn::v1::ConfigDraft Shown(const std::string& name, const std::string& draft,
+                                      const internal::ConfigDraftRecord& record, storage::Revision revision);
+  static cairn::v1::ConfigRetention ShownRetention(const internal::ConfigHead& head);
+  cairn::v1::ConfigSummary Summary(const ConfigNamespace& name_space) const;
+
+  // --- Publications (publishing.cc) ---
+  // Those without a base take turns in each namespace: each would undo what the others were checked on.
+  void Begin(std::shared_ptr<Publishing> publishing);
+  void EndTurn(const std::string& name);
+  void StartNext(const std::string& name);
+  void FailWaitingPublications(const absl::Status& why);
+
+  // --- Writes (writes.cc) ---
+  void Propose(internal::ConfigCommand command,
+               absl::AnyInvocable<void(absl::StatusOr<internal::ConfigResult>, storage::Revision)> done);
+  // The rules' errors are about the namespace; others (no leader, …) about the cluster.
+  static absl::Status StatusFor(const std::string& name, ClientError error);
+  // Of what is said again if it is lost.
+  void ProposeUnwaited(internal::ConfigCommand command);
+  void ProposeEdit(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done);
+  void MoveRollout(const std::string& name, internal::ConfigRolloutMove move,
+                   Done<cairn::v1::GetRolloutResponse> done);
+
+  std::string AnswerClients(std::string_view question) const;
+
+  Kernel& kernel_;
+  MemberQueries& queries_;
+  const ConfigOptions options_;
+  Releases releases_;
+  ConfigCatalog catalog_;
+  ConfigViews views_;
+  ConfigWatches watches_;
+  SystemReads reads_;
+  CheckQueue checks_;
+  FreshReads fresh_reads_;
+  std::set<std::string> publishing_;  // namespaces where a publication has its turn
+  std::deque<std::shared_ptr<Publishing>> waiting_publications_;
+  Serving serving_;
+  ConfigStats counted_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::unique_ptr<RolloutDesk> desk_;
+  std::unique_ptr<Sweeper> sweeper_;
+  std::unique_ptr<TableFeed> feed_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_

@@ -1,0 +1,144 @@
+#include "server/services/config/names.h"
+
+#include <set>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/utf8.h"
+#include "server/services/config/limits.h"
+#include "storage/tables/config/limits.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kQuotedBytes = 80;  // of a value within an error text
+
+std::string Quoted(std::string_view value) {
+  const absl::string_view shown(value.data(), std::min(value.size(), kQuotedBytes));
+  return absl::StrCat("\"", absl::CHexEscape(shown), value.size() > kQuotedBytes ? "…\"" : "\"");
+}
+
+template <typename... Parts>
+absl::Status Invalid(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat(parts...));
+}
+
+absl::Status CheckName(const std::string& what, std::string_view value, size_t max_bytes,
+                       std::string_view marks) {
+  if (value.empty() || value.size() > max_bytes) {
+    return Invalid(what, " ", Quoted(value), " has ", value.size(), " bytes: use 1 to ", max_bytes);
+  }
+  if (!absl::ascii_isalnum(static_cast<unsigned char>(value[0]))) {
+    return Invalid(what, " ", Quoted(value), " must begin with a letter or digit");
+  }
+  for (size_t i = 0; i < value.size(); ++i) {
+    const char c = value[i];
+    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || marks.find(c) != std::string_view::npos)
+      continue;
+    return Invalid(what, " ", Quoted(value), " has a character at ", i,
+                   " that is not allowed: use letters, digits and any of ", std::string(marks));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckConfigNamespace(std::string_view name_space) {
+  const std::vector<std::string> parts =
+      absl::StrSplit(absl::string_view(name_space.data(), name_space.size()), '/');
+  if (parts.size() != 3) {
+    return Invalid("namespace ", Quoted(name_space), " must be tenant/environment/application");
+  }
+  for (const std::string& part : parts) {
+    absl::Status status = CheckName(absl::StrCat("in namespace ", Quoted(name_space), " the part"), part,
+                                    config_limits::kNamePartBytes, "._-");
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckDraftName(std::string_view draft) {
+  if (draft.empty()) return absl::OkStatus();
+  return CheckName("draft", draft, config_limits::kNamePartBytes, "._-");
+}
+
+absl::Status CheckConfigKey(std::string_view key) {
+  return CheckName("key", key, config_limits::kKeyBytes, "._-/:@+~");
+}
+
+absl::Status CheckConfigText(std::string_view what, std::string_view text, size_t max_bytes) {
+  if (text.size() > max_bytes) {
+    return Invalid(std::string(what), " has ", text.size(), " bytes: at most ", max_bytes, " are allowed");
+  }
+  // gRPC has seen to it for its requests; what stood percent-encoded in a URL may be anything.
+  if (!IsUtf8(text)) return Invalid(std::string(what), " is not UTF-8: send it as such");
+  return absl::OkStatus();
+}
+
+absl::Status CheckConfigClient(const cairn::v1::ConfigClientIdentity& client) {
+  absl::Status status = CheckConfigText("client.id", client.id(), config_limits::kClientIdBytes);
+  if (status.ok()) status = CheckConfigText("client.zone", client.zone(), config_limits::kZoneBytes);
+  if (status.ok() && client.labels().size() > config_limits::kLabels) {
+    status = Invalid("at most ", config_limits::kLabels, " labels are allowed, not ", client.labels().size());
+  }
+  for (const auto& [key, value] : client.labels()) {
+    if (status.ok()) status = CheckConfigText("a label's key", key, config_limits::kLabelKeyBytes);
+    if (status.ok()) status = CheckConfigText("a label's value", value, config_limits::kLabelValueBytes);
+  }
+  return status;
+}
+
+absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
+  absl::Status status;
+  std::set<std::string_view> keys;
+  const auto check_key = [&](const std::string& key) {
+    if (status.ok()) status = CheckConfigKey(key);
+    if (status.ok() && !keys.insert(key).second) {
+      status = Invalid("key ", Quoted(key), " stands twice in one edit: name it once");
+    }
+  };
+  for (const cairn::v1::ConfigItem& item : edit.set()) {
+    check_key(item.key());
+    if (!status.ok()) return status;
+    if (item.value().size() > config_limits::kValueBytes) {
+      return Invalid("the value of ", item.key(), " has ", item.value().size(), " bytes: at most ",
+                     config_limits::kValueBytes, " are allowed");
+    }
+    if (item.hidden() && !item.value().empty()) {
+      return Invalid("item ", item.key(), " is hidden and has a value: leave one of them out");
+    }
+    if (!cairn::v1::ConfigFormat_IsValid(item.format())) {
+      return Invalid("item ", item.key(), " has format ", static_cast<int>(item.format()),
+                     ", which is not known: use TEXT, PROPERTIES, JSON, YAML or TOML");
+    }
+  }
+  for (const std::string& key : edit.remove()) check_key(key);
+  if (!status.ok()) return status;
+  if (edit.parents().parents_size() > storage::config_limits::kParents) {
+    return Invalid("a namespace has at most ", storage::config_limits::kParents, " parents, not ",
+                   edit.parents().parents_size());
+  }
+  std::set<std::string_view> parents;
+  for (const cairn::v1::ConfigParent& parent : edit.parents().parents()) {
+    if (status.ok()) status = CheckConfigNamespace(parent.namespace_());
+    if (status.ok() && !parents.insert(parent.namespace_()).second) {
+      status = Invalid("parent ", parent.namespace_(), " is named twice");
+    }
+  }
+  if (status.ok()) status = CheckConfigText("the schema", edit.schema(), config_limits::kSchemaBytes);
+  return status;
+}
+
+void NormalizeItems(cairn::v1::ConfigEdit* edit) {
+  edit->DiscardUnknownFields();  // no limit counts them
+  for (cairn::v1::ConfigItem& item : *edit->mutable_set()) {
+    item.clear_release();
+    item.clear_from();
+    if (item.format() == cairn::v1::CONFIG_FORMAT_UNSPECIFIED) item.set_format(cairn::v1::CONFIG_FORMAT_TEXT);
+  }
+}
+
+}  // namespace cairn::server

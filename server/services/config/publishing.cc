@@ -1,0 +1,442 @@
+// A publication: checked as a whole on the release that it is based on, then proposed with that release's
+// number, so that what was checked is what is published. One that names no base waits for those before it of
+// its namespace, and is tried again on top of what was published by way of other members meanwhile.
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/core/kernel/client_status.h"
+#include "server/core/kernel/serving.h"
+#include "server/services/config/config_service.h"
+#include "server/services/config/difference.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "server/services/config/validation.h"
+#include "storage/tables/config/deletion.h"
+#include "storage/tables/config/limits.h"
+#include "storage/tables/config/publication.h"
+#include "storage/tables/config/rollout_rules.h"
+
+namespace cairn::server {
+
+using cairn::v1::PublishResponse;
+using internal::ConfigPublication;
+using storage::Revision;
+
+namespace {
+
+bool HaveSameParts(const internal::ConfigReleaseRecord& a, const internal::ConfigReleaseRecord& b) {
+  return a.schema_part() == b.schema_part() &&
+         std::equal(a.parts().begin(), a.parts().end(), b.parts().begin(), b.parts().end(),
+                    [](const auto& x, const auto& y) { return x.id() == y.id(); });
+}
+
+}  // namespace
+
+// One call. Lives until it is answered.
+class ConfigService::Publishing : public std::enable_shared_from_this<Publishing> {
+ public:
+  Publishing(ConfigService& service, std::string name, Done<PublishResponse> done)
+      : service_(service), alive_(service.alive_), name_(std::move(name)), done_(std::move(done)) {}
+
+  std::optional<uint64_t> base;  // that must be current
+  std::string draft;             // not empty: `edit` is what it says
+  // Shared with the checks: never changed once an attempt has begun.
+  std::shared_ptr<const cairn::v1::ConfigEdit> edit = std::make_shared<const cairn::v1::ConfigEdit>();
+  uint64_t restore = 0;  // not 0: instead of `edit`
+  bool force = false;
+  bool dry_run = false;
+  ConfigPublication command;        // author, comment, abort_rollout, plan
+  std::unique_ptr<Timer> patience;  // while it waits for its turn
+
+  const std::string& name() const { return name_; }
+  // Publishes on top of whatever is current.
+  bool takes_turns() const { return !base.has_value() && draft.empty() && !dry_run; }
+  void StartInTurn() {
+    patience.reset();
+    has_turn_ = true;
+    Start();
+  }
+  void Start() {
+    started_ = service_.kernel_.loop().Now();
+    if (!draft.empty()) return TakeDraft();
+    // What this member knows is new enough to begin with: if it is not, the command finds out.
+    if (!dry_run && restore == 0 && service_.feed_->ready() && service_.CheckServing().ok()) return Attempt();
+    Refresh();
+  }
+  void Fail(const absl::Status& status) {
+    if (*alive_) ++service_.counted_.refused_publications;
+    Answer(status);
+  }
+
+ private:
+  void Answer(absl::StatusOr<PublishResponse> response) {
+    if (has_turn_ && *alive_) service_.EndTurn(name_);
+    done_(std::move(response));
+  }
+
+  // Attempts on what was committed when this was called.
+  void Refresh() {
+    service_.Barrier({}, [self = shared_from_this()](auto header) {
+      if (!header.ok()) return self->Fail(header.status());
+      self->fresh_ = true;
+      self->Attempt();
+    });
+  }
+
+  void TakeDraft() {
+    cairn::v1::GetDraftRequest request;
+    request.set_namespace_(name_);
+    request.set_draft(draft);
+    service_.GetDraft(std::move(request), [self = shared_from_this()](auto found) {
+      if (!found.ok()) return self->Fail(found.status());
+      self->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*found->mutable_edit()));
+      self->checked_documents_ = false;
+      self->command.set_draft_revision(found->draft().revision());
+      if (!self->base.has_value()) self->base = found->draft().base();
+      self->draft_base_ = found->draft().base();
+      self->fresh_ = true;
+      if (!*self->alive_) return self->Fail(Serving::Stopping());
+      self->Attempt();
+    });
+  }
+
+  void Attempt() {
+    const ConfigNamespace* name_space = service_.catalog_.Find(name_);
+    const internal::ConfigHead head = service_.catalog_.HeadOf(name_);
+    const uint64_t current = head.current();
+    if ((base.has_value() && *base != current) || (!draft.empty() && draft_base_ != current)) {
+      if (!fresh_) return Refresh();
+      return Fail(Conflict(draft.empty() ? *base : draft_base_, current));
+    }
+    if (name_space != nullptr && name_space->rolling_out() && !command.abort_rollout()) {
+      if (!fresh_) return Refresh();
+      return Fail(RolloutRuns(head));
+    }
+    const auto content = current == 0 ? nullptr : service_.releases_.WithSchema({name_, current});
+    if (current != 0 && content == nullptr) {
+      // Dropped from history meanwhile, if this member is behind.
+      if (!fresh_) return Refresh();
+      return Fail(absl::DataLossError("what this member has stored is damaged: use another"));
+    }
+    const auto trial = std::make_shared<Trial>();
+    trial->head = head;
+    trial->content = content;
+    trial->before = CandidateOf(content.get());
+    if (restore != 0) {
+      if (storage::Keeps(head, restore)) trial->restored = service_.releases_.WithSchema({name_, restore});
+      if (trial->restored == nullptr) return Fail(service_.WhyMissing(name_, restore));
+      trial->after = CandidateOf(trial->restored.get());
+    } else {
+      trial->edit = edit;
+      trial->checks_documents = !checked_documents_;
+      trial->after = Edited(trial->before, *edit);
+    }
+    if (absl::Status status = CheckSize(trial->after); !status.ok()) return Fail(status);
+    Check(trial);
+  }
+
+  // --- Checks ---
+
+  // What is checked, with all that its candidates point to. Shared with the thread that checks it.
+  struct Trial {
+    internal::ConfigHead head;
+    std::shared_ptr<const ReleaseContent> content;
+    std::shared_ptr<const ReleaseContent> restored;     // null: it is an edit
+    std::shared_ptr<const cairn::v1::ConfigEdit> edit;  // null: it is a rollback
+    bool checks_documents = false;                      // of the edit, which an attempt before has not
+    Candidate before;
+    Candidate after;
+
+    // What was released once is tried on today's schema too.
+    const std::string& schema() const { return restored != nullptr ? before.schema : after.schema; }
+    bool takes_time() const { return (checks_documents && HasDocuments(*edit)) || !schema().empty(); }
+    absl::Status Check() const {
+      if (checks_documents) {
+        if (absl::Status status = CheckDocuments(*edit); !status.ok()) return status;
+      }
+      return schema().empty() ? absl::OkStatus() : CheckAgainstSchema(schema(), after.Items());
+    }
+  };
+
+  void Check(std::shared_ptr<const Trial> trial) {
+    if (!trial->takes_time()) return OnChecked(*trial, trial->Check());
+    service_.checks_.Run(
+        [trial] { return trial->Check(); },
+        [self = shared_from_this(), trial](const absl::Status& status) { self->OnChecked(*trial, status); });
+  }
+
+  void OnChecked(const Trial& trial, const absl::Status& status) {
+    const bool forced = force && status.code() == absl::StatusCode::kFailedPrecondition;
+    if (!status.ok() && !forced) return Fail(status);
+    checked_documents_ = true;
+    command.set_forced(forced);
+    if (dry_run) return AnswerDryRun(trial);
+    Send(trial.head.current());
+  }
+
+  absl::Status CheckSize(const Candidate& after) const {
+    if (after.items.size() > storage::config_limits::kReleaseItems ||
+        after.bytes() > storage::config_limits::kReleaseBytes) {
+      return absl::InvalidArgumentError(
+          absl::StrCat(name_, ": the release would have ", after.items.size(), " items and ", after.bytes(),
+                       " bytes: at most ", storage::config_limits::kReleaseItems, " and ",
+                       storage::config_limits::kReleaseBytes, " are allowed; use several namespaces"));
+    }
+    return absl::OkStatus();
+  }
+
+  // --- The command ---
+
+  void Send(uint64_t current) {
+    internal::ConfigCommand proposed;
+    proposed.set_namespace_(name_);
+    ConfigPublication* publication = proposed.mutable_publish();
+    *publication = command;
+    publication->set_base(current);
+    if (!draft.empty()) {
+      publication->set_draft(draft);
+    } else if (restore != 0) {
+      publication->set_restore(restore);
+    } else {
+      *publication->mutable_edit() = *edit;
+    }
+    service_.Propose(std::move(proposed), [self = shared_from_this()](auto result, Revision revision) {
+      self->OnResult(std::move(result), revision);
+    });
+  }
+
+  void OnResult(absl::StatusOr<internal::ConfigResult> result, Revision revision) {
+    if (result.ok()) {
+      ++service_.counted_.publications;
+      PublishResponse response;
+      *response.mutable_header() = service_.Header(revision);
+      *response.mutable_release() = service_.Shown(name_, result->head(), result->release());
+      response.set_unchanged(result->unchanged());
+      if (!command.plan().empty() && !result->unchanged()) {
+        *response.mutable_rollout() = service_.Shown(name_, result->head());
+      }
+      return Answer(std::move(response));
+    }
+    // Another release or rollout came meanwhile, or the draft was edited: look again, and say what it was.
+    const absl::StatusCode code = result.status().code();
+    const bool meanwhile =
+        code == absl::StatusCode::kAborted || (code == absl::StatusCode::kFailedPrecondition && !fresh_);
+    if (!*alive_ || !meanwhile ||
+        service_.kernel_.loop().Now() - started_ >= config_limits::kPublishTimeLimit) {
+      return Fail(result.status());
+    }
+    if (!draft.empty()) return TakeDraft();
+    Refresh();
+  }
+
+  // As the command would.
+  absl::Status CheckParentsOf(const Candidate& after) const {
+    const storage::AncestorReads reads{
+        .head = [&](const std::string& name) -> std::optional<internal::ConfigHead> {
+          const ConfigNamespace* name_space = service_.catalog_.Find(name);
+          if (name_space == nullptr || !name_space->has_head) return std::nullopt;
+          return name_space->head;
+        },
+        .release = [&](const std::string& name,
+                       uint64_t number) -> std::optional<internal::ConfigReleaseRecord> {
+          const Releases::RecordPtr record = service_.releases_.Record({name, number});
+          if (record == nullptr) return std::nullopt;
+          return *record;
+        }};
+    const ClientError error =
+        storage::CheckParents(name_, reads, {after.parents.begin(), after.parents.end()});
+    return error == ClientError::kOk ? absl::OkStatus() : StatusFor(name_, error);
+  }
+
+  // As the command would.
+  bool IsUnchanged(const Trial& trial, const cairn::v1::ConfigDiff& diff) const {
+    if (trial.content == nullptr || !draft.empty() || storage::RolloutRuns(trial.head)) return false;
+    if (diff.parents_changed()) return false;
+    if (trial.restored != nullptr) return HaveSameParts(*trial.restored->record, *trial.content->record);
+    return diff.items().empty() && !diff.schema_changed();
+  }
+
+  void AnswerDryRun(const Trial& trial) {
+    const internal::ConfigHead& head = trial.head;
+    const Candidate& after = trial.after;
+    PublishResponse response;
+    *response.mutable_header() = service_.Header(service_.catalog_.revision());
+    AddDifference(trial.before, after, response.mutable_diff());
+    if (response.diff().parents_changed()) {
+      if (absl::Status status = CheckParentsOf(after); !status.ok()) return Fail(status);
+    }
+    response.mutable_diff()->set_from(head.current());
+    if (IsUnchanged(trial, response.diff())) {
+      response.set_unchanged(true);
+      response.mutable_diff()->set_to(head.current());
+      *response.mutable_release() = service_.Shown(name_, head, *trial.content->record);
+      return Answer(std::move(response));
+    }
+    response.mutable_diff()->set_to(head.newest() + 1);
+    cairn::v1::ConfigRelease* release = response.mutable_release();
+    release->set_namespace_(name_);
+    release->set_number(head.newest() + 1);
+    release->set_base(head.current());
+    release->set_author(command.author());
+    release->set_comment(command.comment());
+    release->set_items(static_cast<uint32_t>(after.items.size()));
+    release->set_bytes(after.bytes());
+    for (const cairn::v1::ConfigParent& parent : after.parents) *release->add_parents() = parent;
+    release->set_schema(after.schema);
+    if (trial.restored != nullptr) release->set_restored(trial.restored->record->number());
+    release->set_forced(command.forced());
+    Answer(std::move(response));
+  }
+
+  // --- Errors ---
+
+  absl::Status Conflict(uint64_t expected, uint64_t current) {
+    std::string text =
+        absl::StrCat(name_, ": release ", current, " is current, and this is based on ", expected, ". ");
+    const bool kept = storage::Keeps(service_.catalog_.HeadOf(name_), expected);
+    const auto from = kept ? service_.releases_.WithSchema({name_, expected}) : nullptr;
+    const auto to = current == 0 ? nullptr : service_.releases_.WithSchema({name_, current});
+    if ((expected == 0 || from != nullptr) && to != nullptr) {
+      cairn::v1::ConfigDiff diff;
+      AddDifference(CandidateOf(from.get()), CandidateOf(to.get()), &diff);
+      absl::StrAppend(&text, "Since then ", to->record->author().empty() ? "somebody" : to->record->author(),
+                      " published, last of all: ", SummaryOf(diff), ". ");
+    }
+    return absl::AbortedError(absl::StrCat(
+        text, draft.empty() ? "Look at the difference, then publish on top of it"
+                            : "Look at the difference, then begin the draft anew (restart) or discard it"));
+  }
+
+  absl::Status RolloutRuns(const internal::ConfigHead& head) const {
+    const internal::ConfigRolloutRecord& rollout = head.rollout();
+    return absl::FailedPreconditionError(absl::StrCat(
+        name_, ": rollout ", rollout.id(), " of release ", rollout.target(), ", begun by ",
+        rollout.author().empty() ? "somebody" : rollout.author(), ", is in step ", rollout.step() + 1, " of ",
+        rollout.steps(), ": promote or abort it first, or publish with abort_rollout"));
+  }
+
+  ConfigService& service_;
+  const std::shared_ptr<bool> alive_;
+  const std::string name_;
+  Done<PublishResponse> done_;
+  absl::Duration started_;
+  bool has_turn_ = false;
+  uint64_t draft_base_ = 0;
+  bool fresh_ = false;  // the catalog shows what was committed when the attempt began
+  bool checked_documents_ = false;
+};
+
+// --- Turns ---
+
+void ConfigService::Begin(std::shared_ptr<Publishing> publishing) {
+  if (!publishing->takes_turns()) return publishing->Start();
+  if (publishing_.insert(publishing->name()).second) return publishing->StartInTurn();
+  if (waiting_publications_.size() >= config_limits::kWaitingPublications) {
+    return publishing->Fail(absl::ResourceExhaustedError(absl::StrCat(
+        "this member has ", config_limits::kWaitingPublications,
+        " publications that wait for others of their namespaces: ask again later, or put more into one")));
+  }
+  publishing->patience =
+      kernel_.loop().After(config_limits::kPublishTimeLimit, [this, late = publishing.get()] {
+        const auto found = std::find_if(waiting_publications_.begin(), waiting_publications_.end(),
+                                        [late](const auto& waiting) { return waiting.get() == late; });
+        if (found == waiting_publications_.end()) return;
+        const std::shared_ptr<Publishing> kept = *found;
+        waiting_publications_.erase(found);
+        kept->Fail(absl::ResourceExhaustedError(
+            "others of this namespace take long, and nothing was published: ask again"));
+      });
+  waiting_publications_.push_back(std::move(publishing));
+}
+
+void ConfigService::EndTurn(const std::string& name) {
+  if (waiting_publications_.empty()) {
+    publishing_.erase(name);
+    return;
+  }
+  // Not at once: all that wait may fail, each within the call of the one before.
+  kernel_.loop().Post([this, name, alive = alive_] {
+    if (*alive) StartNext(name);
+  });
+}
+
+void ConfigService::StartNext(const std::string& name) {
+  const auto next = std::find_if(waiting_publications_.begin(), waiting_publications_.end(),
+                                 [&](const auto& waiting) { return waiting->name() == name; });
+  if (next == waiting_publications_.end()) {
+    publishing_.erase(name);
+    return;
+  }
+  const std::shared_ptr<Publishing> publishing = *next;
+  waiting_publications_.erase(next);
+  publishing->StartInTurn();
+}
+
+void ConfigService::FailWaitingPublications(const absl::Status& why) {
+  for (const auto& publishing : std::exchange(waiting_publications_, {})) publishing->Fail(why);
+}
+
+namespace {
+
+absl::Status CheckPlan(const cairn::v1::RolloutPlan& plan) { return RolloutSelection::Of(plan).status(); }
+
+template <typename Request>  // PublishRequest, RollbackRequest
+absl::Status CheckPublication(const Request& request) {
+  absl::Status status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckConfigText("comment", request.comment(), config_limits::kCommentBytes);
+  if (status.ok() && request.has_rollout()) status = CheckPlan(request.rollout());
+  return status;
+}
+
+template <typename Request>
+void TakeDescription(const Request& request, ConfigPublication* command) {
+  command->set_author(request.author());
+  command->set_comment(request.comment());
+  command->set_abort_rollout(request.abort_rollout());
+  if (!request.has_rollout()) return;
+  request.rollout().SerializeToString(command->mutable_plan());
+  command->set_steps(static_cast<uint32_t>(request.rollout().steps_size()));
+}
+
+}  // namespace
+
+void ConfigService::Publish(cairn::v1::PublishRequest request, Done<PublishResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckPublication(request);
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (status.ok() && request.draft().empty() == !request.has_edit()) {
+    status = absl::InvalidArgumentError("publish either a draft or an edit: name one of them");
+  }
+  if (status.ok()) status = CheckConfigEdit(request.edit());
+  if (!status.ok()) return done(status);
+  const auto publishing = std::make_shared<Publishing>(*this, request.namespace_(), std::move(done));
+  if (request.has_base()) publishing->base = request.base();
+  publishing->draft = request.draft();
+  publishing->force = request.force();
+  publishing->dry_run = request.dry_run();
+  TakeDescription(request, &publishing->command);
+  NormalizeItems(request.mutable_edit());
+  publishing->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*request.mutable_edit()));
+  Begin(publishing);
+}
+
+void ConfigService::Rollback(cairn::v1::RollbackRequest request, Done<PublishResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckPublication(request);
+  if (status.ok() && request.to() == 0) {
+    status = absl::InvalidArgumentError("name the release to go back to: see the history");
+  }
+  if (!status.ok()) return done(status);
+  const auto publishing = std::make_shared<Publishing>(*this, request.namespace_(), std::move(done));
+  if (request.has_base()) publishing->base = request.base();
+  publishing->restore = request.to();
+  publishing->force = request.force();
+  publishing->dry_run = request.dry_run();
+  TakeDescription(request, &publishing->command);
+  Begin(publishing);
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,375 @@
+// Reads: how fresh the catalog has to be, then what it and the releases show.
+#include <algorithm>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/core/kernel/ask_members.h"
+#include "server/core/kernel/client_status.h"
+#include "server/loop/ports.h"
+#include "server/services/config/config_service.h"
+#include "server/services/config/difference.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "storage/mvcc/wire.h"
+#include "storage/tables/config/config_keys.h"
+#include "storage/tables/config/deletion.h"
+
+namespace cairn::server {
+
+using cairn::v1::ConfigHeader;
+using cairn::v1::ReadOptions;
+using storage::Revision;
+
+namespace {
+
+absl::Status NoSuchNamespace(const std::string& name) {
+  return absl::NotFoundError(absl::StrCat("there is no configuration ", name,
+                                          ": publish its first release, or list those that there are"));
+}
+
+absl::Status CheckLimit(uint32_t limit, uint32_t most) {
+  if (limit <= most) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("limit ", limit, " is out of range: use at most ", most));
+}
+
+}  // namespace
+
+// --- How fresh ---
+
+ConfigHeader ConfigService::Header(Revision revision, uint64_t age_ms) const {
+  ConfigHeader header;
+  header.set_cluster_id(kernel_.cluster_id());
+  header.set_member_id(kernel_.self().value());
+  header.set_revision(revision.value());
+  header.set_age_ms(age_ms);
+  return header;
+}
+
+absl::Status ConfigService::WhyMissing(const std::string& name, uint64_t number) const {
+  if (storage::Keeps(catalog_.HeadOf(name), number)) {
+    return absl::DataLossError("what this member has stored is damaged: use another");
+  }
+  return absl::NotFoundError(absl::StrCat("release ", number, " of ", name,
+                                          " is not there (any more): see the history for those that are"));
+}
+
+void ConfigService::Barrier(const ReadOptions& read, Done<ConfigHeader> done) {
+  fresh_reads_.Ask(read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
+    if (!now.ok()) return done(now.status());
+    done(Header(now->revision, now->age_ms));
+  });
+}
+
+template <typename Response>
+void ConfigService::ReadNamespace(const std::string& name, const ReadOptions& read, Done<Response> done,
+                                  std::function<absl::Status(const ConfigNamespace&, Response*)> fill) {
+  if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
+  Barrier(read, [this, name, fill = std::move(fill), done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    const ConfigNamespace* name_space = catalog_.Find(name);
+    if (name_space == nullptr) return done(NoSuchNamespace(name));
+    Response response;
+    *response.mutable_header() = *std::move(header);
+    if (absl::Status status = fill(*name_space, &response); !status.ok()) return done(status);
+    done(std::move(response));
+  });
+}
+
+// --- Effective configurations ---
+
+void ConfigService::Get(cairn::v1::GetConfigRequest request, std::string peer_address,
+                        Done<cairn::v1::GetConfigResponse> done) {
+  GetEncoded(std::move(request), std::move(peer_address),
+             [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
+               if (!encoded.ok()) return done(encoded.status());
+               cairn::v1::GetConfigResponse response;
+               response.ParseFromString(*encoded);
+               done(std::move(response));
+             });
+}
+
+void ConfigService::GetEncoded(cairn::v1::GetConfigRequest request, std::string peer_address,
+                               Done<std::string> done) {
+  absl::Status status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckConfigClient(request.client());
+  if (status.ok() && request.keys_size() > config_limits::kKeys) {
+    status = absl::InvalidArgumentError(absl::StrCat("at most ", config_limits::kKeys,
+                                                     " keys can be asked for in one call, not ",
+                                                     request.keys_size(), ": use a prefix"));
+  }
+  if (!status.ok()) return done(status);
+  ++counted_.gets;
+  ReadOptions read;
+  read.Swap(request.mutable_read());
+  Barrier(read, [this, request = std::move(request), peer_address = std::move(peer_address),
+                 done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    const ConfigChain chain =
+        catalog_.ChainFor(request.namespace_(), ConfigIdentity::Of(request.client(), peer_address));
+    const std::string version = chain.Version();
+    const ConfigViewPtr view = views_.Find(version, chain.releases);
+    if (view == nullptr) {
+      return done(absl::DataLossError("what this member has stored is damaged: use another"));
+    }
+    cairn::v1::GetConfigResponse around;
+    *around.mutable_header() = *std::move(header);
+    around.set_version(version);
+    around.set_release(view->release());
+    around.set_changed_revision(chain.changed.value());
+    std::string response = around.SerializeAsString();
+    if (request.keys().empty() && request.prefix().empty()) {
+      response.append(view->encoded());
+      return done(std::move(response));
+    }
+    if (request.keys().empty()) {
+      for (const ConfigView::Item& item : view->items()) {
+        if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
+      }
+      return done(std::move(response));
+    }
+    const std::set<std::string> keys(request.keys().begin(), request.keys().end());
+    for (const std::string& key : keys) {
+      const ConfigView::Item* item = key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
+      if (item != nullptr) AppendItem(*item, &response);
+    }
+    done(std::move(response));
+  });
+}
+
+absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(cairn::v1::WatchConfigRequest request,
+                                                                 std::string peer_address,
+                                                                 TableWatchSink* sink) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckCaughtUp(kernel_);
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckConfigClient(request.client());
+  if (status.ok()) {
+    status = CheckConfigText("client_name", request.client_name(), config_limits::kClientNameBytes);
+  }
+  if (status.ok()) {
+    status = CheckConfigText("after_version", request.after_version(), config_limits::kVersionBytes);
+  }
+  if (status.ok() && request.after_revision() < 0) {
+    status = absl::InvalidArgumentError(
+        absl::StrCat("after_revision ", request.after_revision(),
+                     " is below 0: give the revision of the last response seen, or 0"));
+  }
+  if (!status.ok()) return status;
+  return watches_.Add(request, std::move(peer_address), sink);
+}
+
+// --- What there is ---
+
+void ConfigService::List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::ListConfigsResponse> done) {
+  if (absl::Status status = CheckLimit(request.limit(), config_limits::kList); !status.ok())
+    return done(status);
+  const ReadOptions read = request.read();
+  Barrier(read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    cairn::v1::ListConfigsResponse response;
+    *response.mutable_header() = *std::move(header);
+    const uint32_t limit = request.limit() == 0 ? config_limits::kListDefault : request.limit();
+    const auto& all = catalog_.namespaces();
+    auto next = all.lower_bound(request.prefix());
+    if (request.after() >= request.prefix() && !request.after().empty())
+      next = all.upper_bound(request.after());
+    for (; next != all.end() && next->first.starts_with(request.prefix()); ++next) {
+      if (!next->second.exists()) continue;
+      if (static_cast<uint32_t>(response.configs_size()) == limit) {
+        response.set_more(true);
+        break;
+      }
+      *response.add_configs() = Summary(next->second);
+    }
+    done(std::move(response));
+  });
+}
+
+void ConfigService::Describe(cairn::v1::DescribeConfigRequest request,
+                             Done<cairn::v1::DescribeConfigResponse> done) {
+  ReadNamespace<cairn::v1::DescribeConfigResponse>(
+      request.namespace_(), request.read(), std::move(done),
+      [this](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
+        *response->mutable_summary() = Summary(name_space);
+        if (name_space.head.current() != 0) {
+          const auto record = releases_.FreshRecord({name_space.name, name_space.head.current()});
+          if (record == nullptr) return WhyMissing(name_space.name, name_space.head.current());
+          *response->mutable_current() = Shown(name_space, *record);
+          if (record->schema_part() != 0 && response->current().schema().empty()) {
+            return WhyMissing(name_space.name, record->number());
+          }
+        }
+        response->set_newest(name_space.head.newest());
+        response->set_oldest(name_space.head.oldest());
+        for (const auto& [draft, entry] : name_space.drafts) {
+          *response->add_drafts() = Shown(name_space.name, draft, entry.record, entry.mod_revision);
+        }
+        *response->mutable_retention() = ShownRetention(name_space.head);
+        if (name_space.rolling_out()) *response->mutable_rollout() = Shown(name_space.name, name_space.head);
+        for (const std::string& child : catalog_.ChildrenOf(name_space.name)) response->add_children(child);
+        return absl::OkStatus();
+      });
+}
+
+void ConfigService::History(cairn::v1::HistoryRequest request, Done<cairn::v1::HistoryResponse> done) {
+  if (absl::Status status = CheckLimit(request.limit(), config_limits::kHistory); !status.ok()) {
+    return done(status);
+  }
+  const ReadOptions read = request.read();
+  ReadNamespace<cairn::v1::HistoryResponse>(
+      request.namespace_(), read,
+      [this, name = request.namespace_(), done = std::move(done)](auto found) mutable {
+        if (!found.ok()) return done(found.status());
+        FillHistory(name, *std::move(found), std::move(done));
+      },
+      [request](const ConfigNamespace& name_space, cairn::v1::HistoryResponse* response) {
+        const internal::ConfigHead& head = name_space.head;
+        const uint32_t limit = request.limit() == 0 ? config_limits::kHistoryDefault : request.limit();
+        uint64_t number = head.newest();
+        if (request.before() != 0) number = std::min(number, request.before() - 1);
+        for (; storage::Keeps(head, number); --number) {
+          if (static_cast<uint32_t>(response->releases_size()) == limit) {
+            response->set_more(true);
+            break;
+          }
+          response->add_releases()->set_number(number);
+        }
+        return absl::OkStatus();
+      });
+}
+
+// The releases have their numbers so far. Their records are mostly on the disk.
+void ConfigService::FillHistory(const std::string& name, cairn::v1::HistoryResponse response,
+                                Done<cairn::v1::HistoryResponse> done) {
+  std::vector<storage::ScanScope> scopes;
+  for (const cairn::v1::ConfigRelease& release : response.releases()) {
+    scopes.push_back({.space = storage::Space::kSystem,
+                      .prefix = storage::ConfigReleaseKey(name, release.number()),
+                      .single = true});
+  }
+  reads_.Read(std::move(scopes), [this, name, head = catalog_.HeadOf(name), response = std::move(response),
+                                  done = std::move(done)](auto records) mutable {
+    if (!records.ok()) return done(records.status());
+    for (int i = 0; i < response.releases_size(); ++i) {
+      const auto at = static_cast<size_t>(i);
+      internal::ConfigReleaseRecord record;
+      if (at >= records->size() || !record.ParseFromString(*(*records)[at].second)) {
+        return done(WhyMissing(name, response.releases(i).number()));
+      }
+      record.clear_schema_part();  // a thousand schemas would be hundreds of megabytes
+      *response.mutable_releases(i) = Shown(name, head, record);
+    }
+    done(std::move(response));
+  });
+}
+
+void ConfigService::GetRelease(cairn::v1::GetReleaseRequest request,
+                               Done<cairn::v1::GetReleaseResponse> done) {
+  ReadNamespace<cairn::v1::GetReleaseResponse>(
+      request.namespace_(), request.read(), std::move(done),
+      [this, number = request.number()](const ConfigNamespace& name_space,
+                                        cairn::v1::GetReleaseResponse* response) {
+        const ReleaseName name = {name_space.name, number == 0 ? name_space.head.current() : number};
+        const auto record =
+            storage::Keeps(name_space.head, name.number) ? releases_.FreshRecord(name) : nullptr;
+        const auto content = record == nullptr ? nullptr : releases_.WithSchema(name);
+        if (content == nullptr) return WhyMissing(name.name_space, name.number);
+        *response->mutable_release() = Shown(name_space, *record);
+        content->ForEachItem([&](const cairn::v1::ConfigItem& item) { *response->add_items() = item; });
+        return absl::OkStatus();
+      });
+}
+
+void ConfigService::Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1::DiffReleasesResponse> done) {
+  if (!request.draft().empty()) {
+    if (request.from() != 0 || request.to() != 0) {
+      return done(absl::InvalidArgumentError("a draft is compared with its base: leave out from and to"));
+    }
+    cairn::v1::GetDraftRequest draft;
+    draft.set_namespace_(request.namespace_());
+    draft.set_draft(request.draft());
+    *draft.mutable_read() = request.read();
+    return GetDraft(std::move(draft), [this, done = std::move(done)](
+                                          absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
+      if (!found.ok()) return done(found.status());
+      const std::string& name = found->draft().namespace_();
+      const uint64_t base = found->draft().base();
+      const auto content = base == 0 ? nullptr : releases_.WithSchema({name, base});
+      if (base != 0 && content == nullptr) return done(WhyMissing(name, base));
+      cairn::v1::DiffReleasesResponse response;
+      *response.mutable_header() = found->header();
+      response.mutable_diff()->set_from(base);
+      const Candidate before = CandidateOf(content.get());
+      AddDifference(before, Edited(before, found->edit()), response.mutable_diff());
+      done(std::move(response));
+    });
+  }
+  ReadNamespace<cairn::v1::DiffReleasesResponse>(
+      request.namespace_(), request.read(), std::move(done),
+      [this, request](const ConfigNamespace& name_space, cairn::v1::DiffReleasesResponse* response) {
+        const uint64_t to = request.to() == 0 ? name_space.head.current() : request.to();
+        const auto content = [&](uint64_t number) {
+          return storage::Keeps(name_space.head, number) ? releases_.WithSchema({name_space.name, number})
+                                                         : nullptr;
+        };
+        const auto before = content(request.from());
+        if (request.from() != 0 && before == nullptr) return WhyMissing(name_space.name, request.from());
+        const auto after = content(to);
+        if (after == nullptr) return WhyMissing(name_space.name, to);
+        response->mutable_diff()->set_from(request.from());
+        response->mutable_diff()->set_to(to);
+        AddDifference(CandidateOf(before.get()), CandidateOf(after.get()), response->mutable_diff());
+        return absl::OkStatus();
+      });
+}
+
+void ConfigService::GetRollout(cairn::v1::GetRolloutRequest request,
+                               Done<cairn::v1::GetRolloutResponse> done) {
+  ReadNamespace<cairn::v1::GetRolloutResponse>(
+      request.namespace_(), request.read(), std::move(done),
+      [this](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
+        if (name_space.head.rollout().id() != 0) {
+          *response->mutable_rollout() = Shown(name_space.name, name_space.head);
+        }
+        return absl::OkStatus();
+      });
+}
+
+// --- Clients ---
+
+void ConfigService::Clients(cairn::v1::ListConfigClientsRequest request,
+                            Done<cairn::v1::ListConfigClientsResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok() && !request.namespace_().empty()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckLimit(request.limit(), config_limits::kList);
+  if (!status.ok()) return done(status);
+  if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
+  const std::string question = request.SerializeAsString();
+  AskMembers(kernel_, queries_, QueryKind::kConfigClients, question, AnswerClients(question),
+             config_limits::kMemberTimeLimit,
+             [limit = static_cast<int>(request.limit()), header = Header(catalog_.revision()),
+              done = std::move(done)](const MemberAnswers& answers) mutable {
+               cairn::v1::ListConfigClientsResponse response;
+               *response.mutable_header() = std::move(header);
+               PutTogether(
+                   answers, &cairn::v1::ListConfigClientsResponse::mutable_clients, limit,
+                   [](const cairn::v1::ConfigClientInfo& client) {
+                     return std::tie(client.namespace_(), client.client_id());
+                   },
+                   &response);
+               done(std::move(response));
+             });
+}
+
+std::string ConfigService::AnswerClients(std::string_view question) const {
+  cairn::v1::ListConfigClientsRequest request;
+  cairn::v1::ListConfigClientsResponse response;
+  if (request.ParseFromArray(question.data(), static_cast<int>(question.size()))) {
+    watches_.List(request.namespace_(), request.limit(), &response);
+  }
+  return response.SerializeAsString();
+}
+
+}  // namespace cairn::server

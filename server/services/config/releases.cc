@@ -1,0 +1,91 @@
+#include "server/services/config/releases.h"
+
+#include <iterator>
+#include <optional>
+
+#include "server/services/config/limits.h"
+#include "storage/tables/config/config_keys.h"
+
+namespace cairn::server {
+
+using internal::ConfigPart;
+using internal::ConfigReleaseRecord;
+
+namespace {
+
+constexpr size_t kPlaceBytes = 100;  // in a map
+
+template <typename Record>
+std::shared_ptr<const Record> Read(Kernel& kernel, const std::string& key) {
+  const absl::StatusOr<std::optional<storage::TableValue>> value = kernel.store().FindSystem(key);
+  auto record = std::make_shared<Record>();
+  if (!value.ok() || !value->has_value() || !record->ParseFromString(*(*value)->bytes)) return nullptr;
+  return record;
+}
+
+}  // namespace
+
+Releases::RecordPtr Releases::FreshRecord(const ReleaseName& name) const {
+  return Read<ConfigReleaseRecord>(kernel_, storage::ConfigReleaseKey(name.name_space, name.number));
+}
+
+Releases::RecordPtr Releases::Record(const ReleaseName& name) {
+  const std::pair<std::string, uint64_t> key(name.name_space, name.number);
+  if (const auto known = records_.find(key); known != records_.end()) return known->second;
+  RecordPtr record = FreshRecord(name);
+  if (record == nullptr) return nullptr;
+  const size_t bytes = kPlaceBytes + key.first.size() + record->SpaceUsedLong();
+  if (records_bytes_ + bytes > config_limits::kRecordBytesKept) {
+    records_.clear();
+    records_bytes_ = 0;
+  }
+  records_bytes_ += bytes;
+  records_.emplace(key, record);
+  return record;
+}
+
+std::shared_ptr<const ConfigPart> Releases::Part(const std::string& name_space, uint64_t id) {
+  std::weak_ptr<const ConfigPart>& known = parts_[{name_space, id}];
+  if (std::shared_ptr<const ConfigPart> part = known.lock()) return part;
+  std::shared_ptr<const ConfigPart> part = Read<ConfigPart>(kernel_, storage::ConfigPartKey(name_space, id));
+  known = part;
+  if (parts_.size() > parts_to_sweep_) {
+    std::erase_if(parts_, [](const auto& entry) { return entry.second.expired(); });
+    parts_to_sweep_ = 2 * parts_.size() + 1024;
+  }
+  return part;
+}
+
+std::shared_ptr<const ReleaseContent> Releases::Content(const ReleaseName& name) {
+  auto content = std::make_shared<ReleaseContent>();
+  content->name_space = name.name_space;
+  content->record = Record(name);
+  if (content->record == nullptr) return nullptr;
+  for (const internal::ConfigPartRef& ref : content->record->parts()) {
+    content->parts.push_back(Part(name.name_space, ref.id()));
+    if (content->parts.back() == nullptr) return nullptr;
+  }
+  return content;
+}
+
+std::shared_ptr<const ReleaseContent> Releases::WithSchema(const ReleaseName& name) {
+  const std::shared_ptr<const ReleaseContent> content = Content(name);
+  if (content == nullptr || content->record->schema_part() == 0) return content;
+  auto whole = std::make_shared<ReleaseContent>(*content);
+  whole->schema = Part(name.name_space, content->record->schema_part());
+  return whole->schema == nullptr ? nullptr : whole;
+}
+
+std::string Releases::SchemaOf(const std::string& name_space, const ConfigReleaseRecord& record) {
+  if (record.schema_part() == 0) return {};
+  const std::shared_ptr<const ConfigPart> part = Part(name_space, record.schema_part());
+  return part == nullptr ? std::string() : part->schema();
+}
+
+void Releases::Forget() {
+  records_.clear();
+  records_bytes_ = 0;
+  parts_.clear();
+}
+
+}  // namespace cairn::server

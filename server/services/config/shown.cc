@@ -1,0 +1,112 @@
+// Records as clients are shown them.
+#include <utility>
+
+#include "server/services/config/config_service.h"
+#include "storage/tables/config/limits.h"
+#include "storage/tables/config/rollout_sum.h"
+
+namespace cairn::server {
+
+using internal::ConfigHead;
+using internal::ConfigReleaseRecord;
+
+cairn::v1::ConfigRelease ConfigService::Shown(const ConfigNamespace& name_space,
+                                              const ConfigReleaseRecord& record) {
+  return Shown(name_space.name, name_space.head, record);
+}
+
+cairn::v1::ConfigRelease ConfigService::Shown(const std::string& name, const ConfigHead& head,
+                                              const ConfigReleaseRecord& record) {
+  cairn::v1::ConfigRelease shown;
+  shown.set_namespace_(name);
+  shown.set_number(record.number());
+  shown.set_base(record.base());
+  shown.set_author(record.author());
+  shown.set_comment(record.comment());
+  shown.set_time_ms(record.time_ms());
+  shown.set_revision(record.revision());
+  for (const internal::ConfigPartRef& part : record.parts()) {
+    shown.set_items(shown.items() + part.items());
+    shown.set_bytes(shown.bytes() + part.bytes());
+  }
+  *shown.mutable_parents() = record.parents();
+  shown.set_schema(releases_.SchemaOf(name, record));
+  shown.set_restored(record.restored());
+  shown.set_forced(record.forced());
+  if (record.number() == head.current()) {
+    shown.set_state(cairn::v1::RELEASE_STATE_CURRENT);
+  } else if (record.aborted()) {
+    shown.set_state(cairn::v1::RELEASE_STATE_ABORTED);
+  } else if (head.rollout().state() == cairn::v1::ROLLOUT_STATE_RUNNING &&
+             record.number() == head.rollout().target()) {
+    shown.set_state(cairn::v1::RELEASE_STATE_ROLLING_OUT);
+  } else {
+    shown.set_state(cairn::v1::RELEASE_STATE_PAST);
+  }
+  return shown;
+}
+
+cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHead& head) const {
+  const internal::ConfigRolloutRecord& record = head.rollout();
+  cairn::v1::Rollout shown;
+  shown.set_id(record.id());
+  shown.set_namespace_(name);
+  shown.set_base(record.base());
+  shown.set_target(record.target());
+  shown.mutable_plan()->ParseFromString(record.plan());
+  shown.set_step(record.step());
+  shown.set_state(record.state());
+  shown.set_author(record.author());
+  shown.set_time_ms(record.time_ms());
+  shown.set_mod_revision(record.mod_revision());
+  shown.set_reason(record.reason());
+  shown.set_moved_by(record.moved_by());
+  shown.set_selected(record.selected());
+  shown.set_applied(record.applied());
+  shown.set_rejected(record.rejected());
+  shown.set_gone(record.gone());
+  *shown.mutable_rejections() = record.rejections();
+  const ConfigNamespace* name_space = catalog_.Find(name);
+  if (record.state() != cairn::v1::ROLLOUT_STATE_RUNNING || name_space == nullptr) return shown;
+  storage::RolloutSum sum;
+  for (const auto& [member, totals] : name_space->totals) {
+    if (member != 0 && totals.rollout() == record.id()) sum.Add(totals);
+  }
+  sum.FillIn(&shown);
+  return shown;
+}
+
+cairn::v1::ConfigDraft ConfigService::Shown(const std::string& name, const std::string& draft,
+                                            const internal::ConfigDraftRecord& record,
+                                            storage::Revision revision) {
+  cairn::v1::ConfigDraft shown;
+  shown.set_namespace_(name);
+  shown.set_draft(draft);
+  shown.set_base(record.base());
+  shown.set_author(record.author());
+  shown.set_time_ms(record.time_ms());
+  shown.set_revision(revision.value());
+  shown.set_edits(record.edits());
+  shown.set_bytes(record.bytes());
+  return shown;
+}
+
+cairn::v1::ConfigRetention ConfigService::ShownRetention(const ConfigHead& head) {
+  cairn::v1::ConfigRetention shown = head.retention();
+  if (shown.releases() == 0) shown.set_releases(storage::config_limits::kReleasesKept);
+  return shown;
+}
+
+cairn::v1::ConfigSummary ConfigService::Summary(const ConfigNamespace& name_space) const {
+  cairn::v1::ConfigSummary summary;
+  summary.set_namespace_(name_space.name);
+  summary.set_release(name_space.head.current());
+  summary.set_items(name_space.head.items());
+  summary.set_bytes(name_space.head.bytes());
+  summary.set_mod_revision(name_space.mod_revision.value());
+  summary.set_rolling_out(name_space.rolling_out());
+  summary.set_drafts(static_cast<uint32_t>(name_space.drafts.size()));
+  return summary;
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,323 @@
+// Drafts, retention, deletion, rollouts, reports: checked, then a command each.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "server/core/kernel/ask_members.h"
+#include "server/core/kernel/client_status.h"
+#include "server/services/config/config_service.h"
+#include "server/services/config/difference.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "server/services/config/validation.h"
+#include "storage/tables/config/config_keys.h"
+
+namespace cairn::server {
+
+using internal::ConfigCommand;
+using internal::ConfigResult;
+using storage::Revision;
+
+namespace {
+
+absl::Status About(const std::string& name, const absl::Status& status) {
+  return absl::Status(status.code(), absl::StrCat(name, ": ", std::string(status.message())));
+}
+
+// A refusal for children names some of them. Those that depend on it by what they have pinned alone are not
+// known here.
+absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name, const absl::Status& status) {
+  constexpr size_t kNamed = 5;
+  std::vector<std::string> children = catalog.ChildrenOf(name);
+  if (children.empty()) return status;
+  const bool more = children.size() > kNamed;
+  if (more) children.resize(kNamed);
+  return absl::Status(status.code(), absl::StrCat(std::string(status.message()), ". They are: ",
+                                                  absl::StrJoin(children, ", "), more ? ", …" : ""));
+}
+
+}  // namespace
+
+absl::Status ConfigService::StatusFor(const std::string& name, ClientError error) {
+  const absl::Status status = StatusOf(error);
+  return InfoOf(error).name.starts_with("kConfig") ? About(name, status) : status;
+}
+
+void ConfigService::Propose(ConfigCommand command,
+                            absl::AnyInvocable<void(absl::StatusOr<ConfigResult>, Revision)> done) {
+  command.set_now_ms(options_.wall_clock_ms());
+  const std::string name = command.namespace_();
+  internal::Command proposed;
+  *proposed.mutable_config() = std::move(command);
+  kernel_.Propose(std::move(proposed),
+                  [name, alive = alive_, done = std::move(done)](storage::Result&& result) mutable {
+                    if (result.error != ClientError::kOk) {
+                      return done(StatusFor(name, result.error), result.revision);
+                    }
+                    // What is answered is read from this object.
+                    if (!*alive) return done(absl::UnavailableError("this member stops"), result.revision);
+                    ConfigResult parsed;
+                    parsed.ParseFromString(result.body);
+                    done(std::move(parsed), result.revision);
+                  });
+}
+
+void ConfigService::ProposeUnwaited(ConfigCommand command) {
+  command.set_now_ms(options_.wall_clock_ms());
+  internal::Command proposed;
+  *proposed.mutable_config() = std::move(command);
+  kernel_.Propose(std::move(proposed), [](storage::Result&&) {});
+}
+
+// --- Drafts ---
+
+void ConfigService::EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (status.ok()) status = CheckConfigEdit(request.edit());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  const bool has_documents = HasDocuments(request.edit());
+  if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
+  if (!status.ok()) return done(status);
+  if (!has_documents) return ProposeEdit(std::move(request), std::move(done));
+  const auto checked = std::make_shared<cairn::v1::EditDraftRequest>(std::move(request));
+  checks_.Run([checked] { return CheckDocuments(checked->edit()); },
+              [this, checked, done = std::move(done)](const absl::Status& status) mutable {
+                if (!status.ok()) return done(status);
+                ProposeEdit(std::move(*checked), std::move(done));
+              });
+}
+
+void ConfigService::ProposeEdit(cairn::v1::EditDraftRequest request,
+                                Done<cairn::v1::EditDraftResponse> done) {
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
+  edit->set_draft(DraftOrDefault(request.draft()));
+  edit->mutable_edit()->Swap(request.mutable_edit());
+  NormalizeItems(edit->mutable_edit());
+  edit->set_author(request.author());
+  edit->set_restart(request.restart());
+  Propose(std::move(command), [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),
+                               done = std::move(done)](auto result, Revision revision) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::EditDraftResponse response;
+    *response.mutable_header() = Header(revision);
+    *response.mutable_draft() = Shown(name, draft, result->draft(), revision);
+    done(std::move(response));
+  });
+}
+
+void ConfigService::DiscardDraft(cairn::v1::DiscardDraftRequest request,
+                                 Done<cairn::v1::DiscardDraftResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  command.mutable_discard_draft()->set_draft(DraftOrDefault(request.draft()));
+  Propose(std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::DiscardDraftResponse response;
+    *response.mutable_header() = Header(revision);
+    done(std::move(response));
+  });
+}
+
+void ConfigService::GetDraft(cairn::v1::GetDraftRequest request, Done<cairn::v1::GetDraftResponse> done) {
+  absl::Status status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (!status.ok()) return done(status);
+  const cairn::v1::ReadOptions read = request.read();
+  Barrier(read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    const std::string draft = DraftOrDefault(request.draft());
+    const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
+    const auto found =
+        name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
+    if (name_space == nullptr || found == name_space->drafts.end()) {
+      return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
+    }
+    cairn::v1::GetDraftResponse response;
+    *response.mutable_header() = *std::move(header);
+    *response.mutable_draft() =
+        Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
+    const internal::ConfigDraftRecord& record = found->second.record;
+    response.mutable_edit()->set_clear(record.clear());
+    if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
+    const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
+    const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
+    reads_.Read({scope}, [this, at = prefix.size(), with_items = request.items(),
+                          response = std::move(response), done = std::move(done)](auto records) mutable {
+      if (!records.ok()) return done(records.status());
+      cairn::v1::ConfigEdit* edit = response.mutable_edit();
+      for (const auto& [key, value] : *records) {
+        internal::ConfigDraftItem item;
+        item.ParseFromString(*value);
+        if (key.size() == at) {
+          edit->set_schema(item.item().value());
+        } else if (item.removed()) {
+          edit->add_remove(item.item().key());
+        } else {
+          *edit->add_set() = std::move(*item.mutable_item());
+        }
+      }
+      if (with_items) {
+        const cairn::v1::ConfigDraft& draft = response.draft();
+        const auto base =
+            draft.base() == 0 ? nullptr : releases_.WithSchema({draft.namespace_(), draft.base()});
+        if (draft.base() != 0 && base == nullptr) {
+          return done(WhyMissing(draft.namespace_(), draft.base()));
+        }
+        const Candidate before = CandidateOf(base.get());
+        for (const auto& [key, item] : Edited(before, response.edit()).items) *response.add_items() = *item;
+      }
+      done(std::move(response));
+    });
+  });
+}
+
+// --- Retention ---
+
+void ConfigService::SetRetention(cairn::v1::SetRetentionRequest request,
+                                 Done<cairn::v1::SetRetentionResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok() && request.retention().releases() > config_limits::kReleases) {
+    status = absl::InvalidArgumentError(absl::StrCat("releases ", request.retention().releases(),
+                                                     " is out of range: keep 1 to ", config_limits::kReleases,
+                                                     ", or 0 for the default"));
+  }
+  if (status.ok() && request.retention().max_age_s() > config_limits::kMaxAgeS) {
+    status = absl::InvalidArgumentError(absl::StrCat("max_age_s ", request.retention().max_age_s(),
+                                                     " is out of range: use at most ",
+                                                     config_limits::kMaxAgeS, ", or 0 for no limit"));
+  }
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  *command.mutable_set_retention() = request.retention();
+  Propose(std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::SetRetentionResponse response;
+    *response.mutable_header() = Header(revision);
+    *response.mutable_retention() = ShownRetention(result->head());
+    done(std::move(response));
+  });
+}
+
+// --- Deletion ---
+
+void ConfigService::Delete(cairn::v1::DeleteConfigRequest request,
+                           Done<cairn::v1::DeleteConfigResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  internal::ConfigDeletion* deletion = command.mutable_delete_namespace();
+  if (request.has_base()) deletion->set_base(request.base());
+  deletion->set_author(request.author());
+  deletion->set_abort_rollout(request.abort_rollout());
+  Propose(std::move(command), [this, name = request.namespace_(), author = request.author(),
+                               done = std::move(done)](auto result, Revision revision) mutable {
+    if (result.status() == StatusFor(name, ClientError::kConfigHasChildren)) {
+      return done(WithChildren(catalog_, name, result.status()));
+    }
+    if (!result.ok()) return done(result.status());
+    if (options_.on_deleted) options_.on_deleted({name, result->release().number(), author});
+    cairn::v1::DeleteConfigResponse response;
+    *response.mutable_header() = Header(revision);
+    response.set_was(result->release().number());
+    done(std::move(response));
+  });
+}
+
+// --- Rollouts ---
+
+void ConfigService::PromoteRollout(cairn::v1::PromoteRolloutRequest request,
+                                   Done<cairn::v1::GetRolloutResponse> done) {
+  absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (!status.ok()) return done(status);
+  internal::ConfigRolloutMove move;
+  move.set_kind(request.complete() ? internal::ConfigRolloutMove::COMPLETE
+                                   : internal::ConfigRolloutMove::PROMOTE);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  MoveRollout(request.namespace_(), std::move(move), std::move(done));
+}
+
+void ConfigService::AbortRollout(cairn::v1::AbortRolloutRequest request,
+                                 Done<cairn::v1::GetRolloutResponse> done) {
+  absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (status.ok()) status = CheckConfigText("reason", request.reason(), config_limits::kReasonBytes);
+  if (!status.ok()) return done(status);
+  internal::ConfigRolloutMove move;
+  move.set_kind(internal::ConfigRolloutMove::ABORT);
+  move.set_id(request.id());
+  move.set_author(request.author());
+  move.set_reason(request.reason());
+  MoveRollout(request.namespace_(), std::move(move), std::move(done));
+}
+
+void ConfigService::MoveRollout(const std::string& name, internal::ConfigRolloutMove move,
+                                Done<cairn::v1::GetRolloutResponse> done) {
+  if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
+  // Which rollout is under way, and in which step: a promotion is of what the caller could see.
+  Barrier({}, [this, name, move = std::move(move), done = std::move(done)](auto header) mutable {
+    if (!header.ok()) return done(header.status());
+    const ConfigNamespace* name_space = catalog_.Find(name);
+    if (name_space == nullptr) return done(StatusFor(name, ClientError::kConfigNotFound));
+    if (!name_space->rolling_out()) return done(StatusFor(name, ClientError::kConfigNoRollout));
+    if (move.id() == 0) move.set_id(name_space->head.rollout().id());
+    move.set_step(name_space->head.rollout().step());
+    ConfigCommand command;
+    command.set_namespace_(name);
+    *command.mutable_move_rollout() = std::move(move);
+    Propose(std::move(command), [this, name, done = std::move(done)](auto result, Revision revision) mutable {
+      if (!result.ok()) return done(result.status());
+      cairn::v1::GetRolloutResponse response;
+      *response.mutable_header() = Header(revision);
+      *response.mutable_rollout() = Shown(name, result->head());
+      done(std::move(response));
+    });
+  });
+}
+
+// --- Reports ---
+
+void ConfigService::Report(cairn::v1::ReportConfigRequest request,
+                           Done<cairn::v1::ReportConfigResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckConfigText("client_id", request.client_id(), config_limits::kClientIdBytes);
+  if (status.ok()) status = CheckConfigText("version", request.version(), config_limits::kVersionBytes);
+  if (status.ok()) status = CheckConfigText("reason", request.reason(), config_limits::kReasonBytes);
+  if (status.ok() && request.client_id().empty()) {
+    status = absl::InvalidArgumentError("client_id is empty: give the id that the client watches with");
+  }
+  if (!status.ok()) return done(status);
+  cairn::v1::ReportConfigResponse response;
+  *response.mutable_header() = Header(catalog_.revision());
+  if (watches_.Report(request)) {
+    response.set_counted(true);
+    return done(std::move(response));
+  }
+  // The client may watch on another member.
+  AskMembers(kernel_, queries_, QueryKind::kConfigReport, request.SerializeAsString(), /*own_answer=*/"",
+             config_limits::kMemberTimeLimit,
+             [response = std::move(response), done = std::move(done)](const MemberAnswers& answers) mutable {
+               for (const auto& [member, answer] : answers) {
+                 cairn::v1::ReportConfigResponse part;
+                 const bool counted = answer.ok() && part.ParseFromString(*answer) && part.counted();
+                 if (counted) response.set_counted(true);
+               }
+               done(std::move(response));
+             });
+}
+
+}  // namespace cairn::server

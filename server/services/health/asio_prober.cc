@@ -1,0 +1,75 @@
+#include "server/services/health/asio_prober.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "boost/asio/co_spawn.hpp"
+#include "boost/asio/post.hpp"
+#include "common/check.h"
+#include "server/services/health/probe.h"
+
+namespace cairn::server {
+
+namespace asio = boost::asio;
+
+AsioProber::AsioProber(Loop& loop, const CheckTargets& targets, size_t at_once)
+    : loop_(loop),
+      targets_(targets),
+      trusting_(asio::ssl::context::tls_client),
+      verifying_(asio::ssl::context::tls_client),
+      answering_{at_once},
+      silent_{std::max<size_t>(at_once / 2, 1)},
+      keep_running_(io_.get_executor()) {
+  boost::system::error_code ignored;  // without the system's authorities nobody is trusted
+  verifying_.set_default_verify_paths(ignored);
+  verifying_.set_verify_mode(asio::ssl::verify_peer);
+  trusting_.set_verify_mode(asio::ssl::verify_none);
+  thread_ = std::thread([this] { io_.run(); });
+}
+
+AsioProber::~AsioProber() {
+  *alive_ = false;
+  io_.stop();
+  thread_.join();
+}
+
+void AsioProber::Probe(std::shared_ptr<const ProbeTarget> target,
+                       absl::AnyInvocable<void(ProbeResult)> done) {
+  asio::post(io_, [this, waiting = Waiting{std::move(target), std::move(done),
+                                           std::chrono::steady_clock::now()}]() mutable {
+    Lane& lane = waiting.target->is_silent ? silent_ : answering_;
+    lane.waiting.push_back(std::move(waiting));
+    Begin(lane);
+  });
+}
+
+void AsioProber::Begin(Lane& lane) {
+  while (lane.under_way < lane.at_once && !lane.waiting.empty()) {
+    Waiting next = std::move(lane.waiting.front());
+    lane.waiting.pop_front();
+    Start(lane, std::move(next));
+  }
+}
+
+void AsioProber::Start(Lane& lane, Waiting waiting) {
+  ++lane.under_way;
+  const auto began = std::chrono::steady_clock::now();
+  const absl::Duration waited = absl::FromChrono(began - waiting.since);
+  const ProbeContext context{&targets_, &trusting_, &verifying_, &names_};
+  asio::co_spawn(io_, RunProbe(context, waiting.target),
+                 [this, &lane, began, waited, timeout = waiting.target->timeout,
+                  done = std::move(waiting.done)](std::exception_ptr failed, ProbeResult result) mutable {
+                   CAIRN_CHECK(failed == nullptr) << "a check ended with an exception";
+                   --lane.under_way;
+                   result.waited = waited;
+                   result.took = absl::FromChrono(std::chrono::steady_clock::now() - began);
+                   result.timed_out = result.took >= timeout;
+                   loop_.Post([alive = alive_, done = std::move(done), result = std::move(result)]() mutable {
+                     if (*alive) done(std::move(result));
+                   });
+                   Begin(lane);
+                 });
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,61 @@
+// Where checks may go. A check is a request that a stranger has the members send, so it goes only to the
+// instance's own address, and never to
+//   - link-local, multicast, broadcast and unspecified addresses (metadata services of clouds are
+//   link-local);
+//   - loopback, unless this member listens on loopback only: then everybody is on this machine;
+//   - the ports of the members themselves (client, peer and door ports), whatever is allowed otherwise.
+// --check-allow-cidr widens the first two. Names are judged when they have been resolved.
+//
+// Thread safety: safe; asked with registrations by the core loop, and by the prober's thread before it
+// connects.
+#ifndef CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_
+#define CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_
+
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "boost/asio/ip/address.hpp"
+#include "common/cidr.h"
+#include "common/url.h"
+#include "proto/cairn/v1/registry.pb.h"
+
+namespace cairn::server {
+
+// Of this machine's interfaces.
+std::vector<boost::asio::ip::address> InterfaceAddresses();
+
+class CheckTargets {
+ public:
+  struct Options {
+    bool listens_on_loopback_only = false;
+    std::vector<Cidr> allowed;
+    std::vector<Url> listening;  // all that this member listens on
+    // Asked each time, as they come and go: only of checks at a port that this member listens on.
+    std::function<std::vector<boost::asio::ip::address>()> interfaces = InterfaceAddresses;
+  };
+  explicit CheckTargets(Options options);
+
+  // The client and peer URLs of all members, as they are now.
+  void SetMembers(std::vector<Url> urls);
+
+  // INVALID_ARGUMENT: why not, and what to do.
+  absl::Status Check(const boost::asio::ip::address& address, uint16_t port) const;
+  // Of every check of the instance, as far as its address says it without being resolved.
+  absl::Status Check(const cairn::v1::Instance& instance) const;
+
+ private:
+  absl::Status CheckAddress(const boost::asio::ip::address& address) const;
+  bool IsOfMembers(const boost::asio::ip::address& address, uint16_t port) const;
+
+  const Options options_;
+  mutable std::mutex mutex_;
+  std::vector<Url> members_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_

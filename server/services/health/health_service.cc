@@ -1,0 +1,343 @@
+#include "server/services/health/health_service.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/check.h"
+#include "common/names/checks.h"
+#include "storage/tables/registry/instance_record.h"
+
+namespace cairn::server {
+
+using cairn::v1::InstanceState;
+
+namespace {
+
+constexpr absl::Duration kTick = absl::Seconds(1);
+// The first run of a check that is new to this member begins within this time.
+constexpr absl::Duration kFirstRunWithin = absl::Seconds(1);
+// Of the interval, to both sides.
+constexpr double kJitter = 0.1;
+
+std::string KeyOf(const ServiceName& service, const std::string& id) {
+  return storage::InstanceKeyOf({service.name_space, service.service, id});
+}
+
+bool IsPlan(const storage::Event& event) {
+  return event.space == storage::Space::kSystem && event.key.size() == 1 &&
+         event.key[0] == storage::kHealthPlanTable;
+}
+
+}  // namespace
+
+HealthService::HealthService(const HealthOptions& options, const Dependencies& dependencies)
+    : options_(options),
+      kernel_(dependencies.kernel),
+      registry_(dependencies.registry),
+      random_(dependencies.random),
+      targets_(dependencies.targets),
+      prober_(dependencies.prober) {
+  kernel_.AddSystemListener(this);
+  registry_.SetObserver(this);
+  ReadPlan(kernel_.store());
+  LearnMembers();
+  ReconcileAll();
+  tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
+}
+
+HealthService::~HealthService() {
+  Stop();
+  *alive_ = false;
+  registry_.SetObserver(nullptr);
+  kernel_.RemoveSystemListener(this);
+}
+
+void HealthService::Stop() {
+  stopped_ = true;
+  tick_.reset();
+  watched_.clear();
+}
+
+// --- The plan ---
+
+void HealthService::ReadPlan(storage::Store& store) {
+  const auto value = store.FindSystem(std::string(1, storage::kHealthPlanTable));
+  plan_.Clear();
+  if (value.ok() && value->has_value()) {
+    CAIRN_CHECK(plan_.ParseFromString(*(*value)->bytes)) << "the stored health plan does not parse";
+  }
+}
+
+void HealthService::OnApplied(std::span<const storage::RevisionEvents> events) {
+  const bool is_new = std::any_of(events.begin(), events.end(), [](const storage::RevisionEvents& revision) {
+    return std::any_of(revision.events.begin(), revision.events.end(), IsPlan);
+  });
+  if (!is_new) return;
+  ReadPlan(kernel_.store());
+  ReconcileAll();
+}
+
+void HealthService::OnStateLeaving() { watched_.clear(); }
+void HealthService::OnStateReplaced(storage::Store& store) { ReadPlan(store); }
+void HealthService::SetOutOfService(std::string_view reason) {
+  out_of_service_ = !reason.empty();
+  ReconcileAll();
+}
+
+void HealthService::Tick() {
+  tick_ = kernel_.loop().After(kTick, [this] { Tick(); });
+  LearnMembers();
+  KeepPlan();
+}
+
+void HealthService::LearnMembers() {
+  std::vector<Url> urls;
+  for (const MemberInfo& member : kernel_.Members()) {
+    for (const auto* list : {&member.peer_urls, &member.client_urls}) {
+      for (const std::string& text : *list) {
+        absl::StatusOr<Url> url = ParseUrl(text);
+        if (url.ok()) urls.push_back(*std::move(url));
+      }
+    }
+  }
+  targets_.SetMembers(std::move(urls));
+}
+
+void HealthService::KeepPlan() {
+  // Without instances there is nothing to plan, and a cluster that is used as etcd alone sees no revision
+  // that is not its own.
+  const bool has_instances = registry_.ready() && registry_.catalog().instances() > 0;
+  if (kernel_.leader() != kernel_.self() || !has_instances) return keeper_.Forget();
+  const KernelStatus status = kernel_.GetStatus();
+  std::vector<PlanKeeper::Member> members;
+  for (const MemberInfo& member : kernel_.Members()) {
+    if (!member.votes) continue;
+    const bool heard =
+        member.id == kernel_.self() ||
+        (!IsInQuarantine(kernel_.store(), member.id) &&
+         std::any_of(status.peers.begin(), status.peers.end(), [&](const raft::PeerStatus& peer) {
+           // One that receives a state knows neither the instances nor the plan of now.
+           return peer.id == member.id && peer.active && !peer.snapshot;
+         }));
+    members.push_back({member.id, heard});
+  }
+  auto next = keeper_.Next(kernel_.loop().Now(), plan_, members, options_.floor_percent);
+  if (next.has_value() && !proposing_plan_) ProposePlan(*std::move(next));
+}
+
+void HealthService::ProposePlan(internal::HealthPlan plan) {
+  proposing_plan_ = true;
+  ++counted_.plans;
+  internal::Command command;
+  *command.mutable_registry()->mutable_health_plan() = std::move(plan);
+  // Whatever became of it: the next tick looks at the plan that there is then.
+  kernel_.Propose(std::move(command), [this, alive = alive_](storage::Result&&) {
+    if (*alive) proposing_plan_ = false;
+  });
+}
+
+// --- Whose checks this member runs ---
+
+void HealthService::OnInstancesChanged(const CatalogChanges& changes) {
+  for (const auto& [service, instances] : changes) {
+    for (const InstanceChanged& change : instances) Reconcile(service, change.id, change.after.get());
+  }
+}
+
+void HealthService::OnInstancesRebuilt() { ReconcileAll(); }
+
+void HealthService::ReconcileAll() {
+  if (!registry_.ready()) return;
+  std::erase_if(watched_, [this](const auto& watched) {
+    const Watched& one = watched.second;
+    return registry_.catalog().FindInstance(one.name_space, one.service, one.id) == nullptr;
+  });
+  registry_.catalog().VisitServices({}, {}, [this](const CatalogService& service) {
+    for (const auto& [id, instance] : service.instances) Reconcile(service.name, id, instance.get());
+    return true;
+  });
+}
+
+void HealthService::Reconcile(const ServiceName& service, const std::string& id,
+                              const CatalogInstance* instance) {
+  // Its owner reports the others.
+  if (instance == nullptr ||
+      static_cast<size_t>(instance->shown.checks_size()) == instance->ttl_checks.size()) {
+    if (!watched_.empty()) watched_.erase(KeyOf(service, id));
+    return;
+  }
+  const std::string key = KeyOf(service, id);
+  if (stopped_ || out_of_service_ || OwnerOf(plan_, key) != kernel_.self()) {
+    watched_.erase(key);
+    return;
+  }
+  Watched& watched = watched_[key];
+  if (watched.generation == instance->shown.generation()) return;
+  watched.name_space = service.name_space;
+  watched.service = service.service;
+  watched.id = id;
+  watched.generation = instance->shown.generation();
+  StartChecks(instance->shown, &watched);
+}
+
+void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* watched) {
+  const std::string key = KeyOf({watched->name_space, watched->service}, watched->id);
+  auto former = std::exchange(watched->checks, {});
+  for (const cairn::v1::Check& check : instance.checks()) {
+    if (check.has_ttl()) continue;
+    std::shared_ptr<Running>& running = watched->checks[check.id()];
+    const uint64_t fingerprint = FingerprintOf(check, instance);
+    const auto same = former.find(check.id());
+    // An instance that registers anew goes on failing from where it was.
+    const bool goes_on = same != former.end() && same->second->fingerprint == fingerprint;
+    running = goes_on ? same->second : std::make_shared<Running>();
+    auto target = std::make_shared<ProbeTarget>();
+    target->is_silent = goes_on && running->target->is_silent;
+    target->host = instance.address();
+    target->port = static_cast<uint16_t>(PortOf(check, instance));
+    target->check = check;
+    target->timeout = TimeoutOf(check);
+    running->target = std::move(target);
+    running->fingerprint = fingerprint;
+    const bool same_interval = running->interval == IntervalOf(check);
+    running->interval = IntervalOf(check);
+    running->passing_after = PassingAfter(check);
+    running->failing_after = FailingAfter(check);
+    if (!goes_on || (!same_interval && !running->under_way)) {
+      Schedule(key, running, Chance(std::min(running->interval, kFirstRunWithin)));
+    }
+  }
+}
+
+// --- Running them ---
+
+absl::Duration HealthService::Chance(absl::Duration below) {
+  constexpr uint64_t kParts = 1 << 20;
+  return below * (static_cast<double>(random_.Next() % kParts) / static_cast<double>(kParts));
+}
+
+void HealthService::Schedule(const std::string& key, const std::shared_ptr<Running>& running,
+                             absl::Duration delay) {
+  running->due = kernel_.loop().Now() + delay;
+  running->timer = kernel_.loop().After(delay, [this, key, weak = std::weak_ptr(running)] {
+    if (const auto due = weak.lock()) Run(key, due);
+  });
+}
+
+void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& running) {
+  const absl::Duration now = kernel_.loop().Now();
+  ++counted_.under_way;
+  running->under_way = true;
+  prober_.Probe(running->target, [this, alive = alive_, key, weak = std::weak_ptr(running), now,
+                                  late = now - running->due](ProbeResult result) {
+    if (!*alive) return;
+    --counted_.under_way;
+    counted_.lag.Add(late + result.waited);
+    counted_.took.Add(result.took);
+    // What belongs to another member by now, or is gone, is of no interest.
+    if (const auto current = weak.lock()) OnResult(key, current, now, std::move(result));
+  });
+}
+
+void HealthService::OnResult(const std::string& key, const std::shared_ptr<Running>& running,
+                             absl::Duration began, ProbeResult result) {
+  running->under_way = false;
+  if (result.ran)
+    ++(result.state == cairn::v1::INSTANCE_STATE_PASSING   ? counted_.passing
+       : result.state == cairn::v1::INSTANCE_STATE_WARNING ? counted_.warning
+                                                           : counted_.critical);
+  const absl::Duration next =
+      began + running->interval * (1 - kJitter) + Chance(running->interval * (2 * kJitter));
+  Schedule(key, running, std::max(next - kernel_.loop().Now(), absl::ZeroDuration()));
+  if (!result.ran) return;
+  if (result.timed_out != running->target->is_silent) {
+    auto target = std::make_shared<ProbeTarget>(*running->target);
+    target->is_silent = result.timed_out;
+    running->target = std::move(target);
+  }
+  const auto decided = running->streak.Add(result.state, running->passing_after, running->failing_after);
+  if (!decided.has_value()) return;
+  running->decided = *decided;
+  running->note = std::move(result.note);
+  const auto watched = watched_.find(key);
+  if (watched != watched_.end()) Report(watched->second, running);
+}
+
+InstanceState HealthService::RecordedState(const Watched& watched, const std::string& check) {
+  const auto quiet =
+      kernel_.store().FindSystem(storage::QuietKeyOf({watched.name_space, watched.service, watched.id}));
+  internal::QuietRecord record;
+  if (quiet.ok() && quiet->has_value() && record.ParseFromString(*(*quiet)->bytes)) {
+    for (const internal::CheckRecord& each : record.pending()) {
+      if (each.id() == check) return each.state();
+    }
+  }
+  const CatalogInstance* instance =
+      registry_.catalog().FindInstance(watched.name_space, watched.service, watched.id);
+  if (instance == nullptr) return cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  for (const cairn::v1::CheckStatus& each : instance->shown.check_status()) {
+    if (each.id() == check) return each.state();
+  }
+  return cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+}
+
+void HealthService::Report(const Watched& watched, const std::shared_ptr<Running>& running) {
+  const std::string& check = running->target->check.id();
+  if (running->proposing || RecordedState(watched, check) == running->decided) return;
+  running->proposing = true;
+  ++counted_.reports;
+  internal::Command command;
+  internal::CheckResult* result = command.mutable_registry()->mutable_check_result();
+  result->mutable_key()->set_namespace_(watched.name_space);
+  result->mutable_key()->set_service(watched.service);
+  result->mutable_key()->set_id(watched.id);
+  result->mutable_key()->set_generation(watched.generation);
+  result->set_check(check);
+  result->set_state(running->decided);
+  result->set_note(running->note);
+  result->set_epoch(plan_.epoch());
+  kernel_.Propose(
+      std::move(command), [this, alive = alive_, weak = std::weak_ptr(running)](storage::Result&& done) {
+        if (!*alive) return;
+        const bool dropped =
+            done.error == ClientError::kInstanceReplaced || done.error == ClientError::kHealthPlanOutdated;
+        if (dropped) ++counted_.reports_dropped;
+        if (const auto current = weak.lock()) current->proposing = false;
+      });
+}
+
+HealthCheckStats HealthService::stats() const {
+  HealthCheckStats stats = counted_;
+  stats.epoch = plan_.epoch();
+  stats.members = static_cast<size_t>(plan_.member_ids_size());
+  stats.instances = watched_.size();
+  for (const auto& [key, watched] : watched_) stats.checks += watched.checks.size();
+  return stats;
+}
+
+void HealthService::AddMetrics(MetricFamilies* out) const {
+  const HealthCheckStats now = stats();
+  out->Gauge("cairn_health_plan_epoch",
+             "Number of the plan that says who runs checks; the same on all members.", now.epoch);
+  out->Gauge("cairn_health_members", "Members that take part in running checks.", now.members);
+  out->Gauge("cairn_health_instances", "Instances whose checks this member runs.", now.instances);
+  out->Gauge("cairn_health_checks", "Checks that this member runs.", now.checks);
+  out->Gauge("cairn_health_checks_under_way", "Runs of checks that have begun or wait for their turn.",
+             now.under_way);
+  const std::string runs = "cairn_health_check_runs_total";
+  const std::string help = "Runs of checks, by outcome.";
+  out->Counter(runs, help, now.passing, {{"outcome", "passing"}});
+  out->Counter(runs, help, now.warning, {{"outcome", "warning"}});
+  out->Counter(runs, help, now.critical, {{"outcome", "critical"}});
+  out->Counter("cairn_health_reports_total", "Changes of a check's state that this member proposed.",
+               now.reports);
+  out->Counter("cairn_health_reports_dropped_total",
+               "Of those, the ones that came too late: the instance or the plan was another by then.",
+               now.reports_dropped);
+  out->Counter("cairn_health_plans_total", "Plans that this member proposed.", now.plans);
+  out->Histogram("cairn_health_check_seconds", "How long runs of checks took.", now.took);
+  out->Histogram("cairn_health_check_lag_seconds", "How much later than meant runs of checks began.",
+                 now.lag);
+}
+
+}  // namespace cairn::server

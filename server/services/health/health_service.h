@@ -1,0 +1,151 @@
+// Health checks on one member: runs those of the instances that the plan gives to it, and reports what they
+// come to, where that differs from what is recorded. On the leader: keeps the plan.
+//
+//   catalog, plan ─▶ which instances are this member's ─▶ a timer for each check ─▶ Prober
+//   result ─▶ Streak ─▶ differs from the record? ─▶ a command with generation and epoch
+//
+// Whoever runs a check compares with the record each time, so that a report that got lost is made again, and
+// nobody need remember what was sent.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      kernel, registry, targets, prober and random outlive it. Stop() before the kernel stops.
+#ifndef CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_
+#define CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "proto/internal/registry.pb.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/system_listener.h"
+#include "server/loop/ports.h"
+#include "server/services/health/check_targets.h"
+#include "server/services/health/health_plan.h"
+#include "server/services/health/prober.h"
+#include "server/services/health/streak.h"
+#include "server/services/registry/registry_service.h"
+#include "server/telemetry/families.h"
+#include "server/telemetry/histogram.h"
+
+namespace cairn::server {
+
+struct HealthOptions {
+  uint32_t floor_percent = 50;
+};
+
+struct HealthCheckStats {
+  uint64_t epoch = 0;
+  size_t members = 0;    // that take part
+  size_t instances = 0;  // whose checks this member runs
+  size_t checks = 0;
+  size_t under_way = 0;
+  uint64_t passing = 0;  // runs, by outcome
+  uint64_t warning = 0;
+  uint64_t critical = 0;
+  uint64_t reports = 0;          // changes of state that were proposed
+  uint64_t reports_dropped = 0;  // because of another generation or epoch
+  uint64_t plans = 0;            // proposed by this member
+  DurationHistogram took;
+  DurationHistogram lag;  // how much later than meant runs began
+};
+
+class HealthService final : private RegistryService::Observer, private SystemListener {
+ public:
+  struct Dependencies {
+    Kernel& kernel;
+    RegistryService& registry;
+    Random& random;
+    CheckTargets& targets;
+    Prober& prober;
+  };
+  HealthService(const HealthOptions& options, const Dependencies& dependencies);
+  ~HealthService() override;
+  HealthService(const HealthService&) = delete;
+  HealthService& operator=(const HealthService&) = delete;
+
+  // No check is run any more.
+  void Stop();
+
+  HealthCheckStats stats() const;
+  void AddMetrics(MetricFamilies* out) const;
+
+ private:
+  // One check of one of this member's instances.
+  struct Running {
+    std::shared_ptr<const ProbeTarget> target;
+    uint64_t fingerprint = 0;
+    absl::Duration interval;
+    uint32_t passing_after = 1;
+    uint32_t failing_after = 1;
+    Streak streak;
+    cairn::v1::InstanceState decided = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+    std::string note;
+    absl::Duration due;  // when the next run is meant to begin
+    bool under_way = false;
+    bool proposing = false;
+    std::unique_ptr<Timer> timer;
+  };
+  struct Watched {
+    std::string name_space;
+    std::string service;
+    std::string id;
+    int64_t generation = 0;
+    std::map<std::string, std::shared_ptr<Running>> checks;  // by id
+  };
+
+  // --- RegistryService::Observer ---
+  void OnInstancesChanged(const CatalogChanges& changes) override;
+  void OnInstancesRebuilt() override;
+  // --- SystemListener ---
+  void OnApplied(std::span<const storage::RevisionEvents> events) override;
+  void OnStateLeaving() override;
+  void OnStateReplaced(storage::Store& store) override;
+  void SetOutOfService(std::string_view reason) override;
+
+  // --- The plan ---
+  void ReadPlan(storage::Store& store);
+  void Tick();
+  void LearnMembers();
+  void KeepPlan();
+  void ProposePlan(internal::HealthPlan plan);
+
+  // --- Whose checks this member runs ---
+  void ReconcileAll();
+  // `instance` nullptr: it is gone.
+  void Reconcile(const ServiceName& service, const std::string& id, const CatalogInstance* instance);
+  void StartChecks(const cairn::v1::Instance& instance, Watched* watched);
+
+  // --- Running them ---
+  void Schedule(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration delay);
+  void Run(const std::string& key, const std::shared_ptr<Running>& running);
+  void OnResult(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration began,
+                ProbeResult result);
+  void Report(const Watched& watched, const std::shared_ptr<Running>& running);
+  cairn::v1::InstanceState RecordedState(const Watched& watched, const std::string& check);
+  absl::Duration Chance(absl::Duration below);
+
+  const HealthOptions options_;
+  Kernel& kernel_;
+  RegistryService& registry_;
+  Random& random_;
+  CheckTargets& targets_;
+  Prober& prober_;
+  bool stopped_ = false;
+  bool out_of_service_ = false;
+  internal::HealthPlan plan_;
+  PlanKeeper keeper_;
+  bool proposing_plan_ = false;
+  std::unique_ptr<Timer> tick_;
+  std::map<std::string, Watched> watched_;  // by key of the record
+  HealthCheckStats counted_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_

@@ -1,0 +1,285 @@
+#include "server/services/registry/catalog.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/absl_view.h"
+#include "common/check.h"
+#include "proto/internal/registry.pb.h"
+#include "server/services/registry/registry.h"
+#include "storage/tables/registry/instance_record.h"
+
+namespace cairn::server {
+
+using storage::Revision;
+
+namespace {
+
+constexpr int kInstancesField = cairn::v1::DiscoverResponse::kInstancesFieldNumber;
+// Selectors whose answers are kept for one service.
+constexpr size_t kEncodedKept = 32;
+
+std::string KeyOf(std::string_view name_space, std::string_view service) {
+  std::string key;
+  key.reserve(name_space.size() + 1 + service.size());
+  key.append(name_space).push_back('\0');
+  key.append(service);
+  return key;
+}
+
+// What abseil's tree of strings finds by.
+size_t VarintBytes(size_t value) {
+  size_t bytes = 1;
+  for (; value >= 0x80; value >>= 7) ++bytes;
+  return bytes;
+}
+
+}  // namespace
+
+void AppendField(int number, std::string_view bytes, std::string* out) {
+  out->push_back(static_cast<char>(number << 3 | 2));
+  size_t size = bytes.size();
+  for (; size >= 0x80; size >>= 7) out->push_back(static_cast<char>(size | 0x80));
+  out->push_back(static_cast<char>(size));
+  out->append(bytes);
+}
+
+size_t FieldBytes(size_t bytes) { return 1 + VarintBytes(bytes) + bytes; }
+
+CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision) {
+  internal::InstanceRecord record;
+  if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return nullptr;
+  auto instance = std::make_shared<CatalogInstance>();
+  instance->encoded = storage::EncodeInstance(record, mod_revision);
+  if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
+  instance->lease = record.lease();
+  instance->reported = record.reported();
+  for (const internal::CheckRecord& check : record.checks()) {
+    if (check.ttl_s() != 0) instance->ttl_checks.push_back({check.id(), check.lease(), check.state()});
+  }
+  return instance;
+}
+
+void Catalog::BeginAt(Revision revision) {
+  // Those who wait for changes must not see an earlier revision than before, also where the last change was
+  // the removal of a record that nothing tells of any more.
+  const Revision since = std::max(revision, changed_);
+  services_.clear();
+  by_key_.clear();
+  nodes_.clear();
+  empty_.clear();
+  by_oldest_removal_.clear();
+  removals_ = 0;
+  namespaces_changed_.clear();
+  revision_ = revision;
+  changed_ = unknown_since_ = since;
+  instances_ = 0;
+  degraded_ = 0;
+  by_state_ = {};
+}
+
+void Catalog::Load(std::string_view key, std::string_view record, Revision mod_revision) {
+  storage::InstanceName name;
+  if (!storage::ParseInstanceKey(key, &name)) return;
+  CatalogInstancePtr instance = DecodeInstance(record, mod_revision);
+  CAIRN_CHECK(instance != nullptr) << "a stored record of an instance does not parse";
+  CatalogService& service = ServiceOf(name.name_space, name.service);
+  Count(*instance, service, 1);
+  NoteNode(service, name.id, nullptr, instance.get());
+  service.instances.insert_or_assign(std::string(name.id), std::move(instance));
+}
+
+CatalogService* Catalog::Apply(std::string_view key, const std::string_view* record, Revision revision,
+                               InstanceChanged* change) {
+  storage::InstanceName name;
+  if (!storage::ParseInstanceKey(key, &name)) return nullptr;
+  CatalogService* service = Find(name.name_space, name.service);
+  if (record == nullptr) {
+    if (service == nullptr) return nullptr;
+    const auto found = service->instances.find(ToAbsl(name.id));
+    if (found == service->instances.end()) return nullptr;
+    *change = {found->first, std::move(found->second), nullptr};
+    service->instances.erase(found);
+    Count(*change->before, *service, -1);
+    NoteNode(*service, change->id, change->before.get(), nullptr);
+    NoteRemoval(*service, revision, change->id);
+  } else {
+    CatalogInstancePtr instance = DecodeInstance(*record, revision);
+    CAIRN_CHECK(instance != nullptr) << "a record of an instance that was applied does not parse";
+    const bool is_new = service == nullptr;
+    if (is_new) service = &ServiceOf(name.name_space, name.service);
+    if (!is_new && service->instances.empty()) std::erase(empty_, service);
+    Count(*instance, *service, 1);
+    CatalogInstancePtr& place = service->instances[std::string(name.id)];
+    if (place != nullptr) Count(*place, *service, -1);
+    NoteNode(*service, name.id, place.get(), instance.get());
+    *change = {std::string(name.id), std::exchange(place, instance), std::move(instance)};
+  }
+  NoteChange(*service, revision);
+  if (service->instances.empty()) NoteEmpty(*service);
+  return service;
+}
+
+CatalogService* Catalog::Find(std::string_view name_space, std::string_view service) {
+  const auto found = by_key_.find(KeyOf(name_space, service));
+  return found == by_key_.end() ? nullptr : found->second;
+}
+
+const CatalogService* Catalog::Find(std::string_view name_space, std::string_view service) const {
+  return const_cast<Catalog*>(this)->Find(name_space, service);
+}
+
+const CatalogInstance* Catalog::FindInstance(std::string_view name_space, std::string_view service,
+                                             std::string_view id) const {
+  const CatalogService* found = Find(name_space, service);
+  if (found == nullptr) return nullptr;
+  const auto instance = found->instances.find(ToAbsl(id));
+  return instance == found->instances.end() ? nullptr : instance->second.get();
+}
+
+void Catalog::VisitServices(std::string_view name_space, std::string_view service,
+                            const std::function<bool(const CatalogService&)>& visit) const {
+  auto next = services_.lower_bound(ServiceName{std::string(name_space), std::string(service)});
+  for (; next != services_.end(); ++next) {
+    if (!next->second->instances.empty() && !visit(*next->second)) return;
+  }
+}
+
+void Catalog::VisitNode(std::string_view name_space, std::string_view node,
+                        const std::function<bool(const cairn::v1::Instance&)>& visit) const {
+  // Consul's clients may write any name. With a zero byte it would be taken for a node and a service behind
+  // it.
+  if (node.find('\0') != std::string_view::npos) return;
+  const std::string prefix = KeyOf(name_space, node) + '\0';
+  for (auto at = nodes_.lower_bound(prefix); at != nodes_.end() && at->starts_with(prefix); ++at) {
+    const std::string_view rest = std::string_view(*at).substr(prefix.size());
+    const size_t end = rest.find('\0');
+    if (!visit(FindInstance(name_space, rest.substr(0, end), rest.substr(end + 1))->shown)) return;
+  }
+}
+
+const std::vector<std::string>& Catalog::TagsOf(const CatalogService& service) {
+  if (service.tags.has_value()) return *service.tags;
+  std::set<std::string_view> tags;
+  for (const auto& [id, instance] : service.instances) {
+    tags.insert(instance->shown.tags().begin(), instance->shown.tags().end());
+  }
+  return service.tags.emplace(tags.begin(), tags.end());
+}
+
+Revision Catalog::ModRevisionOf(const CatalogService& service) {
+  if (service.mod_revision.has_value()) return *service.mod_revision;
+  Revision greatest;
+  for (const auto& [id, instance] : service.instances)
+    greatest = std::max(greatest, instance->mod_revision());
+  return service.mod_revision.emplace(greatest);
+}
+
+CatalogService::Encoded Catalog::EncodedOf(CatalogService& service, const InstanceSelector& selector) {
+  const auto kept = service.encoded.find(selector.key());
+  if (kept != service.encoded.end()) return kept->second;
+  CatalogService::Encoded encoded;
+  auto bytes = std::make_shared<std::string>();
+  for (const auto& [id, instance] : service.instances) {
+    if (!selector.Matches(instance->shown)) continue;
+    AppendField(kInstancesField, instance->encoded, bytes.get());
+    ++encoded.count;
+  }
+  encoded.bytes = std::move(bytes);
+  if (service.encoded.size() >= kEncodedKept) service.encoded.clear();
+  service.encoded.emplace(selector.key(), encoded);
+  return encoded;
+}
+
+Revision Catalog::ChangedAt(std::string_view name_space, std::string_view service) const {
+  if (name_space.empty()) return changed_;
+  if (service.empty()) {
+    const auto found = namespaces_changed_.find(ToAbsl(name_space));
+    return found == namespaces_changed_.end() ? unknown_since_ : std::max(found->second, unknown_since_);
+  }
+  const CatalogService* found = Find(name_space, service);
+  return found == nullptr ? unknown_since_ : found->changed;
+}
+
+CatalogService& Catalog::ServiceOf(std::string_view name_space, std::string_view service) {
+  std::string key = KeyOf(name_space, service);
+  CatalogService*& known = by_key_[key];
+  if (known == nullptr) {
+    auto added = std::make_unique<CatalogService>();
+    known = added.get();
+    known->name = {std::string(name_space), std::string(service)};
+    known->changed = known->removals_since = unknown_since_;
+    services_.emplace(known->name, std::move(added));
+  }
+  return *known;
+}
+
+void Catalog::Count(const CatalogInstance& instance, CatalogService& service, int by) {
+  const cairn::v1::InstanceState state = instance.shown.state();
+  instances_ += by;
+  by_state_[state] += by;
+  if (IsHealthy(state)) service.healthy += by;
+  if (!instance.shown.held()) return;
+  const bool was_degraded = service.held > 0;
+  service.held += by;
+  degraded_ += static_cast<size_t>(service.held > 0) - static_cast<size_t>(was_degraded);
+}
+
+void Catalog::NoteNode(const CatalogService& service, std::string_view id, const CatalogInstance* before,
+                       const CatalogInstance* after) {
+  const std::string_view from = before == nullptr ? std::string_view() : NodeNameOf(before->shown);
+  const std::string_view to = after == nullptr ? std::string_view() : NodeNameOf(after->shown);
+  if (from == to) return;
+  const std::string instance = '\0' + KeyOf(service.name.service, id);
+  if (before != nullptr) nodes_.erase(KeyOf(service.name.name_space, from) + instance);
+  if (after != nullptr) nodes_.insert(KeyOf(service.name.name_space, to) + instance);
+}
+
+void Catalog::NoteChange(CatalogService& service, Revision revision) {
+  service.encoded.clear();
+  service.tags.reset();
+  service.mod_revision.reset();
+  service.changed = revision;
+  namespaces_changed_[service.name.name_space] = revision;
+  changed_ = revision;
+}
+
+void Catalog::NoteRemoval(CatalogService& service, Revision revision, const std::string& id) {
+  if (service.removals.empty()) by_oldest_removal_.emplace(revision, &service);
+  service.removals.push_back({revision, id});
+  ++removals_;
+  if (service.removals.size() > registry_limits::kRemovalsKept) ForgetRemoval(service);
+  if (removals_ > registry_limits::kAllRemovalsKept) ForgetRemoval(*by_oldest_removal_.begin()->second);
+}
+
+void Catalog::ForgetRemoval(CatalogService& service) {
+  const Revision oldest = service.removals.front().revision;
+  by_oldest_removal_.erase({oldest, &service});
+  service.removals_since = oldest;
+  service.removals.pop_front();
+  --removals_;
+  if (!service.removals.empty()) by_oldest_removal_.emplace(service.removals.front().revision, &service);
+}
+
+void Catalog::NoteEmpty(CatalogService& service) {
+  empty_.push_back(&service);
+  if (empty_.size() > registry_limits::kEmptyServicesKept) DropEmpty();
+}
+
+void Catalog::DropEmpty() {
+  CatalogService* oldest = empty_.front();
+  empty_.pop_front();
+  // It was the first to become empty, so no service forgotten before changed later.
+  unknown_since_ = std::max(unknown_since_, oldest->changed);
+  while (!oldest->removals.empty()) ForgetRemoval(*oldest);
+  by_key_.erase(KeyOf(oldest->name.name_space, oldest->name.service));
+  const ServiceName name = oldest->name;
+  services_.erase(name);
+  const auto next = services_.lower_bound(ServiceName{name.name_space, {}});
+  if (next == services_.end() || next->first.name_space != name.name_space) {
+    namespaces_changed_.erase(name.name_space);
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,164 @@
+#include "server/services/registry/picks.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/balance/maglev.h"
+#include "common/balance/ring_hash.h"
+#include "common/names/limits.h"
+#include "server/services/registry/selector.h"
+
+namespace cairn::server {
+namespace {
+
+using balance::Candidate;
+using balance::Policy;
+using cairn::v1::PickRequest;
+
+// What a picker keeps of each candidate, generously: ids, turns, places in a table.
+constexpr size_t kCandidateBytes = 256;
+constexpr size_t kRingPointBytes = 24;
+
+// Above so many instances each has half as many points on the ring for twice as many, so that the ring stays
+// below a million or two, and an update takes milliseconds.
+constexpr size_t kInstancesWithAllPoints = 4096;
+constexpr uint32_t kFewestPoints = 16;
+
+Policy PolicyOf(cairn::v1::PickPolicy policy) {
+  switch (policy) {
+    case cairn::v1::PICK_POLICY_ROUND_ROBIN:
+      return Policy::kRoundRobin;
+    case cairn::v1::PICK_POLICY_WEIGHTED_RANDOM:
+      return Policy::kWeightedRandom;
+    case cairn::v1::PICK_POLICY_RING_HASH:
+      return Policy::kRingHash;
+    case cairn::v1::PICK_POLICY_MAGLEV:
+      return Policy::kMaglev;
+    default:
+      return Policy::kSmoothWeighted;
+  }
+}
+
+std::string QuestionOf(const CatalogService& service, const PickRequest& request,
+                       const InstanceSelector& selector) {
+  std::string question = service.name.name_space;
+  question.push_back('\0');  // names have none
+  question += service.name.service;
+  question.push_back('\0');
+  question.push_back(static_cast<char>(PolicyOf(request.policy())));
+  question += request.from_zone();
+  question.push_back('\0');
+  question += selector.key();
+  return question;
+}
+
+InstanceSelector SelectorOf(const PickRequest& request) {
+  // Zone first counts also those of the zone that cannot be used.
+  cairn::v1::Selector selector = request.selector();
+  selector.set_only_healthy(false);
+  return InstanceSelector(selector);
+}
+
+uint32_t RingPointsFor(size_t instances) {
+  uint32_t points = balance::RingHash::kDefaultPoints;
+  for (size_t most = kInstancesWithAllPoints; instances > most && points > kFewestPoints; most *= 2) {
+    points /= 2;
+  }
+  return points;
+}
+
+size_t BytesOf(Policy policy, size_t instances, uint32_t ring_points, bool zone_first) {
+  size_t bytes = instances * kCandidateBytes;
+  if (policy == Policy::kMaglev) bytes += balance::Maglev::kDefaultSize * sizeof(uint32_t);
+  if (policy == Policy::kRingHash) bytes += instances * ring_points * kRingPointBytes;
+  return zone_first ? 3 * bytes : bytes;  // for the zone, for all others, for all
+}
+
+}  // namespace
+
+void InstancePicks::Update(const CatalogService& service, const PickRequest& request, Kept* kept) {
+  const InstanceSelector selector = SelectorOf(request);
+  kept->instances.clear();
+  std::vector<Candidate> candidates;
+  for (const auto& [id, instance] : service.instances) {
+    const cairn::v1::Instance& shown = instance->shown;
+    if (!selector.Matches(shown)) continue;
+    Candidate candidate{.id = id};
+    // Zone first keeps tables for each zone there is; of all of them only the caller's is needed.
+    if (!request.from_zone().empty() && shown.zone() == request.from_zone()) candidate.zone = shown.zone();
+    if (shown.has_weight()) candidate.weight = shown.weight();
+    candidate.priority = shown.priority();
+    candidate.eligible = IsHealthy(shown.state());
+    candidates.push_back(std::move(candidate));
+    kept->instances.push_back(instance);
+  }
+  balance::PickerOptions options;
+  options.policy = PolicyOf(request.policy());
+  options.zone_first = !request.from_zone().empty();
+  options.ring_points = RingPointsFor(candidates.size());
+  if (kept->picker == nullptr || kept->ring_points != options.ring_points) {
+    options.seed = random_.Next();
+    kept->ring_points = options.ring_points;
+    kept->picker = balance::MakePicker(options);
+  }
+  kept->picker->Update(candidates);
+  kept->changed_at = service.changed;
+  kept_bytes_ -= kept->bytes;
+  kept->bytes = BytesOf(options.policy, candidates.size(), options.ring_points, options.zone_first) +
+                kept->question.size();
+  kept_bytes_ += kept->bytes;
+}
+
+InstancePicks::Kept& InstancePicks::KeptFor(const CatalogService& service, const PickRequest& request) {
+  std::string question = QuestionOf(service, request, SelectorOf(request));
+  if (const auto found = by_question_.find(question); found != by_question_.end()) {
+    kept_.splice(kept_.begin(), kept_, found->second);
+  } else {
+    kept_.emplace_front().question = question;
+    by_question_.emplace(std::move(question), kept_.begin());
+  }
+  Kept& kept = kept_.front();
+  if (kept.picker == nullptr || kept.changed_at != service.changed) {
+    Update(service, request, &kept);
+    DropBeyondLimit();
+  }
+  return kept;
+}
+
+// The newest stays, however large it is.
+void InstancePicks::DropBeyondLimit() {
+  while (kept_.size() > 1 &&
+         (kept_bytes_ > registry_limits::kPickersBytes || kept_.size() > registry_limits::kPickers)) {
+    kept_bytes_ -= kept_.back().bytes;
+    by_question_.erase(kept_.back().question);
+    kept_.pop_back();
+  }
+}
+
+InstancePicks::Picked InstancePicks::Pick(const CatalogService& service, const PickRequest& request) {
+  Kept& kept = KeptFor(service, request);
+  balance::PickContext context;
+  if (!request.key().empty()) context.hash = balance::HashOf(request.key());
+  context.zone = request.from_zone();
+  std::vector<size_t> avoid;
+  for (const std::string& id : request.avoid_ids()) {
+    const auto at = std::lower_bound(
+        kept.instances.begin(), kept.instances.end(), id,
+        [](const CatalogInstancePtr& one, const std::string& id) { return one->shown.id() < id; });
+    if (at != kept.instances.end() && (*at)->shown.id() == id) {
+      avoid.push_back(static_cast<size_t>(at - kept.instances.begin()));
+    }
+  }
+  context.avoid = avoid;
+  const std::optional<size_t> picked = kept.picker->Pick(context);
+  return {picked.has_value() ? kept.instances[*picked] : nullptr, kept.instances.size()};
+}
+
+void InstancePicks::Clear() {
+  kept_.clear();
+  by_question_.clear();
+  kept_bytes_ = 0;
+}
+
+}  // namespace cairn::server

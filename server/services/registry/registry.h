@@ -1,0 +1,100 @@
+// The registry of services as the doors know it: gRPC, HTTP, Consul, DNS all translate to these calls, so
+// that they show the same answer at the same revision. The messages are those of
+// proto/cairn/v1/registry.proto.
+//
+// Thread safety: all calls and all callbacks on the core loop's thread.
+// Every callback is called exactly once, also when the member stops. Errors are statuses with the text that a
+// client is to see: INVALID_ARGUMENT (a name, a limit), NOT_FOUND, UNAVAILABLE, RESOURCE_EXHAUSTED, …
+#ifndef CAIRN_SERVER_REGISTRY_REGISTRY_H_
+#define CAIRN_SERVER_REGISTRY_REGISTRY_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "proto/cairn/v1/registry.pb.h"
+#include "server/core/kernel/table_watch.h"
+#include "storage/ports/types.h"
+
+namespace cairn::server {
+
+// What a held read waits for: a change of one service, of the list of services of a namespace, or of all.
+struct RegistryScope {
+  std::string name_space;  // empty = all namespaces
+  std::string service;     // empty = all services of it
+};
+
+// The node that an instance is on: what stands before the first "/" of its id, else its address. So Consul's
+// clients know nodes (server/api/consul/consul_instance.h).
+inline std::string_view NodeNameOf(const cairn::v1::Instance& instance) {
+  const std::string_view id = instance.id();
+  const size_t slash = id.find('/');
+  return slash == std::string_view::npos ? std::string_view(instance.address()) : id.substr(0, slash);
+}
+
+class Registry {
+ public:
+  virtual ~Registry() = default;
+
+  template <typename Response>
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
+
+  virtual void Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) = 0;
+  virtual void Heartbeat(cairn::v1::HeartbeatRequest request, Done<cairn::v1::HeartbeatResponse> done) = 0;
+  virtual void Deregister(cairn::v1::DeregisterRequest request, Done<cairn::v1::DeregisterResponse> done) = 0;
+  virtual void Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) = 0;
+  virtual void SetStatus(cairn::v1::SetStatusRequest request, Done<cairn::v1::SetStatusResponse> done) = 0;
+  virtual void Discover(cairn::v1::DiscoverRequest request, Done<cairn::v1::DiscoverResponse> done) = 0;
+  // The same as wire bytes, composed from parts that stand encoded already: for gRPC.
+  virtual void DiscoverEncoded(cairn::v1::DiscoverRequest request, Done<std::string> done) = 0;
+  virtual void Pick(cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) = 0;
+  virtual void ListServices(cairn::v1::ListServicesRequest request,
+                            Done<cairn::v1::ListServicesResponse> done) = 0;
+  virtual void Subscribers(cairn::v1::SubscribersRequest request,
+                           Done<cairn::v1::SubscribersResponse> done) = 0;
+
+  // The sink gets each cairn.v1.WatchResponse, and outlives the watch. One that is slow costs one full state
+  // at most. INVALID_ARGUMENT, RESOURCE_EXHAUSTED (too many watches). `peer_address` is for Subscribers.
+  virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchRequest request,
+                                                            std::string peer_address,
+                                                            TableWatchSink* sink) = 0;
+
+  // Calls back when this member's catalog is as fresh as `read` asks for. ChangedAt and Visit called within
+  // `done` show the header's revision.
+  virtual void Barrier(cairn::v1::ReadOptions read, Done<cairn::v1::RegistryHeader> done) = 0;
+  // Whether this member's catalog is whole: not yet after a start, nor while its state is replaced. Until
+  // then Visit shows a part, and ChangedAt does not tell that part from the whole.
+  virtual bool ready() const = 0;
+  // How often the catalog has been read anew. What was made of an earlier one is not to be shown any more,
+  // also where ChangedAt is the same: a state is replaced because it was damaged, too.
+  virtual uint64_t rebuilds() const = 0;
+  // The instances that the catalog has, by namespace, service and id, until `visit` answers false: for
+  // answers that are put together of many services (Consul's nodes, agents and checks).
+  virtual void Visit(const RegistryScope& scope,
+                     const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
+  // Those of a namespace that are on one node, by service and id, without a look at the others.
+  virtual void VisitNode(const std::string& name_space, const std::string& node,
+                         const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
+
+  // The revision of the last change within the scope, also of what was removed; never goes back, and is at
+  // least 1. For blocking queries: changes elsewhere do not move it.
+  virtual storage::Revision ChangedAt(const RegistryScope& scope) const = 0;
+  // Calls `done` when ChangedAt(scope) is beyond `after`, at once if it is; with false after `timeout`. The
+  // handle cancels when destroyed: `done` is not called then.
+  class Wait {
+   public:
+    virtual ~Wait() = default;
+  };
+  virtual std::unique_ptr<Wait> WaitForChange(const RegistryScope& scope, storage::Revision after,
+                                              absl::Duration timeout,
+                                              absl::AnyInvocable<void(bool changed)> done) = 0;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_REGISTRY_REGISTRY_H_

@@ -1,0 +1,154 @@
+#include "server/services/registry/registry_service.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/names/limits.h"
+#include "common/names/names.h"
+#include "storage/tables/registry/instance_record.h"
+
+namespace cairn::server {
+
+using storage::Revision;
+
+namespace {
+
+uint32_t MinTtlSeconds(absl::Duration election_timeout) {
+  const auto floor =
+      static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(election_timeout * 1.5, absl::Seconds(1))));
+  return std::max(floor, registry_limits::kMinTtlS);
+}
+
+}  // namespace
+
+RegistryService::RegistryService(Kernel& kernel, MemberQueries& queries, const RegistryOptions& options)
+    : kernel_(kernel),
+      queries_(queries),
+      min_ttl_s_(MinTtlSeconds(options.election_timeout)),
+      allow_checks_(options.allow_checks),
+      answerer_{kernel.cluster_id(), kernel.self().value()},
+      watches_(
+          kernel.loop(), catalog_, answerer_,
+          [this](std::function<void(bool)> done) {
+            kernel_.LinearizableBarrier(
+                [done = std::move(done)](ClientError error) { done(error == ClientError::kOk); });
+          },
+          [this] { return WatchAgeMs(kernel_); }),
+      change_waits_(kernel.loop(), catalog_),
+      picks_(options.pick_seed),
+      fresh_reads_(kernel, *this, {registry_limits::kWaitingReads, registry_limits::kReadTimeLimit}) {
+  queries_.SetHandler(QueryKind::kRegistrySubscribers,
+                      [this](std::string_view question) { return AnswerSubscribers(question); });
+  TableFeed::Owner& owner = *this;
+  feed_ = std::make_unique<TableFeed>(kernel_, std::string(1, storage::kInstanceTable), owner);
+}
+
+RegistryService::~RegistryService() {
+  Stop();
+  *alive_ = false;
+}
+
+void RegistryService::Stop() {
+  if (!serving_.Stop()) return;
+  queries_.SetHandler(QueryKind::kRegistrySubscribers, nullptr);
+  watches_.EndAll(Serving::Stopping());
+  change_waits_.EndAll();
+  fresh_reads_.FailAll(Serving::Stopping());
+}
+
+// --- The catalog ---
+
+void RegistryService::OnReading(Revision revision) {
+  ++rebuilds_;
+  catalog_.BeginAt(revision);
+}
+
+void RegistryService::OnStored(std::string_view key, std::string_view value, Revision mod_revision) {
+  catalog_.Load(key, value, mod_revision);
+}
+
+void RegistryService::OnRead() {
+  watches_.OnRebuilt();
+  change_waits_.OnRebuilt();
+  if (observer_ != nullptr) observer_->OnInstancesRebuilt();
+  fresh_reads_.OnAdvanced();
+}
+
+void RegistryService::OnChanged(std::string_view key, const std::string_view* value, Revision revision) {
+  InstanceChanged change;
+  const CatalogService* service = catalog_.Apply(key, value, revision, &change);
+  if (service != nullptr) changes_[service->name].push_back(std::move(change));
+}
+
+void RegistryService::OnAdvanced(Revision revision) {
+  const Revision before = catalog_.revision();
+  catalog_.Advance(revision);
+  const CatalogChanges changes = std::exchange(changes_, {});
+  // Not yet whole after a start, or a new state: OnRead follows.
+  if (!ready()) return;
+  watches_.OnChanged(before, changes);
+  change_waits_.OnChanged(changes);
+  if (observer_ != nullptr && !changes.empty()) observer_->OnInstancesChanged(changes);
+  fresh_reads_.OnAdvanced();
+}
+
+void RegistryService::OnLeaving(bool was_ready) {
+  if (!was_ready) return;  // an unfinished catalog was not shown to anybody
+  watches_.OnRebuilding();
+  picks_.Clear();
+}
+
+void RegistryService::OnOutOfService(std::string_view reason) {
+  serving_.SetOutOfService(reason);
+  if (reason.empty()) return;
+  watches_.EndAll(CheckServing());
+  change_waits_.EndAll();
+  fresh_reads_.FailAll(CheckServing());
+}
+
+Revision RegistryService::ChangedAt(const RegistryScope& scope) const {
+  return catalog_.ChangedAt(scope.name_space, scope.service);
+}
+
+std::unique_ptr<Registry::Wait> RegistryService::WaitForChange(const RegistryScope& scope, Revision after,
+                                                               absl::Duration timeout,
+                                                               absl::AnyInvocable<void(bool changed)> done) {
+  return change_waits_.Add(scope, after, CheckServing().ok() ? timeout : absl::ZeroDuration(),
+                           std::move(done));
+}
+
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(cairn::v1::WatchRequest request,
+                                                                   std::string peer_address,
+                                                                   TableWatchSink* sink) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckCaughtUp(kernel_);
+  if (status.ok()) status = CheckNames(request.namespace_(), request.service());
+  if (status.ok()) status = CheckSelector(request.selector());
+  if (status.ok()) status = CheckClientName(request.client_name());
+  if (status.ok() && request.after_revision() < 0) {
+    status = absl::InvalidArgumentError(
+        absl::StrCat("after_revision ", request.after_revision(),
+                     " is below 0: give the revision of the last response seen, or 0 for the full state"));
+  }
+  if (!status.ok()) return status;
+  return watches_.Add(request, std::move(peer_address), sink);
+}
+
+RegistryStats RegistryService::stats() const {
+  RegistryStats stats = counted_;
+  stats.services = catalog_.services();
+  stats.degraded_services = catalog_.degraded_services();
+  stats.change_waits = change_waits_.size();
+  stats.pickers = picks_.kept();
+  stats.picker_bytes = picks_.kept_bytes();
+  stats.ready = feed_->ready();
+  for (const auto state : {cairn::v1::INSTANCE_STATE_STARTING, cairn::v1::INSTANCE_STATE_PASSING,
+                           cairn::v1::INSTANCE_STATE_WARNING, cairn::v1::INSTANCE_STATE_CRITICAL,
+                           cairn::v1::INSTANCE_STATE_DRAINING}) {
+    stats.instances.emplace_back(state, catalog_.instances_in(state));
+  }
+  stats.watches = watches_.stats();
+  return stats;
+}
+
+}  // namespace cairn::server

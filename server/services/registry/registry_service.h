@@ -1,0 +1,166 @@
+// The registry on one member: the doors' calls become commands, keep-alives, and reads of the catalog.
+//
+//   Register, Deregister, Drain, SetStatus ─▶ a command each, proposed together        (writes.cc)
+//   Heartbeat ─▶ keep-alives of the instances' leases; a command where a state changes (heartbeats.cc)
+//   Discover, ListServices, Visit ─▶ the catalog, as fresh as was asked for            (reads.cc)
+//   Pick ─▶ a picker over the catalog, kept from one call to the next                  (reads.cc, picks.h)
+//   Watch, Subscribers ─▶ RegistryWatches; other members' by MemberQueries             (reads.cc)
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      kernel, queries and what callers gave outlive it. Stop() before the kernel stops.
+#ifndef CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_
+#define CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "proto/internal/command.pb.h"
+#include "server/core/kernel/client_status.h"
+#include "server/core/kernel/fresh_reads.h"
+#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_queries.h"
+#include "server/core/kernel/serving.h"
+#include "server/core/kernel/table_feed.h"
+#include "server/services/registry/catalog.h"
+#include "server/services/registry/change_waits.h"
+#include "server/services/registry/encoding.h"
+#include "server/services/registry/picks.h"
+#include "server/services/registry/registry.h"
+#include "server/services/registry/watches.h"
+
+namespace cairn::server {
+
+struct RegistryOptions {
+  // TTLs below one and a half of it are raised: shorter ones would run out while a leader is elected.
+  absl::Duration election_timeout = absl::Seconds(1);
+  // Of what Pick draws; another one in each process.
+  uint64_t pick_seed = 0;
+  // Whether the targets of an instance's checks are allowed; none: all are. INVALID_ARGUMENT with the reason.
+  std::function<absl::Status(const cairn::v1::Instance& instance)> allow_checks = nullptr;
+};
+
+// Since the process began, by instance or item, whatever the door.
+struct RegistryStats {
+  uint64_t registrations = 0;
+  uint64_t deregistrations = 0;
+  uint64_t heartbeats = 0;
+  uint64_t heartbeats_not_found = 0;
+  uint64_t reports = 0;  // heartbeats that became a command
+  uint64_t discovers = 0;
+  uint64_t picks = 0;
+  size_t services = 0;
+  size_t degraded_services = 0;
+  size_t change_waits = 0;
+  size_t pickers = 0;
+  size_t picker_bytes = 0;
+  bool ready = false;
+  std::vector<std::pair<cairn::v1::InstanceState, size_t>> instances;  // by state
+  RegistryWatchStats watches;
+};
+
+using CatalogChanges = RegistryWatches::Changes;
+
+class RegistryService final : public Registry, private TableFeed::Owner, private FreshReads::Table {
+ public:
+  RegistryService(Kernel& kernel, MemberQueries& queries, const RegistryOptions& options);
+  ~RegistryService() override;
+
+  // Ends all watches and answers all that waits; what comes later is refused.
+  void Stop();
+
+  RegistryStats stats() const;
+
+  // For those who keep something beside the catalog: it changes before the observer is called.
+  const Catalog& catalog() const { return catalog_; }
+  class Observer {
+   public:
+    virtual ~Observer() = default;
+    virtual void OnInstancesChanged(const CatalogChanges& changes) = 0;
+    // Everything may have changed.
+    virtual void OnInstancesRebuilt() = 0;
+  };
+  // Borrowed, one at most; nullptr takes it back. Must not propose from within its calls.
+  void SetObserver(Observer* observer) { observer_ = observer; }
+
+  // --- Registry ---
+  bool ready() const override { return feed_ != nullptr && feed_->ready(); }
+  uint64_t rebuilds() const override { return rebuilds_; }
+  void Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) override;
+  void Heartbeat(cairn::v1::HeartbeatRequest request, Done<cairn::v1::HeartbeatResponse> done) override;
+  void Deregister(cairn::v1::DeregisterRequest request, Done<cairn::v1::DeregisterResponse> done) override;
+  void Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) override;
+  void SetStatus(cairn::v1::SetStatusRequest request, Done<cairn::v1::SetStatusResponse> done) override;
+  void Discover(cairn::v1::DiscoverRequest request, Done<cairn::v1::DiscoverResponse> done) override;
+  void DiscoverEncoded(cairn::v1::DiscoverRequest request, Done<std::string> done) override;
+  void Pick(cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) override;
+  void ListServices(cairn::v1::ListServicesRequest request,
+                    Done<cairn::v1::ListServicesResponse> done) override;
+  void Subscribers(cairn::v1::SubscribersRequest request, Done<cairn::v1::SubscribersResponse> done) override;
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchRequest request, std::string peer_address,
+                                                    TableWatchSink* sink) override;
+  void Barrier(cairn::v1::ReadOptions read, Done<cairn::v1::RegistryHeader> done) override;
+  void Visit(const RegistryScope& scope,
+             const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override;
+  void VisitNode(const std::string& name_space, const std::string& node,
+                 const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
+    catalog_.VisitNode(name_space, node, visit);
+  }
+  storage::Revision ChangedAt(const RegistryScope& scope) const override;
+  std::unique_ptr<Wait> WaitForChange(const RegistryScope& scope, storage::Revision after,
+                                      absl::Duration timeout,
+                                      absl::AnyInvocable<void(bool changed)> done) override;
+
+ private:
+  class HeartbeatCall;
+
+  // --- TableFeed::Owner ---
+  void OnReading(storage::Revision revision) override;
+  void OnStored(std::string_view key, std::string_view value, storage::Revision mod_revision) override;
+  void OnRead() override;
+  void OnChanged(std::string_view key, const std::string_view* value, storage::Revision revision) override;
+  void OnAdvanced(storage::Revision revision) override;
+  void OnLeaving(bool was_ready) override;
+  void OnOutOfService(std::string_view reason) override;
+
+  // --- Writes (writes.cc) ---
+  using Results = std::vector<storage::Result>;
+  // Proposes them together; `done` gets their results in the same order.
+  void ProposeAll(std::vector<internal::RegistryCommand> commands, absl::AnyInvocable<void(Results)> done);
+  void ProposeOne(const cairn::v1::InstanceId& instance, internal::RegistryCommand command,
+                  Done<std::pair<cairn::v1::RegistryHeader, cairn::v1::Instance>> done);
+  internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
+
+  // --- Reads (reads.cc) ---
+  // FreshReads::Table
+  absl::Status CheckServing() const override { return serving_.Check(); }
+  storage::Revision revision() const override { return catalog_.revision(); }
+  std::string AnswerSubscribers(std::string_view question) const;
+
+  Kernel& kernel_;
+  MemberQueries& queries_;
+  const uint32_t min_ttl_s_;
+  const std::function<absl::Status(const cairn::v1::Instance&)> allow_checks_;
+  Observer* observer_ = nullptr;
+  const Answerer answerer_;
+  Catalog catalog_;
+  CatalogChanges changes_;  // since the catalog's revision
+  RegistryWatches watches_;
+  ChangeWaits change_waits_;
+  InstancePicks picks_;
+  Serving serving_;
+  FreshReads fresh_reads_;
+  RegistryStats counted_;
+  uint64_t rebuilds_ = 0;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::unique_ptr<TableFeed> feed_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_

@@ -1,0 +1,250 @@
+// Registrations and what is done to them: a command each, all commands of a call proposed together.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/names/checks.h"
+#include "common/names/limits.h"
+#include "common/names/names.h"
+#include "server/core/kernel/serving.h"
+#include "server/services/registry/registry_service.h"
+
+namespace cairn::server {
+
+using cairn::v1::Instance;
+using cairn::v1::InstanceId;
+using cairn::v1::RegistryHeader;
+using internal::RegistryCommand;
+using storage::Result;
+using storage::Revision;
+
+namespace {
+
+absl::Status CheckCount(std::string_view what, int count, int most) {
+  if (count >= 1 && count <= most) return absl::OkStatus();
+  const absl::string_view name(what.data(), what.size());
+  return absl::InvalidArgumentError(
+      absl::StrCat(name, " has ", count, " elements: give 1 to ", most, " in one call"));
+}
+
+void FillKey(const InstanceId& instance, internal::InstanceKey* key) {
+  key->set_namespace_(std::string(NamespaceOrDefault(instance.namespace_())));
+  key->set_service(instance.service());
+  key->set_id(instance.id());
+  key->set_generation(instance.generation());
+}
+
+bool IsOfTheInstance(ClientError error) {
+  return error == ClientError::kInstanceNotFound || error == ClientError::kInstanceReplaced ||
+         error == ClientError::kInstanceInvalid;
+}
+
+// With the name of the instance where it is about that.
+absl::Status StatusFor(const InstanceId& instance, ClientError error) {
+  const absl::Status status = StatusOf(error);
+  if (!IsOfTheInstance(error)) return status;
+  return absl::Status(status.code(),
+                      absl::StrCat(NamespaceOrDefault(instance.namespace_()).data(), "/", instance.service(),
+                                   "/", instance.id(), ": ", std::string(status.message())));
+}
+
+internal::RegistryResult ParseResult(const Result& result) {
+  internal::RegistryResult parsed;
+  parsed.ParseFromString(result.body);
+  return parsed;
+}
+
+}  // namespace
+
+void RegistryService::ProposeAll(std::vector<RegistryCommand> commands,
+                                 absl::AnyInvocable<void(Results)> done) {
+  struct Waiting {
+    Results results;
+    size_t left;
+    absl::AnyInvocable<void(Results)> done;
+  };
+  if (commands.empty()) return done({});
+  const auto waiting = std::make_shared<Waiting>();
+  waiting->results.resize(commands.size());
+  waiting->left = commands.size();
+  waiting->done = std::move(done);
+  for (size_t i = 0; i < commands.size(); ++i) {
+    internal::Command command;
+    *command.mutable_registry() = std::move(commands[i]);
+    kernel_.Propose(std::move(command), [waiting, i](Result&& result) {
+      waiting->results[i] = std::move(result);
+      if (--waiting->left == 0) waiting->done(std::move(waiting->results));
+    });
+  }
+}
+
+RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unchanged) const {
+  RegistryCommand command;
+  instance.DiscardUnknownFields();  // no limit counts them
+  internal::InstanceRegistration* registration = command.mutable_register_();
+  instance.set_namespace_(std::string(NamespaceOrDefault(instance.namespace_())));
+  registration->mutable_key()->set_namespace_(instance.namespace_());
+  registration->mutable_key()->set_service(instance.service());
+  registration->mutable_key()->set_id(instance.id());
+  if (if_unchanged) registration->mutable_key()->set_generation(instance.generation());
+  registration->set_if_unchanged(if_unchanged);
+  registration->set_ttl_s(instance.ttl_s() == 0 ? 0 : std::max(instance.ttl_s(), min_ttl_s_));
+  registration->set_remove_after_s(instance.remove_after_s());
+  registration->set_state(instance.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED
+                              ? cairn::v1::INSTANCE_STATE_PASSING
+                              : instance.state());
+  // What the registry decides is put behind it when it is shown.
+  instance.clear_ttl_s();
+  instance.clear_remove_after_s();
+  instance.clear_state();
+  instance.clear_generation();
+  instance.clear_create_revision();
+  instance.clear_mod_revision();
+  instance.clear_set_state();
+  instance.clear_draining();
+  instance.clear_expired();
+  instance.clear_note();
+  instance.clear_check_status();
+  instance.clear_held();
+  for (const cairn::v1::Check& check : instance.checks()) {
+    internal::CheckRecord* record = registration->add_checks();
+    record->set_id(check.id());
+    record->set_fingerprint(FingerprintOf(check, instance));
+    record->set_state(check.begin_state());
+    record->set_remove_after_s(check.remove_after_s());
+    if (check.has_ttl()) record->set_ttl_s(std::max(check.ttl().ttl_s(), min_ttl_s_));
+  }
+  instance.SerializeToString(registration->mutable_spec());
+  return command;
+}
+
+void RegistryService::Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok())
+    status = CheckCount("instances", request.instances_size(), registry_limits::kRegistrations);
+  if (!status.ok()) return done(status);
+  cairn::v1::RegisterResponse response;
+  std::vector<RegistryCommand> commands;
+  std::vector<int> places;  // of the commands' results
+  for (Instance& instance : *request.mutable_instances()) {
+    cairn::v1::RegisterResult* result = response.add_results();
+    absl::Status taken = CheckRegistration(instance);
+    if (taken.ok() && allow_checks_ != nullptr) taken = allow_checks_(instance);
+    if (!taken.ok()) {
+      result->set_code(static_cast<int>(taken.code()));
+      result->set_error(std::string(taken.message()));
+      continue;
+    }
+    places.push_back(response.results_size() - 1);
+    commands.push_back(RegistrationOf(instance, request.if_unchanged()));
+  }
+  counted_.registrations += commands.size();
+  ProposeAll(std::move(commands), [response = std::move(response), places = std::move(places),
+                                   done = std::move(done), this, alive = alive_](Results results) mutable {
+    if (!*alive) return done(Serving::Stopping());
+    Revision revision = results.empty() ? catalog_.revision() : Revision();
+    bool any = results.empty();
+    for (size_t i = 0; i < results.size(); ++i) {
+      cairn::v1::RegisterResult* result = response.mutable_results(places[i]);
+      if (results[i].error != ClientError::kOk) {
+        const absl::Status failed = StatusOf(results[i].error);
+        result->set_code(static_cast<int>(failed.code()));
+        result->set_error(std::string(failed.message()));
+        continue;
+      }
+      any = true;
+      revision = std::max(revision, results[i].revision);
+      const internal::RegistryResult applied = ParseResult(results[i]);
+      result->set_generation(applied.generation());
+      result->set_ttl_s(applied.ttl_s());
+    }
+    // Nothing was done, and not because of the instances: the call as a whole failed, as clients expect of a
+    // member that has no quorum.
+    if (!any && !IsOfTheInstance(results[0].error)) return done(StatusOf(results[0].error));
+    *response.mutable_header() = answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
+    done(std::move(response));
+  });
+}
+
+void RegistryService::Deregister(cairn::v1::DeregisterRequest request,
+                                 Done<cairn::v1::DeregisterResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckCount("instances", request.instances_size(), registry_limits::kRemovals);
+  std::vector<RegistryCommand> commands;
+  for (const InstanceId& instance : request.instances()) {
+    if (status.ok()) status = CheckInstance(instance);
+    FillKey(instance, commands.emplace_back().mutable_deregister()->mutable_key());
+  }
+  if (!status.ok()) return done(status);
+  counted_.deregistrations += commands.size();
+  ProposeAll(std::move(commands), [done = std::move(done), this, alive = alive_](Results results) mutable {
+    if (!*alive) return done(Serving::Stopping());
+    cairn::v1::DeregisterResponse response;
+    Revision revision;
+    for (size_t i = 0; i < results.size(); ++i) {
+      const ClientError error = results[i].error;
+      if (error == ClientError::kOk) {
+        revision = std::max(revision, results[i].revision);
+      } else if (IsOfTheInstance(error)) {
+        response.add_not_found(static_cast<uint32_t>(i));
+      } else {
+        return done(StatusOf(error));
+      }
+    }
+    *response.mutable_header() = answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
+    done(std::move(response));
+  });
+}
+
+void RegistryService::ProposeOne(const InstanceId& instance, RegistryCommand command,
+                                 Done<std::pair<RegistryHeader, Instance>> done) {
+  internal::Command proposed;
+  *proposed.mutable_registry() = std::move(command);
+  kernel_.Propose(std::move(proposed),
+                  [instance, answerer = answerer_, done = std::move(done)](Result&& result) mutable {
+                    if (result.error != ClientError::kOk) return done(StatusFor(instance, result.error));
+                    Instance shown;
+                    shown.ParseFromString(ParseResult(result).instance());
+                    done(std::make_pair(answerer.Header(result.revision), std::move(shown)));
+                  });
+}
+
+void RegistryService::Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckInstance(request.instance());
+  if (status.ok()) status = CheckNote(request.note());
+  if (!status.ok()) return done(status);
+  RegistryCommand command;
+  FillKey(request.instance(), command.mutable_drain()->mutable_key());
+  command.mutable_drain()->set_cancel(request.cancel());
+  command.mutable_drain()->set_note(request.note());
+  ProposeOne(request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::DrainResponse response;
+    *response.mutable_header() = std::move(result->first);
+    *response.mutable_instance() = std::move(result->second);
+    done(std::move(response));
+  });
+}
+
+void RegistryService::SetStatus(cairn::v1::SetStatusRequest request,
+                                Done<cairn::v1::SetStatusResponse> done) {
+  absl::Status status = CheckServing();
+  if (status.ok()) status = CheckInstance(request.instance());
+  if (status.ok()) status = CheckState("state", request.state());
+  if (status.ok()) status = CheckNote(request.note());
+  if (!status.ok()) return done(status);
+  RegistryCommand command;
+  FillKey(request.instance(), command.mutable_set_status()->mutable_key());
+  command.mutable_set_status()->set_state(request.state());
+  command.mutable_set_status()->set_note(request.note());
+  ProposeOne(request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::SetStatusResponse response;
+    *response.mutable_header() = std::move(result->first);
+    *response.mutable_instance() = std::move(result->second);
+    done(std::move(response));
+  });
+}
+
+}  // namespace cairn::server

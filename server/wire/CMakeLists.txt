@@ -1,0 +1,4 @@
+# Frames and sockets.
+add_subdirectory(rpc)
+add_subdirectory(http)
+add_subdirectory(transport)

@@ -1,0 +1,161 @@
+// One connection of an HttpServer, and what all of them share. Internal to server/wire/http.
+//
+// Thread safety: none; the loop's thread.
+// Lifetime:      shared by the server's list and whatever Asio still holds; closed once.
+#ifndef CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_
+#define CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_
+
+#include <array>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "boost/asio/io_context.hpp"
+#include "boost/asio/ip/tcp.hpp"
+#include "boost/beast/core/flat_buffer.hpp"
+#include "boost/beast/http/parser.hpp"
+#include "boost/beast/http/string_body.hpp"
+#include "server/wire/http/http_reply.h"
+#include "server/wire/http/http_server.h"
+#include "server/wire/rpc/tcp_listener.h"
+#include "server/wire/rpc/timer_queue.h"
+
+namespace cairn::server {
+
+class HttpServer::Core {
+ public:
+  Core(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
+      : loop(loop),
+        options(options),
+        router(std::move(router)),
+        timers(std::make_shared<rpc::TimerQueue>(loop)) {}
+
+  using Connections = std::list<std::shared_ptr<Connection>>;
+
+  void CloseAll();
+  // When the last connection is gone after Stop.
+  void TellIfStopped();
+  void TellLimit(std::string_view what) const {
+    if (on_limit) on_limit(what);
+  }
+
+  boost::asio::io_context& loop;
+  const HttpServerOptions options;
+  const HttpRouter router;
+  const std::shared_ptr<rpc::TimerQueue> timers;
+  std::vector<std::unique_ptr<rpc::TcpListener>> listeners;
+  Connections connections;  // the one without a sign of life for longest first
+  HttpStats stats;
+  OnLimit on_limit;
+  bool stopping = false;
+  absl::AnyInvocable<void()> stopped;  // while somebody waits for it
+  struct GraceTimer final : rpc::TimerEntry {
+    explicit GraceTimer(Core& core) : core(core) {}
+    void OnTimer() override { core.CloseAll(); }
+    Core& core;
+  };
+  GraceTimer grace_timer{*this};
+  std::array<char, 4096> scratch;  // for bytes that nobody wants
+};
+
+class HttpServer::Connection final : public std::enable_shared_from_this<Connection>,
+                                     private rpc::TimerEntry {
+ public:
+  Connection(std::shared_ptr<Core> core, boost::asio::ip::tcp::socket socket, std::string_view read_so_far);
+
+  void Start(Core::Connections::iterator place);
+  bool serving() const { return serving_; }
+  // Tells who waits for it. Afterwards nothing of it is called any more.
+  void Close();
+  // The server stops: nothing to serve, a reply that is held and a stream end.
+  void Stop();
+
+  // --- For the replies of request number `request`; of an older one they do nothing ---
+  void Answer(uint64_t request, HttpResponse answer);
+  void BeginStream(uint64_t request, HttpResponse head);
+  bool SendPart(uint64_t request, std::string part);
+  void EndStream(uint64_t request);
+  void WhenGone(uint64_t request, HttpResponder::Callback gone);
+  void WhenWritable(uint64_t request, HttpResponder::Callback writable);
+
+ private:
+  using ErrorCode = boost::system::error_code;
+  using Parser = boost::beast::http::request_parser<boost::beast::http::string_body>;
+
+  void OnTimer() override { Close(); }
+  void SetLimit(absl::Duration limit);
+
+  // --- Reading ---
+  void WaitForRequest();
+  void ReadHeader();
+  void OnHeader();
+  void ReadBody();
+  void Serve();
+  void Refuse(const ErrorCode& error);
+  void Refuse(int status, const std::string& what);
+  // While a reply is held or a stream runs: a client that goes is noticed.
+  void WatchClient();
+  void OnClientByte(const ErrorCode& error, size_t bytes);
+  bool ClientIsWatched() const { return static_cast<bool>(gone_) || streaming_; }
+  // Ends a reply that is held, with 503, or a stream; its handler is told that the client is gone.
+  void EndWaiting(const std::string& why);
+  void CountNoLonger();
+
+  // --- Writing ---
+  void Write(HttpResponse answer);
+  void Count(int status);
+  template <typename Response>
+  void FillHead(const HttpResponse& answer, Response* out) const;
+  template <typename Response>
+  void WriteWhole(Response response);
+  void OnAnswered();
+  void WriteStream();
+  void OnStreamEnded();
+  void OnStreamWritten(const ErrorCode& error, size_t bytes);
+  void ReadNext();
+  void Drain();
+
+  // The bytes that count in Core::stats.buffered_bytes for this connection from now on. False: too many.
+  bool Reserve(size_t bytes);
+
+  const std::shared_ptr<Core> core_;
+  boost::asio::ip::tcp::socket socket_;
+  const std::string peer_;
+  Core::Connections::iterator place_;
+  boost::beast::flat_buffer buffer_;  // read and not parsed yet: the next requests of a pipeline
+  std::optional<Parser> parser_;
+  bool watching_ = false;   // a read of WatchClient's is under way
+  bool read_next_ = false;  // once it has ended
+  size_t reserved_ = 0;
+  uint64_t request_ = 0;  // counts the requests
+
+  // Of the request being answered.
+  HttpRequest pending_;
+  unsigned version_ = 11;
+  bool keep_alive_ = false;
+  bool head_ = false;
+  bool serving_ = false;
+  HttpResponder::Callback gone_;
+  bool waits_ = false;  // counts in Core::stats.waiting
+
+  // Of its stream.
+  bool streaming_ = false;
+  bool ended_ = false;
+  bool blocked_ = false;  // Send has said so
+  bool cut_ = false;      // there was no room for what was sent: to be closed
+  HttpResponder::Callback writable_;
+  std::string waiting_;  // behind what is being written
+  std::string writing_;
+  size_t written_ = 0;  // of writing_
+
+  size_t drained_ = 0;
+  bool closed_ = false;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_

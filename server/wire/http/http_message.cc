@@ -1,0 +1,87 @@
+#include "server/wire/http/http_message.h"
+
+#include <optional>
+
+namespace cairn::server {
+namespace {
+
+using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+const std::string* Find(const Pairs& pairs, std::string_view name) {
+  for (const auto& [known, value] : pairs) {
+    if (known == name) return &value;
+  }
+  return nullptr;
+}
+
+int HexDigit(char c) {
+  if (c >= '0' && c <= '9') return c - '0';
+  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
+  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
+  return -1;
+}
+
+enum class TargetPart { kPath, kQuery };
+
+// With percent escapes resolved; in a query "+" is a blank, in a path a NUL is refused.
+std::optional<std::string> Decode(std::string_view text, TargetPart part) {
+  std::string out;
+  out.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    char c = text[i];
+    if (c == '%') {
+      if (i + 2 >= text.size()) return std::nullopt;
+      const int high = HexDigit(text[i + 1]);
+      const int low = HexDigit(text[i + 2]);
+      if (high < 0 || low < 0) return std::nullopt;
+      c = static_cast<char>(high << 4 | low);
+      i += 2;
+    } else if (c == '+' && part == TargetPart::kQuery) {
+      c = ' ';
+    }
+    if (c == '\0' && part == TargetPart::kPath) return std::nullopt;
+    out.push_back(c);
+  }
+  return out;
+}
+
+}  // namespace
+
+const std::string* HttpRequest::Query(std::string_view name) const { return Find(query, name); }
+const std::string* HttpRequest::Header(std::string_view name) const { return Find(headers, name); }
+
+bool HttpRequest::QueryHas(std::string_view name, std::string_view value) const {
+  for (const auto& [known, has] : query) {
+    if (known == name && has == value) return true;
+  }
+  return false;
+}
+
+bool ParseTarget(std::string_view target, HttpRequest* request) {
+  if (!target.starts_with('/')) return false;
+  target = target.substr(0, target.find('#'));
+  const size_t mark = target.find('?');
+  std::optional<std::string> path = Decode(target.substr(0, mark), TargetPart::kPath);
+  if (!path) return false;
+  request->path = *std::move(path);
+  return ParseQuery(mark == std::string_view::npos ? std::string_view() : target.substr(mark + 1), request);
+}
+
+bool ParseQuery(std::string_view rest, HttpRequest* request) {
+  request->query.clear();
+  while (!rest.empty()) {
+    const size_t end = rest.find('&');
+    const std::string_view part = rest.substr(0, end);
+    rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
+    if (part.empty()) continue;
+    const size_t equals = part.find('=');
+    std::optional<std::string> name = Decode(part.substr(0, equals), TargetPart::kQuery);
+    std::optional<std::string> value = std::string();
+    if (equals != std::string_view::npos) value = Decode(part.substr(equals + 1), TargetPart::kQuery);
+    if (!name || !value) return false;
+    request->query.emplace_back(*std::move(name), *std::move(value));
+  }
+  return true;
+}
+
+}  // namespace cairn::server

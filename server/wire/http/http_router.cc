@@ -1,0 +1,79 @@
+#include "server/wire/http/http_router.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/check.h"
+#include "server/wire/http/http_error.h"
+
+namespace cairn::server {
+
+void HttpRouter::Add(std::string method, std::string path, HttpHandler handler, size_t max_body_bytes) {
+  auto* paths = &exact_;
+  if (path.ends_with("/*")) {
+    path.pop_back();
+    paths = &below_;
+  }
+  const bool added = (*paths)[path].emplace(method, Route{std::move(handler), max_body_bytes}).second;
+  CAIRN_CHECK(added) << method << " " << path << " is registered twice";
+  max_body_bytes_ = std::max(max_body_bytes_, max_body_bytes);
+}
+
+HttpRouter::Found HttpRouter::Find(std::string_view path) const {
+  if (const auto found = exact_.find(path); found != exact_.end()) return {&found->second, path.size()};
+  for (size_t slash = path.rfind('/'); slash != std::string_view::npos;
+       slash = slash == 0 ? std::string_view::npos : path.rfind('/', slash - 1)) {
+    if (const auto found = below_.find(path.substr(0, slash + 1)); found != below_.end())
+      return {&found->second, slash + 1};
+  }
+  return {};
+}
+
+const HttpRouter::Route* HttpRouter::RouteOf(const Methods& methods, std::string_view method) {
+  const auto found = methods.find(method == "HEAD" ? std::string_view("GET") : method);
+  return found == methods.end() ? nullptr : &found->second;
+}
+
+size_t HttpRouter::MaxBodyBytes(std::string_view method, std::string_view path) const {
+  const Found found = Find(path);
+  const Route* route = found.methods == nullptr ? nullptr : RouteOf(*found.methods, method);
+  return route == nullptr ? kDefaultMaxBodyBytes : route->max_body_bytes;
+}
+
+void HttpRouter::Serve(HttpRequest& request, HttpReply reply) const {
+  const Found found = Find(request.path);
+  if (found.methods == nullptr) {
+    if (errors_ == Errors::kText) return reply(HttpResponse::Text(404, "404 page not found\n"));
+    return reply(JsonError(absl::NotFoundError("there is nothing at " + request.path),
+                           "see docs/http.md for the paths that there are"));
+  }
+  if (const Route* route = RouteOf(*found.methods, request.method)) {
+    request.below = request.path.substr(found.below);
+    return route->handler(request, std::move(reply));
+  }
+  std::string allow;
+  for (const auto& [method, handler] : *found.methods) {
+    allow += (allow.empty() ? "" : ", ") + method;
+    if (method == "GET") allow += ", HEAD";
+  }
+  HttpResponse refused = HttpResponse::Text(405, "Method Not Allowed\n");
+  if (errors_ == Errors::kJson) {
+    refused = JsonError(405, absl::UnimplementedError(request.method + " is not served at " + request.path),
+                        "use " + allow);
+  }
+  refused.headers.emplace_back("allow", std::move(allow));
+  reply(std::move(refused));
+}
+
+std::vector<std::pair<std::string, std::string>> HttpRouter::Routes() const {
+  std::vector<std::pair<std::string, std::string>> routes;
+  for (const auto& [path, methods] : exact_) {
+    for (const auto& [method, route] : methods) routes.emplace_back(method, path);
+  }
+  for (const auto& [path, methods] : below_) {
+    for (const auto& [method, route] : methods) routes.emplace_back(method, path + "*");
+  }
+  return routes;
+}
+
+}  // namespace cairn::server

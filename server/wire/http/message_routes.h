@@ -1,0 +1,100 @@
+// Routes that are the calls of an interface of the server's, with their messages in JSON: for HTTP what
+// server/api/shared/service_door.h is for gRPC. What a service's door has of its own is the list of its
+// calls.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_
+#define CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "server/wire/http/http_error.h"
+#include "server/wire/http/http_router.h"
+#include "server/wire/http/message_json.h"
+
+namespace cairn::server {
+
+// Answers with the message or the error.
+template <typename Response>
+absl::AnyInvocable<void(absl::StatusOr<Response>)> AnswerInJson(HttpReply reply) {
+  return [reply = std::move(reply)](absl::StatusOr<Response> done) mutable {
+    if (!done.ok()) return reply(JsonError(done.status()));
+    HttpResponse response = HttpResponse::Text(200, ToJson(*done) + "\n");
+    response.content_type = "application/json";
+    reply(std::move(response));
+  };
+}
+
+template <typename Service>
+class MessageRoutes {
+ public:
+  template <typename Request, typename Response>
+  using Call = void (Service::*)(Request request, absl::AnyInvocable<void(absl::StatusOr<Response>)> done);
+
+  // Names of calls follow `prefix`; `hint` says where it is described what they take. The service outlives
+  // the router.
+  MessageRoutes(HttpRouter& router, Service& service, std::string prefix, std::string hint)
+      : router_(router), service_(service), prefix_(std::move(prefix)), hint_(std::move(hint)) {}
+
+  // Asked by POST with the message, or by GET with its fields as a query.
+  template <typename Request, typename Response>
+  void Read(const std::string& name, Call<Request, Response> call) {
+    AddRead<Request>(name, Calling(call));
+  }
+  // By POST alone.
+  template <typename Request, typename Response>
+  void Change(const std::string& name, Call<Request, Response> call,
+              size_t max_body_bytes = HttpRouter::kDefaultMaxBodyBytes) {
+    AddPost<Request>(name, max_body_bytes, Calling(call));
+  }
+  // As Read, of a call that needs more than its message: serve(message, request, reply).
+  template <typename Request, typename Serve>
+  void AddRead(const std::string& name, Serve serve) {
+    AddPost<Request>(name, HttpRouter::kDefaultMaxBodyBytes, serve);
+    router_.Add("GET", prefix_ + name, [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
+      Request message;
+      if (absl::Status status = FromQuery(request, &message); !status.ok()) {
+        return reply(JsonError(status, hint));
+      }
+      serve(std::move(message), request, std::move(reply));
+    });
+  }
+
+ private:
+  template <typename Request, typename Response>
+  auto Calling(Call<Request, Response> call) {
+    return [&service = service_, call](Request message, const HttpRequest&, HttpReply reply) {
+      (service.*call)(std::move(message), AnswerInJson<Response>(std::move(reply)));
+    };
+  }
+
+  template <typename Request, typename Serve>
+  void AddPost(const std::string& name, size_t max_body_bytes, Serve serve) {
+    router_.Add(
+        "POST", prefix_ + name,
+        [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
+          Request message;
+          absl::Status status = FromJson(request.body, &message);
+          if (status.ok() && !request.query.empty()) {
+            status = absl::InvalidArgumentError("a POST takes its request in the body, not in the query");
+          }
+          if (!status.ok()) return reply(JsonError(status, hint));
+          serve(std::move(message), request, std::move(reply));
+        },
+        max_body_bytes);
+  }
+
+  HttpRouter& router_;
+  Service& service_;
+  const std::string prefix_;
+  const std::string hint_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_

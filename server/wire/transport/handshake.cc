@@ -1,0 +1,149 @@
+#include "server/wire/transport/handshake.h"
+
+#include "absl/strings/str_cat.h"
+#include "server/wire/transport/identity.h"
+#include "server/wire/transport/peer_codec.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kMaxReasonBytes = 512;
+constexpr size_t kMaxOwnUrlBytes = 2 << 10;  // a Hello has kMaxHelloBytes
+
+}  // namespace
+
+PeerStart StartIn(const internal::Hello& hello) {
+  return {hello.incarnation_id(),
+          {hello.start().number(), hello.start().token()},
+          raft::Term(hello.term()),
+          raft::NodeId(hello.vote()),
+          raft::LogIndex(hello.last_index())};
+}
+
+void Handshake::SetPeers(const std::vector<PeerAddress>& peers, const std::vector<raft::NodeId>& removed) {
+  members_.clear();
+  for (const PeerAddress& peer : peers) {
+    if (peer.id != self_) {
+      members_[peer.id] = {peer.name, peer.incarnation};
+      continue;
+    }
+    own_urls_.clear();
+    size_t bytes = 0;
+    for (const std::string& url : peer.peer_urls) {
+      bytes += url.size();
+      if (bytes <= kMaxOwnUrlBytes) own_urls_.push_back(url);
+    }
+  }
+  removed_ = {removed.begin(), removed.end()};
+}
+
+internal::Hello Handshake::HelloTo(raft::NodeId to) const {
+  internal::Hello hello;
+  hello.set_protocol_version(kPeerProtocolVersion);
+  hello.set_cluster_id(cluster_id_);
+  hello.set_member_id(self_.value());
+  hello.set_to_member_id(to.value());
+  hello.set_incarnation_id(own_.incarnation);
+  hello.mutable_start()->set_number(own_.start.number);
+  hello.mutable_start()->set_token(own_.start.token);
+  hello.set_term(own_.term.value());
+  hello.set_vote(own_.vote.value());
+  hello.set_last_index(own_.last_index.value());
+  for (const std::string& url : own_urls_) hello.add_peer_urls(url);
+  return hello;
+}
+
+internal::Hello Handshake::Refusal(raft::NodeId to, const absl::Status& reason) const {
+  internal::Hello hello = HelloTo(to);
+  hello.set_removed(absl::IsPermissionDenied(reason));
+  hello.set_outdated(absl::IsDataLoss(reason));
+  hello.set_refused(std::string(reason.message().substr(0, kMaxReasonBytes)));
+  return hello;
+}
+
+absl::Status Handshake::Check(const internal::Hello& hello) const {
+  if (hello.protocol_version() != kPeerProtocolVersion) {
+    return absl::FailedPreconditionError(absl::StrCat("peer protocol version ", hello.protocol_version(),
+                                                      ", this member speaks ", kPeerProtocolVersion,
+                                                      ": run the same release of cairnd on all members"));
+  }
+  if (hello.cluster_id() != cluster_id_) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "wrong cluster: ", FormatId(hello.cluster_id()), ", this member belongs to ", FormatId(cluster_id_),
+        ": one of the two runs on a data directory of another cluster; where it is new, see its settings: "
+        "--initial-cluster and --initial-cluster-token must be the same on all members of a new cluster, and "
+        "one that was added to a running cluster is started with --initial-cluster-state=existing"));
+  }
+  const raft::NodeId sender(hello.member_id());
+  if (sender == self_) {
+    return absl::FailedPreconditionError(absl::StrCat("both sides are member ", FormatId(self_.value()),
+                                                      ": both run on its data directory or a copy of it, or "
+                                                      "a peer URL leads back to the member itself"));
+  }
+  if (hello.to_member_id() != self_.value()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "wrong member: ", FormatId(hello.to_member_id()), " was called, this is ", FormatId(self_.value()),
+        ": its data directory is another member's, or a peer URL leads to the wrong member"));
+  }
+  if (removed_.contains(sender)) {
+    return absl::PermissionDeniedError(absl::StrCat("member ", FormatId(sender.value()),
+                                                    " has been removed from the cluster: its data directory "
+                                                    "is of no more use; add a new member in its place"));
+  }
+  const auto member = members_.find(sender);
+  if (member == members_.end() && hello.peer_urls_size() == 0) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("unknown member: ", FormatId(sender.value()), " is not one of this cluster's members"));
+  }
+  // First, for it may be certain of what is no more than a mismatch here.
+  if (judge_ != nullptr) {
+    if (absl::Status judged = judge_(sender, StartIn(hello)); !judged.ok()) return judged;
+  }
+  const uint64_t known = member == members_.end() ? 0 : member->second.incarnation_id;
+  if (known != 0 && known != hello.incarnation_id()) {
+    const std::string id = FormatId(sender.value());
+    return absl::FailedPreconditionError(
+        absl::StrCat("member ", member->second.name, " (", id, ") comes with another data directory (",
+                     FormatId(hello.incarnation_id()), ", recorded is ", FormatId(known),
+                     "): it has forgotten its votes and must not vote again; give it its old data directory "
+                     "back, or put a new member in its place: cairn member replace ",
+                     id));
+  }
+  return absl::OkStatus();
+}
+
+PeerRefusal Handshake::KindOf(const internal::Hello& hello, const absl::Status& checked) const {
+  if (hello.protocol_version() == kPeerProtocolVersion && hello.cluster_id() != cluster_id_) {
+    return PeerRefusal::kWrongCluster;
+  }
+  if (absl::IsPermissionDenied(checked)) return PeerRefusal::kRemoved;
+  return absl::IsDataLoss(checked) ? PeerRefusal::kOutdated : PeerRefusal::kMismatch;
+}
+
+bool Handshake::SaysRemoved(const internal::Hello& hello, raft::NodeId called) const {
+  return hello.removed() && RefusesUs(hello, called);
+}
+
+bool Handshake::SaysOutdated(const internal::Hello& hello, raft::NodeId called) const {
+  return hello.outdated() && RefusesUs(hello, called);
+}
+
+bool Handshake::RefusesUs(const internal::Hello& hello, raft::NodeId called) const {
+  return !hello.refused().empty() && hello.cluster_id() == cluster_id_ &&
+         hello.member_id() == called.value() && hello.to_member_id() == self_.value();
+}
+
+absl::Status Handshake::CheckAnswer(const internal::Hello& hello, raft::NodeId called) const {
+  if (!hello.refused().empty()) {
+    return absl::FailedPreconditionError(absl::StrCat("refused by the other side: ", hello.refused()));
+  }
+  if (hello.cluster_id() == cluster_id_ && hello.member_id() != called.value()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("wrong member: called ", FormatId(called.value()), ", ", FormatId(hello.member_id()),
+                     " answered: its data directory is another member's, or a peer URL leads to the wrong "
+                     "member"));
+  }
+  return Check(hello);
+}
+
+}  // namespace cairn::server

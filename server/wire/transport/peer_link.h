@@ -1,0 +1,113 @@
+// The two connections between this member and one other: the outgoing one, dialled here, carries what is
+// sent; the incoming one, dialled by the peer, what is received. When either breaks both are closed, so that
+// each side sees one clean break: what was under way in both directions is in doubt.
+//
+//   down ──dial──► calling ──hello both ways──► up ──any break──► down (dial again after a back-off)
+//
+// Dialling starts over at once, whatever the back-off, when the peer calls: it is there again. So it does
+// when an attempt hangs, whose first packet was lost.
+//
+// Thread safety: none; belongs to the core loop.
+// Ownership:     shared with the operations that Asio holds; everything it refers to outlives Stop().
+#ifndef CAIRN_SERVER_TRANSPORT_PEER_LINK_H_
+#define CAIRN_SERVER_TRANSPORT_PEER_LINK_H_
+
+#include <boost/asio/ip/tcp.hpp>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/loop/asio_loop.h"
+#include "server/loop/name_lookups.h"
+#include "server/loop/ports.h"
+#include "server/telemetry/log.h"
+#include "server/wire/transport/handshake.h"
+#include "server/wire/transport/identity.h"
+#include "server/wire/transport/peer_connection.h"
+#include "server/wire/transport/transport_options.h"
+#include "server/wire/transport/transport_stats.h"
+
+namespace cairn::server {
+
+struct TransportContext {
+  AsioLoop& loop;
+  Random& random;
+  Logger& log;
+  Handshake& handshake;
+  const TransportOptions& options;
+};
+
+class PeerLink : public std::enable_shared_from_this<PeerLink> {
+ public:
+  PeerLink(const TransportContext& context, ClusterMember peer, NetEvents* events);
+
+  void Start();
+  void Stop();  // no event after this
+
+  bool Send(const PeerBatch& batch);
+
+  // The peer has called and shaken hands.
+  void TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown);
+
+  const ClusterMember& peer() const { return peer_; }
+  void set_name(const std::string& name) { peer_.name = name; }
+  bool up() const { return up_; }
+  // What the peer has shown over a connection that stands.
+  std::optional<PeerStart> shown() const;
+  PeerTraffic traffic() const;
+
+ private:
+  using Tcp = boost::asio::ip::tcp;
+
+  void Dial();
+  void LookUp(uint64_t attempt, const Url& url);
+  void Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpoints, const Url& url);
+  void SayHello(uint64_t attempt, Tcp::socket socket);
+  void OnAnswer(const Frame& frame);
+  void DialFailed(const std::string& reason);
+  void DialLater();
+
+  void MeasureRoundTrip();
+  void OnIncomingFrame(const Frame& frame);
+  void Break(const std::string& reason);
+  void CloseBoth();
+
+  const TransportContext context_;
+  ClusterMember peer_;
+  NetEvents* const events_;
+
+  std::shared_ptr<PeerConnection> outgoing_;  // calling or up
+  std::shared_ptr<PeerConnection> incoming_;
+  PeerStart outgoing_start_;  // of the one that answered; valid while up
+  PeerStart incoming_start_;  // valid while incoming_ is there
+  bool up_ = false;
+  bool stopped_ = false;
+
+  // Of dialling. `attempt_` makes completions of earlier attempts void.
+  uint64_t attempt_ = 0;
+  absl::Duration dialled_at_;
+  bool dialling_ = false;
+  int failures_ = 0;  // in a row
+  size_t next_url_ = 0;
+  // This peer's own, with a thread for each URL: a name that nobody answers for holds up no other.
+  std::unique_ptr<NameLookups> names_;  // made with the first lookup
+  // Those under way, with the last attempt at that URL: a late answer serves it.
+  std::map<Url, uint64_t> lookups_;
+  std::shared_ptr<Tcp::socket> connecting_;
+  // The time limit of this attempt, or the wait for the next; while up for MeasureRoundTrip.
+  std::unique_ptr<Timer> timer_;
+  std::string last_failure_;  // logged once, not once an attempt
+  absl::Duration failure_logged_at_;
+
+  PeerTraffic traffic_;             // all but the round trip of now
+  uint64_t measured_at_bytes_ = 0;  // sent_bytes at the last look at the round trip
+
+  BatchEncoder encoder_;
+  internal::PeerFrame decoded_;  // kept for its memory
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_TRANSPORT_PEER_LINK_H_

@@ -1,0 +1,154 @@
+#include "server/wire/transport/peer_listener.h"
+
+#include <boost/asio/ip/v6_only.hpp>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace cairn::server {
+namespace {
+
+using boost::asio::ip::tcp;
+
+constexpr absl::Duration kAcceptPause = absl::Milliseconds(100);
+
+}  // namespace
+
+absl::StatusOr<uint16_t> PeerListener::Listen(const Url& url, bool v6_only) {
+  boost::system::error_code error;
+  const std::string host = url.host == "localhost" ? "127.0.0.1" : url.host;
+  const auto address = boost::asio::ip::make_address(host, error);
+  if (error)
+    return absl::InvalidArgumentError(absl::StrCat("cannot listen on ", url.ToString(), ": not an address"));
+  return ListenOn(tcp::endpoint(address, url.port), url, v6_only);
+}
+
+absl::StatusOr<uint16_t> PeerListener::ListenOn(const tcp::endpoint& endpoint, const Url& url, bool v6_only) {
+  auto address = std::make_unique<Address>(context_.loop.io());
+  Acceptor& acceptor = address->acceptor;
+  boost::system::error_code error;
+  acceptor.open(endpoint.protocol(), error);
+  if (!error) acceptor.set_option(Acceptor::reuse_address(true), error);
+  if (!error && endpoint.address().is_v6()) acceptor.set_option(boost::asio::ip::v6_only(v6_only), error);
+  if (!error) acceptor.bind(endpoint, error);
+  if (!error) acceptor.listen(boost::asio::socket_base::max_listen_connections, error);
+  if (error == boost::asio::error::address_in_use) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot listen for peers on ", url.ToString(),
+                     ": the address is in use, perhaps by another cairnd or etcd: stop that one, or choose "
+                     "another --listen-peer-urls"));
+  }
+  if (error) {
+    return absl::UnavailableError(
+        absl::StrCat("cannot listen for peers on ", url.ToString(), ": ", error.message(),
+                     ": check --listen-peer-urls against the addresses of this machine"));
+  }
+  addresses_.push_back(std::move(address));
+  return acceptor.local_endpoint().port();
+}
+
+void PeerListener::Start(OnMember on_member, DescribeMembers describe_members) {
+  on_member_ = std::move(on_member);
+  describe_members_ = std::move(describe_members);
+  for (const auto& address : addresses_) Accept(*address);
+}
+
+void PeerListener::Stop() {
+  stopped_ = true;
+  boost::system::error_code ignored;
+  for (const auto& address : addresses_) {
+    address->acceptor.close(ignored);
+    address->pause.reset();
+  }
+  for (Stranger& stranger : strangers_) stranger.connection->Close();
+  strangers_.clear();
+}
+
+void PeerListener::Accept(Address& address) {
+  address.acceptor.async_accept(
+      [self = shared_from_this(), &address](const boost::system::error_code& error, tcp::socket socket) {
+        if (self->stopped_) return;
+        if (!error) {
+          self->Welcome(std::move(socket));
+          return self->Accept(address);
+        }
+        // Out of file descriptors, most often: trying again at once would spin.
+        self->context_.log.Warn("cannot accept a peer connection, pausing", {{"reason", error.message()}});
+        address.pause = self->context_.loop.After(
+            kAcceptPause, [listener = self.get(), &address] { listener->Accept(address); });
+      });
+}
+
+void PeerListener::Welcome(tcp::socket socket) {
+  if (strangers_.size() >= context_.options.max_strangers) {
+    Drop(strangers_.begin(), "too many connections that have not said hello; this one is the oldest");
+  }
+  const auto stranger = strangers_.insert(strangers_.end(), Stranger{});
+  stranger->connection =
+      std::make_shared<PeerConnection>(std::move(socket), context_.options.unanswered_limit);
+  stranger->time_limit = context_.loop.After(context_.options.handshake_timeout,
+                                             [this, stranger] { Drop(stranger, "no hello in time"); });
+  stranger->connection->Start([this, stranger](const Frame& frame) { OnFirstFrame(stranger, frame); },
+                              [this, stranger](const std::string& reason) { Drop(stranger, reason); });
+}
+
+void PeerListener::OnFirstFrame(StrangerList::iterator stranger, const Frame& frame) {
+  if (!stranger->answered && frame.type == FrameType::kMemberQuery) return OnMemberQuery(stranger, frame);
+  OnHello(stranger, frame);
+}
+
+void PeerListener::OnMemberQuery(StrangerList::iterator stranger, const Frame& frame) {
+  internal::MemberQuery query;
+  if (!query.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size()))) {
+    return Drop(stranger, "a question that is none");
+  }
+  internal::MemberAnswer answer;
+  if (query.protocol_version() == kPeerProtocolVersion) {
+    answer = describe_members_();
+  } else {
+    answer.set_refused(absl::StrCat("peer protocol version ", query.protocol_version(),
+                                    ", this member speaks ", kPeerProtocolVersion,
+                                    ": run the same release of cairnd on all members"));
+  }
+  AppendMemberAnswer(answer, stranger->connection->outgoing());
+  stranger->connection->Flush();
+  stranger->answered = true;
+}
+
+void PeerListener::OnHello(StrangerList::iterator stranger, const Frame& frame) {
+  internal::Hello hello;
+  if (stranger->answered || frame.type != FrameType::kHello ||
+      !hello.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size()))) {
+    return Drop(stranger, "something else than a hello");
+  }
+  const raft::NodeId member(hello.member_id());
+  PeerConnection& connection = *stranger->connection;
+  const absl::Status checked = context_.handshake.Check(hello);
+  if (!checked.ok()) {
+    Refused(context_.handshake.KindOf(hello, checked), connection.remote(), std::string(checked.message()));
+    AppendHello(context_.handshake.Refusal(member, checked), connection.outgoing());
+    connection.Flush();
+    stranger->answered = true;
+    return;
+  }
+  AppendHello(context_.handshake.HelloTo(member), connection.outgoing());
+  connection.Flush();
+  std::shared_ptr<PeerConnection> accepted = std::move(stranger->connection);
+  strangers_.erase(stranger);
+  on_member_(hello, std::move(accepted));
+}
+
+void PeerListener::Drop(StrangerList::iterator stranger, const std::string& reason) {
+  if (!stranger->answered) Refused(PeerRefusal::kNoHello, stranger->connection->remote(), reason);
+  stranger->connection->Close();
+  strangers_.erase(stranger);
+}
+
+void PeerListener::Refused(PeerRefusal kind, const std::string& remote, const std::string& reason) {
+  ++refused_[static_cast<size_t>(kind)];
+  if (!log_limiter_.Allow(context_.loop.Now(), reason)) return;
+  context_.log.Warn("peer connection refused",
+                    {{"remote", remote}, {"reason", reason}, {"not_logged", log_limiter_.TakeSuppressed()}});
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,79 @@
+// The peer port: accepts connections, lets strangers say who they are, hands members on.
+//
+// Thread safety: none; belongs to the core loop.
+// Limits:        a stranger costs a socket and kMaxHelloBytes at most; there are so many of them, for so
+//                long, as TransportOptions say. When one more comes the oldest is closed: a member says hello
+//                within a round trip, so a flood of idle connections does not lock it out.
+#ifndef CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_
+#define CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_
+
+#include <boost/asio/ip/tcp.hpp>
+#include <functional>
+#include <list>
+#include <memory>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/url.h"
+#include "server/telemetry/log_limiter.h"
+#include "server/wire/transport/peer_link.h"
+
+namespace cairn::server {
+
+class PeerListener : public std::enable_shared_from_this<PeerListener> {
+ public:
+  // A caller that has shaken hands, and what it said. Whoever takes it keeps or closes the connection.
+  using OnMember =
+      std::function<void(const internal::Hello& hello, std::shared_ptr<PeerConnection> connection)>;
+  // Whom the cluster consists of, for those that are to join.
+  using DescribeMembers = std::function<internal::MemberAnswer()>;
+
+  explicit PeerListener(const TransportContext& context) : context_(context) {}
+
+  // Binds; connections wait in the kernel until Start. Returns the port, of use when `url.port` is 0. [::]
+  // takes IPv4, too, unless `v6_only`.
+  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only);
+  void Start(OnMember on_member, DescribeMembers describe_members);
+  void Stop();
+
+  const PeerRefusals& refused() const { return refused_; }
+
+ private:
+  using Acceptor = boost::asio::ip::tcp::acceptor;
+
+  struct Address {
+    explicit Address(boost::asio::io_context& io) : acceptor(io) {}
+    Acceptor acceptor;
+    std::unique_ptr<Timer> pause;  // until it accepts again
+  };
+  struct Stranger {
+    std::shared_ptr<PeerConnection> connection;
+    std::unique_ptr<Timer> time_limit;
+    bool answered = false;  // refused, or told who the members are; it reads that and closes
+  };
+  using StrangerList = std::list<Stranger>;  // oldest first
+
+  absl::StatusOr<uint16_t> ListenOn(const boost::asio::ip::tcp::endpoint& endpoint, const Url& url,
+                                    bool v6_only);
+  void Accept(Address& address);
+  void Welcome(boost::asio::ip::tcp::socket socket);
+  void OnFirstFrame(StrangerList::iterator stranger, const Frame& frame);
+  void OnHello(StrangerList::iterator stranger, const Frame& frame);
+  void OnMemberQuery(StrangerList::iterator stranger, const Frame& frame);
+  void Drop(StrangerList::iterator stranger, const std::string& reason);
+  void Refused(PeerRefusal kind, const std::string& remote, const std::string& reason);
+
+  const TransportContext context_;
+  OnMember on_member_;
+  DescribeMembers describe_members_;
+  std::vector<std::unique_ptr<Address>> addresses_;
+  StrangerList strangers_;
+  PeerRefusals refused_{};
+  bool stopped_ = false;
+
+  LogLimiter log_limiter_;  // whoever knocks decides how often there is something to log
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_

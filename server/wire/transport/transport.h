@@ -1,0 +1,87 @@
+// The network between members in production: TCP on the core loop.
+//
+// Delivery: in order or not at all while a connection stands; what waits when it breaks is lost, and
+//           OnPeerDown says so at once (a killed process's connections break with it, which is what makes
+//           fail-over fast).
+// Members:  those of SetPeers are called, and called again when they are lost. Besides, a member of the same
+//           cluster that this one has not heard of may call: it was added while this one was behind. It is
+//           called back at the addresses that it names, until SetPeers says that it has been removed.
+// Thread safety: none; everything on the core loop's thread.
+// Lifetime: the destructor stops; the loop, log and random source outlive it, and the loop runs no handler of
+//           it that does anything afterwards.
+#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_H_
+#define CAIRN_SERVER_TRANSPORT_TRANSPORT_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/url.h"
+#include "proto/internal/peer.pb.h"
+#include "server/loop/asio_loop.h"
+#include "server/loop/ports.h"
+#include "server/telemetry/log.h"
+#include "server/wire/transport/handshake.h"
+#include "server/wire/transport/identity.h"
+#include "server/wire/transport/transport_options.h"
+#include "server/wire/transport/transport_stats.h"
+
+namespace cairn::server {
+
+class PeerConnection;
+class PeerLink;
+class PeerListener;
+struct TransportContext;
+
+class Transport final : public Net {
+ public:
+  Transport(const TransportOptions& options, AsioLoop& loop, Random& random, Logger& log);
+  ~Transport() override;
+
+  // Binds an address for peers. Nobody is answered before Start. [::] takes IPv4, too, unless `v6_only`: as
+  // it must be beside an IPv4 address with the same port.
+  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only = false);
+
+  // Begins to answer and to call the members of SetPeers. `events` outlives Stop(); `describe_members`
+  // answers those that are to join.
+  void Start(NetEvents* events, std::function<internal::MemberAnswer()> describe_members);
+
+  // Closes everything; no event after this.
+  void Stop();
+
+  bool Send(raft::NodeId to, PeerBatch batch) override;
+
+  // Before Start or after it. This member itself may be among `peers`: its addresses are told to members that
+  // have not heard of it. OnPeerDown of connections that are closed comes in a later turn.
+  void SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeId> removed) override;
+
+  // A system call for each connection that stands.
+  TransportStats stats() const;
+
+ private:
+  void OnCaller(const internal::Hello& hello, std::shared_ptr<PeerConnection> connection);
+  std::shared_ptr<PeerLink> AddLink(ClusterMember peer);
+  void DropLink(raft::NodeId id);
+  std::vector<Url> UrlsOf(const std::vector<std::string>& texts, raft::NodeId id);
+  size_t UnlistedCount() const;
+
+  const TransportOptions options_;
+  AsioLoop& loop_;
+  Logger& log_;
+  Handshake handshake_;
+  std::unique_ptr<TransportContext> context_;
+  std::shared_ptr<PeerListener> listener_;
+  std::map<raft::NodeId, std::shared_ptr<PeerLink>> links_;
+  std::set<raft::NodeId> listed_;  // of links_, those of the last SetPeers
+  uint64_t unlisted_refused_ = 0;
+  NetEvents* events_ = nullptr;  // set by Start
+  std::shared_ptr<bool> running_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_H_

@@ -1,0 +1,47 @@
+// The limits of the connections between members, in one place.
+#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_
+#define CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_
+
+#include <cstddef>
+#include <cstdint>
+
+#include "absl/time/time.h"
+#include "raft/types.h"
+#include "server/loop/name_lookups.h"
+#include "server/loop/ports.h"
+
+namespace cairn::server {
+
+struct TransportOptions {
+  uint64_t cluster_id = 0;
+  raft::NodeId self;
+  PeerStart start;  // of this member's data directory
+
+  // Bytes waiting for one peer; above it Send refuses.
+  size_t max_queued_bytes = 64 << 20;
+
+  // Callers of the same cluster that this member has not heard of yet.
+  size_t max_unlisted_members = 16;
+
+  // From connect or accept to the end of the handshake.
+  absl::Duration handshake_timeout = absl::Seconds(3);
+  // Connections that have not said who they are; one more closes the oldest of them.
+  size_t max_strangers = 64;
+
+  // Of names in peer URLs; blocks, on a thread that may outlive its user.
+  NameLookups::Resolve resolve = NameLookups::AskTheSystem;
+
+  // Between two attempts to reach a peer, doubled from one to the next; the real wait is half to all of it.
+  absl::Duration min_redial = absl::Milliseconds(10);
+  absl::Duration max_redial = absl::Seconds(1);
+
+  // Between two looks at how long the way to a peer and back takes.
+  absl::Duration round_trip_interval = absl::Seconds(1);
+
+  // Bytes sent and not acknowledged for so long mean that the peer or the way to it is gone.
+  absl::Duration unanswered_limit = absl::Seconds(5);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_

@@ -1,0 +1,37 @@
+// Removes directories in the background, so slowly that the disk has time for others.
+//
+// Thread safety: Remove from any thread. The thread starts with the first one.
+// Lifetime:      the destructor ends with the file that is being removed; the rest stays.
+#ifndef CAIRN_STORAGE_DIRECTORY_REMOVER_H_
+#define CAIRN_STORAGE_DIRECTORY_REMOVER_H_
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include "rocksdb/env.h"
+#include "storage/disk/serial_worker.h"
+
+namespace cairn::storage {
+
+class DirectoryRemover {
+ public:
+  DirectoryRemover(rocksdb::Env* env, uint64_t bytes_per_second)
+      : env_(env), bytes_per_second_(bytes_per_second) {}
+  ~DirectoryRemover() { stop_ = true; }
+
+  // With all that is in it. What cannot be removed stays for the next start.
+  void Remove(std::string path);
+
+ private:
+  void RemoveTree(const std::string& path);
+
+  rocksdb::Env* const env_;
+  const uint64_t bytes_per_second_;
+  std::atomic<bool> stop_{false};
+  SerialWorker worker_;
+};
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_DIRECTORY_REMOVER_H_

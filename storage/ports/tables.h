@@ -1,0 +1,62 @@
+// What the rules of a replicated table (registry, Consul's locks, …) may do while their command is applied:
+// read and write records, all in one revision.
+//
+// Thread safety: none; the store's thread, during one call of Apply.
+#ifndef CAIRN_STORAGE_REGISTRY_TABLES_H_
+#define CAIRN_STORAGE_REGISTRY_TABLES_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "storage/ports/types.h"
+
+namespace cairn::storage {
+
+// Whose keys. Revisions, log, watches, compaction, snapshots and backups are common to all spaces.
+enum class Space : uint8_t {
+  kEtcd = 0,    // what clients of etcd's API see
+  kSystem = 1,  // tables of the server's own; the first byte of a key names the table
+};
+
+struct TableValue {
+  std::shared_ptr<const std::string> bytes;
+  Revision create_revision;
+  Revision mod_revision;
+  int64_t version = 0;
+  int64_t lease = 0;
+};
+
+class TableTxn {
+ public:
+  virtual ~TableTxn() = default;
+
+  virtual std::optional<TableValue> Get(Space space, std::string_view key) = 0;
+  // In the order of keys, until `visit` answers false. What this transaction has written is seen; `visit`
+  // must not write.
+  virtual void Visit(Space space, std::string_view prefix,
+                     const std::function<bool(std::string_view key, const TableValue& value)>& visit) = 0;
+  // The same without the values, which may stand on the disk: for whatever may be many.
+  virtual void VisitKeys(Space space, std::string_view prefix,
+                         const std::function<bool(std::string_view key)>& visit) = 0;
+  // `lease` must exist; 0 = none.
+  virtual void Put(Space space, std::string_view key, std::string_view value, int64_t lease) = 0;
+  // False: there was none.
+  virtual bool Delete(Space space, std::string_view key) = 0;
+
+  // The revision that this transaction's changes have, if it makes any.
+  virtual Revision revision() const = 0;
+
+  // A lease of the store's own: its id is negative, no client can name it. It ends by expiry (then the rules
+  // of the table whose keys it holds decide what becomes of them) or by EndLease, once it holds none any
+  // more.
+  virtual int64_t GrantLease(int64_t ttl_s) = 0;
+  virtual void EndLease(int64_t id) = 0;
+};
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_REGISTRY_TABLES_H_

@@ -1,0 +1,108 @@
+#include "storage/tables/config/config_keys.h"
+
+#include "common/check.h"
+#include "storage/ports/coding.h"
+
+namespace cairn::storage {
+
+namespace {
+
+constexpr char kSeparator = '\0';
+constexpr size_t kNumberBytes = sizeof(uint64_t);
+
+std::string Begin(std::string_view kind, std::string_view name_space) {
+  std::string key(kind);
+  key.append(name_space);
+  return key;
+}
+
+std::string BeginInside(std::string_view kind, std::string_view name_space) {
+  std::string key = Begin(kind, name_space);
+  key.push_back(kSeparator);
+  return key;
+}
+
+void AppendNumber(uint64_t number, std::string* key) {
+  char bytes[kNumberBytes];
+  StoreBig64(bytes, number);
+  key->append(bytes, sizeof bytes);
+}
+
+std::string Numbered(std::string_view kind, std::string_view name_space, uint64_t number) {
+  std::string key = BeginInside(kind, name_space);
+  AppendNumber(number, &key);
+  return key;
+}
+
+}  // namespace
+
+std::string ConfigHeadKey(std::string_view name_space) { return Begin("cmh", name_space); }
+
+std::string ConfigDraftPrefix(std::string_view name_space) { return BeginInside("cmd", name_space); }
+
+std::string ConfigDraftKey(std::string_view name_space, std::string_view draft) {
+  return ConfigDraftPrefix(name_space).append(draft);
+}
+
+std::string ConfigTotalsPrefix(std::string_view name_space) { return BeginInside("cmt", name_space); }
+
+std::string ConfigTotalsKey(std::string_view name_space, uint64_t member) {
+  return Numbered("cmt", name_space, member);
+}
+
+std::string ConfigLeftoverKey(std::string_view name_space) { return Begin("cmx", name_space); }
+
+std::string ConfigReleasePrefix(std::string_view name_space) { return BeginInside("csr", name_space); }
+
+std::string ConfigReleaseKey(std::string_view name_space, uint64_t number) {
+  return Numbered("csr", name_space, number);
+}
+
+std::string ConfigPartKey(std::string_view name_space, uint64_t part) {
+  return Numbered("csp", name_space, part);
+}
+
+std::string ConfigDraftItemKey(std::string_view name_space, std::string_view draft, std::string_view key) {
+  std::string whole = BeginInside("cse", name_space);
+  whole.append(draft).push_back(kSeparator);
+  return whole.append(key);
+}
+
+std::string ConfigPinPrefix(std::string_view name_space) { return BeginInside("csn", name_space); }
+
+std::string ConfigPinKey(std::string_view name_space, uint64_t number, std::string_view child) {
+  return Numbered("csn", name_space, number).append(child);
+}
+
+std::string ConfigChildPrefix(std::string_view name_space) { return BeginInside("csc", name_space); }
+
+std::string ConfigChildKey(std::string_view name_space, std::string_view child) {
+  return ConfigChildPrefix(name_space).append(child);
+}
+
+bool ParseConfigKey(std::string_view key, ConfigKey* parsed) {
+  if (!key.starts_with(kConfigInMemory) || key.size() <= kConfigInMemory.size()) return false;
+  parsed->kind = static_cast<ConfigKind>(key[kConfigInMemory.size()]);
+  const std::string_view rest = key.substr(kConfigInMemory.size() + 1);
+  parsed->name_space = rest.substr(0, rest.find(kSeparator));
+  if (parsed->kind == ConfigKind::kHead || parsed->kind == ConfigKind::kLeftover) {
+    return parsed->name_space.size() == rest.size();
+  }
+  if (parsed->name_space.size() == rest.size()) return false;
+  const std::string_view last = rest.substr(parsed->name_space.size() + 1);
+  if (parsed->kind == ConfigKind::kDraft) {
+    parsed->draft = last;
+    return true;
+  }
+  if (parsed->kind != ConfigKind::kTotals || last.size() != kNumberBytes) return false;
+  parsed->member = LoadBig64(last.data());
+  return true;
+}
+
+uint64_t PinnedRelease(std::string_view name_space, std::string_view key) {
+  const size_t at = ConfigPinPrefix(name_space).size();
+  CAIRN_CHECK(key.size() >= at + kNumberBytes) << "a key of a pinned release is too short";
+  return LoadBig64(key.data() + at);
+}
+
+}  // namespace cairn::storage

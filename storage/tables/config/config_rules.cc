@@ -1,0 +1,190 @@
+#include "storage/tables/config/config_rules.h"
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/check.h"
+#include "storage/tables/config/config_tables.h"
+#include "storage/tables/config/content.h"
+#include "storage/tables/config/deletion.h"
+#include "storage/tables/config/limits.h"
+#include "storage/tables/config/publication.h"
+#include "storage/tables/config/rollout_rules.h"
+
+namespace cairn::storage {
+
+namespace {
+
+using cairn::internal::ConfigCommand;
+using cairn::internal::ConfigDraftEdit;
+using cairn::internal::ConfigDraftItem;
+using cairn::internal::ConfigDraftRecord;
+using cairn::internal::ConfigHead;
+using cairn::internal::ConfigResult;
+
+bool IsName(std::string_view name) { return !name.empty() && name.find('\0') == std::string_view::npos; }
+
+// A draft while a command edits it. Nothing is written before Write.
+class DraftEditor {
+ public:
+  DraftEditor(const ConfigDraftEdit& command, int64_t now_ms, ConfigTables* tables)
+      : command_(command), tables_(tables) {
+    head_ = tables_->Head();
+    if (std::optional<ConfigDraftRecord> found = tables_->Draft(command_.draft())) {
+      existed_ = true;
+      if (!command_.restart()) record_ = *std::move(found);
+    }
+    fresh_ = !existed_ || command_.restart();
+    if (fresh_) record_.set_base(head_.has_value() ? head_->current() : 0);
+    record_.set_author(command_.author());
+    record_.set_time_ms(now_ms);
+  }
+
+  ClientError Run(ConfigResult* result) {
+    if (!existed_ && tables_->DraftNames().size() >= config_limits::kDrafts)
+      return ClientError::kConfigTooManyDrafts;
+    const cairn::v1::ConfigEdit& edit = command_.edit();
+    without_former_ = fresh_ || edit.clear();
+    if (edit.clear()) {
+      record_.set_clear(true);
+      KeepSchema();
+    }
+    if (edit.has_parents()) *record_.mutable_parents() = edit.parents();
+    if (edit.has_schema()) {
+      ConfigDraftItem schema;
+      schema.mutable_item()->set_value(edit.schema());
+      Set({}, std::move(schema));
+    }
+    for (const std::string& key : edit.remove()) {
+      if (!IsName(key)) return ClientError::kConfigInvalid;
+      ConfigDraftItem removed;
+      removed.mutable_item()->set_key(key);
+      removed.set_removed(true);
+      Set(key, std::move(removed));
+    }
+    for (const ConfigItem& item : edit.set()) {
+      if (!IsName(item.key())) return ClientError::kConfigInvalid;
+      ConfigDraftItem set;
+      *set.mutable_item() = item;
+      Set(item.key(), std::move(set));
+    }
+    Count();
+    if (record_.edits() > config_limits::kDraftEdits || record_.bytes() > config_limits::kDraftBytes) {
+      return ClientError::kConfigTooLarge;
+    }
+    Write();
+    *result->mutable_draft() = record_;
+    if (head_.has_value()) *result->mutable_head() = *head_;
+    return ClientError::kOk;
+  }
+
+ private:
+  void Set(const std::string& key, ConfigDraftItem item) { items_[key] = std::move(item); }
+
+  // `clear` is about items: a schema that the draft has set stays.
+  void KeepSchema() {
+    if (fresh_) return;
+    if (std::optional<ConfigDraftItem> schema = tables_->DraftItem(command_.draft(), {})) {
+      Set({}, *std::move(schema));
+    }
+  }
+
+  void Count() {
+    int64_t edits = without_former_ ? 0 : record_.edits();
+    int64_t bytes = without_former_ ? 0 : static_cast<int64_t>(record_.bytes());
+    for (const auto& [key, item] : items_) {
+      if (!without_former_) {
+        if (const std::optional<ConfigDraftItem> former = tables_->DraftItem(command_.draft(), key)) {
+          --edits;
+          bytes -= static_cast<int64_t>(BytesOf(former->item()));
+        }
+      }
+      ++edits;
+      bytes += static_cast<int64_t>(BytesOf(item.item()));
+    }
+    record_.set_edits(static_cast<uint32_t>(edits));
+    record_.set_bytes(static_cast<uint64_t>(bytes));
+  }
+
+  void Write() {
+    // So that a namespace that has nothing but a draft is listed.
+    if (!head_.has_value()) {
+      head_.emplace();
+      head_->set_changed_revision(tables_->revision());
+      tables_->PutHead(*head_);
+    }
+    // Also one of that name that a deletion of the namespace has left over.
+    if (without_former_) tables_->DeleteDraftItems(command_.draft());
+    for (const auto& [key, item] : items_) tables_->PutDraftItem(command_.draft(), key, item);
+    tables_->PutDraft(command_.draft(), record_);
+  }
+
+  const ConfigDraftEdit& command_;
+  ConfigTables* const tables_;
+  std::optional<ConfigHead> head_;
+  ConfigDraftRecord record_;
+  bool existed_ = false;
+  bool fresh_ = false;           // begun by this command
+  bool without_former_ = false;  // the edits that were there go
+  std::map<std::string, ConfigDraftItem> items_;
+};
+
+ClientError DiscardDraft(const std::string& draft, ConfigTables* tables, ConfigResult* result) {
+  if (!tables->Draft(draft).has_value()) return ClientError::kConfigDraftNotFound;
+  tables->DeleteDraft(draft);
+  const std::optional<ConfigHead> head = tables->Head();
+  CAIRN_CHECK(head.has_value()) << "a draft's namespace is not there";
+  *result->mutable_head() = *head;
+  if (head->newest() == 0 && tables->DraftNames().empty()) tables->DeleteHead();
+  return ClientError::kOk;
+}
+
+ClientError SetRetention(const cairn::v1::ConfigRetention& retention, int64_t now_ms, ConfigTables* tables,
+                         ConfigResult* result) {
+  std::optional<ConfigHead> head = tables->Head();
+  if (!head.has_value() || IsGone(*head, *tables)) return ClientError::kConfigNotFound;
+  *head->mutable_retention() = retention;
+  if (head->oldest() != 0) DropOld(now_ms, tables, &*head);
+  tables->PutHead(*head);
+  *result->mutable_head() = *std::move(head);
+  return ClientError::kOk;
+}
+
+}  // namespace
+
+ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, ConfigResult* result) {
+  // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
+  if (!IsName(command.namespace_())) return ClientError::kConfigInvalid;
+  ConfigTables tables(command.namespace_(), txn);
+  ConfigResult nobody;
+  ConfigResult* out = result == nullptr ? &nobody : result;
+  switch (command.change_case()) {
+    case ConfigCommand::kEditDraft:
+      if (!IsName(command.edit_draft().draft())) return ClientError::kConfigInvalid;
+      return DraftEditor(command.edit_draft(), command.now_ms(), &tables).Run(out);
+    case ConfigCommand::kDiscardDraft:
+      return DiscardDraft(command.discard_draft().draft(), &tables, out);
+    case ConfigCommand::kPublish:
+      return Publish(command.publish(), command.now_ms(), &tables, out);
+    case ConfigCommand::kSetRetention:
+      return SetRetention(command.set_retention(), command.now_ms(), &tables, out);
+    case ConfigCommand::kMoveRollout:
+      return MoveRollout(command.move_rollout(), &tables, out->mutable_head());
+    case ConfigCommand::kTotals:
+      return KeepTotals(command.totals(), &tables);
+    case ConfigCommand::kDeleteNamespace:
+      return DeleteNamespace(command.delete_namespace(), &tables, out);
+    case ConfigCommand::kSweep:
+      Sweep(&tables);
+      return ClientError::kOk;
+    case ConfigCommand::CHANGE_NOT_SET:
+      break;
+  }
+  CAIRN_CHECK(false) << "a command of dynamic configuration is of an unknown kind";
+  return ClientError::kOk;
+}
+
+}  // namespace cairn::storage

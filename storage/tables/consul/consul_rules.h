@@ -1,0 +1,23 @@
+// What Consul's commands do to keys, locks and sessions: pure functions of the tables, so that all members
+// agree.
+//
+// A command that fails changes nothing, and says why in its result.
+//
+// Thread safety: none; the store's thread, while it applies.
+#ifndef CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_
+#define CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_
+
+#include "proto/internal/consul.pb.h"
+#include "storage/ports/tables.h"
+
+namespace cairn::storage {
+
+cairn::internal::ConsulResult ApplyConsulCommand(const cairn::internal::ConsulCommand& command,
+                                                 TableTxn* txn);
+
+// Whether it takes space: what only reads, ends or deletes has to go through on a full disk, too.
+bool TakesSpace(const cairn::internal::ConsulCommand& command);
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_

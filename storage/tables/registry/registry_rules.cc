@@ -1,0 +1,269 @@
+#include "storage/tables/registry/registry_rules.h"
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <string_view>
+
+#include "common/check.h"
+#include "storage/tables/registry/health_rules.h"
+#include "storage/tables/registry/instance_change.h"
+#include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/service_floor.h"
+#include "storage/tables/registry/ttl_checks.h"
+
+namespace cairn::storage {
+
+namespace {
+
+using cairn::internal::InstanceKey;
+using cairn::internal::InstanceRecord;
+using cairn::internal::RegistryCommand;
+using cairn::internal::RegistryResult;
+using cairn::v1::InstanceState;
+
+constexpr uint32_t kRemoveAfterTtls = 3;
+// While failures of a service are held back its instances stay, for this long: what is really gone must go.
+constexpr uint32_t kMostPutOffS = 86'400;
+// … and each time for as long as they have so far, but for no longer than this: each is a revision, and an
+// event for all who watch.
+constexpr uint32_t kLongestPutOffS = 600;
+
+bool IsName(std::string_view name) { return !name.empty() && name.find('\0') == std::string_view::npos; }
+
+// What an instance may say of itself, or be set to by hand.
+bool IsOwnState(InstanceState state) {
+  return state >= cairn::v1::INSTANCE_STATE_STARTING && state <= cairn::v1::INSTANCE_STATE_CRITICAL;
+}
+bool IsOwnStateOrNone(InstanceState state) {
+  return state == cairn::v1::INSTANCE_STATE_UNSPECIFIED || IsOwnState(state);
+}
+
+uint32_t RemoveAfter(const cairn::internal::InstanceRegistration& command) {
+  if (command.remove_after_s() != 0) return command.remove_after_s();
+  constexpr uint32_t kMost = std::numeric_limits<uint32_t>::max();
+  return command.ttl_s() > kMost / kRemoveAfterTtls ? kMost : command.ttl_s() * kRemoveAfterTtls;
+}
+
+std::string RecordKey(const InstanceKey& key) {
+  return InstanceKeyOf({key.namespace_(), key.service(), key.id()});
+}
+
+ClientError Register(const cairn::internal::InstanceRegistration& command, TableTxn* txn,
+                     RegistryResult* result) {
+  if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
+  InstanceChange change(RecordKey(command.key()), txn);
+  if (command.if_unchanged()) {
+    const ClientError error = change.CheckUnchanged(command.key().generation());
+    if (error != ClientError::kOk) return error;
+  }
+  InstanceRecord& record = change.record();
+  if (!change.found()) record.set_create_revision(txn->revision().value());
+  // Greater than that of any earlier life of the id, also of one that was removed since: what is late of
+  // those never meets a record.
+  record.set_generation(txn->revision().value());
+  record.set_spec(command.spec());
+  record.set_ttl_s(command.ttl_s());
+  record.set_remove_after_s(command.ttl_s() == 0 ? 0 : RemoveAfter(command));
+  record.set_reported(command.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED
+                          ? cairn::v1::INSTANCE_STATE_PASSING
+                          : command.state());
+  const bool had_run_out = HasRunOut(record);
+  record.set_expired(false);
+  record.set_expiry_kept_back(false);
+  // It was the former life that was to end, unless this is a change of it, which names it. What was set by
+  // hand stays until it is cleared, with its reason.
+  if (!command.if_unchanged()) record.set_draining(false);
+  const bool is_decided = record.draining() || record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  if (!is_decided) record.clear_note();
+  record.set_put_off_s(0);
+  const bool same_checks = ReplaceChecks(command, &change, txn);
+  change.PutWithLease(command.ttl_s());
+  const bool has_ttl = command.ttl_s() > 0 || HasTtlChecks(record);
+  if (had_run_out && !HasRunOut(record) && same_checks && has_ttl) BeginQuietTimeOfExpiry(change, txn);
+  change.Describe(result);
+  return ClientError::kOk;
+}
+
+ClientError Deregister(const cairn::internal::InstanceRemoval& command, TableTxn* txn,
+                       RegistryResult* result) {
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk) return error;
+  change.Delete();
+  if (result != nullptr) result->set_generation(change.record().generation());
+  return ClientError::kOk;
+}
+
+ClientError Drain(const cairn::internal::InstanceDrain& command, TableTxn* txn, RegistryResult* result) {
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk) return error;
+  InstanceRecord& record = change.record();
+  if (record.draining() == command.cancel() || (!command.cancel() && record.note() != command.note())) {
+    record.set_draining(!command.cancel());
+    record.set_note(command.note());
+    change.Put();
+  }
+  change.Describe(result);
+  return ClientError::kOk;
+}
+
+ClientError SetStatus(const cairn::internal::InstanceStatus& command, TableTxn* txn, RegistryResult* result) {
+  if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk) return error;
+  InstanceRecord& record = change.record();
+  const bool clear = command.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  if (record.set_state() != command.state() || (!clear && record.note() != command.note())) {
+    record.set_set_state(command.state());
+    record.set_note(command.note());
+    change.Put();
+  }
+  change.Describe(result);
+  return ClientError::kOk;
+}
+
+ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn, RegistryResult* result) {
+  if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk) return error;
+  if (!command.check().empty()) return ReportTtlCheck(command, &change, txn, result);
+  InstanceRecord& record = change.record();
+  const bool other_state =
+      command.state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED && command.state() != record.reported();
+  if (other_state) {
+    record.set_reported(command.state());
+    // While something stands above, the note is the reason of that.
+    const bool overruled = record.draining() || record.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+    if (!overruled) record.set_note(command.note());
+  }
+  if (record.expired()) {
+    record.set_expired(false);
+    record.set_put_off_s(0);
+    const bool is_kept_back = KeepExpiryBack(&change, txn);
+    change.PutWithLease(record.ttl_s());
+    if (!is_kept_back) BeginQuietTimeOfExpiry(change, txn);
+  } else if (other_state) {
+    change.Put();
+  }
+  change.Describe(result);
+  return ClientError::kOk;
+}
+
+const InstanceKey* KeyOf(const RegistryCommand& command) {
+  switch (command.change_case()) {
+    case RegistryCommand::kRegister:
+      return &command.register_().key();
+    case RegistryCommand::kDeregister:
+      return &command.deregister().key();
+    case RegistryCommand::kDrain:
+      return &command.drain().key();
+    case RegistryCommand::kSetStatus:
+      return &command.set_status().key();
+    case RegistryCommand::kReport:
+      return &command.report().key();
+    case RegistryCommand::kCheckResult:
+      return &command.check_result().key();
+    case RegistryCommand::kHealthPlan:
+    case RegistryCommand::CHANGE_NOT_SET:
+      break;
+  }
+  return nullptr;
+}
+
+// Whether an instance whose time is over stays for the moment, and for how long more: if those that fell
+// first went, the rest would be too few for the floor, and would be shown as failed.
+uint32_t PutOff(const std::string& instance_key, uint32_t remove_after_s, uint32_t put_off_s, TableTxn* txn) {
+  if (put_off_s >= kMostPutOffS || !ServiceFloor(instance_key, txn).Holds()) return 0;
+  const uint32_t more = std::max(remove_after_s, std::min(put_off_s, kLongestPutOffS));
+  return std::min(more, kMostPutOffS - put_off_s);
+}
+
+// A check has been critical for the whole of its time.
+void EndCriticalTime(const std::string& critical_key, TableTxn* txn) {
+  const std::optional<TableValue> value = txn->Get(Space::kSystem, critical_key);
+  CAIRN_CHECK(value.has_value()) << "a lease holds the time of a critical check that is not there";
+  cairn::internal::CriticalRecord critical;
+  CAIRN_CHECK(critical.ParseFromString(*value->bytes)) << "the stored time of a check does not parse";
+  InstanceChange change(InstanceKeyOfCheck(critical_key), txn);
+  CAIRN_CHECK(change.found()) << "an instance left the time of a critical check behind";
+  uint32_t more = 0;
+  for (const cairn::internal::CheckRecord& check : change.record().checks()) {
+    if (CriticalKeyOf(change.key(), check.id()) != critical_key) continue;
+    more = PutOff(change.key(), check.remove_after_s(), critical.put_off_s(), txn);
+  }
+  if (more == 0) {
+    txn->Delete(Space::kSystem, critical_key);
+    return change.Delete();
+  }
+  critical.set_put_off_s(critical.put_off_s() + more);
+  txn->Put(Space::kSystem, critical_key, critical.SerializeAsString(), txn->GrantLease(more));
+}
+
+}  // namespace
+
+ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, RegistryResult* result) {
+  if (command.has_health_plan()) return ApplyHealthPlan(command.health_plan(), txn);
+  const InstanceKey* key = KeyOf(command);
+  CAIRN_CHECK(key != nullptr) << "a command of the registry is of an unknown kind";
+  // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
+  if (!IsName(key->namespace_()) || !IsName(key->service()) || !IsName(key->id())) {
+    return ClientError::kInstanceInvalid;
+  }
+  switch (command.change_case()) {
+    case RegistryCommand::kRegister:
+      return Register(command.register_(), txn, result);
+    case RegistryCommand::kDeregister:
+      return Deregister(command.deregister(), txn, result);
+    case RegistryCommand::kDrain:
+      return Drain(command.drain(), txn, result);
+    case RegistryCommand::kSetStatus:
+      return SetStatus(command.set_status(), txn, result);
+    case RegistryCommand::kReport:
+      return Report(command.report(), txn, result);
+    case RegistryCommand::kCheckResult:
+      return ApplyCheckResult(command.check_result(), txn);
+    case RegistryCommand::kHealthPlan:
+    case RegistryCommand::CHANGE_NOT_SET:
+      break;
+  }
+  return ClientError::kOk;
+}
+
+void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
+  for (const std::string& key : keys) {
+    if (key[0] == kQuietTable) {
+      EndQuietTime(key, txn);
+      continue;
+    }
+    if (key[0] == kCriticalTable) {
+      EndCriticalTime(key, txn);
+      continue;
+    }
+    if (key[0] == kTtlCheckTable) {
+      ExpireTtlCheck(key, txn);
+      continue;
+    }
+    InstanceChange change(key, txn);
+    CAIRN_CHECK(change.found()) << "a lease holds a record that is not there";
+    InstanceRecord& record = change.record();
+    if (!record.expired()) {
+      record.set_expired(true);
+      KeepExpiryBack(&change, txn);
+      change.PutAfterExpiry(record.remove_after_s());
+      continue;
+    }
+    const uint32_t more = PutOff(key, record.remove_after_s(), record.put_off_s(), txn);
+    if (more == 0) {
+      change.DeleteAfterExpiry();
+      continue;
+    }
+    record.set_put_off_s(record.put_off_s() + more);
+    change.PutAfterExpiry(more);
+  }
+}
+
+}  // namespace cairn::storage
