@@ -1,6 +1,6 @@
 // Abseil's functions take its own string_view where the library was built for C++14, as Debian's is.
-#ifndef CAIRN_PROTO_ABSL_VIEW_H_
-#define CAIRN_PROTO_ABSL_VIEW_H_
+#ifndef CAIRN_COMMON_ABSL_VIEW_H_
+#define CAIRN_COMMON_ABSL_VIEW_H_
 
 #include <string_view>
 
@@ -12,4 +12,4 @@ inline absl::string_view ToAbsl(std::string_view text) { return {text.data(), te
 
 }  // namespace cairn
 
-#endif  // CAIRN_PROTO_ABSL_VIEW_H_
+#endif  // CAIRN_COMMON_ABSL_VIEW_H_

@@ -5,8 +5,8 @@
 // check. Neither is for input from outside; that is refused with a Status.
 //
 // Thread safety: any thread.
-#ifndef CAIRN_RAFT_CHECK_H_
-#define CAIRN_RAFT_CHECK_H_
+#ifndef CAIRN_COMMON_CHECK_H_
+#define CAIRN_COMMON_CHECK_H_
 
 #include <ostream>
 #include <sstream>
@@ -47,4 +47,4 @@ struct Voidify {
 #define CAIRN_DCHECK(condition) CAIRN_CHECK(condition)
 #endif
 
-#endif  // CAIRN_RAFT_CHECK_H_
+#endif  // CAIRN_COMMON_CHECK_H_

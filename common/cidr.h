@@ -1,8 +1,8 @@
 // Networks, as the flags and the plans of rollouts name them.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_CIDR_H_
-#define CAIRN_SERVER_CIDR_H_
+#ifndef CAIRN_COMMON_CIDR_H_
+#define CAIRN_COMMON_CIDR_H_
 
 #include <string>
 #include <string_view>
@@ -32,4 +32,4 @@ absl::StatusOr<std::vector<Cidr>> ParseCidrs(std::string_view text);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CIDR_H_
+#endif  // CAIRN_COMMON_CIDR_H_

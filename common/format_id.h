@@ -1,8 +1,8 @@
 // Ids of members, clusters and data directories as text, the same in the log, in errors and in `cairn`.
 //
 // Thread safety: a pure function.
-#ifndef CAIRN_SERVER_FORMAT_ID_H_
-#define CAIRN_SERVER_FORMAT_ID_H_
+#ifndef CAIRN_COMMON_FORMAT_ID_H_
+#define CAIRN_COMMON_FORMAT_ID_H_
 
 #include <cstdint>
 #include <string>
@@ -16,4 +16,4 @@ inline std::string FormatId(uint64_t id) { return absl::StrCat(absl::Hex(id, abs
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_FORMAT_ID_H_
+#endif  // CAIRN_COMMON_FORMAT_ID_H_

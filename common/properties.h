@@ -2,8 +2,8 @@
 // from them.
 //
 // Thread safety: a pure function.
-#ifndef CAIRN_PROTO_PROPERTIES_H_
-#define CAIRN_PROTO_PROPERTIES_H_
+#ifndef CAIRN_COMMON_PROPERTIES_H_
+#define CAIRN_COMMON_PROPERTIES_H_
 
 #include <string>
 #include <string_view>
@@ -23,4 +23,4 @@ absl::StatusOr<KeyValues> ReadProperties(std::string_view text);
 
 }  // namespace cairn
 
-#endif  // CAIRN_PROTO_PROPERTIES_H_
+#endif  // CAIRN_COMMON_PROPERTIES_H_

@@ -1,8 +1,8 @@
 // An integer with a meaning: Term, LogIndex, NodeId, Revision, … A swapped argument does not compile.
 //
 // Thread safety: a value type.
-#ifndef CAIRN_RAFT_STRONG_INT_H_
-#define CAIRN_RAFT_STRONG_INT_H_
+#ifndef CAIRN_COMMON_STRONG_INT_H_
+#define CAIRN_COMMON_STRONG_INT_H_
 
 #include <compare>
 #include <cstddef>
@@ -55,4 +55,4 @@ struct std::hash<cairn::StrongInt<Tag, Rep>> {
   size_t operator()(cairn::StrongInt<Tag, Rep> i) const { return std::hash<Rep>()(i.value()); }
 };
 
-#endif  // CAIRN_RAFT_STRONG_INT_H_
+#endif  // CAIRN_COMMON_STRONG_INT_H_

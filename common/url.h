@@ -2,8 +2,8 @@
 // user.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_URL_H_
-#define CAIRN_SERVER_URL_H_
+#ifndef CAIRN_COMMON_URL_H_
+#define CAIRN_COMMON_URL_H_
 
 #include <compare>
 #include <cstdint>
@@ -39,4 +39,4 @@ std::string JoinUrls(const std::vector<Url>& urls);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_URL_H_
+#endif  // CAIRN_COMMON_URL_H_

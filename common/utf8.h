@@ -2,8 +2,8 @@
 // outside otherwise than in a message, as the parts of a URL do, is looked at before it is put into one.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_PROTO_UTF8_H_
-#define CAIRN_PROTO_UTF8_H_
+#ifndef CAIRN_COMMON_UTF8_H_
+#define CAIRN_COMMON_UTF8_H_
 
 #include <cstddef>
 #include <string_view>
@@ -18,4 +18,4 @@ bool IsUtf8(std::string_view bytes);
 
 }  // namespace cairn
 
-#endif  // CAIRN_PROTO_UTF8_H_
+#endif  // CAIRN_COMMON_UTF8_H_

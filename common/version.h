@@ -1,6 +1,6 @@
 // The version of this program, from CMakeLists.txt, and of the API it speaks.
-#ifndef CAIRN_SERVER_VERSION_H_
-#define CAIRN_SERVER_VERSION_H_
+#ifndef CAIRN_COMMON_VERSION_H_
+#define CAIRN_COMMON_VERSION_H_
 
 namespace cairn::server {
 
@@ -12,4 +12,4 @@ inline constexpr char kEtcdApiVersion[] = "3.6.0";
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_VERSION_H_
+#endif  // CAIRN_COMMON_VERSION_H_

@@ -1,8 +1,8 @@
 // The program `cairn`: parses a command line, runs the command, gives the exit code.
 //
 // Thread safety: none.
-#ifndef CAIRN_CLIENT_CLI_CLI_H_
-#define CAIRN_CLIENT_CLI_CLI_H_
+#ifndef CAIRN_CLIENT_CAIRN_CLI_H_
+#define CAIRN_CLIENT_CAIRN_CLI_H_
 
 #include "client/terminal/session.h"
 
@@ -12,4 +12,4 @@ int RunCli(int argc, const char* const* argv, Streams streams);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CLI_H_
+#endif  // CAIRN_CLIENT_CAIRN_CLI_H_

@@ -5,8 +5,8 @@
 // Fields that do not apply are left out.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_JSON_H_
-#define CAIRN_CLIENT_CLI_JSON_H_
+#ifndef CAIRN_CLIENT_TERMINAL_JSON_H_
+#define CAIRN_CLIENT_TERMINAL_JSON_H_
 
 #include <string_view>
 
@@ -36,4 +36,4 @@ Json ToJson(const etcdserverpb::AlarmResponse& response);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_JSON_H_
+#endif  // CAIRN_CLIENT_TERMINAL_JSON_H_

@@ -2,8 +2,8 @@
 //
 // Thread safety: none.
 // Lifetime:      borrows the stream. The line is wiped by the destructor.
-#ifndef CAIRN_CLIENT_CLI_PROGRESS_H_
-#define CAIRN_CLIENT_CLI_PROGRESS_H_
+#ifndef CAIRN_CLIENT_TERMINAL_PROGRESS_H_
+#define CAIRN_CLIENT_TERMINAL_PROGRESS_H_
 
 #include <chrono>
 #include <cstdint>
@@ -36,4 +36,4 @@ class Progress {
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_PROGRESS_H_
+#endif  // CAIRN_CLIENT_TERMINAL_PROGRESS_H_

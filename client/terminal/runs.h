@@ -1,6 +1,6 @@
 // Connects a subcommand of `cairn` to the function that carries it out.
-#ifndef CAIRN_CLIENT_CLI_RUNS_H_
-#define CAIRN_CLIENT_CLI_RUNS_H_
+#ifndef CAIRN_CLIENT_TERMINAL_RUNS_H_
+#define CAIRN_CLIENT_TERMINAL_RUNS_H_
 
 #include <memory>
 
@@ -20,4 +20,4 @@ void Runs(CLI::App* command, Action* action, const std::shared_ptr<Arguments>& a
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_RUNS_H_
+#endif  // CAIRN_CLIENT_TERMINAL_RUNS_H_

@@ -1,8 +1,8 @@
 // Instances of services as the commands of `cairn service` read and show them.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_SERVICE_TEXT_H_
-#define CAIRN_CLIENT_CLI_SERVICE_TEXT_H_
+#ifndef CAIRN_CLIENT_TERMINAL_SERVICE_TEXT_H_
+#define CAIRN_CLIENT_TERMINAL_SERVICE_TEXT_H_
 
 #include <ostream>
 #include <string>
@@ -50,4 +50,4 @@ void PrintInstance(std::ostream& out, const v1::Instance& instance);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_SERVICE_TEXT_H_
+#endif  // CAIRN_CLIENT_TERMINAL_SERVICE_TEXT_H_

@@ -1,8 +1,8 @@
 // What every command works with: where to read and write, which form the answer takes, and the client.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_SESSION_H_
-#define CAIRN_CLIENT_CLI_SESSION_H_
+#ifndef CAIRN_CLIENT_TERMINAL_SESSION_H_
+#define CAIRN_CLIENT_TERMINAL_SESSION_H_
 
 #include <functional>
 #include <istream>
@@ -113,4 +113,4 @@ using Action = std::function<int(Session&)>;
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_SESSION_H_
+#endif  // CAIRN_CLIENT_TERMINAL_SESSION_H_

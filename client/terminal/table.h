@@ -1,8 +1,8 @@
 // Columns for a person: as wide as their widest cell, two blanks between them, numbers to the right.
 //
 // Thread safety: none.
-#ifndef CAIRN_CLIENT_CLI_TABLE_H_
-#define CAIRN_CLIENT_CLI_TABLE_H_
+#ifndef CAIRN_CLIENT_TERMINAL_TABLE_H_
+#define CAIRN_CLIENT_TERMINAL_TABLE_H_
 
 #include <initializer_list>
 #include <ostream>
@@ -30,4 +30,4 @@ class Table {
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_TABLE_H_
+#endif  // CAIRN_CLIENT_TERMINAL_TABLE_H_

@@ -1,8 +1,8 @@
 // Text in and out: bytes shown to a person, ids in hexadecimal, durations, key ranges.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_TEXT_H_
-#define CAIRN_CLIENT_CLI_TEXT_H_
+#ifndef CAIRN_CLIENT_TERMINAL_TEXT_H_
+#define CAIRN_CLIENT_TERMINAL_TEXT_H_
 
 #include <cstdint>
 #include <string>
@@ -48,4 +48,4 @@ KeyRange RangeFrom(std::string_view key);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_TEXT_H_
+#endif  // CAIRN_CLIENT_TERMINAL_TEXT_H_

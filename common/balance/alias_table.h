@@ -2,8 +2,8 @@
 // alone: each item is drawn with exactly its share.
 //
 // Thread safety: none needed for Draw; it changes only the generator.
-#ifndef CAIRN_CLIENT_BALANCE_ALIAS_TABLE_H_
-#define CAIRN_CLIENT_BALANCE_ALIAS_TABLE_H_
+#ifndef CAIRN_COMMON_BALANCE_ALIAS_TABLE_H_
+#define CAIRN_COMMON_BALANCE_ALIAS_TABLE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -37,4 +37,4 @@ class AliasTable {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_ALIAS_TABLE_H_
+#endif  // CAIRN_COMMON_BALANCE_ALIAS_TABLE_H_

@@ -1,8 +1,8 @@
 // What a picker chooses from, and what it is told about the request it chooses for.
 //
 // Thread safety: plain values.
-#ifndef CAIRN_CLIENT_BALANCE_CANDIDATE_H_
-#define CAIRN_CLIENT_BALANCE_CANDIDATE_H_
+#ifndef CAIRN_COMMON_BALANCE_CANDIDATE_H_
+#define CAIRN_COMMON_BALANCE_CANDIDATE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -52,4 +52,4 @@ std::vector<Usable> UsableOf(absl::Span<const Candidate> candidates);
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_CANDIDATE_H_
+#endif  // CAIRN_COMMON_BALANCE_CANDIDATE_H_

@@ -12,8 +12,8 @@
 // Cost:       4 bytes a place; a pick is one lookup; an update fills the table anew (milliseconds).
 //
 // Thread safety: none, as Picker.
-#ifndef CAIRN_CLIENT_BALANCE_MAGLEV_H_
-#define CAIRN_CLIENT_BALANCE_MAGLEV_H_
+#ifndef CAIRN_COMMON_BALANCE_MAGLEV_H_
+#define CAIRN_COMMON_BALANCE_MAGLEV_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -53,4 +53,4 @@ class Maglev final : public Picker {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_MAGLEV_H_
+#endif  // CAIRN_COMMON_BALANCE_MAGLEV_H_

@@ -14,8 +14,8 @@
 // calls.
 //
 // Thread safety: none.
-#ifndef CAIRN_CLIENT_BALANCE_OUTLIER_H_
-#define CAIRN_CLIENT_BALANCE_OUTLIER_H_
+#ifndef CAIRN_COMMON_BALANCE_OUTLIER_H_
+#define CAIRN_COMMON_BALANCE_OUTLIER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -83,4 +83,4 @@ class OutlierDetector {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_OUTLIER_H_
+#endif  // CAIRN_COMMON_BALANCE_OUTLIER_H_

@@ -10,8 +10,8 @@
 //
 // Thread safety: none; a pick changes the picker (whose turn it is, the random state).
 // Ownership:     keeps nothing of what it is given beyond the call.
-#ifndef CAIRN_CLIENT_BALANCE_PICKER_H_
-#define CAIRN_CLIENT_BALANCE_PICKER_H_
+#ifndef CAIRN_COMMON_BALANCE_PICKER_H_
+#define CAIRN_COMMON_BALANCE_PICKER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -81,4 +81,4 @@ absl::Span<const Policy> AllPolicies();
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_PICKER_H_
+#endif  // CAIRN_COMMON_BALANCE_PICKER_H_

@@ -1,8 +1,8 @@
 // The pickers that need little state: round robin, weighted random, least request.
 //
 // Thread safety: none, as Picker.
-#ifndef CAIRN_CLIENT_BALANCE_PICKERS_H_
-#define CAIRN_CLIENT_BALANCE_PICKERS_H_
+#ifndef CAIRN_COMMON_BALANCE_PICKERS_H_
+#define CAIRN_COMMON_BALANCE_PICKERS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -56,4 +56,4 @@ class LeastRequest final : public Picker {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_PICKERS_H_
+#endif  // CAIRN_COMMON_BALANCE_PICKERS_H_

@@ -2,8 +2,8 @@
 // repeated (SplitMix64: Steele, Lea, Flood 2014). Not for secrets.
 //
 // Thread safety: none.
-#ifndef CAIRN_CLIENT_BALANCE_RANDOM_H_
-#define CAIRN_CLIENT_BALANCE_RANDOM_H_
+#ifndef CAIRN_COMMON_BALANCE_RANDOM_H_
+#define CAIRN_COMMON_BALANCE_RANDOM_H_
 
 #include <cstdint>
 
@@ -37,4 +37,4 @@ class Random {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_RANDOM_H_
+#endif  // CAIRN_COMMON_BALANCE_RANDOM_H_

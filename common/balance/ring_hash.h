@@ -11,8 +11,8 @@
 //             the new ones.
 //
 // Thread safety: none, as Picker.
-#ifndef CAIRN_CLIENT_BALANCE_RING_HASH_H_
-#define CAIRN_CLIENT_BALANCE_RING_HASH_H_
+#ifndef CAIRN_COMMON_BALANCE_RING_HASH_H_
+#define CAIRN_COMMON_BALANCE_RING_HASH_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -59,4 +59,4 @@ class RingHash final : public Picker {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_RING_HASH_H_
+#endif  // CAIRN_COMMON_BALANCE_RING_HASH_H_

@@ -13,8 +13,8 @@
 // theirs.
 //
 // Thread safety: none, as Picker.
-#ifndef CAIRN_CLIENT_BALANCE_SMOOTH_WEIGHTED_H_
-#define CAIRN_CLIENT_BALANCE_SMOOTH_WEIGHTED_H_
+#ifndef CAIRN_COMMON_BALANCE_SMOOTH_WEIGHTED_H_
+#define CAIRN_COMMON_BALANCE_SMOOTH_WEIGHTED_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -62,4 +62,4 @@ class SmoothWeighted final : public Picker {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_SMOOTH_WEIGHTED_H_
+#endif  // CAIRN_COMMON_BALANCE_SMOOTH_WEIGHTED_H_

@@ -9,8 +9,8 @@
 // Keys: the part that leaves is decided by the key's hash when there is one, so equal keys stay together.
 //
 // Thread safety: none, as Picker.
-#ifndef CAIRN_CLIENT_BALANCE_ZONE_FIRST_H_
-#define CAIRN_CLIENT_BALANCE_ZONE_FIRST_H_
+#ifndef CAIRN_COMMON_BALANCE_ZONE_FIRST_H_
+#define CAIRN_COMMON_BALANCE_ZONE_FIRST_H_
 
 #include <functional>
 #include <map>
@@ -46,4 +46,4 @@ class ZoneFirst final : public Picker {
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_CLIENT_BALANCE_ZONE_FIRST_H_
+#endif  // CAIRN_COMMON_BALANCE_ZONE_FIRST_H_

@@ -1,8 +1,8 @@
 // What the registry takes as checks of an instance, and what a check says once defaults are filled in.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_REGISTRY_CHECKS_H_
-#define CAIRN_SERVER_REGISTRY_CHECKS_H_
+#ifndef CAIRN_COMMON_NAMES_CHECKS_H_
+#define CAIRN_COMMON_NAMES_CHECKS_H_
 
 #include <cstdint>
 
@@ -27,4 +27,4 @@ uint64_t FingerprintOf(const cairn::v1::Check& check, const cairn::v1::Instance&
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_CHECKS_H_
+#endif  // CAIRN_COMMON_NAMES_CHECKS_H_

@@ -1,6 +1,6 @@
 // The registry's limits, all of them. docs/registry.md lists them for users: change both.
-#ifndef CAIRN_SERVER_REGISTRY_LIMITS_H_
-#define CAIRN_SERVER_REGISTRY_LIMITS_H_
+#ifndef CAIRN_COMMON_NAMES_LIMITS_H_
+#define CAIRN_COMMON_NAMES_LIMITS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -84,4 +84,4 @@ inline constexpr absl::Duration kProgressInterval = absl::Seconds(60);
 
 }  // namespace cairn::server::registry_limits
 
-#endif  // CAIRN_SERVER_REGISTRY_LIMITS_H_
+#endif  // CAIRN_COMMON_NAMES_LIMITS_H_

@@ -2,8 +2,8 @@
 // would be taken.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_REGISTRY_NAMES_H_
-#define CAIRN_SERVER_REGISTRY_NAMES_H_
+#ifndef CAIRN_COMMON_NAMES_NAMES_H_
+#define CAIRN_COMMON_NAMES_NAMES_H_
 
 #include <string>
 #include <string_view>
@@ -45,4 +45,4 @@ absl::Status CheckRegistration(const cairn::v1::Instance& instance);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_NAMES_H_
+#endif  // CAIRN_COMMON_NAMES_NAMES_H_

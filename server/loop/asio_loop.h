@@ -3,8 +3,8 @@
 // Thread safety: Post and Stop from any thread; everything else on the thread that runs the loop (or before
 // Run). Sleeps whenever there is nothing to do: no polling, no periodic wake-up of its own. Functions posted
 // from other threads cost one wake-up a batch.
-#ifndef CAIRN_SERVER_ASIO_LOOP_H_
-#define CAIRN_SERVER_ASIO_LOOP_H_
+#ifndef CAIRN_SERVER_LOOP_ASIO_LOOP_H_
+#define CAIRN_SERVER_LOOP_ASIO_LOOP_H_
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
@@ -67,4 +67,4 @@ class AsioLoop final : public Loop {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ASIO_LOOP_H_
+#endif  // CAIRN_SERVER_LOOP_ASIO_LOOP_H_

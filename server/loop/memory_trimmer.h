@@ -3,8 +3,8 @@
 //
 // Thread safety: none; made and destroyed on the core loop. Looks and trims where blocking is allowed.
 // Lifetime:      the loop outlives it; work under way may outlive it.
-#ifndef CAIRN_SERVER_MEMORY_TRIMMER_H_
-#define CAIRN_SERVER_MEMORY_TRIMMER_H_
+#ifndef CAIRN_SERVER_LOOP_MEMORY_TRIMMER_H_
+#define CAIRN_SERVER_LOOP_MEMORY_TRIMMER_H_
 
 #include <cstddef>
 #include <functional>
@@ -39,4 +39,4 @@ class MemoryTrimmer {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_MEMORY_TRIMMER_H_
+#endif  // CAIRN_SERVER_LOOP_MEMORY_TRIMMER_H_

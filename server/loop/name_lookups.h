@@ -6,8 +6,8 @@
 // more.
 //
 // Thread safety: safe. Answers come on the thread that runs `io`, which outlives it.
-#ifndef CAIRN_SERVER_NAME_LOOKUPS_H_
-#define CAIRN_SERVER_NAME_LOOKUPS_H_
+#ifndef CAIRN_SERVER_LOOP_NAME_LOOKUPS_H_
+#define CAIRN_SERVER_LOOP_NAME_LOOKUPS_H_
 
 #include <atomic>
 #include <cstddef>
@@ -61,4 +61,4 @@ class NameLookups {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NAME_LOOKUPS_H_
+#endif  // CAIRN_SERVER_LOOP_NAME_LOOKUPS_H_

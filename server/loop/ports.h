@@ -3,8 +3,8 @@
 // fakes.
 //
 // Thread safety: all on the core loop's thread, but Loop::Post, which any thread may call.
-#ifndef CAIRN_SERVER_PORTS_H_
-#define CAIRN_SERVER_PORTS_H_
+#ifndef CAIRN_SERVER_LOOP_PORTS_H_
+#define CAIRN_SERVER_LOOP_PORTS_H_
 
 #include <cstdint>
 #include <memory>
@@ -206,4 +206,4 @@ class Random {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_PORTS_H_
+#endif  // CAIRN_SERVER_LOOP_PORTS_H_

@@ -1,8 +1,8 @@
 // Chance in production: a fast generator seeded from the operating system. Not for secrets.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_SYSTEM_RANDOM_H_
-#define CAIRN_SERVER_SYSTEM_RANDOM_H_
+#ifndef CAIRN_SERVER_LOOP_SYSTEM_RANDOM_H_
+#define CAIRN_SERVER_LOOP_SYSTEM_RANDOM_H_
 
 #include <random>
 
@@ -21,4 +21,4 @@ class SystemRandom final : public Random {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SYSTEM_RANDOM_H_
+#endif  // CAIRN_SERVER_LOOP_SYSTEM_RANDOM_H_

@@ -5,8 +5,8 @@
 // Thread safety: none; belongs to one loop.
 // Ownership:     the caller owns the Timer; the heap borrows it until it fires or is destroyed. Timers may
 //                outlive the heap: they then never fire.
-#ifndef CAIRN_SERVER_TIMER_HEAP_H_
-#define CAIRN_SERVER_TIMER_HEAP_H_
+#ifndef CAIRN_SERVER_LOOP_TIMER_HEAP_H_
+#define CAIRN_SERVER_LOOP_TIMER_HEAP_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -52,4 +52,4 @@ class TimerHeap {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TIMER_HEAP_H_
+#endif  // CAIRN_SERVER_LOOP_TIMER_HEAP_H_

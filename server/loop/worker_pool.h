@@ -2,8 +2,8 @@
 //
 // Thread safety: Submit from any thread. The number of pieces waiting is bounded by its callers, each of
 //                which has at most a few under way.
-#ifndef CAIRN_SERVER_WORKER_POOL_H_
-#define CAIRN_SERVER_WORKER_POOL_H_
+#ifndef CAIRN_SERVER_LOOP_WORKER_POOL_H_
+#define CAIRN_SERVER_LOOP_WORKER_POOL_H_
 
 #include <condition_variable>
 #include <deque>
@@ -36,4 +36,4 @@ class WorkerPool {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WORKER_POOL_H_
+#endif  // CAIRN_SERVER_LOOP_WORKER_POOL_H_

@@ -1,8 +1,8 @@
 // Metrics of one scrape, on their way into Prometheus' text format.
 //
 // Thread safety: none; made and used within one function.
-#ifndef CAIRN_SERVER_METRICS_FAMILIES_H_
-#define CAIRN_SERVER_METRICS_FAMILIES_H_
+#ifndef CAIRN_SERVER_TELEMETRY_FAMILIES_H_
+#define CAIRN_SERVER_TELEMETRY_FAMILIES_H_
 
 #include <concepts>
 #include <string>
@@ -46,4 +46,4 @@ class MetricFamilies {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_FAMILIES_H_
+#endif  // CAIRN_SERVER_TELEMETRY_FAMILIES_H_

@@ -2,8 +2,8 @@
 // recording costs a few nanoseconds and never allocates.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_METRICS_HISTOGRAM_H_
-#define CAIRN_SERVER_METRICS_HISTOGRAM_H_
+#ifndef CAIRN_SERVER_TELEMETRY_HISTOGRAM_H_
+#define CAIRN_SERVER_TELEMETRY_HISTOGRAM_H_
 
 #include <array>
 #include <cstddef>
@@ -41,4 +41,4 @@ class DurationHistogram {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_HISTOGRAM_H_
+#endif  // CAIRN_SERVER_TELEMETRY_HISTOGRAM_H_

@@ -7,8 +7,8 @@
 // Never blocks its caller: lines go through a bounded queue to a thread of its own. When the reader of the
 //                log is slower than its writers the oldest lines are dropped, and a line says how many.
 // Ownership:     injected; there is no global logger. Arguments are copied before a call returns.
-#ifndef CAIRN_SERVER_LOG_H_
-#define CAIRN_SERVER_LOG_H_
+#ifndef CAIRN_SERVER_TELEMETRY_LOG_H_
+#define CAIRN_SERVER_TELEMETRY_LOG_H_
 
 #include <concepts>
 #include <cstdint>
@@ -97,4 +97,4 @@ std::string FormatLogLine(LogFormat format, absl::Time time, LogLevel level, std
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_LOG_H_
+#endif  // CAIRN_SERVER_TELEMETRY_LOG_H_

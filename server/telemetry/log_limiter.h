@@ -2,8 +2,8 @@
 // and the same again only after a minute, if the caller says what it is; then only a count.
 //
 // Thread safety: none; belongs to one loop.
-#ifndef CAIRN_SERVER_LOG_LIMITER_H_
-#define CAIRN_SERVER_LOG_LIMITER_H_
+#ifndef CAIRN_SERVER_TELEMETRY_LOG_LIMITER_H_
+#define CAIRN_SERVER_TELEMETRY_LOG_LIMITER_H_
 
 #include <cstdint>
 #include <string>
@@ -57,4 +57,4 @@ class LogLimiter {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_LOG_LIMITER_H_
+#endif  // CAIRN_SERVER_TELEMETRY_LOG_LIMITER_H_

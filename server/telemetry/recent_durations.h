@@ -2,8 +2,8 @@
 // now and not since the start.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_METRICS_RECENT_DURATIONS_H_
-#define CAIRN_SERVER_METRICS_RECENT_DURATIONS_H_
+#ifndef CAIRN_SERVER_TELEMETRY_RECENT_DURATIONS_H_
+#define CAIRN_SERVER_TELEMETRY_RECENT_DURATIONS_H_
 
 #include <algorithm>
 #include <array>
@@ -43,4 +43,4 @@ class RecentDurations {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_RECENT_DURATIONS_H_
+#endif  // CAIRN_SERVER_TELEMETRY_RECENT_DURATIONS_H_

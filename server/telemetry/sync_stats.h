@@ -1,8 +1,8 @@
 // How the syncs of the log went: what a write waits for.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_METRICS_SYNC_STATS_H_
-#define CAIRN_SERVER_METRICS_SYNC_STATS_H_
+#ifndef CAIRN_SERVER_TELEMETRY_SYNC_STATS_H_
+#define CAIRN_SERVER_TELEMETRY_SYNC_STATS_H_
 
 #include "absl/time/time.h"
 #include "server/telemetry/histogram.h"
@@ -22,4 +22,4 @@ struct SyncStats {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_SYNC_STATS_H_
+#endif  // CAIRN_SERVER_TELEMETRY_SYNC_STATS_H_

@@ -11,8 +11,8 @@
 // Thread safety: none.
 // Lifetime:      the lock is held while the DataDir lives (or until the process ends).
 // Survives a crash: the identity, once Open has returned; it never changes afterwards, but by BeginAnew.
-#ifndef CAIRN_STORAGE_DATA_DIR_H_
-#define CAIRN_STORAGE_DATA_DIR_H_
+#ifndef CAIRN_STORAGE_DISK_DATA_DIR_H_
+#define CAIRN_STORAGE_DISK_DATA_DIR_H_
 
 #include <cstdint>
 #include <memory>
@@ -93,4 +93,4 @@ absl::Status MissingPart(const std::string& path);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_DATA_DIR_H_
+#endif  // CAIRN_STORAGE_DISK_DATA_DIR_H_

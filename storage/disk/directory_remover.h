@@ -2,8 +2,8 @@
 //
 // Thread safety: Remove from any thread. The thread starts with the first one.
 // Lifetime:      the destructor ends with the file that is being removed; the rest stays.
-#ifndef CAIRN_STORAGE_DIRECTORY_REMOVER_H_
-#define CAIRN_STORAGE_DIRECTORY_REMOVER_H_
+#ifndef CAIRN_STORAGE_DISK_DIRECTORY_REMOVER_H_
+#define CAIRN_STORAGE_DISK_DIRECTORY_REMOVER_H_
 
 #include <atomic>
 #include <cstdint>
@@ -34,4 +34,4 @@ class DirectoryRemover {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_DIRECTORY_REMOVER_H_
+#endif  // CAIRN_STORAGE_DISK_DIRECTORY_REMOVER_H_

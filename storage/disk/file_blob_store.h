@@ -4,8 +4,8 @@
 // Thread safety: as BlobStore.
 // Survives a crash: a blob whose Commit answered OK, whole. Of others nothing is seen; their temporary files
 //                   are removed at the next opening.
-#ifndef CAIRN_STORAGE_FILE_BLOB_STORE_H_
-#define CAIRN_STORAGE_FILE_BLOB_STORE_H_
+#ifndef CAIRN_STORAGE_DISK_FILE_BLOB_STORE_H_
+#define CAIRN_STORAGE_DISK_FILE_BLOB_STORE_H_
 
 #include <memory>
 #include <string>
@@ -35,4 +35,4 @@ class FileBlobStore : public BlobStore {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_FILE_BLOB_STORE_H_
+#endif  // CAIRN_STORAGE_DISK_FILE_BLOB_STORE_H_

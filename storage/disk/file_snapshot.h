@@ -3,8 +3,8 @@
 // Thread safety: as SnapshotSource and SnapshotSink; ChecksumCache is one thread's.
 // Survives a crash: a whole file that was received; of one that is not whole some first part, which its
 //                   checksum covers once it is.
-#ifndef CAIRN_STORAGE_FILE_SNAPSHOT_H_
-#define CAIRN_STORAGE_FILE_SNAPSHOT_H_
+#ifndef CAIRN_STORAGE_DISK_FILE_SNAPSHOT_H_
+#define CAIRN_STORAGE_DISK_FILE_SNAPSHOT_H_
 
 #include <atomic>
 #include <cstdint>
@@ -102,4 +102,4 @@ class FileSnapshotSink : public SnapshotSink {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_FILE_SNAPSHOT_H_
+#endif  // CAIRN_STORAGE_DISK_FILE_SNAPSHOT_H_

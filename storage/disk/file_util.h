@@ -1,8 +1,8 @@
 // Files written so that a crash leaves all of one or nothing, and errors that name the file and the cause.
 //
 // Thread safety: pure functions on the file system.
-#ifndef CAIRN_STORAGE_FILE_UTIL_H_
-#define CAIRN_STORAGE_FILE_UTIL_H_
+#ifndef CAIRN_STORAGE_DISK_FILE_UTIL_H_
+#define CAIRN_STORAGE_DISK_FILE_UTIL_H_
 
 #include <cstdint>
 #include <string>
@@ -47,4 +47,4 @@ absl::Status WriteFileDurably(const std::string& path, std::string_view bytes);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_FILE_UTIL_H_
+#endif  // CAIRN_STORAGE_DISK_FILE_UTIL_H_

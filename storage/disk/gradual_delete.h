@@ -3,8 +3,8 @@
 // (measured). Here the name goes at once, and the space in small steps behind it, 200 MB a second.
 //
 // Thread safety: all may be called from any thread.
-#ifndef CAIRN_STORAGE_GRADUAL_DELETE_H_
-#define CAIRN_STORAGE_GRADUAL_DELETE_H_
+#ifndef CAIRN_STORAGE_DISK_GRADUAL_DELETE_H_
+#define CAIRN_STORAGE_DISK_GRADUAL_DELETE_H_
 
 #include <cstdint>
 
@@ -24,4 +24,4 @@ rocksdb::Env* DefaultEnv();
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_GRADUAL_DELETE_H_
+#endif  // CAIRN_STORAGE_DISK_GRADUAL_DELETE_H_

@@ -1,8 +1,8 @@
 // What the log's database holds beside the entries, in its default family (docs/formats.md, "raft/").
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_LOG_META_H_
-#define CAIRN_STORAGE_LOG_META_H_
+#ifndef CAIRN_STORAGE_DISK_LOG_META_H_
+#define CAIRN_STORAGE_DISK_LOG_META_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -38,4 +38,4 @@ absl::Status LostData(absl::string_view what);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_LOG_META_H_
+#endif  // CAIRN_STORAGE_DISK_LOG_META_H_

@@ -1,8 +1,8 @@
 // How one log entry stands in the database (docs/formats.md, "Log entry").
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_LOG_RECORD_H_
-#define CAIRN_STORAGE_LOG_RECORD_H_
+#ifndef CAIRN_STORAGE_DISK_LOG_RECORD_H_
+#define CAIRN_STORAGE_DISK_LOG_RECORD_H_
 
 #include <array>
 #include <string_view>
@@ -29,4 +29,4 @@ absl::StatusOr<raft::Entry> DecodeLogRecord(std::string_view key, std::string_vi
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_LOG_RECORD_H_
+#endif  // CAIRN_STORAGE_DISK_LOG_RECORD_H_

@@ -2,8 +2,8 @@
 // bytes an entry.
 //
 // Thread safety: none.
-#ifndef CAIRN_STORAGE_LOG_SIZES_H_
-#define CAIRN_STORAGE_LOG_SIZES_H_
+#ifndef CAIRN_STORAGE_DISK_LOG_SIZES_H_
+#define CAIRN_STORAGE_DISK_LOG_SIZES_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -49,4 +49,4 @@ class LogSizes {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_LOG_SIZES_H_
+#endif  // CAIRN_STORAGE_DISK_LOG_SIZES_H_

@@ -3,8 +3,8 @@
 // Thread safety: none; belongs to the thread of the log store that owns it.
 // Invariants:    entries are contiguous; terms never decrease with the index; an entry leaves memory only by
 //                Evict (oldest first), Append (replaced), Cut.
-#ifndef CAIRN_STORAGE_LOG_TAIL_H_
-#define CAIRN_STORAGE_LOG_TAIL_H_
+#ifndef CAIRN_STORAGE_DISK_LOG_TAIL_H_
+#define CAIRN_STORAGE_DISK_LOG_TAIL_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -69,4 +69,4 @@ class LogTail {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_LOG_TAIL_H_
+#endif  // CAIRN_STORAGE_DISK_LOG_TAIL_H_

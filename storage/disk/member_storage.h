@@ -1,8 +1,8 @@
 // Everything a member keeps on disk, opened together.
 //
 // Thread safety: none; on the thread of the core loop, before it runs.
-#ifndef CAIRN_STORAGE_MEMBER_STORAGE_H_
-#define CAIRN_STORAGE_MEMBER_STORAGE_H_
+#ifndef CAIRN_STORAGE_DISK_MEMBER_STORAGE_H_
+#define CAIRN_STORAGE_DISK_MEMBER_STORAGE_H_
 
 #include <memory>
 #include <string>
@@ -44,4 +44,4 @@ absl::StatusOr<MemberStorage> OpenMemberStorage(MemberStorageOptions options);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_MEMBER_STORAGE_H_
+#endif  // CAIRN_STORAGE_DISK_MEMBER_STORAGE_H_

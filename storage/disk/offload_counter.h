@@ -1,8 +1,8 @@
 // Counts what was given to another thread and has not come back, so that what it uses is not closed before.
 //
 // Thread safety: the core loop's; the work itself runs where OffloadFn runs it.
-#ifndef CAIRN_STORAGE_OFFLOAD_COUNTER_H_
-#define CAIRN_STORAGE_OFFLOAD_COUNTER_H_
+#ifndef CAIRN_STORAGE_DISK_OFFLOAD_COUNTER_H_
+#define CAIRN_STORAGE_DISK_OFFLOAD_COUNTER_H_
 
 #include <cstdint>
 #include <memory>
@@ -47,4 +47,4 @@ class OffloadCounter {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_OFFLOAD_COUNTER_H_
+#endif  // CAIRN_STORAGE_DISK_OFFLOAD_COUNTER_H_

@@ -10,8 +10,8 @@
 // Split by concern over several files:
 //   rocksdb_log_opening.cc  opening, recovery         rocksdb_log_store.cc  writes, on the core loop's side
 //   rocksdb_log_reads.cc    reads, the check at rest  rocksdb_log_sync.cc   the log-sync thread
-#ifndef CAIRN_STORAGE_ROCKSDB_LOG_STORE_H_
-#define CAIRN_STORAGE_ROCKSDB_LOG_STORE_H_
+#ifndef CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
+#define CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
 
 #include <condition_variable>
 #include <cstdint>
@@ -216,4 +216,4 @@ class RocksDbLogStore : public LogStore {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_ROCKSDB_LOG_STORE_H_
+#endif  // CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_

@@ -7,8 +7,8 @@
 //                end flushes what is in memory.
 // Survives a crash: everything written before the last completed flush, possibly more; always whole writes, a
 //                   prefix of them.
-#ifndef CAIRN_STORAGE_ROCKSDB_STATE_ENGINE_H_
-#define CAIRN_STORAGE_ROCKSDB_STATE_ENGINE_H_
+#ifndef CAIRN_STORAGE_DISK_ROCKSDB_STATE_ENGINE_H_
+#define CAIRN_STORAGE_DISK_ROCKSDB_STATE_ENGINE_H_
 
 #include <array>
 #include <atomic>
@@ -122,4 +122,4 @@ class RocksDbStateEngine : public StateEngine {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_ROCKSDB_STATE_ENGINE_H_
+#endif  // CAIRN_STORAGE_DISK_ROCKSDB_STATE_ENGINE_H_

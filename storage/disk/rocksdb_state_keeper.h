@@ -11,8 +11,8 @@
 //                second one removes.
 // Lifetime:      sources and sinks may outlive the keeper; their files go with the next start.
 // Survives a crash: as StateKeeper. What no log names, and copies, are removed at the next opening.
-#ifndef CAIRN_STORAGE_ROCKSDB_STATE_KEEPER_H_
-#define CAIRN_STORAGE_ROCKSDB_STATE_KEEPER_H_
+#ifndef CAIRN_STORAGE_DISK_ROCKSDB_STATE_KEEPER_H_
+#define CAIRN_STORAGE_DISK_ROCKSDB_STATE_KEEPER_H_
 
 #include <atomic>
 #include <cstdint>
@@ -101,4 +101,4 @@ class RocksDbStateKeeper : public StateKeeper {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_ROCKSDB_STATE_KEEPER_H_
+#endif  // CAIRN_STORAGE_DISK_ROCKSDB_STATE_KEEPER_H_

@@ -1,8 +1,8 @@
 // What both databases share: status mapping, the common options, the format stamp.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_ROCKSDB_UTIL_H_
-#define CAIRN_STORAGE_ROCKSDB_UTIL_H_
+#ifndef CAIRN_STORAGE_DISK_ROCKSDB_UTIL_H_
+#define CAIRN_STORAGE_DISK_ROCKSDB_UTIL_H_
 
 #include <cstdint>
 #include <memory>
@@ -46,4 +46,4 @@ absl::Status SyncDirectory(rocksdb::Env* env, const std::string& path);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_ROCKSDB_UTIL_H_
+#endif  // CAIRN_STORAGE_DISK_ROCKSDB_UTIL_H_

@@ -3,8 +3,8 @@
 // Thread safety: Post from any thread. The thread starts with the first Post.
 // Lifetime:      Stop, and the destructor, finish what is running, drop what waits, and join. Once, by the
 // owner.
-#ifndef CAIRN_STORAGE_SERIAL_WORKER_H_
-#define CAIRN_STORAGE_SERIAL_WORKER_H_
+#ifndef CAIRN_STORAGE_DISK_SERIAL_WORKER_H_
+#define CAIRN_STORAGE_DISK_SERIAL_WORKER_H_
 
 #include <condition_variable>
 #include <deque>
@@ -37,4 +37,4 @@ class SerialWorker {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_SERIAL_WORKER_H_
+#endif  // CAIRN_STORAGE_DISK_SERIAL_WORKER_H_

@@ -1,8 +1,8 @@
 // What a snapshot says of itself: read from the copy it was taken as, checked before it is believed.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_STORAGE_SNAPSHOT_META_H_
-#define CAIRN_STORAGE_SNAPSHOT_META_H_
+#ifndef CAIRN_STORAGE_DISK_SNAPSHOT_META_H_
+#define CAIRN_STORAGE_DISK_SNAPSHOT_META_H_
 
 #include <cstddef>
 
@@ -28,4 +28,4 @@ absl::Status CheckLoaded(const Store& store, const SnapshotManifest& manifest);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_SNAPSHOT_META_H_
+#endif  // CAIRN_STORAGE_DISK_SNAPSHOT_META_H_

@@ -8,8 +8,8 @@
 //
 // Thread safety: all calls from any thread; Request blocks. Requests of a kind are served in the order they
 // come.
-#ifndef CAIRN_STORAGE_STEADY_RATE_LIMITER_H_
-#define CAIRN_STORAGE_STEADY_RATE_LIMITER_H_
+#ifndef CAIRN_STORAGE_DISK_STEADY_RATE_LIMITER_H_
+#define CAIRN_STORAGE_DISK_STEADY_RATE_LIMITER_H_
 
 #include <atomic>
 #include <chrono>
@@ -57,4 +57,4 @@ class SteadyRateLimiter : public rocksdb::RateLimiter {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_STEADY_RATE_LIMITER_H_
+#endif  // CAIRN_STORAGE_DISK_STEADY_RATE_LIMITER_H_

@@ -15,8 +15,8 @@
 // flushed.
 //
 // Thread safety: free functions; they block.
-#ifndef CAIRN_STORAGE_TORN_WAL_H_
-#define CAIRN_STORAGE_TORN_WAL_H_
+#ifndef CAIRN_STORAGE_DISK_TORN_WAL_H_
+#define CAIRN_STORAGE_DISK_TORN_WAL_H_
 
 #include <cstdint>
 #include <optional>
@@ -55,4 +55,4 @@ absl::Status CutTorn(rocksdb::Env* env, const TornFile& torn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_TORN_WAL_H_
+#endif  // CAIRN_STORAGE_DISK_TORN_WAL_H_

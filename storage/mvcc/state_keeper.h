@@ -9,8 +9,8 @@
 // Survives a crash: the state as Store says; which state is current is written in the log store (LogReset),
 //                   so a crash leaves the old or the new one whole. Received files stay until a switch, until
 //                   another snapshot is received or until they are dropped; snapshots taken do not survive.
-#ifndef CAIRN_STORAGE_STATE_KEEPER_H_
-#define CAIRN_STORAGE_STATE_KEEPER_H_
+#ifndef CAIRN_STORAGE_MVCC_STATE_KEEPER_H_
+#define CAIRN_STORAGE_MVCC_STATE_KEEPER_H_
 
 #include <memory>
 #include <string>
@@ -57,4 +57,4 @@ class StateKeeper {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_STATE_KEEPER_H_
+#endif  // CAIRN_STORAGE_MVCC_STATE_KEEPER_H_

@@ -2,8 +2,8 @@
 // simulation.
 //
 // Thread safety: a writer or reader is used by one thread at a time; the store's own calls from any thread.
-#ifndef CAIRN_STORAGE_BLOB_STORE_H_
-#define CAIRN_STORAGE_BLOB_STORE_H_
+#ifndef CAIRN_STORAGE_PORTS_BLOB_STORE_H_
+#define CAIRN_STORAGE_PORTS_BLOB_STORE_H_
 
 #include <memory>
 #include <string>
@@ -34,4 +34,4 @@ class BlobStore {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_BLOB_STORE_H_
+#endif  // CAIRN_STORAGE_PORTS_BLOB_STORE_H_

@@ -1,8 +1,8 @@
 // Fixed-width integers as bytes: big-endian where the order of the keys matters, little-endian elsewhere.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_CODING_H_
-#define CAIRN_STORAGE_CODING_H_
+#ifndef CAIRN_STORAGE_PORTS_CODING_H_
+#define CAIRN_STORAGE_PORTS_CODING_H_
 
 #include <bit>
 #include <cstdint>
@@ -30,4 +30,4 @@ inline uint64_t LoadBig64(const char* from) { return __builtin_bswap64(LoadLittl
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CODING_H_
+#endif  // CAIRN_STORAGE_PORTS_CODING_H_

@@ -1,8 +1,8 @@
 // How much of a volume is to stay free for a member to live on: for its log, its votes, and what makes room.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_FREE_SPACE_H_
-#define CAIRN_STORAGE_FREE_SPACE_H_
+#ifndef CAIRN_STORAGE_PORTS_FREE_SPACE_H_
+#define CAIRN_STORAGE_PORTS_FREE_SPACE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -28,4 +28,4 @@ inline uint64_t SpareForSnapshot(uint64_t volume_bytes) {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_FREE_SPACE_H_
+#endif  // CAIRN_STORAGE_PORTS_FREE_SPACE_H_

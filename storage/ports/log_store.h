@@ -5,8 +5,8 @@
 //                of its own; completions come back through the PostFn given at opening.
 // Survives a crash: everything for which `done` ran with OK. Nothing else is promised; what was submitted
 //                later may survive only as a prefix, in order.
-#ifndef CAIRN_STORAGE_LOG_STORE_H_
-#define CAIRN_STORAGE_LOG_STORE_H_
+#ifndef CAIRN_STORAGE_PORTS_LOG_STORE_H_
+#define CAIRN_STORAGE_PORTS_LOG_STORE_H_
 
 #include <cstdint>
 #include <functional>
@@ -99,4 +99,4 @@ class LogStore : public raft::LogReader {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_LOG_STORE_H_
+#endif  // CAIRN_STORAGE_PORTS_LOG_STORE_H_

@@ -1,6 +1,6 @@
 // How work comes back to the thread that owns the state.
-#ifndef CAIRN_STORAGE_POST_H_
-#define CAIRN_STORAGE_POST_H_
+#ifndef CAIRN_STORAGE_PORTS_POST_H_
+#define CAIRN_STORAGE_PORTS_POST_H_
 
 #include <functional>
 
@@ -14,4 +14,4 @@ using PostFn = std::function<void(absl::AnyInvocable<void()>)>;
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_POST_H_
+#endif  // CAIRN_STORAGE_PORTS_POST_H_

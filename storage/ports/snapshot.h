@@ -3,8 +3,8 @@
 //
 // In two forms: a RocksDB checkpoint in a directory (file_snapshot.h) and memory for simulation
 // (memory_state_keeper.h).
-#ifndef CAIRN_STORAGE_SNAPSHOT_H_
-#define CAIRN_STORAGE_SNAPSHOT_H_
+#ifndef CAIRN_STORAGE_PORTS_SNAPSHOT_H_
+#define CAIRN_STORAGE_PORTS_SNAPSHOT_H_
 
 #include <cstdint>
 #include <memory>
@@ -74,4 +74,4 @@ class SnapshotSink {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_SNAPSHOT_H_
+#endif  // CAIRN_STORAGE_PORTS_SNAPSHOT_H_

@@ -1,8 +1,8 @@
 // The written form of a snapshot's manifest: proto/internal/snapshot.proto.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_STORAGE_SNAPSHOT_MANIFEST_H_
-#define CAIRN_STORAGE_SNAPSHOT_MANIFEST_H_
+#ifndef CAIRN_STORAGE_PORTS_SNAPSHOT_MANIFEST_H_
+#define CAIRN_STORAGE_PORTS_SNAPSHOT_MANIFEST_H_
 
 #include <string>
 
@@ -25,4 +25,4 @@ absl::StatusOr<SnapshotManifest> FromProto(const internal::SnapshotManifest& man
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_SNAPSHOT_MANIFEST_H_
+#endif  // CAIRN_STORAGE_PORTS_SNAPSHOT_MANIFEST_H_

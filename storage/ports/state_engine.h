@@ -6,8 +6,8 @@
 // the durable copy of what is missing.
 //
 // Thread safety: Write, Flush on the core loop's thread; reads from any thread.
-#ifndef CAIRN_STORAGE_STATE_ENGINE_H_
-#define CAIRN_STORAGE_STATE_ENGINE_H_
+#ifndef CAIRN_STORAGE_PORTS_STATE_ENGINE_H_
+#define CAIRN_STORAGE_PORTS_STATE_ENGINE_H_
 
 #include <cstdint>
 #include <memory>
@@ -84,4 +84,4 @@ class StateEngine {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_STATE_ENGINE_H_
+#endif  // CAIRN_STORAGE_PORTS_STATE_ENGINE_H_

@@ -2,8 +2,8 @@
 // read and write records, all in one revision.
 //
 // Thread safety: none; the store's thread, during one call of Apply.
-#ifndef CAIRN_STORAGE_REGISTRY_TABLES_H_
-#define CAIRN_STORAGE_REGISTRY_TABLES_H_
+#ifndef CAIRN_STORAGE_PORTS_TABLES_H_
+#define CAIRN_STORAGE_PORTS_TABLES_H_
 
 #include <cstdint>
 #include <functional>
@@ -59,4 +59,4 @@ class TableTxn {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_TABLES_H_
+#endif  // CAIRN_STORAGE_PORTS_TABLES_H_

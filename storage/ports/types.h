@@ -1,6 +1,6 @@
 // The distinct integers of the store.
-#ifndef CAIRN_STORAGE_TYPES_H_
-#define CAIRN_STORAGE_TYPES_H_
+#ifndef CAIRN_STORAGE_PORTS_TYPES_H_
+#define CAIRN_STORAGE_PORTS_TYPES_H_
 
 #include <cstdint>
 
@@ -14,4 +14,4 @@ using LeaseId = StrongInt<struct LeaseIdTag, int64_t>;  // 0 = no lease
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_TYPES_H_
+#endif  // CAIRN_STORAGE_PORTS_TYPES_H_

@@ -3,8 +3,8 @@
 // that etcd's own tools see that it is whole.
 //
 // Thread safety: one thread at a time; all but the accessors may block.
-#ifndef CAIRN_STORAGE_BACKUP_FILE_H_
-#define CAIRN_STORAGE_BACKUP_FILE_H_
+#ifndef CAIRN_STORAGE_RECOVERY_BACKUP_FILE_H_
+#define CAIRN_STORAGE_RECOVERY_BACKUP_FILE_H_
 
 #include <cstdint>
 #include <functional>
@@ -66,4 +66,4 @@ absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::str
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_BACKUP_FILE_H_
+#endif  // CAIRN_STORAGE_RECOVERY_BACKUP_FILE_H_

@@ -1,6 +1,6 @@
 // For programs that are alone with what they open: what others hand to a thread runs where it is asked for.
-#ifndef CAIRN_STORAGE_INLINE_WORK_H_
-#define CAIRN_STORAGE_INLINE_WORK_H_
+#ifndef CAIRN_STORAGE_RECOVERY_INLINE_WORK_H_
+#define CAIRN_STORAGE_RECOVERY_INLINE_WORK_H_
 
 #include <utility>
 
@@ -18,4 +18,4 @@ inline const OffloadFn kOffloadInline = [](absl::AnyInvocable<void()> work, absl
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_INLINE_WORK_H_
+#endif  // CAIRN_STORAGE_RECOVERY_INLINE_WORK_H_

@@ -6,8 +6,8 @@
 // from the two.
 //
 // Thread safety: free functions; all block.
-#ifndef CAIRN_STORAGE_RESTORE_H_
-#define CAIRN_STORAGE_RESTORE_H_
+#ifndef CAIRN_STORAGE_RECOVERY_RESTORE_H_
+#define CAIRN_STORAGE_RECOVERY_RESTORE_H_
 
 #include <cstdint>
 #include <functional>
@@ -70,4 +70,4 @@ absl::StatusOr<Restored> RestoreSurvivor(const std::string& old_data_dir, const 
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_RESTORE_H_
+#endif  // CAIRN_STORAGE_RECOVERY_RESTORE_H_

@@ -3,8 +3,8 @@
 //
 // Thread safety: free functions; they block and may read everything. Nothing that counts is changed: the lock
 // is taken, and leftovers of index checkpoints go as at a start.
-#ifndef CAIRN_STORAGE_VERIFY_H_
-#define CAIRN_STORAGE_VERIFY_H_
+#ifndef CAIRN_STORAGE_RECOVERY_VERIFY_H_
+#define CAIRN_STORAGE_RECOVERY_VERIFY_H_
 
 #include <cstdint>
 #include <functional>
@@ -77,4 +77,4 @@ absl::StatusOr<Survey> SurveyDataDir(const std::string& path);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_VERIFY_H_
+#endif  // CAIRN_STORAGE_RECOVERY_VERIFY_H_

@@ -2,8 +2,8 @@
 //
 // Thread safety: none; everything on the simulator's thread.
 // Survives a crash: the disk keeps every blob whose Commit answered OK, and nothing of any other.
-#ifndef CAIRN_STORAGE_MEMORY_BLOB_STORE_H_
-#define CAIRN_STORAGE_MEMORY_BLOB_STORE_H_
+#ifndef CAIRN_TESTS_ENGINES_MEMORY_BLOB_STORE_H_
+#define CAIRN_TESTS_ENGINES_MEMORY_BLOB_STORE_H_
 
 #include <functional>
 #include <map>
@@ -36,4 +36,4 @@ class MemoryBlobStore : public BlobStore {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_MEMORY_BLOB_STORE_H_
+#endif  // CAIRN_TESTS_ENGINES_MEMORY_BLOB_STORE_H_

@@ -5,8 +5,8 @@
 // Survives a crash: the disk, which outlives the store as a disk outlives its process, keeps what was
 //                   completed and the first few (Crash says how many) of the writes that were under way, in
 //                   order.
-#ifndef CAIRN_STORAGE_MEMORY_LOG_STORE_H_
-#define CAIRN_STORAGE_MEMORY_LOG_STORE_H_
+#ifndef CAIRN_TESTS_ENGINES_MEMORY_LOG_STORE_H_
+#define CAIRN_TESTS_ENGINES_MEMORY_LOG_STORE_H_
 
 #include <cstdint>
 #include <deque>
@@ -114,4 +114,4 @@ class MemoryLogStore : public LogStore {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_MEMORY_LOG_STORE_H_
+#endif  // CAIRN_TESTS_ENGINES_MEMORY_LOG_STORE_H_

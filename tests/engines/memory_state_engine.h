@@ -4,8 +4,8 @@
 // Thread safety: none; everything on the simulator's thread.
 // Survives a crash: the disk, which outlives the engine as a disk outlives its process, keeps what the last
 //                   completed flush covered and the first few (Crash says how many) of the writes after it.
-#ifndef CAIRN_STORAGE_MEMORY_STATE_ENGINE_H_
-#define CAIRN_STORAGE_MEMORY_STATE_ENGINE_H_
+#ifndef CAIRN_TESTS_ENGINES_MEMORY_STATE_ENGINE_H_
+#define CAIRN_TESTS_ENGINES_MEMORY_STATE_ENGINE_H_
 
 #include <array>
 #include <cstdint>
@@ -99,4 +99,4 @@ class MemoryStateEngine : public StateEngine {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_MEMORY_STATE_ENGINE_H_
+#endif  // CAIRN_TESTS_ENGINES_MEMORY_STATE_ENGINE_H_

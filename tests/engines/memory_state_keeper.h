@@ -4,8 +4,8 @@
 // Thread safety: none; everything on the simulator's thread.
 // Survives a crash: each state directory as MemoryStateDisk says; whole received files; of one that was being
 //                   received some first part. Which directory is current stands in MemoryLogDisk.
-#ifndef CAIRN_STORAGE_MEMORY_STATE_KEEPER_H_
-#define CAIRN_STORAGE_MEMORY_STATE_KEEPER_H_
+#ifndef CAIRN_TESTS_ENGINES_MEMORY_STATE_KEEPER_H_
+#define CAIRN_TESTS_ENGINES_MEMORY_STATE_KEEPER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -115,4 +115,4 @@ class MemoryStateKeeper : public StateKeeper {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_MEMORY_STATE_KEEPER_H_
+#endif  // CAIRN_TESTS_ENGINES_MEMORY_STATE_KEEPER_H_

@@ -3,8 +3,8 @@
 // through the leader.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_
-#define CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_
+#ifndef CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_
+#define CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_
 
 #include <string>
 
@@ -30,4 +30,4 @@ void RegisterAdminService(rpc::Server& server, const AdminOptions& options);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ADMIN_ADMIN_SERVICE_H_
+#endif  // CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_

@@ -2,8 +2,8 @@
 // caller's.
 //
 // Thread safety: a pure function over values.
-#ifndef CAIRN_SERVER_ADMIN_DIAGNOSIS_H_
-#define CAIRN_SERVER_ADMIN_DIAGNOSIS_H_
+#ifndef CAIRN_SERVER_API_ADMIN_DIAGNOSIS_H_
+#define CAIRN_SERVER_API_ADMIN_DIAGNOSIS_H_
 
 #include <optional>
 #include <vector>
@@ -38,4 +38,4 @@ std::vector<v1::Finding> Diagnose(const Measurements& measured);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ADMIN_DIAGNOSIS_H_
+#endif  // CAIRN_SERVER_API_ADMIN_DIAGNOSIS_H_

@@ -13,8 +13,8 @@
 // are no longer kept, the full state comes with reset.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_CONFIG_CONFIG_EVENTS_H_
-#define CAIRN_SERVER_HTTP_CONFIG_CONFIG_EVENTS_H_
+#ifndef CAIRN_SERVER_API_CONFIG_CONFIG_EVENTS_H_
+#define CAIRN_SERVER_API_CONFIG_CONFIG_EVENTS_H_
 
 #include "server/services/config/config.h"
 #include "server/wire/http/http_router.h"
@@ -26,4 +26,4 @@ HttpHandler ConfigEvents(Config& config);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_CONFIG_CONFIG_EVENTS_H_
+#endif  // CAIRN_SERVER_API_CONFIG_CONFIG_EVENTS_H_

@@ -8,8 +8,8 @@
 //   GET       watch: server-sent events (config_events.h)
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_
-#define CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_
+#ifndef CAIRN_SERVER_API_CONFIG_CONFIG_ROUTES_H_
+#define CAIRN_SERVER_API_CONFIG_CONFIG_ROUTES_H_
 
 #include <cstddef>
 
@@ -24,4 +24,4 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_CONFIG_CONFIG_ROUTES_H_
+#endif  // CAIRN_SERVER_API_CONFIG_CONFIG_ROUTES_H_

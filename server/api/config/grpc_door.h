@@ -2,8 +2,8 @@
 // reads and watches.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_GRPC_DOOR_H_
-#define CAIRN_SERVER_CONFIG_GRPC_DOOR_H_
+#ifndef CAIRN_SERVER_API_CONFIG_GRPC_DOOR_H_
+#define CAIRN_SERVER_API_CONFIG_GRPC_DOOR_H_
 
 #include <memory>
 
@@ -19,4 +19,4 @@ void RegisterConfigDoor(rpc::Server& server, Config& config, const std::shared_p
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_GRPC_DOOR_H_
+#endif  // CAIRN_SERVER_API_CONFIG_GRPC_DOOR_H_

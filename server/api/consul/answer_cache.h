@@ -2,8 +2,8 @@
 // wakes all who wait for it, and each would have it rendered anew.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONSUL_ANSWER_CACHE_H_
-#define CAIRN_SERVER_CONSUL_ANSWER_CACHE_H_
+#ifndef CAIRN_SERVER_API_CONSUL_ANSWER_CACHE_H_
+#define CAIRN_SERVER_API_CONSUL_ANSWER_CACHE_H_
 
 #include <compare>
 #include <cstddef>
@@ -48,4 +48,4 @@ class AnswerCache {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_ANSWER_CACHE_H_
+#endif  // CAIRN_SERVER_API_CONSUL_ANSWER_CACHE_H_

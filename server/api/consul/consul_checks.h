@@ -10,8 +10,8 @@
 // An instance that came in by another door may have a TTL as a whole. That shows as one more check.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_CHECKS_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_CHECKS_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_CHECKS_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_CHECKS_H_
 
 #include <optional>
 #include <string>
@@ -51,4 +51,4 @@ cairn::v1::Instance SampleOfConsul();
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_CHECKS_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_CHECKS_H_

@@ -8,8 +8,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that AddTo adds; what it was given outlives the router.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_DOOR_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_DOOR_H_
 
 #include <deque>
 #include <functional>
@@ -183,4 +183,4 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_DOOR_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_DOOR_H_

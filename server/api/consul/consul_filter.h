@@ -9,8 +9,8 @@
 // is not there equals, contains and matches nothing, and is empty.
 //
 // Thread safety: values that do not change.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_FILTER_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_FILTER_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_FILTER_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_FILTER_H_
 
 #include <cstddef>
 #include <memory>
@@ -47,4 +47,4 @@ class ConsulFilter {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_FILTER_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_FILTER_H_

@@ -12,8 +12,8 @@
 // namespace that no service is in: so they are replicated, reported and run as all others are.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_INSTANCE_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_INSTANCE_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_INSTANCE_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_INSTANCE_H_
 
 #include <optional>
 #include <string>
@@ -108,4 +108,4 @@ ConsulJson CatalogServiceJson(const cairn::v1::Instance& instance);  // of catal
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_INSTANCE_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_INSTANCE_H_

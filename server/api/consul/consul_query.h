@@ -1,8 +1,8 @@
 // What all reads of Consul's API may be asked with: consistency, and a blocking query's index and wait.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_QUERY_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_QUERY_H_
 
 #include <cstdint>
 #include <optional>
@@ -62,4 +62,4 @@ std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_QUERY_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_QUERY_H_

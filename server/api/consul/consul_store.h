@@ -3,8 +3,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that AddTo adds; what it was given outlives the router.
-#ifndef CAIRN_SERVER_CONSUL_CONSUL_STORE_H_
-#define CAIRN_SERVER_CONSUL_CONSUL_STORE_H_
+#ifndef CAIRN_SERVER_API_CONSUL_CONSUL_STORE_H_
+#define CAIRN_SERVER_API_CONSUL_CONSUL_STORE_H_
 
 #include <memory>
 #include <string>
@@ -68,4 +68,4 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_CONSUL_STORE_H_
+#endif  // CAIRN_SERVER_API_CONSUL_CONSUL_STORE_H_

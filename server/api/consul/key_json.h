@@ -1,8 +1,8 @@
 // A key of Consul's as its clients see it.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONSUL_KEY_JSON_H_
-#define CAIRN_SERVER_CONSUL_KEY_JSON_H_
+#ifndef CAIRN_SERVER_API_CONSUL_KEY_JSON_H_
+#define CAIRN_SERVER_API_CONSUL_KEY_JSON_H_
 
 #include <vector>
 
@@ -20,4 +20,4 @@ std::vector<internal::ConsulEntry> EntriesOf(const std::vector<ConsulRow>& rows)
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_KEY_JSON_H_
+#endif  // CAIRN_SERVER_API_CONSUL_KEY_JSON_H_

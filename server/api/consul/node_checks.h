@@ -1,8 +1,8 @@
 // The checks of whole nodes: as in Consul they count for every service there.
 //
 // Thread safety: none; made for one answer, from what the registry has then.
-#ifndef CAIRN_SERVER_CONSUL_NODE_CHECKS_H_
-#define CAIRN_SERVER_CONSUL_NODE_CHECKS_H_
+#ifndef CAIRN_SERVER_API_CONSUL_NODE_CHECKS_H_
+#define CAIRN_SERVER_API_CONSUL_NODE_CHECKS_H_
 
 #include <map>
 #include <string>
@@ -31,4 +31,4 @@ class NodeChecks {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_NODE_CHECKS_H_
+#endif  // CAIRN_SERVER_API_CONSUL_NODE_CHECKS_H_

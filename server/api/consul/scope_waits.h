@@ -1,8 +1,8 @@
 // Those who wait for a change of keys: held reads of Consul's door. What changes elsewhere wakes nobody.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONSUL_SCOPE_WAITS_H_
-#define CAIRN_SERVER_CONSUL_SCOPE_WAITS_H_
+#ifndef CAIRN_SERVER_API_CONSUL_SCOPE_WAITS_H_
+#define CAIRN_SERVER_API_CONSUL_SCOPE_WAITS_H_
 
 #include <array>
 #include <cstdint>
@@ -69,4 +69,4 @@ class ScopeWaits {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_SCOPE_WAITS_H_
+#endif  // CAIRN_SERVER_API_CONSUL_SCOPE_WAITS_H_

@@ -1,8 +1,8 @@
 // The body of PUT session/create, and a session as clients see it.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONSUL_SESSION_REQUEST_H_
-#define CAIRN_SERVER_CONSUL_SESSION_REQUEST_H_
+#ifndef CAIRN_SERVER_API_CONSUL_SESSION_REQUEST_H_
+#define CAIRN_SERVER_API_CONSUL_SESSION_REQUEST_H_
 
 #include <string>
 #include <string_view>
@@ -24,4 +24,4 @@ ConsulJson SessionJson(std::string_view id, const storage::TableValue& stored);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_SESSION_REQUEST_H_
+#endif  // CAIRN_SERVER_API_CONSUL_SESSION_REQUEST_H_

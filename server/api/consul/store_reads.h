@@ -11,8 +11,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that use it; what it was given outlives the router.
-#ifndef CAIRN_SERVER_CONSUL_STORE_READS_H_
-#define CAIRN_SERVER_CONSUL_STORE_READS_H_
+#ifndef CAIRN_SERVER_API_CONSUL_STORE_READS_H_
+#define CAIRN_SERVER_API_CONSUL_STORE_READS_H_
 
 #include <functional>
 #include <map>
@@ -118,4 +118,4 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONSUL_STORE_READS_H_
+#endif  // CAIRN_SERVER_API_CONSUL_STORE_READS_H_

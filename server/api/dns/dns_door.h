@@ -2,8 +2,8 @@
 //
 // Thread safety: none; the loop's thread.
 // Lifetime:      kernel, registry and random source outlive it.
-#ifndef CAIRN_SERVER_DNS_DNS_DOOR_H_
-#define CAIRN_SERVER_DNS_DNS_DOOR_H_
+#ifndef CAIRN_SERVER_API_DNS_DNS_DOOR_H_
+#define CAIRN_SERVER_API_DNS_DNS_DOOR_H_
 
 #include <cstdint>
 #include <vector>
@@ -47,4 +47,4 @@ class DnsDoor {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_DNS_DOOR_H_
+#endif  // CAIRN_SERVER_API_DNS_DNS_DOOR_H_

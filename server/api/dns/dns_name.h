@@ -16,8 +16,8 @@
 // 8020).
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_DNS_DNS_NAME_H_
-#define CAIRN_SERVER_DNS_DNS_NAME_H_
+#ifndef CAIRN_SERVER_API_DNS_DNS_NAME_H_
+#define CAIRN_SERVER_API_DNS_DNS_NAME_H_
 
 #include <string>
 #include <string_view>
@@ -63,4 +63,4 @@ std::string AddressLabel(const boost::asio::ip::address& address);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_DNS_NAME_H_
+#endif  // CAIRN_SERVER_API_DNS_DNS_NAME_H_

@@ -6,8 +6,8 @@
 //
 // Thread safety: none; the core loop's thread.
 // Lifetime:      the registry and the random source outlive it.
-#ifndef CAIRN_SERVER_DNS_DNS_RESPONDER_H_
-#define CAIRN_SERVER_DNS_DNS_RESPONDER_H_
+#ifndef CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_
+#define CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_
 
 #include <array>
 #include <cstdint>
@@ -104,4 +104,4 @@ class DnsResponder {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_DNS_RESPONDER_H_
+#endif  // CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_

@@ -5,8 +5,8 @@
 //
 // Thread safety: none; the thread that runs the io_context.
 // Lifetime:      the responder and the io_context outlive it.
-#ifndef CAIRN_SERVER_DNS_DNS_SERVER_H_
-#define CAIRN_SERVER_DNS_DNS_SERVER_H_
+#ifndef CAIRN_SERVER_API_DNS_DNS_SERVER_H_
+#define CAIRN_SERVER_API_DNS_DNS_SERVER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -60,4 +60,4 @@ class DnsServer {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_DNS_SERVER_H_
+#endif  // CAIRN_SERVER_API_DNS_DNS_SERVER_H_

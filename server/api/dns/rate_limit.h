@@ -6,8 +6,8 @@
 // over TCP, which nobody can forge; the rest is dropped. The machine itself (loopback) is not limited.
 //
 // Thread safety: none. Bounded: the networks heard of longest ago are forgotten.
-#ifndef CAIRN_SERVER_DNS_RATE_LIMIT_H_
-#define CAIRN_SERVER_DNS_RATE_LIMIT_H_
+#ifndef CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
+#define CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -48,4 +48,4 @@ class DnsRateLimit {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_RATE_LIMIT_H_
+#endif  // CAIRN_SERVER_API_DNS_RATE_LIMIT_H_

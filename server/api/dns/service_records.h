@@ -1,8 +1,8 @@
 // Which instances of a service DNS shows, and in which order.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_DNS_SERVICE_RECORDS_H_
-#define CAIRN_SERVER_DNS_SERVICE_RECORDS_H_
+#ifndef CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_
+#define CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_
 
 #include <cstdint>
 #include <optional>
@@ -42,4 +42,4 @@ void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_DNS_SERVICE_RECORDS_H_
+#endif  // CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_

@@ -4,8 +4,8 @@
 //
 // Thread safety: the core loop's thread, where the server's connections live too.
 // Lifetime:      the kernel must outlive the server's handlers and every call under way.
-#ifndef CAIRN_SERVER_ETCD_DOOR_H_
-#define CAIRN_SERVER_ETCD_DOOR_H_
+#ifndef CAIRN_SERVER_API_ETCD_DOOR_H_
+#define CAIRN_SERVER_API_ETCD_DOOR_H_
 
 #include <cstddef>
 #include <functional>
@@ -63,4 +63,4 @@ std::shared_ptr<WatchService> RegisterEtcdServices(rpc::Server& server, Kernel& 
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_DOOR_H_
+#endif  // CAIRN_SERVER_API_ETCD_DOOR_H_

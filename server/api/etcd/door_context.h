@@ -2,8 +2,8 @@
 // answered once.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_ETCD_DOOR_CONTEXT_H_
-#define CAIRN_SERVER_ETCD_DOOR_CONTEXT_H_
+#ifndef CAIRN_SERVER_API_ETCD_DOOR_CONTEXT_H_
+#define CAIRN_SERVER_API_ETCD_DOOR_CONTEXT_H_
 
 #include <cstddef>
 #include <functional>
@@ -120,4 +120,4 @@ void DoorContext::AddUnary(rpc::Server& server, std::string_view path,
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_DOOR_CONTEXT_H_
+#endif  // CAIRN_SERVER_API_ETCD_DOOR_CONTEXT_H_

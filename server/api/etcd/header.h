@@ -2,8 +2,8 @@
 // concatenated).
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_ETCD_HEADER_H_
-#define CAIRN_SERVER_ETCD_HEADER_H_
+#ifndef CAIRN_SERVER_API_ETCD_HEADER_H_
+#define CAIRN_SERVER_API_ETCD_HEADER_H_
 
 #include <array>
 #include <cstdint>
@@ -34,4 +34,4 @@ class HeaderBytes {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_HEADER_H_
+#endif  // CAIRN_SERVER_API_ETCD_HEADER_H_

@@ -7,8 +7,8 @@
 // while: its client renews at another member, sooner than a renewal under way here would have run out.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_ETCD_KEEP_ALIVE_STREAM_H_
-#define CAIRN_SERVER_ETCD_KEEP_ALIVE_STREAM_H_
+#ifndef CAIRN_SERVER_API_ETCD_KEEP_ALIVE_STREAM_H_
+#define CAIRN_SERVER_API_ETCD_KEEP_ALIVE_STREAM_H_
 
 #include <memory>
 
@@ -25,4 +25,4 @@ std::unique_ptr<rpc::StreamHandler> OpenKeepAliveStream(const DoorContextPtr& do
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_KEEP_ALIVE_STREAM_H_
+#endif  // CAIRN_SERVER_API_ETCD_KEEP_ALIVE_STREAM_H_

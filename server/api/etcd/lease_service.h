@@ -1,6 +1,6 @@
 // etcdserverpb.Lease: grant, revoke, keep-alive, time to live, list.
-#ifndef CAIRN_SERVER_ETCD_LEASE_SERVICE_H_
-#define CAIRN_SERVER_ETCD_LEASE_SERVICE_H_
+#ifndef CAIRN_SERVER_API_ETCD_LEASE_SERVICE_H_
+#define CAIRN_SERVER_API_ETCD_LEASE_SERVICE_H_
 
 #include "server/api/etcd/door_context.h"
 #include "server/wire/rpc/server.h"
@@ -11,4 +11,4 @@ void RegisterLeaseService(rpc::Server& server, const DoorContextPtr& door);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_LEASE_SERVICE_H_
+#endif  // CAIRN_SERVER_API_ETCD_LEASE_SERVICE_H_

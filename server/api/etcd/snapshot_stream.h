@@ -2,8 +2,8 @@
 // part by part. A part is read off the loop while the client takes the one before it: what a call holds in
 // memory is two parts. What it holds on disk is the snapshot, so there are few at a time, and a client that
 // takes nothing for a while is cut off.
-#ifndef CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_
-#define CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_
+#ifndef CAIRN_SERVER_API_ETCD_SNAPSHOT_STREAM_H_
+#define CAIRN_SERVER_API_ETCD_SNAPSHOT_STREAM_H_
 
 #include "server/api/etcd/door_context.h"
 #include "server/wire/rpc/server.h"
@@ -14,4 +14,4 @@ void RegisterSnapshotStream(rpc::Server& server, const DoorContextPtr& door);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_SNAPSHOT_STREAM_H_
+#endif  // CAIRN_SERVER_API_ETCD_SNAPSHOT_STREAM_H_

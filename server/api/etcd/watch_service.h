@@ -5,8 +5,8 @@
 // there has been no leader for three election timeouts, so that the client goes to another member.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_ETCD_WATCH_SERVICE_H_
-#define CAIRN_SERVER_ETCD_WATCH_SERVICE_H_
+#ifndef CAIRN_SERVER_API_ETCD_WATCH_SERVICE_H_
+#define CAIRN_SERVER_API_ETCD_WATCH_SERVICE_H_
 
 #include <memory>
 
@@ -34,4 +34,4 @@ class WatchService {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_WATCH_SERVICE_H_
+#endif  // CAIRN_SERVER_API_ETCD_WATCH_SERVICE_H_

@@ -11,8 +11,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that Register adds; the kernel outlives the router.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_DOOR_H_
-#define CAIRN_SERVER_HTTP_KV_KV_DOOR_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_DOOR_H_
+#define CAIRN_SERVER_API_KEYS_KV_DOOR_H_
 
 #include <cstddef>
 #include <memory>
@@ -66,4 +66,4 @@ HttpResponse TooManyWaiting();
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_DOOR_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_DOOR_H_

@@ -9,8 +9,8 @@
 // what changed meanwhile; nothing is left out.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_EVENTS_H_
-#define CAIRN_SERVER_HTTP_KV_KV_EVENTS_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_EVENTS_H_
+#define CAIRN_SERVER_API_KEYS_KV_EVENTS_H_
 
 #include <memory>
 
@@ -23,4 +23,4 @@ void ServeKvEvents(Kernel& kernel, const KvRead& read, std::shared_ptr<void> pla
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_EVENTS_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_EVENTS_H_

@@ -2,8 +2,8 @@
 // texts, as in the JSON of the other doors; a lease is 16 hexadecimal digits, as `cairn lease` shows it.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_JSON_H_
-#define CAIRN_SERVER_HTTP_KV_KV_JSON_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_JSON_H_
+#define CAIRN_SERVER_API_KEYS_KV_JSON_H_
 
 #include <cstdint>
 #include <string>
@@ -21,4 +21,4 @@ std::string LeaseText(int64_t lease);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_JSON_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_JSON_H_

@@ -7,8 +7,8 @@
 // of them), is what to ask for as ?from, with ?revision for a listing of one moment.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_LISTING_H_
-#define CAIRN_SERVER_HTTP_KV_KV_LISTING_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_LISTING_H_
+#define CAIRN_SERVER_API_KEYS_KV_LISTING_H_
 
 #include "server/api/keys/kv_door.h"
 
@@ -18,4 +18,4 @@ void ServeKvListing(Kernel& kernel, KvRead read, HttpReply reply);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_LISTING_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_LISTING_H_

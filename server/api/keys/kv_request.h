@@ -1,8 +1,8 @@
 // Requests at /kv/KEY, parsed and checked.
 //
 // Thread safety: value types, free functions.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_REQUEST_H_
-#define CAIRN_SERVER_HTTP_KV_KV_REQUEST_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_REQUEST_H_
+#define CAIRN_SERVER_API_KEYS_KV_REQUEST_H_
 
 #include <cstdint>
 #include <optional>
@@ -66,4 +66,4 @@ absl::Status CheckParameters(const HttpRequest& request, std::initializer_list<s
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_REQUEST_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_REQUEST_H_

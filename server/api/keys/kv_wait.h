@@ -8,8 +8,8 @@
 // When the time is over: 304, or 404 if there is no such key.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_WAIT_H_
-#define CAIRN_SERVER_HTTP_KV_KV_WAIT_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_WAIT_H_
+#define CAIRN_SERVER_API_KEYS_KV_WAIT_H_
 
 #include <memory>
 
@@ -23,4 +23,4 @@ void WaitForKey(Kernel& kernel, KvRead read, const mvccpb::KeyValue* kv, int64_t
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_WAIT_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_WAIT_H_

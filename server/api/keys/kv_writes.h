@@ -7,8 +7,8 @@
 // Else 412, with the present ETag if there is one. PUT takes ?lease=ID, as `cairn lease grant` shows it.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_KV_KV_WRITES_H_
-#define CAIRN_SERVER_HTTP_KV_KV_WRITES_H_
+#ifndef CAIRN_SERVER_API_KEYS_KV_WRITES_H_
+#define CAIRN_SERVER_API_KEYS_KV_WRITES_H_
 
 #include "server/api/keys/kv_door.h"
 
@@ -19,4 +19,4 @@ void ServeKvDelete(KvDoor& door, const HttpRequest& request, HttpReply reply);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_KV_KV_WRITES_H_
+#endif  // CAIRN_SERVER_API_KEYS_KV_WRITES_H_

@@ -13,8 +13,8 @@
 // ?exclude=CHECK leaves one out, /readyz/CHECK asks for one alone.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_HEALTH_H_
-#define CAIRN_SERVER_HTTP_HEALTH_H_
+#ifndef CAIRN_SERVER_API_METRICS_HEALTH_H_
+#define CAIRN_SERVER_API_METRICS_HEALTH_H_
 
 #include <cstdint>
 #include <memory>
@@ -37,4 +37,4 @@ void RegisterVersion(HttpRouter& router);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HEALTH_H_
+#endif  // CAIRN_SERVER_API_METRICS_HEALTH_H_

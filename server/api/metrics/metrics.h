@@ -5,8 +5,8 @@
 // Prometheus client has them; "cairn_" for the rest. docs/metrics.md lists them all.
 //
 // Thread safety: the core loop's thread; what reads files runs off it.
-#ifndef CAIRN_SERVER_METRICS_METRICS_H_
-#define CAIRN_SERVER_METRICS_METRICS_H_
+#ifndef CAIRN_SERVER_API_METRICS_METRICS_H_
+#define CAIRN_SERVER_API_METRICS_METRICS_H_
 
 #include <functional>
 #include <memory>
@@ -48,4 +48,4 @@ MetricFamilies CollectMetrics(const MetricsSources& sources, const std::optional
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_METRICS_H_
+#endif  // CAIRN_SERVER_API_METRICS_METRICS_H_

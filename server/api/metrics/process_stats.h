@@ -1,8 +1,8 @@
 // What the operating system knows of this process and of the disk under its data.
 //
 // Thread safety: free functions, from any thread. They read /proc and the file system: not for the core loop.
-#ifndef CAIRN_SERVER_METRICS_PROCESS_STATS_H_
-#define CAIRN_SERVER_METRICS_PROCESS_STATS_H_
+#ifndef CAIRN_SERVER_API_METRICS_PROCESS_STATS_H_
+#define CAIRN_SERVER_API_METRICS_PROCESS_STATS_H_
 
 #include <cstdint>
 #include <optional>
@@ -32,4 +32,4 @@ std::optional<DiskSpace> ReadDiskSpace(const std::string& path);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_METRICS_PROCESS_STATS_H_
+#endif  // CAIRN_SERVER_API_METRICS_PROCESS_STATS_H_

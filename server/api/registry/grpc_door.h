@@ -2,8 +2,8 @@
 // stale reads and watches.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_REGISTRY_GRPC_DOOR_H_
-#define CAIRN_SERVER_REGISTRY_GRPC_DOOR_H_
+#ifndef CAIRN_SERVER_API_REGISTRY_GRPC_DOOR_H_
+#define CAIRN_SERVER_API_REGISTRY_GRPC_DOOR_H_
 
 #include <memory>
 
@@ -19,4 +19,4 @@ void RegisterRegistryDoor(rpc::Server& server, Registry& registry, const std::sh
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_GRPC_DOOR_H_
+#endif  // CAIRN_SERVER_API_REGISTRY_GRPC_DOOR_H_

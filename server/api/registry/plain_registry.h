@@ -14,8 +14,8 @@
 // the header x-cairn-stale-ms.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_REGISTRY_PLAIN_REGISTRY_H_
-#define CAIRN_SERVER_HTTP_REGISTRY_PLAIN_REGISTRY_H_
+#ifndef CAIRN_SERVER_API_REGISTRY_PLAIN_REGISTRY_H_
+#define CAIRN_SERVER_API_REGISTRY_PLAIN_REGISTRY_H_
 
 #include <functional>
 #include <string>
@@ -43,4 +43,4 @@ std::string IdPartOfAddress(std::string_view address);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_REGISTRY_PLAIN_REGISTRY_H_
+#endif  // CAIRN_SERVER_API_REGISTRY_PLAIN_REGISTRY_H_

@@ -12,8 +12,8 @@
 // gets, once it does, what changed meanwhile in one.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_EVENTS_H_
-#define CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_EVENTS_H_
+#ifndef CAIRN_SERVER_API_REGISTRY_REGISTRY_EVENTS_H_
+#define CAIRN_SERVER_API_REGISTRY_REGISTRY_EVENTS_H_
 
 #include "server/services/registry/registry.h"
 #include "server/wire/http/http_router.h"
@@ -25,4 +25,4 @@ HttpHandler RegistryEvents(Registry& registry);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_EVENTS_H_
+#endif  // CAIRN_SERVER_API_REGISTRY_REGISTRY_EVENTS_H_

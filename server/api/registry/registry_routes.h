@@ -7,8 +7,8 @@
 //   GET       watch: server-sent events (registry_events.h)
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_ROUTES_H_
-#define CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_ROUTES_H_
+#ifndef CAIRN_SERVER_API_REGISTRY_REGISTRY_ROUTES_H_
+#define CAIRN_SERVER_API_REGISTRY_REGISTRY_ROUTES_H_
 
 #include <cstddef>
 
@@ -25,4 +25,4 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_REGISTRY_REGISTRY_ROUTES_H_
+#endif  // CAIRN_SERVER_API_REGISTRY_REGISTRY_ROUTES_H_

@@ -2,8 +2,8 @@
 // that send encoded ones. What a service's door has of its own is the list of its methods.
 //
 // Thread safety: the loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_SERVICE_DOOR_H_
-#define CAIRN_SERVER_KERNEL_SERVICE_DOOR_H_
+#ifndef CAIRN_SERVER_API_SHARED_SERVICE_DOOR_H_
+#define CAIRN_SERVER_API_SHARED_SERVICE_DOOR_H_
 
 #include <memory>
 #include <string>
@@ -126,4 +126,4 @@ void AddWatch(rpc::Server& server, Service& service, std::string_view path,
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_SERVICE_DOOR_H_
+#endif  // CAIRN_SERVER_API_SHARED_SERVICE_DOOR_H_

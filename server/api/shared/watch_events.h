@@ -2,8 +2,8 @@
 // A response is written as text when the first watch is sent it, and all that are sent the same share that.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_WATCH_EVENTS_H_
-#define CAIRN_SERVER_HTTP_WATCH_EVENTS_H_
+#ifndef CAIRN_SERVER_API_SHARED_WATCH_EVENTS_H_
+#define CAIRN_SERVER_API_SHARED_WATCH_EVENTS_H_
 
 #include <cstddef>
 #include <functional>
@@ -62,4 +62,4 @@ class WatchEventStream final : public TableWatchSink, public std::enable_shared_
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_WATCH_EVENTS_H_
+#endif  // CAIRN_SERVER_API_SHARED_WATCH_EVENTS_H_

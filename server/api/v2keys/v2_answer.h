@@ -1,8 +1,8 @@
 // Answers of /v2 as etcd gives them.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_V2KEYS_V2_ANSWER_H_
-#define CAIRN_SERVER_V2KEYS_V2_ANSWER_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_ANSWER_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_ANSWER_H_
 
 #include <cstdint>
 #include <string>
@@ -37,4 +37,4 @@ HttpResponse V2Head(Kernel& kernel, int64_t index);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_ANSWER_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_ANSWER_H_

@@ -7,8 +7,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      outlives the routers it was added to and their connections; the kernel outlives it.
-#ifndef CAIRN_SERVER_V2KEYS_V2_DOOR_H_
-#define CAIRN_SERVER_V2KEYS_V2_DOOR_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_DOOR_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_DOOR_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -64,4 +64,4 @@ class V2Door {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_DOOR_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_DOOR_H_

@@ -5,8 +5,8 @@
 // are kept; a member that starts reads them from the store's log of events.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_V2KEYS_V2_EVENTS_H_
-#define CAIRN_SERVER_V2KEYS_V2_EVENTS_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_EVENTS_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_EVENTS_H_
 
 #include <cstdint>
 #include <deque>
@@ -120,4 +120,4 @@ class V2Events final : public SystemListener {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_EVENTS_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_EVENTS_H_

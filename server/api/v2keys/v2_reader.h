@@ -2,8 +2,8 @@
 // this member; who wants it linearizable waits for a barrier first.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_V2KEYS_V2_READER_H_
-#define CAIRN_SERVER_V2KEYS_V2_READER_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_READER_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_READER_H_
 
 #include <cstdint>
 #include <functional>
@@ -59,4 +59,4 @@ class V2Reader {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_READER_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_READER_H_

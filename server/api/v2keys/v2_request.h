@@ -2,8 +2,8 @@
 // counts where both say something.
 //
 // Thread safety: value types, free functions.
-#ifndef CAIRN_SERVER_V2KEYS_V2_REQUEST_H_
-#define CAIRN_SERVER_V2KEYS_V2_REQUEST_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_REQUEST_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_REQUEST_H_
 
 #include <cstdint>
 #include <optional>
@@ -40,4 +40,4 @@ std::string CleanV2Path(std::string_view path);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_REQUEST_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_REQUEST_H_

@@ -1,8 +1,8 @@
 // A directory as v2 shows it, put together from the keys and marks below it.
 //
 // Thread safety: none.
-#ifndef CAIRN_SERVER_V2KEYS_V2_TREE_H_
-#define CAIRN_SERVER_V2KEYS_V2_TREE_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_TREE_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_TREE_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -66,4 +66,4 @@ class V2Tree {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_TREE_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_TREE_H_

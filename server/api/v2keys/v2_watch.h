@@ -3,8 +3,8 @@
 // (V2Events) it is cut off, as etcd does it: it goes on from its last event by waitIndex.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_V2KEYS_V2_WATCH_H_
-#define CAIRN_SERVER_V2KEYS_V2_WATCH_H_
+#ifndef CAIRN_SERVER_API_V2KEYS_V2_WATCH_H_
+#define CAIRN_SERVER_API_V2KEYS_V2_WATCH_H_
 
 #include "server/api/v2keys/v2_events.h"
 #include "server/api/v2keys/v2_request.h"
@@ -18,4 +18,4 @@ void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, Ht
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_V2KEYS_V2_WATCH_H_
+#endif  // CAIRN_SERVER_API_V2KEYS_V2_WATCH_H_

@@ -1,8 +1,8 @@
 // When history is compacted by itself: auto_compactor.h says how.
 //
 // Thread safety: a value type.
-#ifndef CAIRN_SERVER_GUARD_AUTO_COMPACTION_H_
-#define CAIRN_SERVER_GUARD_AUTO_COMPACTION_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTION_H_
+#define CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTION_H_
 
 #include <cstdint>
 
@@ -18,4 +18,4 @@ struct AutoCompaction {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_AUTO_COMPACTION_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTION_H_

@@ -11,8 +11,8 @@
 // etcd.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_GUARD_AUTO_COMPACTOR_H_
-#define CAIRN_SERVER_GUARD_AUTO_COMPACTOR_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTOR_H_
+#define CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTOR_H_
 
 #include <cstdint>
 #include <deque>
@@ -63,4 +63,4 @@ class AutoCompactor {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_AUTO_COMPACTOR_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTOR_H_

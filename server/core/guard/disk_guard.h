@@ -14,8 +14,8 @@
 //
 // Thread safety: the core loop's thread; the volume is asked off it, one call at a time.
 // Ownership:     `volume` is shared with the call that is under way when the guard goes.
-#ifndef CAIRN_SERVER_GUARD_DISK_GUARD_H_
-#define CAIRN_SERVER_GUARD_DISK_GUARD_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_DISK_GUARD_H_
+#define CAIRN_SERVER_CORE_GUARD_DISK_GUARD_H_
 
 #include <cstdint>
 #include <memory>
@@ -71,4 +71,4 @@ class DiskGuard {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_DISK_GUARD_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_DISK_GUARD_H_

@@ -6,8 +6,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime: shorter than the kernel's, which is told of no admission before the guard goes.
-#ifndef CAIRN_SERVER_GUARD_GUARD_H_
-#define CAIRN_SERVER_GUARD_GUARD_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_GUARD_H_
+#define CAIRN_SERVER_CORE_GUARD_GUARD_H_
 
 #include <cstdint>
 #include <memory>
@@ -64,4 +64,4 @@ class Guard final : public Admission {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_GUARD_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_GUARD_H_

@@ -5,8 +5,8 @@
 // in the log, the log is cut (Kernel::CheckLog).
 //
 // Thread safety: the core loop's thread; disk reads happen off it.
-#ifndef CAIRN_SERVER_GUARD_INTEGRITY_SCAN_H_
-#define CAIRN_SERVER_GUARD_INTEGRITY_SCAN_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_INTEGRITY_SCAN_H_
+#define CAIRN_SERVER_CORE_GUARD_INTEGRITY_SCAN_H_
 
 #include <cstdint>
 #include <memory>
@@ -70,4 +70,4 @@ class IntegrityScan {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_INTEGRITY_SCAN_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_INTEGRITY_SCAN_H_

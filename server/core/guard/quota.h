@@ -7,8 +7,8 @@
 // removed; or its live keys and values, where these are more.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_GUARD_QUOTA_H_
-#define CAIRN_SERVER_GUARD_QUOTA_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_QUOTA_H_
+#define CAIRN_SERVER_CORE_GUARD_QUOTA_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -65,4 +65,4 @@ class Quota {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_QUOTA_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_QUOTA_H_

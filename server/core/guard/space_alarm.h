@@ -7,8 +7,8 @@
 // ours, behind which no raise of before can come.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_GUARD_SPACE_ALARM_H_
-#define CAIRN_SERVER_GUARD_SPACE_ALARM_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_SPACE_ALARM_H_
+#define CAIRN_SERVER_CORE_GUARD_SPACE_ALARM_H_
 
 #include <array>
 #include <memory>
@@ -50,4 +50,4 @@ class SpaceAlarm {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_SPACE_ALARM_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_SPACE_ALARM_H_

@@ -1,8 +1,8 @@
 // The file system that the data directory lies on, as the disk guard needs it.
 //
 // Thread safety: one call at a time, from any thread; all may block.
-#ifndef CAIRN_SERVER_GUARD_VOLUME_H_
-#define CAIRN_SERVER_GUARD_VOLUME_H_
+#ifndef CAIRN_SERVER_CORE_GUARD_VOLUME_H_
+#define CAIRN_SERVER_CORE_GUARD_VOLUME_H_
 
 #include <cstdint>
 #include <memory>
@@ -34,4 +34,4 @@ std::unique_ptr<Volume> MakePosixVolume(std::string directory);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_GUARD_VOLUME_H_
+#endif  // CAIRN_SERVER_CORE_GUARD_VOLUME_H_

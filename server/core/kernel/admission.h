@@ -1,8 +1,8 @@
 // Who may refuse a command before it is replicated, at the member that takes it.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_ADMISSION_H_
-#define CAIRN_SERVER_KERNEL_ADMISSION_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_
+#define CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_
 
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
@@ -22,4 +22,4 @@ class Admission {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_ADMISSION_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_

@@ -2,8 +2,8 @@
 // answer is named with its reason, and the others' parts are answered all the same.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_ASK_MEMBERS_H_
-#define CAIRN_SERVER_KERNEL_ASK_MEMBERS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_ASK_MEMBERS_H_
+#define CAIRN_SERVER_CORE_KERNEL_ASK_MEMBERS_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -53,4 +53,4 @@ void PutTogether(const MemberAnswers& answers, Items* (Response::*items)(), int 
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_ASK_MEMBERS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_ASK_MEMBERS_H_

@@ -1,8 +1,8 @@
 // Errors of the kernel and the store as clients of cairn's own APIs are told them.
 //
 // Thread safety: a pure function.
-#ifndef CAIRN_SERVER_KERNEL_CLIENT_STATUS_H_
-#define CAIRN_SERVER_KERNEL_CLIENT_STATUS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_CLIENT_STATUS_H_
+#define CAIRN_SERVER_CORE_KERNEL_CLIENT_STATUS_H_
 
 #include "absl/status/status.h"
 #include "proto/errors.h"
@@ -14,4 +14,4 @@ absl::Status StatusOf(ClientError error);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_CLIENT_STATUS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_CLIENT_STATUS_H_

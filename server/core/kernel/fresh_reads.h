@@ -7,8 +7,8 @@
 //   both          not before min_revision
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_FRESH_READS_H_
-#define CAIRN_SERVER_KERNEL_FRESH_READS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_FRESH_READS_H_
+#define CAIRN_SERVER_CORE_KERNEL_FRESH_READS_H_
 
 #include <cstdint>
 #include <map>
@@ -93,4 +93,4 @@ class FreshReads {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_FRESH_READS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_FRESH_READS_H_

@@ -1,6 +1,6 @@
 // What a member knows of the integrity of the cluster's data: how its state compares with the others'.
-#ifndef CAIRN_SERVER_KERNEL_INTEGRITY_STATUS_H_
-#define CAIRN_SERVER_KERNEL_INTEGRITY_STATUS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_INTEGRITY_STATUS_H_
+#define CAIRN_SERVER_CORE_KERNEL_INTEGRITY_STATUS_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -57,4 +57,4 @@ struct IntegrityStatus {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_INTEGRITY_STATUS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_INTEGRITY_STATUS_H_

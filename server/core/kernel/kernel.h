@@ -2,8 +2,8 @@
 //
 // Thread safety: all calls and all callbacks on the core loop's thread.
 // Every callback is called exactly once, also when the member stops (kStopped) or the time limit passes.
-#ifndef CAIRN_SERVER_KERNEL_KERNEL_H_
-#define CAIRN_SERVER_KERNEL_KERNEL_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_KERNEL_H_
+#define CAIRN_SERVER_CORE_KERNEL_KERNEL_H_
 
 #include <cstdint>
 #include <functional>
@@ -147,4 +147,4 @@ class Kernel {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_KERNEL_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_KERNEL_H_

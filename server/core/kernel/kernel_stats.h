@@ -1,7 +1,7 @@
 // What the kernel has counted since it began, and how long its queues are: for metrics. Plain numbers, so
 // that counting costs nothing worth the name.
-#ifndef CAIRN_SERVER_KERNEL_KERNEL_STATS_H_
-#define CAIRN_SERVER_KERNEL_KERNEL_STATS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_KERNEL_STATS_H_
+#define CAIRN_SERVER_CORE_KERNEL_KERNEL_STATS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -48,4 +48,4 @@ struct KernelStats {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_KERNEL_STATS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_KERNEL_STATS_H_

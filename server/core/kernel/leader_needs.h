@@ -2,8 +2,8 @@
 // timeouts, they are ended, so that their clients go to another.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_LEADER_NEEDS_H_
-#define CAIRN_SERVER_KERNEL_LEADER_NEEDS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_LEADER_NEEDS_H_
+#define CAIRN_SERVER_CORE_KERNEL_LEADER_NEEDS_H_
 
 #include <cstdint>
 #include <functional>
@@ -56,4 +56,4 @@ class LeaderNeeds {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_LEADER_NEEDS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_LEADER_NEEDS_H_

@@ -2,8 +2,8 @@
 // it, for example. Answered from memory; a question or an answer that gets lost is not sent again.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_MEMBER_QUERIES_H_
-#define CAIRN_SERVER_KERNEL_MEMBER_QUERIES_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_MEMBER_QUERIES_H_
+#define CAIRN_SERVER_CORE_KERNEL_MEMBER_QUERIES_H_
 
 #include <cstdint>
 #include <functional>
@@ -42,4 +42,4 @@ class MemberQueries {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_MEMBER_QUERIES_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_MEMBER_QUERIES_H_

@@ -1,8 +1,8 @@
 // Changes of members as callers ask for them: addresses checked, ids chosen, before the kernel is asked.
 //
 // Thread safety: free functions; the kernel's are for the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_MEMBER_REQUESTS_H_
-#define CAIRN_SERVER_KERNEL_MEMBER_REQUESTS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_MEMBER_REQUESTS_H_
+#define CAIRN_SERVER_CORE_KERNEL_MEMBER_REQUESTS_H_
 
 #include <optional>
 #include <string>
@@ -28,4 +28,4 @@ std::optional<MemberInfo> FindMember(const Kernel& kernel, raft::NodeId id);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_MEMBER_REQUESTS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_MEMBER_REQUESTS_H_

@@ -2,8 +2,8 @@
 // them soon after the member has lost its leader, while it has none, and once it has one again.
 //
 // Thread safety: none; belongs to the watches' loop.
-#ifndef CAIRN_SERVER_KERNEL_PROGRESS_TURNS_H_
-#define CAIRN_SERVER_KERNEL_PROGRESS_TURNS_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_PROGRESS_TURNS_H_
+#define CAIRN_SERVER_CORE_KERNEL_PROGRESS_TURNS_H_
 
 #include <cstdint>
 #include <utility>
@@ -40,4 +40,4 @@ class ProgressTurns {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_PROGRESS_TURNS_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_PROGRESS_TURNS_H_

@@ -1,8 +1,8 @@
 // Whether a service on this member answers, and what its callers are told if it does not.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_SERVING_H_
-#define CAIRN_SERVER_KERNEL_SERVING_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_SERVING_H_
+#define CAIRN_SERVER_CORE_KERNEL_SERVING_H_
 
 #include <string>
 #include <string_view>
@@ -38,4 +38,4 @@ class Serving {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_SERVING_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_SERVING_H_

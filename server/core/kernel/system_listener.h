@@ -3,8 +3,8 @@
 //
 // Thread safety: called on the core loop's thread. Must not propose from within these calls, nor add or
 // remove listeners.
-#ifndef CAIRN_SERVER_KERNEL_SYSTEM_LISTENER_H_
-#define CAIRN_SERVER_KERNEL_SYSTEM_LISTENER_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_SYSTEM_LISTENER_H_
+#define CAIRN_SERVER_CORE_KERNEL_SYSTEM_LISTENER_H_
 
 #include <span>
 #include <string_view>
@@ -33,4 +33,4 @@ class SystemListener {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_SYSTEM_LISTENER_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_SYSTEM_LISTENER_H_

@@ -3,8 +3,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      kernel and owner outlive it.
-#ifndef CAIRN_SERVER_KERNEL_TABLE_FEED_H_
-#define CAIRN_SERVER_KERNEL_TABLE_FEED_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_TABLE_FEED_H_
+#define CAIRN_SERVER_CORE_KERNEL_TABLE_FEED_H_
 
 #include <cstdint>
 #include <memory>
@@ -74,4 +74,4 @@ class TableFeed final : private SystemListener {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_TABLE_FEED_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_TABLE_FEED_H_

@@ -2,8 +2,8 @@
 // serialized, and one is shared by all watches that are sent the same.
 //
 // Thread safety: all calls on the core loop's thread.
-#ifndef CAIRN_SERVER_KERNEL_TABLE_WATCH_H_
-#define CAIRN_SERVER_KERNEL_TABLE_WATCH_H_
+#ifndef CAIRN_SERVER_CORE_KERNEL_TABLE_WATCH_H_
+#define CAIRN_SERVER_CORE_KERNEL_TABLE_WATCH_H_
 
 #include <memory>
 #include <string>
@@ -32,4 +32,4 @@ class TableWatchSink {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_KERNEL_TABLE_WATCH_H_
+#endif  // CAIRN_SERVER_CORE_KERNEL_TABLE_WATCH_H_

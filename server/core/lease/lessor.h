@@ -22,8 +22,8 @@
 //
 // Thread safety: core loop only. Deterministic: same calls, same answers; Loop is used for Now() alone.
 // Survives a crash: nothing; a new leader starts from the store's leases.
-#ifndef CAIRN_SERVER_LEASE_LESSOR_H_
-#define CAIRN_SERVER_LEASE_LESSOR_H_
+#ifndef CAIRN_SERVER_CORE_LEASE_LESSOR_H_
+#define CAIRN_SERVER_CORE_LEASE_LESSOR_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -162,4 +162,4 @@ class Lessor {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_LEASE_LESSOR_H_
+#endif  // CAIRN_SERVER_CORE_LEASE_LESSOR_H_

@@ -16,8 +16,8 @@
 //
 // Thread safety: none; belongs to the core loop. Deterministic.
 // Survives a crash: nothing; a member that starts again asks anew.
-#ifndef CAIRN_SERVER_NODE_FOUNDING_H_
-#define CAIRN_SERVER_NODE_FOUNDING_H_
+#ifndef CAIRN_SERVER_CORE_NODE_FOUNDING_H_
+#define CAIRN_SERVER_CORE_NODE_FOUNDING_H_
 
 #include <cstdint>
 #include <map>
@@ -78,4 +78,4 @@ raft::Payload MakeFirstEntry(uint64_t cluster_id, const std::vector<MemberInfo>&
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_FOUNDING_H_
+#endif  // CAIRN_SERVER_CORE_NODE_FOUNDING_H_

@@ -4,8 +4,8 @@
 // that got lost with a connection or a leader is simply sent once more, until its time limit.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_NODE_LEASE_DESK_H_
-#define CAIRN_SERVER_NODE_LEASE_DESK_H_
+#ifndef CAIRN_SERVER_CORE_NODE_LEASE_DESK_H_
+#define CAIRN_SERVER_CORE_NODE_LEASE_DESK_H_
 
 #include <cstdint>
 #include <map>
@@ -66,4 +66,4 @@ class LeaseDesk {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_LEASE_DESK_H_
+#endif  // CAIRN_SERVER_CORE_NODE_LEASE_DESK_H_

@@ -2,8 +2,8 @@
 // (docs/architecture.md), and never what somebody here still needs.
 //
 // Thread safety: none; a value type with rules.
-#ifndef CAIRN_SERVER_NODE_LOG_CUTTER_H_
-#define CAIRN_SERVER_NODE_LOG_CUTTER_H_
+#ifndef CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_
+#define CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_
 
 #include <cstdint>
 #include <optional>
@@ -48,4 +48,4 @@ class LogCutter {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_LOG_CUTTER_H_
+#endif  // CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_

@@ -6,8 +6,8 @@
 //
 // Thread safety: none; belongs to the core loop.
 // Invariants:    every `done` is called exactly once.
-#ifndef CAIRN_SERVER_NODE_MEMBER_CHANGES_H_
-#define CAIRN_SERVER_NODE_MEMBER_CHANGES_H_
+#ifndef CAIRN_SERVER_CORE_NODE_MEMBER_CHANGES_H_
+#define CAIRN_SERVER_CORE_NODE_MEMBER_CHANGES_H_
 
 #include <cstdint>
 #include <functional>
@@ -79,4 +79,4 @@ class MemberChanges {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_MEMBER_CHANGES_H_
+#endif  // CAIRN_SERVER_CORE_NODE_MEMBER_CHANGES_H_

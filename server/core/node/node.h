@@ -11,8 +11,8 @@
 // Thread safety: none; everything on the core loop. Deterministic given its ports.
 // Survives a crash: nothing of its own; LogStore and StateEngine hold it all. Nothing is answered before a
 //                quorum has it on disk, nothing is applied before this member has it on disk.
-#ifndef CAIRN_SERVER_NODE_NODE_H_
-#define CAIRN_SERVER_NODE_NODE_H_
+#ifndef CAIRN_SERVER_CORE_NODE_NODE_H_
+#define CAIRN_SERVER_CORE_NODE_NODE_H_
 
 #include <deque>
 #include <map>
@@ -485,4 +485,4 @@ class Node final : public Kernel,
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_NODE_H_
+#endif  // CAIRN_SERVER_CORE_NODE_NODE_H_

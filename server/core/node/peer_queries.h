@@ -1,8 +1,8 @@
 // The questions of this member that other members have not answered yet, and the handlers of theirs.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_NODE_PEER_QUERIES_H_
-#define CAIRN_SERVER_NODE_PEER_QUERIES_H_
+#ifndef CAIRN_SERVER_CORE_NODE_PEER_QUERIES_H_
+#define CAIRN_SERVER_CORE_NODE_PEER_QUERIES_H_
 
 #include <cstdint>
 #include <functional>
@@ -52,4 +52,4 @@ class PeerQueries final : public MemberQueries {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_PEER_QUERIES_H_
+#endif  // CAIRN_SERVER_CORE_NODE_PEER_QUERIES_H_

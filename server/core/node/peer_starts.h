@@ -17,8 +17,8 @@
 //
 // Thread safety: none; belongs to the core loop. Deterministic.
 // Survives a crash: what the table of members has of it (internal.MemberSeen).
-#ifndef CAIRN_SERVER_NODE_PEER_STARTS_H_
-#define CAIRN_SERVER_NODE_PEER_STARTS_H_
+#ifndef CAIRN_SERVER_CORE_NODE_PEER_STARTS_H_
+#define CAIRN_SERVER_CORE_NODE_PEER_STARTS_H_
 
 #include <cstdint>
 #include <map>
@@ -86,4 +86,4 @@ class PeerStarts {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_PEER_STARTS_H_
+#endif  // CAIRN_SERVER_CORE_NODE_PEER_STARTS_H_

@@ -6,8 +6,8 @@
 // Thread safety: none; belongs to the core loop.
 // Invariants:    every `done` is called exactly once, here or by who took it. A command that was answered
 //                before it was sent is never sent. Time limits run out in the order of arrival.
-#ifndef CAIRN_SERVER_NODE_PROPOSALS_H_
-#define CAIRN_SERVER_NODE_PROPOSALS_H_
+#ifndef CAIRN_SERVER_CORE_NODE_PROPOSALS_H_
+#define CAIRN_SERVER_CORE_NODE_PROPOSALS_H_
 
 #include <cstdint>
 #include <deque>
@@ -107,4 +107,4 @@ class Proposals {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_PROPOSALS_H_
+#endif  // CAIRN_SERVER_CORE_NODE_PROPOSALS_H_

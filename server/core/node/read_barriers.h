@@ -5,8 +5,8 @@
 // Thread safety: none; belongs to the core loop.
 // Invariants:    one round under way at most; a round that failed or got lost is begun anew under a new id;
 //                every `done` is called exactly once.
-#ifndef CAIRN_SERVER_NODE_READ_BARRIERS_H_
-#define CAIRN_SERVER_NODE_READ_BARRIERS_H_
+#ifndef CAIRN_SERVER_CORE_NODE_READ_BARRIERS_H_
+#define CAIRN_SERVER_CORE_NODE_READ_BARRIERS_H_
 
 #include <cstdint>
 #include <deque>
@@ -91,4 +91,4 @@ class ReadBarriers {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_READ_BARRIERS_H_
+#endif  // CAIRN_SERVER_CORE_NODE_READ_BARRIERS_H_

@@ -1,8 +1,8 @@
 // Runs reads of the store in slices, so that long ones do not hold the core loop, however many there are.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_NODE_READ_RUNNER_H_
-#define CAIRN_SERVER_NODE_READ_RUNNER_H_
+#ifndef CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_
+#define CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_
 
 #include <deque>
 #include <functional>
@@ -80,4 +80,4 @@ class ReadRunner {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_READ_RUNNER_H_
+#endif  // CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_

@@ -9,8 +9,8 @@
 //   removed          in no list any more
 //
 // Thread safety: free functions without state. Deterministic.
-#ifndef CAIRN_SERVER_NODE_RECONCILE_H_
-#define CAIRN_SERVER_NODE_RECONCILE_H_
+#ifndef CAIRN_SERVER_CORE_NODE_RECONCILE_H_
+#define CAIRN_SERVER_CORE_NODE_RECONCILE_H_
 
 #include <cstdint>
 #include <map>
@@ -48,4 +48,4 @@ ClientError CheckReachable(const ClusterView& view, const internal::MemberChange
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_RECONCILE_H_
+#endif  // CAIRN_SERVER_CORE_NODE_RECONCILE_H_

@@ -10,8 +10,8 @@
 // Thread safety: none; belongs to the core loop. Messages are not trusted: what was not asked for is ignored,
 // and what arrives is believed only once its checksum is right.
 // Survives a crash: as storage::StateKeeper says; nothing of its own.
-#ifndef CAIRN_SERVER_NODE_SNAPSHOT_RECEIVER_H_
-#define CAIRN_SERVER_NODE_SNAPSHOT_RECEIVER_H_
+#ifndef CAIRN_SERVER_CORE_NODE_SNAPSHOT_RECEIVER_H_
+#define CAIRN_SERVER_CORE_NODE_SNAPSHOT_RECEIVER_H_
 
 #include <cstdint>
 #include <deque>
@@ -160,4 +160,4 @@ class SnapshotReceiver {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_SNAPSHOT_RECEIVER_H_
+#endif  // CAIRN_SERVER_CORE_NODE_SNAPSHOT_RECEIVER_H_

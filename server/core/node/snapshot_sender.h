@@ -7,8 +7,8 @@
 // byte rate over all receivers, so that neither the disk nor the network is taken from the writes.
 //
 // Thread safety: none; belongs to the core loop. Messages are not trusted.
-#ifndef CAIRN_SERVER_NODE_SNAPSHOT_SENDER_H_
-#define CAIRN_SERVER_NODE_SNAPSHOT_SENDER_H_
+#ifndef CAIRN_SERVER_CORE_NODE_SNAPSHOT_SENDER_H_
+#define CAIRN_SERVER_CORE_NODE_SNAPSHOT_SENDER_H_
 
 #include <cstdint>
 #include <deque>
@@ -138,4 +138,4 @@ class SnapshotSender {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_SNAPSHOT_SENDER_H_
+#endif  // CAIRN_SERVER_CORE_NODE_SNAPSHOT_SENDER_H_

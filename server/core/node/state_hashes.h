@@ -19,8 +19,8 @@
 //
 // Thread safety: none; a value type with rules. Deterministic.
 // Invariants:    bounded: kKept indexes of each voter, kRecalled of this member.
-#ifndef CAIRN_SERVER_NODE_STATE_HASHES_H_
-#define CAIRN_SERVER_NODE_STATE_HASHES_H_
+#ifndef CAIRN_SERVER_CORE_NODE_STATE_HASHES_H_
+#define CAIRN_SERVER_CORE_NODE_STATE_HASHES_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -148,4 +148,4 @@ class StateHashes {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_STATE_HASHES_H_
+#endif  // CAIRN_SERVER_CORE_NODE_STATE_HASHES_H_

@@ -2,8 +2,8 @@
 // committed when the member asked after having found it; a change of leader, or the loss of it, ends that.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_NODE_STATE_LAG_H_
-#define CAIRN_SERVER_NODE_STATE_LAG_H_
+#ifndef CAIRN_SERVER_CORE_NODE_STATE_LAG_H_
+#define CAIRN_SERVER_CORE_NODE_STATE_LAG_H_
 
 #include <algorithm>
 #include <optional>
@@ -64,4 +64,4 @@ class StateLag {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_NODE_STATE_LAG_H_
+#endif  // CAIRN_SERVER_CORE_NODE_STATE_LAG_H_

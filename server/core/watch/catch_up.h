@@ -3,8 +3,8 @@
 // the events.
 //
 // Thread safety: none; belongs to the watch hub. Its own turns are posted to the loop.
-#ifndef CAIRN_SERVER_WATCH_CATCH_UP_H_
-#define CAIRN_SERVER_WATCH_CATCH_UP_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_CATCH_UP_H_
+#define CAIRN_SERVER_CORE_WATCH_CATCH_UP_H_
 
 #include <cstdint>
 #include <functional>
@@ -91,4 +91,4 @@ class CatchUp {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_CATCH_UP_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_CATCH_UP_H_

@@ -4,8 +4,8 @@
 //   Begin(header) ─▶ Match(revision)… ─▶ Deliver(watcher)… ─▶ End()
 //
 // Thread safety: none; belongs to the watch hub. One round at a time; between rounds it keeps only memory.
-#ifndef CAIRN_SERVER_WATCH_DELIVERY_ROUND_H_
-#define CAIRN_SERVER_WATCH_DELIVERY_ROUND_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_DELIVERY_ROUND_H_
+#define CAIRN_SERVER_CORE_WATCH_DELIVERY_ROUND_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -71,4 +71,4 @@ WatchHead HeadOf(const WatchHead& header, int64_t id);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_DELIVERY_ROUND_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_DELIVERY_ROUND_H_

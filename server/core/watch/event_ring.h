@@ -1,8 +1,8 @@
 // The recent past in memory: the last revisions with their events, without a gap, up to a number of bytes.
 //
 // Thread safety: none; belongs to the watch hub. References into it stay valid until Trim or Reset.
-#ifndef CAIRN_SERVER_WATCH_EVENT_RING_H_
-#define CAIRN_SERVER_WATCH_EVENT_RING_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_EVENT_RING_H_
+#define CAIRN_SERVER_CORE_WATCH_EVENT_RING_H_
 
 #include <cstddef>
 #include <deque>
@@ -57,4 +57,4 @@ class EventRing {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_EVENT_RING_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_EVENT_RING_H_

@@ -2,8 +2,8 @@
 // them.
 //
 // Thread safety: none; belongs to the watch hub.
-#ifndef CAIRN_SERVER_WATCH_GROUP_DELIVERY_H_
-#define CAIRN_SERVER_WATCH_GROUP_DELIVERY_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_GROUP_DELIVERY_H_
+#define CAIRN_SERVER_CORE_WATCH_GROUP_DELIVERY_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -58,4 +58,4 @@ struct GroupDelivery {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_GROUP_DELIVERY_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_GROUP_DELIVERY_H_

@@ -13,8 +13,8 @@
 //
 // Deterministic: no thread, no clock but the Loop's, no iteration over unordered containers.
 // Thread safety: none; lives on the core loop.
-#ifndef CAIRN_SERVER_WATCH_WATCH_HUB_H_
-#define CAIRN_SERVER_WATCH_WATCH_HUB_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_WATCH_HUB_H_
+#define CAIRN_SERVER_CORE_WATCH_WATCH_HUB_H_
 
 #include <cstdint>
 #include <functional>
@@ -113,4 +113,4 @@ class WatchHub {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_WATCH_HUB_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_WATCH_HUB_H_

@@ -3,8 +3,8 @@
 // intervals, so the cost of an event does not depend on the watchers that it does not concern.
 //
 // Thread safety: none; belongs to the watch hub.
-#ifndef CAIRN_SERVER_WATCH_WATCH_INDEX_H_
-#define CAIRN_SERVER_WATCH_WATCH_INDEX_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_WATCH_INDEX_H_
+#define CAIRN_SERVER_CORE_WATCH_WATCH_INDEX_H_
 
 #include <cstdint>
 #include <memory>
@@ -83,4 +83,4 @@ class WatchIndex {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_WATCH_INDEX_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_WATCH_INDEX_H_

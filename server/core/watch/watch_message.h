@@ -2,8 +2,8 @@
 // the same events. head + tail, one after the other, is one serialized etcdserverpb.WatchResponse.
 //
 // Thread safety: value types; the tail is immutable and may be shared between threads.
-#ifndef CAIRN_SERVER_WATCH_WATCH_MESSAGE_H_
-#define CAIRN_SERVER_WATCH_WATCH_MESSAGE_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_WATCH_MESSAGE_H_
+#define CAIRN_SERVER_CORE_WATCH_WATCH_MESSAGE_H_
 
 #include <array>
 #include <cstdint>
@@ -53,4 +53,4 @@ size_t EventFieldBytes(std::string_view event, const std::string* prev_kv);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_WATCH_MESSAGE_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_WATCH_MESSAGE_H_

@@ -1,8 +1,8 @@
 // What the parts of the watch hub share: a watcher, the stream it belongs to, and how far the hub is.
 //
 // Thread safety: none; belongs to the watch hub.
-#ifndef CAIRN_SERVER_WATCH_WATCHER_H_
-#define CAIRN_SERVER_WATCH_WATCHER_H_
+#ifndef CAIRN_SERVER_CORE_WATCH_WATCHER_H_
+#define CAIRN_SERVER_CORE_WATCH_WATCHER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -74,4 +74,4 @@ inline void Unlink(Watcher*& head, Watcher* watcher) {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WATCH_WATCHER_H_
+#endif  // CAIRN_SERVER_CORE_WATCH_WATCHER_H_

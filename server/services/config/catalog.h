@@ -2,8 +2,8 @@
 // rollouts. And which releases make up what a client is to have.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_CATALOG_H_
-#define CAIRN_SERVER_CONFIG_CATALOG_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_CATALOG_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_CATALOG_H_
 
 #include <cstdint>
 #include <map>
@@ -106,4 +106,4 @@ class ConfigCatalog {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_CATALOG_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_CATALOG_H_

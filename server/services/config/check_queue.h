@@ -3,8 +3,8 @@
 // than one of the threads that reads of the disk need too.
 //
 // Thread safety: the core loop's thread; checks run on another.
-#ifndef CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_
-#define CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_CHECK_QUEUE_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_CHECK_QUEUE_H_
 
 #include <deque>
 #include <memory>
@@ -48,4 +48,4 @@ class CheckQueue {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_CHECK_QUEUE_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_CHECK_QUEUE_H_

@@ -4,8 +4,8 @@
 // Thread safety: all calls and all callbacks on the core loop's thread.
 // Every callback is called exactly once, also when the member stops. Errors are statuses with the text that a
 // client is to see.
-#ifndef CAIRN_SERVER_CONFIG_CONFIG_H_
-#define CAIRN_SERVER_CONFIG_CONFIG_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
 
 #include <memory>
 #include <string>
@@ -68,4 +68,4 @@ class Config {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_CONFIG_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_

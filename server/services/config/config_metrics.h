@@ -1,6 +1,6 @@
 // Dynamic configuration in /metrics. docs/configuration.md lists the series.
-#ifndef CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_
-#define CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_CONFIG_METRICS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_CONFIG_METRICS_H_
 
 #include "server/services/config/config_service.h"
 #include "server/telemetry/families.h"
@@ -11,4 +11,4 @@ void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_CONFIG_METRICS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_CONFIG_METRICS_H_

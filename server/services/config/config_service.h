@@ -8,8 +8,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      kernel, queries and what callers gave outlive it. Stop() before the kernel stops.
-#ifndef CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_
-#define CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_CONFIG_SERVICE_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_CONFIG_SERVICE_H_
 
 #include <cstdint>
 #include <deque>
@@ -187,4 +187,4 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_CONFIG_SERVICE_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_CONFIG_SERVICE_H_

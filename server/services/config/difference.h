@@ -1,8 +1,8 @@
 // Releases and drafts side by side, before they become messages.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_CONFIG_DIFFERENCE_H_
-#define CAIRN_SERVER_CONFIG_DIFFERENCE_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_DIFFERENCE_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_DIFFERENCE_H_
 
 #include <map>
 #include <string>
@@ -36,4 +36,4 @@ std::string SummaryOf(const cairn::v1::ConfigDiff& diff);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_DIFFERENCE_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_DIFFERENCE_H_

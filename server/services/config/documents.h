@@ -1,8 +1,8 @@
 // Items' values as documents.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_CONFIG_DOCUMENTS_H_
-#define CAIRN_SERVER_CONFIG_DOCUMENTS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_DOCUMENTS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_DOCUMENTS_H_
 
 #include <cstddef>
 #include <string_view>
@@ -23,4 +23,4 @@ absl::StatusOr<nlohmann::json> ParseDocument(cairn::v1::ConfigFormat format, std
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_DOCUMENTS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_DOCUMENTS_H_

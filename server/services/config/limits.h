@@ -1,7 +1,7 @@
 // The limits of dynamic configuration at its doors; those of the rules: storage/tables/config/limits.h.
 // docs/configuration.md lists them for users: change both.
-#ifndef CAIRN_SERVER_CONFIG_LIMITS_H_
-#define CAIRN_SERVER_CONFIG_LIMITS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_LIMITS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_LIMITS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -80,4 +80,4 @@ inline constexpr absl::Duration kProgressInterval = absl::Seconds(60);
 
 }  // namespace cairn::server::config_limits
 
-#endif  // CAIRN_SERVER_CONFIG_LIMITS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_LIMITS_H_

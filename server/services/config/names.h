@@ -2,8 +2,8 @@
 // and what would be taken.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_CONFIG_NAMES_H_
-#define CAIRN_SERVER_CONFIG_NAMES_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_NAMES_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_NAMES_H_
 
 #include <string>
 #include <string_view>
@@ -34,4 +34,4 @@ void NormalizeItems(cairn::v1::ConfigEdit* edit);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_NAMES_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_NAMES_H_

@@ -4,8 +4,8 @@
 // A read of what is not in the store's memory waits for the disk: once for each part and member, mostly.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_RELEASES_H_
-#define CAIRN_SERVER_CONFIG_RELEASES_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_RELEASES_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_RELEASES_H_
 
 #include <cstdint>
 #include <map>
@@ -68,4 +68,4 @@ class Releases {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_RELEASES_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_RELEASES_H_

@@ -14,8 +14,8 @@
 // names the step that was judged.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_ROLLOUT_DESK_H_
-#define CAIRN_SERVER_CONFIG_ROLLOUT_DESK_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_DESK_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_DESK_H_
 
 #include <cstdint>
 #include <functional>
@@ -103,4 +103,4 @@ class RolloutDesk {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_ROLLOUT_DESK_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_DESK_H_

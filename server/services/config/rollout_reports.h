@@ -3,8 +3,8 @@
 // whoever watches over it.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_ROLLOUT_REPORTS_H_
-#define CAIRN_SERVER_CONFIG_ROLLOUT_REPORTS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_REPORTS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_REPORTS_H_
 
 #include <cstdint>
 #include <map>
@@ -96,4 +96,4 @@ class RolloutCount {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_ROLLOUT_REPORTS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_REPORTS_H_

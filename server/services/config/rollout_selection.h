@@ -2,8 +2,8 @@
 // on the address of its connection, and on hashes of both with the rollout's id.
 //
 // Thread safety: immutable after construction.
-#ifndef CAIRN_SERVER_CONFIG_ROLLOUT_SELECTION_H_
-#define CAIRN_SERVER_CONFIG_ROLLOUT_SELECTION_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_SELECTION_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_SELECTION_H_
 
 #include <cstdint>
 #include <map>
@@ -51,4 +51,4 @@ class RolloutSelection {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_ROLLOUT_SELECTION_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_ROLLOUT_SELECTION_H_

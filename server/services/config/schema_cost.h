@@ -1,8 +1,8 @@
 // What a JSON Schema may cost, found out before anything is checked against it.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_CONFIG_SCHEMA_COST_H_
-#define CAIRN_SERVER_CONFIG_SCHEMA_COST_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_COST_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_COST_H_
 
 #include <cstdint>
 #include <map>
@@ -32,4 +32,4 @@ absl::StatusOr<SchemaCost> CostOf(const nlohmann::json& schema);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_SCHEMA_COST_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_COST_H_

@@ -3,8 +3,8 @@
 // stands in the catalog.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_SWEEPER_H_
-#define CAIRN_SERVER_CONFIG_SWEEPER_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SWEEPER_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SWEEPER_H_
 
 #include <functional>
 #include <memory>
@@ -40,4 +40,4 @@ class Sweeper {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_SWEEPER_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SWEEPER_H_

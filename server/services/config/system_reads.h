@@ -1,8 +1,8 @@
 // Reads of records of the system space that nobody keeps in memory. What is cold is read off the loop.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_SYSTEM_READS_H_
-#define CAIRN_SERVER_CONFIG_SYSTEM_READS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SYSTEM_READS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SYSTEM_READS_H_
 
 #include <cstdint>
 #include <map>
@@ -40,4 +40,4 @@ class SystemReads {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_SYSTEM_READS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SYSTEM_READS_H_

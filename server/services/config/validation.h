@@ -6,8 +6,8 @@
 // refused where it would look at a document's values more than 2,000,000 times.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_CONFIG_VALIDATION_H_
-#define CAIRN_SERVER_CONFIG_VALIDATION_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_VALIDATION_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_VALIDATION_H_
 
 #include <string_view>
 #include <vector>
@@ -35,4 +35,4 @@ absl::Status CheckAgainstSchema(std::string_view schema,
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_VALIDATION_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_VALIDATION_H_

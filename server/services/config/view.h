@@ -2,8 +2,8 @@
 // once for all who are sent it.
 //
 // Thread safety: immutable but for what is encoded when it is first asked for; the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_VIEW_H_
-#define CAIRN_SERVER_CONFIG_VIEW_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_VIEW_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_VIEW_H_
 
 #include <cstdint>
 #include <functional>
@@ -83,4 +83,4 @@ class ConfigViews {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_VIEW_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_VIEW_H_

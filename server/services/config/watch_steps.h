@@ -2,8 +2,8 @@
 // Encoded once, and its bytes shared by all who go the same way.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_CONFIG_WATCH_STEPS_H_
-#define CAIRN_SERVER_CONFIG_WATCH_STEPS_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_WATCH_STEPS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_WATCH_STEPS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -58,4 +58,4 @@ class ConfigWatchSteps {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_WATCH_STEPS_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_WATCH_STEPS_H_

@@ -14,8 +14,8 @@
 // revisions never go back.
 //
 // Thread safety: none; the core loop's thread. Sinks may end watches, also their own, from within OnResponse.
-#ifndef CAIRN_SERVER_CONFIG_WATCHES_H_
-#define CAIRN_SERVER_CONFIG_WATCHES_H_
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_WATCHES_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_WATCHES_H_
 
 #include <cstdint>
 #include <deque>
@@ -147,4 +147,4 @@ class ConfigWatches {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CONFIG_WATCHES_H_
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_WATCHES_H_

@@ -8,8 +8,8 @@
 // apart: hundreds of machines that are gone hold up nobody else.
 //
 // Thread safety: the core loop's thread. Destroyed after the loop has stopped, or on its thread.
-#ifndef CAIRN_SERVER_HEALTH_ASIO_PROBER_H_
-#define CAIRN_SERVER_HEALTH_ASIO_PROBER_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_ASIO_PROBER_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_ASIO_PROBER_H_
 
 #include <chrono>
 #include <cstddef>
@@ -77,4 +77,4 @@ class AsioProber final : public Prober {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_ASIO_PROBER_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_ASIO_PROBER_H_

@@ -8,8 +8,8 @@
 //
 // Thread safety: safe; asked with registrations by the core loop, and by the prober's thread before it
 // connects.
-#ifndef CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_
-#define CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_CHECK_TARGETS_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_CHECK_TARGETS_H_
 
 #include <cstdint>
 #include <functional>
@@ -58,4 +58,4 @@ class CheckTargets {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_CHECK_TARGETS_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_CHECK_TARGETS_H_

@@ -2,8 +2,8 @@
 //
 // Thread safety: none.
 // Invariants:    keeps a few hundred bytes of what the server sends, whatever it sends.
-#ifndef CAIRN_SERVER_HEALTH_GRPC_EXCHANGE_H_
-#define CAIRN_SERVER_HEALTH_GRPC_EXCHANGE_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_GRPC_EXCHANGE_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_GRPC_EXCHANGE_H_
 
 #include <cstdint>
 #include <memory>
@@ -50,4 +50,4 @@ class GrpcExchange {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_GRPC_EXCHANGE_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_GRPC_EXCHANGE_H_

@@ -3,8 +3,8 @@
 // hashes highest with its name, so that only the instances of one that leaves or comes move.
 //
 // Thread safety: none; PlanKeeper belongs to the core loop.
-#ifndef CAIRN_SERVER_HEALTH_HEALTH_PLAN_H_
-#define CAIRN_SERVER_HEALTH_HEALTH_PLAN_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_HEALTH_PLAN_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_HEALTH_PLAN_H_
 
 #include <cstdint>
 #include <map>
@@ -52,4 +52,4 @@ class PlanKeeper {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_HEALTH_PLAN_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_HEALTH_PLAN_H_

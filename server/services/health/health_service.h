@@ -9,8 +9,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      kernel, registry, targets, prober and random outlive it. Stop() before the kernel stops.
-#ifndef CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_
-#define CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_HEALTH_SERVICE_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_HEALTH_SERVICE_H_
 
 #include <cstdint>
 #include <map>
@@ -148,4 +148,4 @@ class HealthService final : private RegistryService::Observer, private SystemLis
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_HEALTH_SERVICE_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_HEALTH_SERVICE_H_

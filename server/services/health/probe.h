@@ -1,8 +1,8 @@
 // One run of a check, from the name to the verdict.
 //
 // Thread safety: all on the thread of the executor that it runs on.
-#ifndef CAIRN_SERVER_HEALTH_PROBE_H_
-#define CAIRN_SERVER_HEALTH_PROBE_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_
 
 #include <memory>
 
@@ -26,4 +26,4 @@ boost::asio::awaitable<ProbeResult> RunProbe(ProbeContext context, std::shared_p
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_PROBE_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_

@@ -1,8 +1,8 @@
 // Runs a check once.
 //
 // Thread safety: called on the core loop's thread; calls back there.
-#ifndef CAIRN_SERVER_HEALTH_PROBER_H_
-#define CAIRN_SERVER_HEALTH_PROBER_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_PROBER_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_PROBER_H_
 
 #include <cstdint>
 #include <memory>
@@ -42,4 +42,4 @@ class Prober {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_PROBER_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_PROBER_H_

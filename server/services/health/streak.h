@@ -1,8 +1,8 @@
 // What the runs of a check come to: so many good or bad ones in a row decide.
 //
 // Thread safety: none; a value.
-#ifndef CAIRN_SERVER_HEALTH_STREAK_H_
-#define CAIRN_SERVER_HEALTH_STREAK_H_
+#ifndef CAIRN_SERVER_SERVICES_HEALTH_STREAK_H_
+#define CAIRN_SERVER_SERVICES_HEALTH_STREAK_H_
 
 #include <cstdint>
 #include <optional>
@@ -32,4 +32,4 @@ class Streak {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HEALTH_STREAK_H_
+#endif  // CAIRN_SERVER_SERVICES_HEALTH_STREAK_H_

@@ -5,8 +5,8 @@
 // Invariants:    after any changes up to revision R it shows the same instances as one rebuilt from the
 //                records at R. Instances never change: a change puts another in its place, so that pointers
 //                held beside it stay what they were.
-#ifndef CAIRN_SERVER_REGISTRY_CATALOG_H_
-#define CAIRN_SERVER_REGISTRY_CATALOG_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_CATALOG_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_CATALOG_H_
 
 #include <array>
 #include <cstdint>
@@ -185,4 +185,4 @@ size_t FieldBytes(size_t bytes);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_CATALOG_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_CATALOG_H_

@@ -2,8 +2,8 @@
 // nobody.
 //
 // Thread safety: none; the core loop's thread.
-#ifndef CAIRN_SERVER_REGISTRY_CHANGE_WAITS_H_
-#define CAIRN_SERVER_REGISTRY_CHANGE_WAITS_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_CHANGE_WAITS_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_CHANGE_WAITS_H_
 
 #include <cstdint>
 #include <map>
@@ -64,4 +64,4 @@ class ChangeWaits {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_CHANGE_WAITS_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_CHANGE_WAITS_H_

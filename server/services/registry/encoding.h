@@ -1,8 +1,8 @@
 // Answers of the registry as wire bytes, put together from instances that stand encoded already.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_SERVER_REGISTRY_ENCODING_H_
-#define CAIRN_SERVER_REGISTRY_ENCODING_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_ENCODING_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_ENCODING_H_
 
 #include <cstdint>
 #include <memory>
@@ -50,4 +50,4 @@ WireParts EncodeFullState(const cairn::v1::RegistryHeader& header, const Catalog
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_ENCODING_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_ENCODING_H_

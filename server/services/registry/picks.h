@@ -8,8 +8,8 @@
 // member that has the same list.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_REGISTRY_PICKS_H_
-#define CAIRN_SERVER_REGISTRY_PICKS_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_PICKS_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_PICKS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -66,4 +66,4 @@ class InstancePicks {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_PICKS_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_PICKS_H_

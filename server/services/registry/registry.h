@@ -5,8 +5,8 @@
 // Thread safety: all calls and all callbacks on the core loop's thread.
 // Every callback is called exactly once, also when the member stops. Errors are statuses with the text that a
 // client is to see: INVALID_ARGUMENT (a name, a limit), NOT_FOUND, UNAVAILABLE, RESOURCE_EXHAUSTED, …
-#ifndef CAIRN_SERVER_REGISTRY_REGISTRY_H_
-#define CAIRN_SERVER_REGISTRY_REGISTRY_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
 
 #include <cstdint>
 #include <functional>
@@ -97,4 +97,4 @@ class Registry {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_REGISTRY_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_

@@ -8,8 +8,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      kernel, queries and what callers gave outlive it. Stop() before the kernel stops.
-#ifndef CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_
-#define CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_SERVICE_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_SERVICE_H_
 
 #include <cstdint>
 #include <functional>
@@ -163,4 +163,4 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_REGISTRY_SERVICE_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_SERVICE_H_

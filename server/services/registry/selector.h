@@ -2,8 +2,8 @@
 // the same key, so that those who ask for the same share the answer.
 //
 // Thread safety: immutable.
-#ifndef CAIRN_SERVER_REGISTRY_SELECTOR_H_
-#define CAIRN_SERVER_REGISTRY_SELECTOR_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_SELECTOR_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_SELECTOR_H_
 
 #include <string>
 #include <string_view>
@@ -38,4 +38,4 @@ class InstanceSelector {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_SELECTOR_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_SELECTOR_H_

@@ -16,8 +16,8 @@
 // revisions; a header's revision only when everything up to it has been sent.
 //
 // Thread safety: none; the core loop's thread. Sinks may end watches, also their own, from within OnResponse.
-#ifndef CAIRN_SERVER_REGISTRY_WATCHES_H_
-#define CAIRN_SERVER_REGISTRY_WATCHES_H_
+#ifndef CAIRN_SERVER_SERVICES_REGISTRY_WATCHES_H_
+#define CAIRN_SERVER_SERVICES_REGISTRY_WATCHES_H_
 
 #include <cstdint>
 #include <deque>
@@ -148,4 +148,4 @@ class RegistryWatches {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_REGISTRY_WATCHES_H_
+#endif  // CAIRN_SERVER_SERVICES_REGISTRY_WATCHES_H_

@@ -2,8 +2,8 @@
 //
 // Thread safety: none; the loop's thread.
 // Lifetime:      shared by the server's list and whatever Asio still holds; closed once.
-#ifndef CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_
-#define CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_CONNECTION_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_CONNECTION_H_
 
 #include <array>
 #include <list>
@@ -158,4 +158,4 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_CONNECTION_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_CONNECTION_H_

@@ -2,8 +2,8 @@
 // `code` is the name of a gRPC status code, so that all doors speak of the same errors.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_HTTP_HTTP_ERROR_H_
-#define CAIRN_SERVER_HTTP_HTTP_ERROR_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_ERROR_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_ERROR_H_
 
 #include <string>
 
@@ -24,4 +24,4 @@ HttpResponse JsonError(int http_status, const absl::Status& status, const std::s
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_ERROR_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_ERROR_H_

@@ -1,8 +1,8 @@
 // What a handler of the HTTP/1.1 door sees of a request, and what it answers. No HTTP library shows here.
 //
 // Thread safety: value types.
-#ifndef CAIRN_SERVER_HTTP_HTTP_MESSAGE_H_
-#define CAIRN_SERVER_HTTP_HTTP_MESSAGE_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_
 
 #include <string>
 #include <string_view>
@@ -50,4 +50,4 @@ bool ParseQuery(std::string_view text, HttpRequest* request);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_MESSAGE_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_

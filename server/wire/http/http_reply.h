@@ -4,8 +4,8 @@
 // Thread safety: none; the core loop's thread.
 // Lifetime:      replies and streams may be kept and used after the client, or the server, has gone: what
 //                they are given is dropped then.
-#ifndef CAIRN_SERVER_HTTP_HTTP_REPLY_H_
-#define CAIRN_SERVER_HTTP_HTTP_REPLY_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_REPLY_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_REPLY_H_
 
 #include <memory>
 #include <string>
@@ -79,4 +79,4 @@ class HttpReply {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_REPLY_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_REPLY_H_

@@ -1,8 +1,8 @@
 // Which handler serves which method and path of an HTTP door.
 //
 // Thread safety: none; filled before the server runs, then only read, on the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_HTTP_ROUTER_H_
-#define CAIRN_SERVER_HTTP_HTTP_ROUTER_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_ROUTER_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_ROUTER_H_
 
 #include <cstddef>
 #include <functional>
@@ -67,4 +67,4 @@ class HttpRouter {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_ROUTER_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_ROUTER_H_

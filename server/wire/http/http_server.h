@@ -8,8 +8,8 @@
 //
 // Thread safety: none; the thread that runs the io_context.
 // Lifetime:      replies may be used after the server is gone: they are dropped. The io_context outlives it.
-#ifndef CAIRN_SERVER_HTTP_HTTP_SERVER_H_
-#define CAIRN_SERVER_HTTP_HTTP_SERVER_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_SERVER_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP_SERVER_H_
 
 #include <array>
 #include <cstddef>
@@ -92,4 +92,4 @@ class HttpServer {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_HTTP_SERVER_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_SERVER_H_

@@ -3,8 +3,8 @@
 // INSTANCE_STATE_…), and requests as queries.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_HTTP_MESSAGE_JSON_H_
-#define CAIRN_SERVER_HTTP_MESSAGE_JSON_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_MESSAGE_JSON_H_
+#define CAIRN_SERVER_WIRE_HTTP_MESSAGE_JSON_H_
 
 #include <string>
 
@@ -28,4 +28,4 @@ absl::Status FromQuery(const HttpRequest& request, google::protobuf::Message* me
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_MESSAGE_JSON_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_MESSAGE_JSON_H_

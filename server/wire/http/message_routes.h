@@ -3,8 +3,8 @@
 // calls.
 //
 // Thread safety: the core loop's thread.
-#ifndef CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_
-#define CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_
+#ifndef CAIRN_SERVER_WIRE_HTTP_MESSAGE_ROUTES_H_
+#define CAIRN_SERVER_WIRE_HTTP_MESSAGE_ROUTES_H_
 
 #include <cstddef>
 #include <string>
@@ -97,4 +97,4 @@ class MessageRoutes {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_HTTP_MESSAGE_ROUTES_H_
+#endif  // CAIRN_SERVER_WIRE_HTTP_MESSAGE_ROUTES_H_

@@ -5,8 +5,8 @@
 //                connection gone): what is done to it then has no effect.
 // Invariants:    at most one status is ever sent; nothing is sent after it. A handler hears of the end of its
 //                call exactly once: by its own Respond or Finish, or by a cancellation, never by both.
-#ifndef CAIRN_SERVER_RPC_CALL_H_
-#define CAIRN_SERVER_RPC_CALL_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_CALL_H_
+#define CAIRN_SERVER_WIRE_RPC_CALL_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -126,4 +126,4 @@ using StreamFactory = std::function<std::unique_ptr<StreamHandler>(CallPtr call)
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_CALL_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_CALL_H_

@@ -1,8 +1,8 @@
 // gzip for messages, with a bound on what may come out of it.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_RPC_COMPRESSION_H_
-#define CAIRN_SERVER_RPC_COMPRESSION_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_
+#define CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -20,4 +20,4 @@ std::string Gzip(std::string_view message);
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_COMPRESSION_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_COMPRESSION_H_

@@ -9,8 +9,8 @@
 // Invariants:    the session is destroyed only outside of its own callbacks; while bytes wait for the socket
 //                no more are taken from the session (but its last words), so that all that waits for a slow
 //                client waits in its streams, counted.
-#ifndef CAIRN_SERVER_RPC_CONNECTION_H_
-#define CAIRN_SERVER_RPC_CONNECTION_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_CONNECTION_H_
+#define CAIRN_SERVER_WIRE_RPC_CONNECTION_H_
 
 #include <memory>
 #include <string>
@@ -135,4 +135,4 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_CONNECTION_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_CONNECTION_H_

@@ -8,8 +8,8 @@
 // Invariants:    holds no more than one chunk beyond the largest message allowed, whatever is fed, if Pull is
 //                called after each Feed; grows with the bytes that came, not with the length a client
 //                announces.
-#ifndef CAIRN_SERVER_RPC_FRAMING_H_
-#define CAIRN_SERVER_RPC_FRAMING_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_FRAMING_H_
+#define CAIRN_SERVER_WIRE_RPC_FRAMING_H_
 
 #include <array>
 #include <cstddef>
@@ -61,4 +61,4 @@ std::array<char, kFrameHeaderBytes> FrameHeader(bool compressed, size_t message_
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_FRAMING_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_FRAMING_H_

@@ -3,8 +3,8 @@
 // Thread safety: none; the server's loop thread.
 // Lifetime:      registers its methods with a server that has not begun to listen; may go away before or
 // after it.
-#ifndef CAIRN_SERVER_RPC_HEALTH_H_
-#define CAIRN_SERVER_RPC_HEALTH_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_HEALTH_H_
+#define CAIRN_SERVER_WIRE_RPC_HEALTH_H_
 
 #include <memory>
 #include <string_view>
@@ -31,4 +31,4 @@ class HealthService {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_HEALTH_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_HEALTH_H_

@@ -3,8 +3,8 @@
 // because clients measure bandwidth with pings of their own after data has come.
 //
 // Thread safety: none. A value type without a clock of its own.
-#ifndef CAIRN_SERVER_RPC_KEEPALIVE_H_
-#define CAIRN_SERVER_RPC_KEEPALIVE_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_KEEPALIVE_H_
+#define CAIRN_SERVER_WIRE_RPC_KEEPALIVE_H_
 
 #include "absl/time/time.h"
 
@@ -45,4 +45,4 @@ class PingPolicy {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_KEEPALIVE_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_KEEPALIVE_H_

@@ -1,8 +1,8 @@
 // Custom metadata of a call: header fields that are neither HTTP's nor gRPC's own.
 //
 // Thread safety: none. A value type; finding is linear, since calls carry a handful of entries.
-#ifndef CAIRN_SERVER_RPC_METADATA_H_
-#define CAIRN_SERVER_RPC_METADATA_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_METADATA_H_
+#define CAIRN_SERVER_WIRE_RPC_METADATA_H_
 
 #include <cstddef>
 #include <optional>
@@ -44,4 +44,4 @@ std::optional<std::string> DecodeBase64(std::string_view text);
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_METADATA_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_METADATA_H_

@@ -1,7 +1,7 @@
 // RAII around nghttp2's handles, and the settings that all sessions of a server share. Internal to
 // server/wire/rpc.
-#ifndef CAIRN_SERVER_RPC_NGHTTP2_H_
-#define CAIRN_SERVER_RPC_NGHTTP2_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_NGHTTP2_H_
+#define CAIRN_SERVER_WIRE_RPC_NGHTTP2_H_
 
 #include <nghttp2/nghttp2.h>
 
@@ -43,4 +43,4 @@ inline nghttp2_nv Field(std::string_view name, std::string_view value, bool copy
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_NGHTTP2_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_NGHTTP2_H_

@@ -6,8 +6,8 @@
 //
 // Thread safety: none.
 // Ownership:     the pool outlives its queues' contents; Clear before a queue is destroyed.
-#ifndef CAIRN_SERVER_RPC_OUTPUT_QUEUE_H_
-#define CAIRN_SERVER_RPC_OUTPUT_QUEUE_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_OUTPUT_QUEUE_H_
+#define CAIRN_SERVER_WIRE_RPC_OUTPUT_QUEUE_H_
 
 #include <array>
 #include <cstddef>
@@ -82,4 +82,4 @@ class OutputQueue {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_OUTPUT_QUEUE_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_OUTPUT_QUEUE_H_

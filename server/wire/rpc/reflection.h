@@ -1,6 +1,6 @@
 // Server reflection (grpc.reflection.v1 and v1alpha) over the proto files linked into the program.
-#ifndef CAIRN_SERVER_RPC_REFLECTION_H_
-#define CAIRN_SERVER_RPC_REFLECTION_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_REFLECTION_H_
+#define CAIRN_SERVER_WIRE_RPC_REFLECTION_H_
 
 #include <string>
 #include <vector>
@@ -15,4 +15,4 @@ void AddReflection(Server& server);
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_REFLECTION_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_REFLECTION_H_

@@ -3,8 +3,8 @@
 // before 1.34 sends the whole URL it was given ("http://10.0.0.1:2379"); Debian's etcdctl does.
 //
 // Thread safety: none. A value type of two bytes.
-#ifndef CAIRN_SERVER_RPC_REQUEST_RULES_H_
-#define CAIRN_SERVER_RPC_REQUEST_RULES_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_REQUEST_RULES_H_
+#define CAIRN_SERVER_WIRE_RPC_REQUEST_RULES_H_
 
 #include <cstdint>
 #include <string_view>
@@ -25,4 +25,4 @@ class RequestRules {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_REQUEST_RULES_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_REQUEST_RULES_H_

@@ -1,8 +1,8 @@
 // Which handler serves which path.
 //
 // Thread safety: none; filled before the server listens, then only read.
-#ifndef CAIRN_SERVER_RPC_ROUTER_H_
-#define CAIRN_SERVER_RPC_ROUTER_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_ROUTER_H_
+#define CAIRN_SERVER_WIRE_RPC_ROUTER_H_
 
 #include <array>
 #include <cstdint>
@@ -53,4 +53,4 @@ class Router {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_ROUTER_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_ROUTER_H_

@@ -8,8 +8,8 @@
 //                (or while nothing runs it).
 // Lifetime:      handlers and call handles may outlive the server; their calls are cancelled when it is
 //                destroyed. The io_context outlives the server.
-#ifndef CAIRN_SERVER_RPC_SERVER_H_
-#define CAIRN_SERVER_RPC_SERVER_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_SERVER_H_
+#define CAIRN_SERVER_WIRE_RPC_SERVER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -147,4 +147,4 @@ void Server::AddUnary(std::string_view path, std::function<void(CallPtr call, Re
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_SERVER_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_SERVER_H_

@@ -2,8 +2,8 @@
 //
 // Thread safety: none; the loop's thread.
 // Lifetime:      shared by the server and whatever Asio still holds; `closed` once the server is gone.
-#ifndef CAIRN_SERVER_RPC_SERVER_CORE_H_
-#define CAIRN_SERVER_RPC_SERVER_CORE_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_SERVER_CORE_H_
+#define CAIRN_SERVER_WIRE_RPC_SERVER_CORE_H_
 
 #include <memory>
 #include <string>
@@ -86,4 +86,4 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_SERVER_CORE_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_SERVER_CORE_H_

@@ -1,6 +1,6 @@
 // How a status and a deadline stand in header fields: grpc-message and grpc-timeout.
-#ifndef CAIRN_SERVER_RPC_STATUS_H_
-#define CAIRN_SERVER_RPC_STATUS_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_STATUS_H_
+#define CAIRN_SERVER_WIRE_RPC_STATUS_H_
 
 #include <cstddef>
 #include <optional>
@@ -23,4 +23,4 @@ std::optional<absl::Duration> ParseTimeout(std::string_view text);
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_STATUS_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_STATUS_H_

@@ -4,8 +4,8 @@
 // Lifetime:      from a pool; lives while its connection's stream or any handle does. Detached (connection_
 //                null) once the HTTP/2 stream is closed.
 // Invariants:    nothing here ends the HTTP/2 session or destroys the handler from within the handler.
-#ifndef CAIRN_SERVER_RPC_STREAM_H_
-#define CAIRN_SERVER_RPC_STREAM_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_STREAM_H_
+#define CAIRN_SERVER_WIRE_RPC_STREAM_H_
 
 #include <nghttp2/nghttp2.h>
 
@@ -176,4 +176,4 @@ class Stream final : public Call, private TimerEntry {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_STREAM_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_STREAM_H_

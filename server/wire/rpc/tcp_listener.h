@@ -8,8 +8,8 @@
 // for its log or its state the member ends.
 //
 // Thread safety: none; the thread that runs the io_context, which outlives it.
-#ifndef CAIRN_SERVER_RPC_TCP_LISTENER_H_
-#define CAIRN_SERVER_RPC_TCP_LISTENER_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_TCP_LISTENER_H_
+#define CAIRN_SERVER_WIRE_RPC_TCP_LISTENER_H_
 
 #include <cstdint>
 #include <functional>
@@ -50,4 +50,4 @@ class TcpListener {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_TCP_LISTENER_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_TCP_LISTENER_H_

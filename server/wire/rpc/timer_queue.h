@@ -2,8 +2,8 @@
 //
 // Thread safety: none; the loop's thread.
 // Ownership:     borrows its entries; an entry leaves the queue when it is destroyed.
-#ifndef CAIRN_SERVER_RPC_TIMER_QUEUE_H_
-#define CAIRN_SERVER_RPC_TIMER_QUEUE_H_
+#ifndef CAIRN_SERVER_WIRE_RPC_TIMER_QUEUE_H_
+#define CAIRN_SERVER_WIRE_RPC_TIMER_QUEUE_H_
 
 #include <chrono>
 #include <memory>
@@ -60,4 +60,4 @@ class TimerQueue : public std::enable_shared_from_this<TimerQueue> {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_SERVER_RPC_TIMER_QUEUE_H_
+#endif  // CAIRN_SERVER_WIRE_RPC_TIMER_QUEUE_H_

@@ -4,8 +4,8 @@
 // Invariants:    a member whose data directory (incarnation) is recorded is refused with any other: one whose
 //                disk was wiped has forgotten its votes, and letting it vote again could lose acknowledged
 //                writes.
-#ifndef CAIRN_SERVER_TRANSPORT_HANDSHAKE_H_
-#define CAIRN_SERVER_TRANSPORT_HANDSHAKE_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_HANDSHAKE_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_HANDSHAKE_H_
 
 #include <cstdint>
 #include <functional>
@@ -80,4 +80,4 @@ class Handshake {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_HANDSHAKE_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_HANDSHAKE_H_

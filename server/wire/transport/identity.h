@@ -9,8 +9,8 @@
 // and stand in every handshake: changing the rule needs a new format version of the data directory.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_IDENTITY_H_
-#define CAIRN_SERVER_IDENTITY_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_IDENTITY_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_IDENTITY_H_
 
 #include <cstdint>
 #include <string>
@@ -51,4 +51,4 @@ std::string FormatEtcdId(uint64_t id);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_IDENTITY_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_IDENTITY_H_

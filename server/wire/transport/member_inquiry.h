@@ -3,8 +3,8 @@
 //
 // Thread safety: none; belongs to the core loop.
 // Lifetime:      destroying it ends the inquiry; `done` is not called then.
-#ifndef CAIRN_SERVER_TRANSPORT_MEMBER_INQUIRY_H_
-#define CAIRN_SERVER_TRANSPORT_MEMBER_INQUIRY_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_MEMBER_INQUIRY_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_MEMBER_INQUIRY_H_
 
 #include <cstddef>
 #include <functional>
@@ -36,4 +36,4 @@ class MemberInquiry {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_MEMBER_INQUIRY_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_MEMBER_INQUIRY_H_

@@ -8,8 +8,8 @@
 // A reader closes the connection at the first frame it does not understand: what follows has no meaning.
 //
 // Thread safety: none; each connection has its own reader and encoder.
-#ifndef CAIRN_SERVER_TRANSPORT_PEER_CODEC_H_
-#define CAIRN_SERVER_TRANSPORT_PEER_CODEC_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_PEER_CODEC_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_PEER_CODEC_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -89,4 +89,4 @@ class FrameReader {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_PEER_CODEC_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_PEER_CODEC_H_

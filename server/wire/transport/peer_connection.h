@@ -4,8 +4,8 @@
 // Thread safety: none; belongs to the core loop.
 // Ownership:     shared with the operations that Asio holds; the callbacks are dropped when it ends.
 // Callbacks run from the loop, never from within a call of their owner's; none after Close().
-#ifndef CAIRN_SERVER_TRANSPORT_PEER_CONNECTION_H_
-#define CAIRN_SERVER_TRANSPORT_PEER_CONNECTION_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_PEER_CONNECTION_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_PEER_CONNECTION_H_
 
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
@@ -66,4 +66,4 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_PEER_CONNECTION_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_PEER_CONNECTION_H_

@@ -9,8 +9,8 @@
 //
 // Thread safety: none; belongs to the core loop.
 // Ownership:     shared with the operations that Asio holds; everything it refers to outlives Stop().
-#ifndef CAIRN_SERVER_TRANSPORT_PEER_LINK_H_
-#define CAIRN_SERVER_TRANSPORT_PEER_LINK_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_PEER_LINK_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_PEER_LINK_H_
 
 #include <boost/asio/ip/tcp.hpp>
 #include <map>
@@ -110,4 +110,4 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_PEER_LINK_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_PEER_LINK_H_

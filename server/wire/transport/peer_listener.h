@@ -4,8 +4,8 @@
 // Limits:        a stranger costs a socket and kMaxHelloBytes at most; there are so many of them, for so
 //                long, as TransportOptions say. When one more comes the oldest is closed: a member says hello
 //                within a round trip, so a flood of idle connections does not lock it out.
-#ifndef CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_
-#define CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_PEER_LISTENER_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_PEER_LISTENER_H_
 
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
@@ -76,4 +76,4 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_PEER_LISTENER_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_PEER_LISTENER_H_

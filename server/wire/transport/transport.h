@@ -9,8 +9,8 @@
 // Thread safety: none; everything on the core loop's thread.
 // Lifetime: the destructor stops; the loop, log and random source outlive it, and the loop runs no handler of
 //           it that does anything afterwards.
-#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_H_
-#define CAIRN_SERVER_TRANSPORT_TRANSPORT_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_H_
 
 #include <functional>
 #include <map>
@@ -84,4 +84,4 @@ class Transport final : public Net {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_H_

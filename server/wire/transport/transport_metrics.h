@@ -1,6 +1,6 @@
 // The series of /metrics about the network between members.
-#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_METRICS_H_
-#define CAIRN_SERVER_TRANSPORT_TRANSPORT_METRICS_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_METRICS_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_METRICS_H_
 
 #include "raft/types.h"
 #include "server/telemetry/families.h"
@@ -12,4 +12,4 @@ void AddTransportMetrics(raft::NodeId self, const TransportStats& stats, MetricF
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_METRICS_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_METRICS_H_

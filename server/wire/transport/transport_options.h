@@ -1,6 +1,6 @@
 // The limits of the connections between members, in one place.
-#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_
-#define CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_OPTIONS_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_OPTIONS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -44,4 +44,4 @@ struct TransportOptions {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_OPTIONS_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_OPTIONS_H_

@@ -1,8 +1,8 @@
 // What the network between members counts as it goes.
 //
 // Thread safety: none; values.
-#ifndef CAIRN_SERVER_TRANSPORT_TRANSPORT_STATS_H_
-#define CAIRN_SERVER_TRANSPORT_TRANSPORT_STATS_H_
+#ifndef CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_STATS_H_
+#define CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_STATS_H_
 
 #include <array>
 #include <cstddef>
@@ -45,4 +45,4 @@ struct TransportStats {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_TRANSPORT_TRANSPORT_STATS_H_
+#endif  // CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_STATS_H_

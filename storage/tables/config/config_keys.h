@@ -12,8 +12,8 @@
 // pinned a release of another one that does.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_CONFIG_CONFIG_KEYS_H_
-#define CAIRN_STORAGE_CONFIG_CONFIG_KEYS_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_CONFIG_KEYS_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_CONFIG_KEYS_H_
 
 #include <cstdint>
 #include <string>
@@ -62,4 +62,4 @@ uint64_t PinnedRelease(std::string_view name_space, std::string_view key);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_CONFIG_KEYS_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_CONFIG_KEYS_H_

@@ -8,8 +8,8 @@
 //   an earlier release's parts ────────┘        (publication.h)
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONFIG_CONFIG_RULES_H_
-#define CAIRN_STORAGE_CONFIG_CONFIG_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_CONFIG_RULES_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_CONFIG_RULES_H_
 
 #include "proto/errors.h"
 #include "proto/internal/config.pb.h"
@@ -23,4 +23,4 @@ ClientError ApplyConfigCommand(const cairn::internal::ConfigCommand& command, Ta
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_CONFIG_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_CONFIG_RULES_H_

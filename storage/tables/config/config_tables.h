@@ -1,8 +1,8 @@
 // Typed access to the records of one namespace, for the rules while a command is applied.
 //
 // Thread safety: none; the store's thread, during one call of Apply.
-#ifndef CAIRN_STORAGE_CONFIG_CONFIG_TABLES_H_
-#define CAIRN_STORAGE_CONFIG_CONFIG_TABLES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_CONFIG_TABLES_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_CONFIG_TABLES_H_
 
 #include <cstdint>
 #include <functional>
@@ -93,4 +93,4 @@ class ConfigTables {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_CONFIG_TABLES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_CONFIG_TABLES_H_

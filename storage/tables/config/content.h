@@ -2,8 +2,8 @@
 // they are and are shared.
 //
 // Thread safety: none.
-#ifndef CAIRN_STORAGE_CONFIG_CONTENT_H_
-#define CAIRN_STORAGE_CONFIG_CONTENT_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_CONTENT_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_CONTENT_H_
 
 #include <cstdint>
 #include <functional>
@@ -45,4 +45,4 @@ ConfigParts EditParts(const std::vector<cairn::internal::ConfigPartRef>& base, c
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_CONTENT_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_CONTENT_H_

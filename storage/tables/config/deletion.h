@@ -7,8 +7,8 @@
 //                    └──publication──▶ release N + 1, whose history begins with it
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONFIG_DELETION_H_
-#define CAIRN_STORAGE_CONFIG_DELETION_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_DELETION_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_DELETION_H_
 
 #include <cstdint>
 
@@ -43,4 +43,4 @@ void Sweep(ConfigTables* tables);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_DELETION_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_DELETION_H_

@@ -1,7 +1,7 @@
 // What the rules of dynamic configuration allow. docs/configuration.md lists the limits for users: change
 // both.
-#ifndef CAIRN_STORAGE_CONFIG_LIMITS_H_
-#define CAIRN_STORAGE_CONFIG_LIMITS_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -35,4 +35,4 @@ inline constexpr size_t kSweptParts = 2'000;
 
 }  // namespace cairn::storage::config_limits
 
-#endif  // CAIRN_STORAGE_CONFIG_LIMITS_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_LIMITS_H_

@@ -5,8 +5,8 @@
 // unless a later one has them again (ConfigHead::reused).
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONFIG_PUBLICATION_H_
-#define CAIRN_STORAGE_CONFIG_PUBLICATION_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_PUBLICATION_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_PUBLICATION_H_
 
 #include <cstdint>
 #include <functional>
@@ -52,4 +52,4 @@ void DropOld(int64_t now_ms, ConfigTables* tables, cairn::internal::ConfigHead* 
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_PUBLICATION_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_PUBLICATION_H_

@@ -4,8 +4,8 @@
 //                          └────────────abort, at any step────────────▶ ABORTED: nothing but the base was
 //
 // Each is one revision. Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONFIG_ROLLOUT_RULES_H_
-#define CAIRN_STORAGE_CONFIG_ROLLOUT_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_RULES_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_RULES_H_
 
 #include <string>
 
@@ -32,4 +32,4 @@ ClientError KeepTotals(const cairn::internal::ConfigTotals& totals, ConfigTables
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_ROLLOUT_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_RULES_H_

@@ -2,8 +2,8 @@
 // then at another is in the totals of both, and counted once: as rejected, where it has done both.
 //
 // Thread safety: none.
-#ifndef CAIRN_STORAGE_CONFIG_ROLLOUT_SUM_H_
-#define CAIRN_STORAGE_CONFIG_ROLLOUT_SUM_H_
+#ifndef CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_SUM_H_
+#define CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_SUM_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -74,4 +74,4 @@ class RolloutSum {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONFIG_ROLLOUT_SUM_H_
+#endif  // CAIRN_STORAGE_TABLES_CONFIG_ROLLOUT_SUM_H_

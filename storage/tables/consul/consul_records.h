@@ -1,8 +1,8 @@
 // How Consul's sessions, locks and flags stand in the system space (layout: docs/formats.md).
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_CONSUL_CONSUL_RECORDS_H_
-#define CAIRN_STORAGE_CONSUL_CONSUL_RECORDS_H_
+#ifndef CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RECORDS_H_
+#define CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RECORDS_H_
 
 #include <string>
 #include <string_view>
@@ -46,4 +46,4 @@ std::string_view ConsulIdOf(std::string_view session_key);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONSUL_CONSUL_RECORDS_H_
+#endif  // CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RECORDS_H_

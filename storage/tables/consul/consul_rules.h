@@ -4,8 +4,8 @@
 // A command that fails changes nothing, and says why in its result.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_
-#define CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_
+#define CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_
 
 #include "proto/internal/consul.pb.h"
 #include "storage/ports/tables.h"
@@ -20,4 +20,4 @@ bool TakesSpace(const cairn::internal::ConsulCommand& command);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONSUL_CONSUL_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_

@@ -1,8 +1,8 @@
 // What the operations of Consul's key-value store do, one transaction at a time.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONSUL_KV_RULES_H_
-#define CAIRN_STORAGE_CONSUL_KV_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONSUL_KV_RULES_H_
+#define CAIRN_STORAGE_TABLES_CONSUL_KV_RULES_H_
 
 #include <cstddef>
 
@@ -21,4 +21,4 @@ cairn::internal::ConsulResult ApplyConsulTxn(const cairn::internal::ConsulTxn& r
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONSUL_KV_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONSUL_KV_RULES_H_

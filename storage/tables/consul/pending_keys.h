@@ -2,8 +2,8 @@
 // what those before it have left, and nothing is written until all of them have passed.
 //
 // Thread safety: none; the store's thread, during one call of Apply.
-#ifndef CAIRN_STORAGE_CONSUL_PENDING_KEYS_H_
-#define CAIRN_STORAGE_CONSUL_PENDING_KEYS_H_
+#ifndef CAIRN_STORAGE_TABLES_CONSUL_PENDING_KEYS_H_
+#define CAIRN_STORAGE_TABLES_CONSUL_PENDING_KEYS_H_
 
 #include <cstdint>
 #include <map>
@@ -66,4 +66,4 @@ void ForgetKeyMark(std::string_view key, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONSUL_PENDING_KEYS_H_
+#endif  // CAIRN_STORAGE_TABLES_CONSUL_PENDING_KEYS_H_

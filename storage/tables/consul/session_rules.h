@@ -8,8 +8,8 @@
 //                    the instance drains or goes             a lease of its own, lasts
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_CONSUL_SESSION_RULES_H_
-#define CAIRN_STORAGE_CONSUL_SESSION_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_CONSUL_SESSION_RULES_H_
+#define CAIRN_STORAGE_TABLES_CONSUL_SESSION_RULES_H_
 
 #include <span>
 #include <string>
@@ -36,4 +36,4 @@ void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_CONSUL_SESSION_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_CONSUL_SESSION_RULES_H_

@@ -11,8 +11,8 @@
 // the same with the TTLs of single checks (ttl_checks.h).
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_REGISTRY_HEALTH_RULES_H_
-#define CAIRN_STORAGE_REGISTRY_HEALTH_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_HEALTH_RULES_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_HEALTH_RULES_H_
 
 #include <cstdint>
 #include <optional>
@@ -57,4 +57,4 @@ void EndQuietTime(const std::string& quiet_key, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_HEALTH_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_HEALTH_RULES_H_

@@ -2,8 +2,8 @@
 // quiet times and the floor of its service stay in step with it.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_REGISTRY_INSTANCE_CHANGE_H_
-#define CAIRN_STORAGE_REGISTRY_INSTANCE_CHANGE_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_CHANGE_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_CHANGE_H_
 
 #include <cstdint>
 #include <string>
@@ -66,4 +66,4 @@ class InstanceChange {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_INSTANCE_CHANGE_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_CHANGE_H_

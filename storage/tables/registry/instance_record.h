@@ -1,8 +1,8 @@
 // How instances of services stand in the system space, and what is shown of one.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_REGISTRY_INSTANCE_RECORD_H_
-#define CAIRN_STORAGE_REGISTRY_INSTANCE_RECORD_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_RECORD_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_RECORD_H_
 
 #include <string>
 #include <string_view>
@@ -76,4 +76,4 @@ std::string EncodeInstance(const cairn::internal::InstanceRecord& record, Revisi
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_INSTANCE_RECORD_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_INSTANCE_RECORD_H_

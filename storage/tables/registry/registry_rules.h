@@ -16,8 +16,8 @@
 // day at most.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_REGISTRY_REGISTRY_RULES_H_
-#define CAIRN_STORAGE_REGISTRY_REGISTRY_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_REGISTRY_RULES_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_REGISTRY_RULES_H_
 
 #include <span>
 #include <string>
@@ -39,4 +39,4 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_REGISTRY_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_REGISTRY_RULES_H_

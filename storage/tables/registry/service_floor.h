@@ -14,8 +14,8 @@
 // counted or held.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_REGISTRY_SERVICE_FLOOR_H_
-#define CAIRN_STORAGE_REGISTRY_SERVICE_FLOOR_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_SERVICE_FLOOR_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_SERVICE_FLOOR_H_
 
 #include <cstdint>
 #include <optional>
@@ -67,4 +67,4 @@ class ServiceFloor {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_SERVICE_FLOOR_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_SERVICE_FLOOR_H_

@@ -6,8 +6,8 @@
 // record alone: it has a TTL and no lease then.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_REGISTRY_TTL_CHECKS_H_
-#define CAIRN_STORAGE_REGISTRY_TTL_CHECKS_H_
+#ifndef CAIRN_STORAGE_TABLES_REGISTRY_TTL_CHECKS_H_
+#define CAIRN_STORAGE_TABLES_REGISTRY_TTL_CHECKS_H_
 
 #include <string>
 
@@ -40,4 +40,4 @@ void ExpireTtlCheck(const std::string& ttl_key, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_REGISTRY_TTL_CHECKS_H_
+#endif  // CAIRN_STORAGE_TABLES_REGISTRY_TTL_CHECKS_H_

@@ -2,8 +2,8 @@
 // paths by which v2 names its nodes.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_STORAGE_V2KEYS_V2_RECORD_H_
-#define CAIRN_STORAGE_V2KEYS_V2_RECORD_H_
+#ifndef CAIRN_STORAGE_TABLES_V2KEYS_V2_RECORD_H_
+#define CAIRN_STORAGE_TABLES_V2KEYS_V2_RECORD_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -40,4 +40,4 @@ std::string_view ParentOfV2Path(std::string_view path);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_V2KEYS_V2_RECORD_H_
+#endif  // CAIRN_STORAGE_TABLES_V2KEYS_V2_RECORD_H_

@@ -6,8 +6,8 @@
 // file; what is below it can be read and changed by its own path.
 //
 // Thread safety: none; the store's thread, while it applies.
-#ifndef CAIRN_STORAGE_V2KEYS_V2_RULES_H_
-#define CAIRN_STORAGE_V2KEYS_V2_RULES_H_
+#ifndef CAIRN_STORAGE_TABLES_V2KEYS_V2_RULES_H_
+#define CAIRN_STORAGE_TABLES_V2KEYS_V2_RULES_H_
 
 #include <span>
 #include <string>
@@ -36,4 +36,4 @@ void ExpireV2Records(std::span<const std::string> keys, TableTxn* txn);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_STORAGE_V2KEYS_V2_RULES_H_
+#endif  // CAIRN_STORAGE_TABLES_V2KEYS_V2_RULES_H_

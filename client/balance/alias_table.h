@@ -1,0 +1,1 @@
+../../common/balance/alias_table.h

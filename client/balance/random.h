@@ -1,0 +1,1 @@
+../../common/balance/random.h

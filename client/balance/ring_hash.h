@@ -1,0 +1,1 @@
+../../common/balance/ring_hash.h

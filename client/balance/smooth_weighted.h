@@ -1,0 +1,1 @@
+../../common/balance/smooth_weighted.h

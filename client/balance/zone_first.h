@@ -1,0 +1,1 @@
+../../common/balance/zone_first.h
