@@ -17,7 +17,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/architecture.md"
 PRODUCT = ("common", "proto", "raft", "storage", "server", "client")
 OURS = (*PRODUCT, "tests", "benchmarks")
-GRAPH = re.compile(r"(?<=<!-- tests/checks/folder_order.py --draw -->\n```mermaid\n).*?(?=```)", re.S)
+GRAPH = re.compile(r"(?<=<!-- tests/checks/folder_order.py --draw -->\n```mermaid\n).*?```", re.S)
 
 
 def read_rules():
@@ -71,7 +71,7 @@ def draw(rules):
         direct = sorted(target for target in targets if not any(target in below[other] for other in targets))
         heads = " & ".join(target.replace("/", "_") for target in direct)
         lines.append(f'  {box.replace("/", "_")}["{label}"]' + (f" --> {heads}" if heads else ""))
-    return "\n".join(lines) + "\n"
+    return "\n".join([*lines, "```"])
 
 
 def main(arguments):
