@@ -14,7 +14,7 @@ cairn_test(storage_state_engine_crash_test SOURCES state_engine_crash_test.cc LI
 
 # The same crash test over a log store without the sync before the acknowledgement: it must fail.
 add_executable(storage_log_store_crash_test_without_sync log_store_crash_test.cc
-                                                         ${CMAKE_SOURCE_DIR}/storage/rocksdb_log_sync.cc)
+                                                         ${CMAKE_SOURCE_DIR}/storage/disk/rocksdb_log_sync.cc)
 target_compile_definitions(storage_log_store_crash_test_without_sync PRIVATE CAIRN_MUTATE_NO_SYNC)
 target_link_libraries(storage_log_store_crash_test_without_sync PRIVATE storage_fault_fs GTest::gmock GTest::gtest_main)
 set_target_properties(storage_log_store_crash_test_without_sync PROPERTIES RUNTIME_OUTPUT_DIRECTORY
