@@ -60,6 +60,7 @@ rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env) {
 
 rocksdb::ReadOptions ScanOptions() {
   rocksdb::ReadOptions read;
+  // cairn never writes range deletions: every read would have to step over them until they are compacted.
   read.ignore_range_deletions = true;
   return read;
 }

@@ -28,6 +28,8 @@
 
 namespace cairn::storage {
 
+// A removed member is told to stop when it connects, as long as its record is kept. A member whose record has
+// been dropped must be stopped by hand. It cannot win an election, because its log is behind.
 inline constexpr size_t kMaxRemovedMembers = 1000;
 
 class MemberTable {

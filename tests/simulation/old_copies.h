@@ -1,9 +1,9 @@
 // Somebody who puts older copies of disks in the place of the disks themselves, one at a time, while clients
 // and other faults go on: a machine restored from a backup, or two images mixed up.
 //
-// Only where the server promises to notice (docs/architecture.md): the disk has been started after its copy
-// was made, and everybody else knows of that start from the log, for good. The member that is refused ends,
-// and gets its own disk back; so does one that ends for another reason.
+// A copy is used only where the server promises to detect it (server/core/node/peer_starts.h). The disk must
+// have been started after the copy was made, and all other members must have that start in their logs. The
+// member gets its own disk back when it exits, whether it was refused or not.
 //
 // Thread safety: none; the simulator's thread.
 #ifndef CAIRN_TESTS_SIMULATION_OLD_COPIES_H_

@@ -1,5 +1,15 @@
 // Integrity: members compare the hash chains of their states. One in the minority serves nothing until its
 // state has been replaced by the leader's; where no majority agrees, nobody takes writes.
+//
+// - A member may serve wrong answers for up to kHashInterval entries before a comparison finds the
+//   difference. Those answers are not retracted.
+// - A quarantined member still votes, stores entries and acknowledges them, because that needs only the log.
+// - Quarantine survives a restart through the replicated CORRUPT alarm. Raising that alarm by hand therefore
+//   rebuilds the member. A member that dies before its alarm commits is found again at the next comparison.
+// - If all voters have the alarm, there is no source for a rebuild, and an operator must decide.
+// - With two voters, the cluster stalls until the damaged member is rebuilt.
+// - A rebuild keeps the log. Replaying entries that are no longer in memory blocks the core loop on the disk,
+//   which is acceptable because the member serves nothing.
 #include <algorithm>
 #include <string_view>
 #include <utility>

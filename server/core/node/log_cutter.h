@@ -1,5 +1,5 @@
-// Decides how far the front of the log is let go: in large steps, because each one costs
-// (docs/architecture.md), and never what somebody here still needs.
+// Decides how much of the front of the log to discard. Cuts are large, so that each cut removes whole files.
+// Entries that a member still needs are kept, up to max_held_bytes.
 //
 // Thread safety: none; a value type with rules.
 #ifndef CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_

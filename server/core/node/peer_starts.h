@@ -12,8 +12,22 @@
 //                  (7, 80), (6, 200)      an older copy: refused
 //   start 4 or 5 with another token       a copy that was started as well: refused
 //
-// What nobody knows any more cannot be noticed: see docs/architecture.md. No start is refused for not being
-// known: all members may restart together.
+// The leader records each new start in the member table. A member that refuses a peer records the broken
+// promise there too, for members that start later. An unknown newer start is accepted without waiting for the
+// record, because all members may restart together.
+//
+// A refusal bars only directories that lack something. Barring the member for good would also lock out its
+// newest directory after an operator has merely mixed up two disks.
+//
+// These cases are not detected, because no running member knows better:
+// - The copy lacks only promises to members that have restarted since, and the original directory was not
+//   started after the copy was made. This is harmless once the others have committed anything without the
+//   member. It is harmful if the copy is put back while the only member that heard the promise is down too,
+//   before a leader was elected without both. That equals losing two disks of three.
+// - A leader returns with a copy made during the same leadership, and the copy lacks only what the leader
+//   stored after its last heartbeat.
+// - Two processes resume from identical images of one frozen machine. The process that connected last counts.
+// - The cluster has a single member.
 //
 // Thread safety: none; belongs to the core loop. Deterministic.
 // Survives a crash: what the table of members has of it (internal.MemberSeen).

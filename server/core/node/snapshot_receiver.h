@@ -7,6 +7,9 @@
 // in the window, so memory is bounded and a slow disk slows the sender down. What has been received stays
 // when the transfer breaks off (a lost connection, another leader, a crash); the next offer goes on from it.
 //
+// Parts travel on the ordinary peer connection, which avoids a second transport. The window allows 1 MiB in
+// flight, so that heartbeats wait about a millisecond at most.
+//
 // Thread safety: none; belongs to the core loop. Messages are not trusted: what was not asked for is ignored,
 // and what arrives is believed only once its checksum is right.
 // Survives a crash: as storage::StateKeeper says; nothing of its own.

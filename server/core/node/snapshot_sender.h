@@ -28,7 +28,8 @@ namespace cairn::server {
 class SnapshotSender {
  public:
   struct Limits {
-    // A quarter of what a receiver's disk took (docs/architecture.md): 1 GiB in 4 s.
+    // Total for all receivers; 1 GiB takes 4 s. This is just over a quarter of a measured disk rate of 0.86
+    // GB/s, which leaves bandwidth for the writes of sender and receiver.
     uint64_t bytes_per_second = 256 << 20;
     size_t max_part_bytes = 256 << 10;
     size_t max_requests = 8;                         // of one receiver, waiting to be read

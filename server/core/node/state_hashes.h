@@ -17,6 +17,10 @@
 //   member 2  64:a  100:b  128:c     one against one: neither is known to be right
 //   member 3        100:w  128:x     (a copy)
 //
+// If the only member that could contradict a copy is down, the others continue. If that member returns and
+// differs, the vote is tied, and writes stop until an operator removes the wrong member. The doubt about a
+// copy survives restarts (copied_at in the log store).
+//
 // Thread safety: none; a value type with rules. Deterministic.
 // Invariants:    bounded: kKept indexes of each voter, kRecalled of this member.
 #ifndef CAIRN_SERVER_CORE_NODE_STATE_HASHES_H_
