@@ -41,7 +41,7 @@ rocksdb::Options LogDatabaseOptions(const RocksDbLogStoreOptions& options) {
 }
 
 rocksdb::BlockBasedTableOptions TableOptions() {
-  rocksdb::BlockBasedTableOptions table;
+  rocksdb::BlockBasedTableOptions table = CommonTableOptions();
   table.no_block_cache = true;  // read once, in order, into chunks of our own
   table.block_size = 64 << 10;
   return table;

@@ -44,7 +44,7 @@ rocksdb::Options DatabaseOptions(const RocksDbStateEngineOptions& options) {
 
 rocksdb::ColumnFamilyOptions FamilyOptions(const RocksDbStateEngineOptions& options,
                                            const std::shared_ptr<rocksdb::Cache>& cache) {
-  rocksdb::BlockBasedTableOptions table;
+  rocksdb::BlockBasedTableOptions table = CommonTableOptions();
   table.block_cache = cache;
   table.block_size = 8 << 10;
   rocksdb::ColumnFamilyOptions family;

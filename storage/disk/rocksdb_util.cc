@@ -58,6 +58,15 @@ rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env) {
   return options;
 }
 
+rocksdb::BlockBasedTableOptions CommonTableOptions() {
+  rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
+  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinarySearch;
+  return table;
+}
+
 rocksdb::ReadOptions ScanOptions() {
   rocksdb::ReadOptions read;
   // cairn never writes range deletions: every read would have to step over them until they are compacted.

@@ -14,6 +14,7 @@
 #include "rocksdb/options.h"
 #include "rocksdb/slice.h"
 #include "rocksdb/status.h"
+#include "rocksdb/table.h"
 
 namespace cairn::storage {
 
@@ -27,6 +28,10 @@ absl::Status FromRocksDb(const rocksdb::Status& status, std::string_view doing);
 // Options of both databases: no threads that wake by themselves, no log of RocksDB's own, and no second try
 // after a failed write or sync. `env` nullptr: DefaultEnv().
 rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env);
+
+// The table options of both databases. They pin everything that decides the layout of a table file. Tables
+// travel in snapshots and backups, so RocksDB 7.8 must be able to read what a newer RocksDB writes.
+rocksdb::BlockBasedTableOptions CommonTableOptions();
 
 // For iterators over either database. RocksDB before 8.7 (its pull request 11782) else ends a scan where a
 // table begins that cannot be read, as if nothing followed, and says OK. Neither has range deletions.

@@ -147,6 +147,23 @@ class Gate {
   bool visited_ = false;
 };
 
+TEST_F(RocksDbStateEngineTest, WritesTablesThatRocksDb78CanRead) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  ASSERT_TRUE(WriteEvent(1, 1000).ok());
+  ASSERT_TRUE(FlushAndWait().ok());
+  ASSERT_GT(CountTables(), 0u);
+  for (const auto& entry : std::filesystem::directory_iterator(directory_.path() + "/db")) {
+    if (entry.path().extension() != ".sst") continue;
+    // The footer is the checksum type, 40 bytes of block handles, the format version and a magic number.
+    std::string footer(1 + 40 + 4 + 8, '\0');
+    std::ifstream file(entry.path(), std::ios::binary);
+    file.seekg(-static_cast<std::streamoff>(footer.size()), std::ios::end);
+    ASSERT_TRUE(file.read(footer.data(), static_cast<std::streamsize>(footer.size())));
+    EXPECT_EQ(footer[0], 4) << "the checksum must be XXH3";
+    EXPECT_EQ(footer.substr(41, 4), std::string("\5\0\0\0", 4)) << "the format version must be 5";
+  }
+}
+
 TEST_F(RocksDbStateEngineTest, WriteIsRefusedCleanlyWhileMemoryIsFullAndAcceptedAgainAfterwards) {
   RocksDbStateEngineOptions options = Options(true);
   options.memtable_bytes = 256 << 10;
