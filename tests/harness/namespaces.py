@@ -29,6 +29,8 @@ def available():
     for program in ("ip", "nft", "nsenter", "unshare"):
         if shutil.which(program) is None:
             return f"{program} is not installed"
+    if _run("unshare", "--net", "true", check=False).returncode != 0:
+        return "network namespaces need the capability CAP_SYS_ADMIN"
     return None
 
 

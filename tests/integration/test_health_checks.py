@@ -198,7 +198,7 @@ def test_targets_that_are_not_allowed_are_refused(shared_cluster, registry):
     own = int(shared_cluster.members[1].endpoint.rpartition(":")[2])
     with connect(registry, shared_cluster.members[0]) as calls:
         for address, port, text in (
-            ("169.254.169.254", 80, "checks[0]: 169.254.169.254 is link-local"),
+            ("169.254.0.9", 80, "checks[0]: 169.254.0.9 is link-local"),
             ("127.0.0.1", own, f"checks[0]: port {own} of 127.0.0.1 is the cluster's own"),
             ("0.0.0.0", 80, "checks[0]: 0.0.0.0 names no host"),
         ):
