@@ -9,7 +9,7 @@
 namespace cairn::load {
 namespace {
 
-constexpr auto kPatience = std::chrono::minutes(20);  // with a number of operations instead of a time
+constexpr auto kRunPatience = std::chrono::minutes(20);  // with a number of operations instead of a time
 
 class ClosedLoop {
  public:
@@ -26,7 +26,7 @@ class ClosedLoop {
     if (by_number_) meter_.Open();
     for (size_t place = 0; place < started_at_.size(); ++place) Begin(place);
     if (by_number_) {
-      const bool done = reactor_.Run(Clock::now() + kPatience);
+      const bool done = reactor_.Run(Clock::now() + kRunPatience);
       meter_.Close();
       return done ? absl::OkStatus() : absl::DeadlineExceededError("the operations take too long");
     }

@@ -18,8 +18,8 @@ namespace {
 
 constexpr std::string_view kGet = "/cairn.v1.Config/GetConfig";
 constexpr std::string_view kPublish = "/cairn.v1.Config/Publish";
-constexpr std::string_view kWatch = "/cairn.v1.Config/WatchConfig";
-constexpr auto kPatience = std::chrono::seconds(120);
+constexpr std::string_view kWatchConfig = "/cairn.v1.Config/WatchConfig";
+constexpr auto kConfigPatience = std::chrono::seconds(120);
 constexpr int kItems = 50;
 constexpr int kInherited = 20;  // of the fifty, from a parent
 
@@ -36,7 +36,7 @@ void AddItems(int from, int to, uint64_t round, v1::ConfigEdit* edit) {
 }
 
 // One call, and what it came to.
-absl::Status CallOnce(const Options& options, std::string_view path, const std::string& request) {
+absl::Status CallConfigOnce(const Options& options, std::string_view path, const std::string& request) {
   Reactor reactor;
   Pool pool(reactor);
   if (absl::Status status = pool.Connect(options.endpoints, 1); !status.ok()) return status;
@@ -45,18 +45,18 @@ absl::Status CallOnce(const Options& options, std::string_view path, const std::
     answer = code;
     reactor.Stop();
   });
-  reactor.Run(Clock::now() + kPatience);
+  reactor.Run(Clock::now() + kConfigPatience);
   return answer == kOk
              ? absl::OkStatus()
              : absl::UnavailableError(absl::StrCat(std::string(path), " was answered with code ", answer));
 }
 
 absl::Status PublishOnce(const Options& options, const v1::PublishRequest& request) {
-  return CallOnce(options, kPublish, request.SerializeAsString());
+  return CallConfigOnce(options, kPublish, request.SerializeAsString());
 }
 
 // The effective configuration of one namespace: fifty items, of which a parent has some.
-class Get final : public Operation {
+class GetConfig final : public Operation {
  public:
   std::string_view path() const override { return kGet; }
   bool Next(size_t, std::string* message) override {
@@ -91,9 +91,9 @@ class Publish final : public Operation {
 
 // `watchers` clients, each a stream, over `connections`, watch one namespace; `operations` releases with one
 // changed item each, one after the other.
-class Watch {
+class ConfigWatch {
  public:
-  Watch(const Options& options, Meter& meter)
+  ConfigWatch(const Options& options, Meter& meter)
       : options_(options), meter_(meter), left_to_go_(std::max<uint64_t>(1, options.operations)) {}
 
   absl::Status Run() {
@@ -110,18 +110,18 @@ class Watch {
       watch.mutable_client()->set_id(absl::StrCat("client-", i));
       Channel& channel = pool_[static_cast<size_t>(i)];
       const Channel::StreamId stream = channel.OpenStream(
-          kWatch, [this](std::string_view message) { Received(message); },
+          kWatchConfig, [this](std::string_view message) { Received(message); },
           [this](int) {
             meter_.CountError();
             reactor_.Stop();
           });
       channel.Send(stream, watch.SerializeAsString());
     }
-    if (!reactor_.Run(Clock::now() + kPatience))
+    if (!reactor_.Run(Clock::now() + kConfigPatience))
       return absl::DeadlineExceededError("not all watches were made");
     meter_.Open();
     PublishNext();
-    const bool done = reactor_.Run(Clock::now() + kPatience);
+    const bool done = reactor_.Run(Clock::now() + kConfigPatience);
     meter_.Close();
     std::sort(last_receipts_.begin(), last_receipts_.end());
     if (!last_receipts_.empty()) {
@@ -190,7 +190,7 @@ absl::Status RunConfigGet(const Options& options, Meter& meter) {
   AddItems(kInherited, kItems, 0, request.mutable_edit());
   request.mutable_edit()->mutable_parents()->add_parents()->set_namespace_(kParent);
   if (absl::Status status = PublishOnce(options, request); !status.ok()) return status;
-  Get get;
+  GetConfig get;
   return RunClosedLoop(options, meter, get, options.operations > 0);
 }
 
@@ -199,6 +199,8 @@ absl::Status RunConfigPublish(const Options& options, Meter& meter) {
   return RunClosedLoop(options, meter, publish, options.operations > 0);
 }
 
-absl::Status RunConfigWatch(const Options& options, Meter& meter) { return Watch(options, meter).Run(); }
+absl::Status RunConfigWatch(const Options& options, Meter& meter) {
+  return ConfigWatch(options, meter).Run();
+}
 
 }  // namespace cairn::load

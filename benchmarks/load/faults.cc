@@ -17,7 +17,7 @@ namespace {
 constexpr auto kPutInterval = std::chrono::milliseconds(5);
 constexpr auto kWarmUp = std::chrono::milliseconds(300);
 constexpr auto kRetry = std::chrono::milliseconds(2);
-constexpr auto kPatience = std::chrono::seconds(60);
+constexpr auto kFaultPatience = std::chrono::seconds(60);
 constexpr auto kAnswerWithin = std::chrono::seconds(5);
 
 double Milliseconds(Clock::duration duration) {
@@ -43,7 +43,8 @@ class Failover {
     if (kill(options_.kill_pid, SIGKILL) != 0) return absl::ErrnoToStatus(errno, "kill");
     killed_at_ = Clock::now();
     killed_ = true;
-    if (!reactor_.Run(killed_at_ + kPatience)) return absl::DeadlineExceededError("no put after the kill");
+    if (!reactor_.Run(killed_at_ + kFaultPatience))
+      return absl::DeadlineExceededError("no put after the kill");
     meter_.Set("failover_ms", Milliseconds(acknowledged_at_ - killed_at_));
     return absl::OkStatus();
   }
@@ -80,7 +81,7 @@ class Failover {
 absl::Status RunFailover(const Options& options, Meter& meter) { return Failover(options, meter).Run(); }
 
 absl::Status RunFirstGet(const Options& options, Meter& meter) {
-  const Clock::time_point deadline = Clock::now() + kPatience;
+  const Clock::time_point deadline = Clock::now() + kFaultPatience;
   etcdserverpb::RangeRequest request;
   request.set_key("key/");
   while (Clock::now() < deadline) {

@@ -9,7 +9,7 @@
 namespace cairn::load {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(120);
+constexpr auto kMaintenancePatience = std::chrono::seconds(120);
 constexpr auto kPoll = std::chrono::milliseconds(10);
 
 double Seconds(Clock::duration duration) { return std::chrono::duration<double>(duration).count(); }
@@ -27,7 +27,7 @@ absl::Status CallOnce(const Options& options, std::string_view path,
     response->ParseFromArray(reply.data(), static_cast<int>(reply.size()));
     reactor.Stop();
   });
-  if (!reactor.Run(Clock::now() + kPatience)) return absl::DeadlineExceededError("no answer");
+  if (!reactor.Run(Clock::now() + kMaintenancePatience)) return absl::DeadlineExceededError("no answer");
   return code == kOk ? absl::OkStatus() : absl::UnavailableError(absl::StrCat("gRPC status ", code));
 }
 
@@ -88,7 +88,8 @@ absl::Status RunSnapshot(const Options& options, Meter& meter) {
         reactor.Stop();
       });
   (*channel)->Send(stream, etcdserverpb::SnapshotRequest().SerializeAsString());
-  if (!reactor.Run(began + kPatience)) return absl::DeadlineExceededError("the snapshot does not end");
+  if (!reactor.Run(began + kMaintenancePatience))
+    return absl::DeadlineExceededError("the snapshot does not end");
   meter.Set("took_s", Seconds(Clock::now() - began));
   meter.Set("mib", static_cast<double>(bytes) / (1 << 20));
   if (code != kOk) return absl::UnavailableError(absl::StrCat("gRPC status ", code));
@@ -101,7 +102,7 @@ absl::Status RunHasAll(const Options& options, Meter& meter) {
   request.set_range_end(std::string("\0", 1));
   request.set_count_only(true);
   request.set_serializable(true);
-  const Clock::time_point deadline = Clock::now() + kPatience;
+  const Clock::time_point deadline = Clock::now() + kMaintenancePatience;
   while (Clock::now() < deadline) {
     etcdserverpb::RangeResponse response;
     if (CallOnce(options, "/etcdserverpb.KV/Range", request, &response).ok() &&

@@ -16,13 +16,13 @@ namespace {
 constexpr std::string_view kRegister = "/cairn.v1.Registry/Register";
 constexpr std::string_view kHeartbeat = "/cairn.v1.Registry/Heartbeat";
 constexpr std::string_view kDiscover = "/cairn.v1.Registry/Discover";
-constexpr std::string_view kWatch = "/cairn.v1.Registry/Watch";
-constexpr auto kPatience = std::chrono::seconds(120);  // for setting up
+constexpr std::string_view kWatchService = "/cairn.v1.Registry/Watch";
+constexpr auto kRegistryPatience = std::chrono::seconds(120);  // for setting up
 constexpr uint64_t kInstancesOfAService = 100;
 constexpr uint64_t kRegisterAtOnce = 500;  // while setting up
 constexpr uint32_t kTtlSeconds = 3600;
 
-Clock::time_point After(double seconds) {
+Clock::time_point SecondsFromNow(double seconds) {
   return Clock::now() + std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
 }
 
@@ -51,7 +51,7 @@ class Instances {
 
   absl::Status RegisterAll() {
     Go();
-    if (!reactor_.Run(Clock::now() + kPatience))
+    if (!reactor_.Run(Clock::now() + kRegistryPatience))
       return absl::DeadlineExceededError("registering takes too long");
     return failed_ ? absl::UnavailableError("instances were not registered") : absl::OkStatus();
   }
@@ -95,9 +95,9 @@ class RegistryCalls {
       if (absl::Status status = instances.RegisterAll(); !status.ok()) return status;
     }
     for (size_t place = 0; place < began_.size(); ++place) Begin(place);
-    reactor_.Run(After(options_.warmup_s));
+    reactor_.Run(SecondsFromNow(options_.warmup_s));
     meter_.Open();
-    reactor_.Run(After(options_.seconds));
+    reactor_.Run(SecondsFromNow(options_.seconds));
     meter_.Close();
     return absl::OkStatus();
   }
@@ -188,18 +188,18 @@ class RegistryWatch {
     for (int i = 0; i < options_.watchers; ++i) {
       Channel& channel = pool_[static_cast<size_t>(i)];
       const Channel::StreamId stream = channel.OpenStream(
-          kWatch, [this](std::string_view message) { Received(message); },
+          kWatchService, [this](std::string_view message) { Received(message); },
           [this](int) {
             meter_.CountError();
             reactor_.Stop();
           });
       channel.Send(stream, request);
     }
-    if (!reactor_.Run(Clock::now() + kPatience))
+    if (!reactor_.Run(Clock::now() + kRegistryPatience))
       return absl::DeadlineExceededError("not all watches were made");
     meter_.Open();
     Change();
-    const bool done = reactor_.Run(Clock::now() + kPatience);
+    const bool done = reactor_.Run(Clock::now() + kRegistryPatience);
     meter_.Close();
     std::sort(last_receipts_.begin(), last_receipts_.end());
     if (!last_receipts_.empty()) {

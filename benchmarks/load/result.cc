@@ -15,7 +15,7 @@
 namespace cairn::load {
 namespace {
 
-double Seconds(const timeval& time) {
+double TimevalSeconds(const timeval& time) {
   return static_cast<double>(time.tv_sec) + 1e-6 * static_cast<double>(time.tv_usec);
 }
 
@@ -47,7 +47,7 @@ double CpuSeconds(const std::vector<pid_t>& pids) {
 double OwnCpuSeconds() {
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
-  return Seconds(usage.ru_utime) + Seconds(usage.ru_stime);
+  return TimevalSeconds(usage.ru_utime) + TimevalSeconds(usage.ru_stime);
 }
 
 void Meter::Open() {

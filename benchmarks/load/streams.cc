@@ -15,8 +15,8 @@
 namespace cairn::load {
 namespace {
 
-constexpr auto kPatience = std::chrono::seconds(120);    // for setting up
-constexpr auto kDrain = std::chrono::milliseconds(500);  // for the last events of a run
+constexpr auto kStreamPatience = std::chrono::seconds(120);   // for setting up
+constexpr auto kEventDrain = std::chrono::milliseconds(500);  // for the last events of a run
 
 Clock::time_point After(double seconds) {
   return Clock::now() + std::chrono::duration_cast<Clock::duration>(std::chrono::duration<double>(seconds));
@@ -36,7 +36,7 @@ class KeepAlive {
       pool_[place].Call("/etcdserverpb.Lease/LeaseGrant", grant.SerializeAsString(),
                         [this, place](int code, std::string_view reply) { Granted(place, code, reply); });
     }
-    if (!reactor_.Run(Clock::now() + kPatience)) return absl::DeadlineExceededError("no leases");
+    if (!reactor_.Run(Clock::now() + kStreamPatience)) return absl::DeadlineExceededError("no leases");
     if (meter_.errors() > 0) return absl::UnavailableError("leases were not granted");
     const bool by_number = options_.operations > 0;
     if (by_number) meter_.Open();
@@ -45,7 +45,7 @@ class KeepAlive {
       reactor_.Run(After(options_.warmup_s));
       meter_.Open();
     }
-    reactor_.Run(by_number ? Clock::now() + kPatience : After(options_.seconds));
+    reactor_.Run(by_number ? Clock::now() + kStreamPatience : After(options_.seconds));
     meter_.Close();
     return absl::OkStatus();
   }
@@ -152,7 +152,7 @@ class Watch {
       return status;
     }
     OpenWatches();
-    if (!reactor_.Run(Clock::now() + kPatience))
+    if (!reactor_.Run(Clock::now() + kStreamPatience))
       return absl::DeadlineExceededError("not all watches were made");
     if (options_.rate < 0) return HoldWatches();
 
@@ -169,10 +169,10 @@ class Watch {
       reactor_.Run(After(options_.warmup_s));
       meter_.Open();
     }
-    reactor_.Run(by_number ? Clock::now() + kPatience : After(options_.seconds));
+    reactor_.Run(by_number ? Clock::now() + kStreamPatience : After(options_.seconds));
     meter_.Close();
     stopping_ = true;
-    reactor_.Run(Clock::now() + kDrain);
+    reactor_.Run(Clock::now() + kEventDrain);
     meter_.Set("puts", static_cast<double>(puts_));
     if (by_number && meter_.operations() < options_.operations) {
       return absl::DeadlineExceededError("not all events were delivered");

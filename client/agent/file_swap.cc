@@ -54,7 +54,7 @@ FileSwap::~FileSwap() {
 absl::StatusOr<FileSwap> FileSwap::Prepare(const std::string& path, const std::string& text,
                                            std::optional<mode_t> mode) {
   FileSwap swap(path);
-  struct stat there {};
+  struct stat there{};
   swap.replaced_ = lstat(path.c_str(), &there) == 0;
   if (!swap.replaced_ && errno != ENOENT) return ErrnoStatusOf("cannot look at", path);
   if (swap.replaced_ && !S_ISREG(there.st_mode)) {

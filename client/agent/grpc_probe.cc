@@ -28,7 +28,7 @@ std::shared_ptr<grpc::Channel> Connect(const CheckConfig& check) {
       grpc::InsecureChannelCredentials(), arguments);
 }
 
-CheckResult Judge(const grpc::Status& status, const HealthCheckResponse& response) {
+CheckResult JudgeGrpc(const grpc::Status& status, const HealthCheckResponse& response) {
   if (!status.ok()) {
     return {CheckResult::Outcome::kFailing,
             absl::StrCat("health check failed with code ", static_cast<int>(status.error_code()), ": ",
@@ -59,7 +59,7 @@ class GrpcProbe final : public Probe {
 
  private:
   void Answered(const grpc::Status& status) {
-    boost::asio::post(io_, [done = done_, result = Judge(status, response_)] {
+    boost::asio::post(io_, [done = done_, result = JudgeGrpc(status, response_)] {
       if (*done) std::exchange(*done, nullptr)(result);
     });
     const std::lock_guard lock(mutex_);

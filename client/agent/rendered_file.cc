@@ -41,7 +41,7 @@ std::optional<std::string> TextOf(const std::string& path) {
 }
 
 bool HasMode(const std::string& path, std::optional<mode_t> wanted) {
-  struct stat there {};
+  struct stat there{};
   return !wanted.has_value() || (stat(path.c_str(), &there) == 0 && (there.st_mode & 07777) == *wanted);
 }
 

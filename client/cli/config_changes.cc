@@ -19,7 +19,7 @@ namespace cairn::client {
 namespace {
 
 // The server's limits of a value and of a schema (proto/cairn/v1/config.proto).
-constexpr size_t kValueBytes = 1 << 20;
+constexpr size_t kItemValueBytes = 1 << 20;
 constexpr size_t kSchemaBytes = 256 << 10;
 
 // --- set, remove ---
@@ -74,7 +74,7 @@ int Set(Session& session, const SetArguments& arguments) {
   item->set_hidden(arguments.hide);
   item->set_value(arguments.value);
   if (!arguments.file.empty()) {
-    absl::StatusOr<std::string> value = ReadInput(session, arguments.file, kValueBytes);
+    absl::StatusOr<std::string> value = ReadInput(session, arguments.file, kItemValueBytes);
     if (!value.ok()) return session.FailUsage(value.status());
     item->set_value(*std::move(value));
   }
@@ -121,7 +121,7 @@ struct RemoveArguments {
   std::vector<std::string> keys;
 };
 
-int Remove(Session& session, const RemoveArguments& arguments) {
+int RemoveItems(Session& session, const RemoveArguments& arguments) {
   v1::ConfigEdit edit;
   for (const std::string& key : arguments.keys) edit.add_remove(key);
   if (arguments.edit.draft.empty()) {
@@ -145,7 +145,7 @@ void AddRemove(CLI::App& config, Action* action) {
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
   command->add_option("key", arguments->keys, "Keys of items")->required();
   AddEdit(*command, &arguments->edit);
-  Runs(command, action, arguments, Remove);
+  Runs(command, action, arguments, RemoveItems);
 }
 
 // --- parents ---

@@ -35,8 +35,8 @@ std::vector<std::string_view> LinesOf(std::string_view text) {
 }
 
 // The longest common subsequence of the lines stays; of equal length, what goes comes before what is new.
-std::vector<Line> Compare(const std::vector<std::string_view>& before,
-                          const std::vector<std::string_view>& after) {
+std::vector<Line> CompareLines(const std::vector<std::string_view>& before,
+                               const std::vector<std::string_view>& after) {
   std::vector<Line> result;
   const size_t rows = before.size(), columns = after.size();
   if ((rows + 1) * (columns + 1) > kMostComparisons) {
@@ -133,7 +133,7 @@ void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours) {
       return there && !item.hidden() ? LinesOf(item.value()) : std::vector<std::string_view>();
     };
     printer.Lines(
-        Compare(lines(change.has_before(), change.before()), lines(change.has_after(), change.after())));
+        CompareLines(lines(change.has_before(), change.before()), lines(change.has_after(), change.after())));
   }
   if (diff.schema_changed()) printer.Title("another schema");
   if (diff.parents_changed()) printer.Title("other parents");

@@ -22,7 +22,7 @@ namespace cairn::client {
 namespace {
 
 // Tells a person when the answer is of a member that may be behind.
-void NoteAge(Session& session, const v1::ConfigHeader& header) {
+void NoteConfigAge(Session& session, const v1::ConfigHeader& header) {
   if (header.age_ms() == 0) return;
   session.Note(
       absl::StrCat("as the member knew it ", FormatElapsed(absl::Milliseconds(header.age_ms())), " ago"));
@@ -30,7 +30,7 @@ void NoteAge(Session& session, const v1::ConfigHeader& header) {
 
 // --- get ---
 
-struct GetArguments {
+struct ConfigGetArguments {
   std::string name_space;
   std::vector<std::string> keys;
   std::string prefix, max_age;
@@ -39,13 +39,13 @@ struct GetArguments {
   bool own = false, value_only = false, stale = false;
 };
 
-bool IsAsked(const GetArguments& arguments, const v1::ConfigItem& item) {
+bool IsAsked(const ConfigGetArguments& arguments, const v1::ConfigItem& item) {
   const bool named = arguments.keys.empty() || std::find(arguments.keys.begin(), arguments.keys.end(),
                                                          item.key()) != arguments.keys.end();
   return named && item.key().compare(0, arguments.prefix.size(), arguments.prefix) == 0;
 }
 
-int PrintGot(Session& session, const GetArguments& arguments, Json json,
+int PrintGot(Session& session, const ConfigGetArguments& arguments, Json json,
              const std::vector<v1::ConfigItem>& items) {
   if (session.json()) {
     json["items"] = ConfigListToJson(items);
@@ -61,7 +61,7 @@ int PrintGot(Session& session, const GetArguments& arguments, Json json,
 }
 
 // The release's own items, hidden ones too.
-int GetOwn(Session& session, const GetArguments& arguments, const v1::ReadOptions& read) {
+int GetOwn(Session& session, const ConfigGetArguments& arguments, const v1::ReadOptions& read) {
   v1::GetReleaseRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_number(arguments.release);
@@ -80,7 +80,7 @@ int GetOwn(Session& session, const GetArguments& arguments, const v1::ReadOption
                   {{"header", ToJson(response->header())}, {"release", ToJson(response->release())}}, items);
 }
 
-int Get(Session& session, const GetArguments& arguments) {
+int GetConfig(Session& session, const ConfigGetArguments& arguments) {
   v1::ReadOptions read;
   read.set_stale(arguments.stale || !arguments.max_age.empty());
   if (!arguments.max_age.empty()) {
@@ -100,7 +100,7 @@ int Get(Session& session, const GetArguments& arguments) {
   const auto response = ConfigClient(session.client()).Get(request);
   if (!response.ok()) return session.Fail(response.status());
   if (!session.json()) {
-    NoteAge(session, response->header());
+    NoteConfigAge(session, response->header());
     if (response->release() == 0) {
       session.Note(absl::StrCat("there is no configuration ", Printable(arguments.name_space),
                                 ": publish its first release (cairn config set), or see cairn config list"));
@@ -115,8 +115,8 @@ int Get(Session& session, const GetArguments& arguments) {
                   {response->items().begin(), response->items().end()});
 }
 
-void AddGet(CLI::App& config, Action* action) {
-  auto arguments = std::make_shared<GetArguments>();
+void AddConfigGet(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<ConfigGetArguments>();
   CLI::App* command = config.add_subcommand("get", "Show a configuration as a client has it");
   command->footer(
       "Items of parents are shown with where they come from. Ends with 3 when a key is not there.\n\n"
@@ -144,16 +144,16 @@ void AddGet(CLI::App& config, Action* action) {
   command->add_flag("--value-only", arguments->value_only, "Print values, nothing else");
   command->add_flag("--stale", arguments->stale, "Also answer without a quorum: it may be old");
   command->add_option("--max-age", arguments->max_age, "Stale, but by no more than this, as in 10s");
-  Runs(command, action, arguments, Get);
+  Runs(command, action, arguments, GetConfig);
 }
 
 // --- list ---
 
-struct ListArguments {
+struct ConfigListArguments {
   std::string prefix;
 };
 
-int List(Session& session, const ListArguments& arguments) {
+int ListConfigs(Session& session, const ConfigListArguments& arguments) {
   ConfigClient config(session.client());
   v1::ListConfigsRequest request;
   request.set_prefix(arguments.prefix);
@@ -181,15 +181,15 @@ int List(Session& session, const ListArguments& arguments) {
   return kExitOk;
 }
 
-void AddList(CLI::App& config, Action* action) {
-  auto arguments = std::make_shared<ListArguments>();
+void AddConfigList(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<ConfigListArguments>();
   CLI::App* command = config.add_subcommand("list", "Show which configurations there are");
   command->footer(
       "Examples:\n"
       "  cairn config list\n"
       "  cairn config list acme/prod/");
   command->add_option("prefix", arguments->prefix, "Only namespaces with this prefix");
-  Runs(command, action, arguments, List);
+  Runs(command, action, arguments, ListConfigs);
 }
 
 // --- describe ---
@@ -430,8 +430,8 @@ void AddClients(CLI::App& config, Action* action) {
 }  // namespace
 
 void AddConfigReads(CLI::App& config, Action* action) {
-  AddGet(config, action);
-  AddList(config, action);
+  AddConfigGet(config, action);
+  AddConfigList(config, action);
   AddDescribe(config, action);
   AddHistory(config, action);
   AddDiff(config, action);

@@ -35,7 +35,7 @@ absl::Status NoRollout(const std::string& name_space) {
 
 // --- watch ---
 
-struct WatchArguments {
+struct RolloutWatchArguments {
   std::string name_space;
   bool until_applied = false;
 };
@@ -80,7 +80,7 @@ bool IsAway(const absl::Status& status) {
          status.code() == absl::StatusCode::kDeadlineExceeded;
 }
 
-int Watch(Session& session, const WatchArguments& arguments) {
+int WatchRollout(Session& session, const RolloutWatchArguments& arguments) {
   ConfigClient config(session.client());
   v1::GetRolloutRequest request;
   request.set_namespace_(arguments.name_space);
@@ -118,8 +118,8 @@ int Watch(Session& session, const WatchArguments& arguments) {
   }
 }
 
-void AddWatch(CLI::App& rollout, Action* action) {
-  auto arguments = std::make_shared<WatchArguments>();
+void AddRolloutWatch(CLI::App& rollout, Action* action) {
+  auto arguments = std::make_shared<RolloutWatchArguments>();
   CLI::App* command =
       rollout.add_subcommand("watch", "Follow a rollout to its end: who applied, rejected, is silent");
   command->footer(
@@ -134,7 +134,7 @@ void AddWatch(CLI::App& rollout, Action* action) {
   command->add_flag(
       "--until-applied", arguments->until_applied,
       "End also when all clients that are selected so far have applied it (and there are some)");
-  Runs(command, action, arguments, Watch);
+  Runs(command, action, arguments, WatchRollout);
 }
 
 // --- start ---
@@ -201,7 +201,7 @@ int Start(Session& session, const StartArguments& arguments) {
   const int code = PrintPublished(session, *response, arguments.publication.dry_run);
   session.out().flush();
   if (!arguments.watch || !response->has_rollout()) return code;
-  return Watch(session, {.name_space = arguments.publication.name_space});
+  return WatchRollout(session, {.name_space = arguments.publication.name_space});
 }
 
 void AddStart(CLI::App& rollout, Action* action) {
@@ -263,7 +263,7 @@ struct StatusArguments {
   std::string name_space;
 };
 
-int Status(Session& session, const StatusArguments& arguments) {
+int RolloutStatus(Session& session, const StatusArguments& arguments) {
   v1::GetRolloutRequest request;
   request.set_namespace_(arguments.name_space);
   const auto response = ConfigClient(session.client()).GetRollout(request);
@@ -284,7 +284,7 @@ struct MoveArguments {
   bool complete = false;
 };
 
-int Promote(Session& session, const MoveArguments& arguments) {
+int PromoteRollout(Session& session, const MoveArguments& arguments) {
   v1::PromoteRolloutRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_id(arguments.id);
@@ -311,7 +311,7 @@ void AddMoves(CLI::App& rollout, Action* action) {
       "Example:\n"
       "  cairn config rollout status acme/prod/shop");
   AddConfigNamespace(*status, &shown->name_space);
-  Runs(status, action, shown, Status);
+  Runs(status, action, shown, RolloutStatus);
 
   const auto add_move = [](CLI::App* command, MoveArguments* arguments) {
     AddConfigNamespace(*command, &arguments->name_space);
@@ -327,7 +327,7 @@ void AddMoves(CLI::App& rollout, Action* action) {
       "  cairn config rollout promote acme/prod/shop --complete");
   add_move(promote, promoted.get());
   promote->add_flag("--complete", promoted->complete, "All steps at once");
-  Runs(promote, action, promoted, Promote);
+  Runs(promote, action, promoted, PromoteRollout);
 
   auto aborted = std::make_shared<MoveArguments>();
   CLI::App* abort = rollout.add_subcommand("abort", "Give everybody the base again");
@@ -350,7 +350,7 @@ void AddConfigRollout(CLI::App& config, Action* action) {
   rollout->require_subcommand(1);
   AddStart(*rollout, action);
   AddMoves(*rollout, action);
-  AddWatch(*rollout, action);
+  AddRolloutWatch(*rollout, action);
 }
 
 }  // namespace cairn::client

@@ -16,7 +16,7 @@ namespace cairn::client {
 namespace {
 
 // "rolling-out" for RELEASE_STATE_ROLLING_OUT; "" for the value 0, which says nothing.
-std::string NameOf(int value, const std::string& full, std::string_view prefix) {
+std::string EnumName(int value, const std::string& full, std::string_view prefix) {
   if (value == 0 || full.size() <= prefix.size()) return "";
   std::string name = absl::AsciiStrToLower(full.substr(prefix.size()));
   std::replace(name.begin(), name.end(), '_', '-');
@@ -37,7 +37,7 @@ Json ParentsToJson(const google::protobuf::RepeatedPtrField<v1::ConfigParent>& p
   return list;
 }
 
-void Line(std::ostream& out, std::string_view name, const std::string& value) {
+void PrintField(std::ostream& out, std::string_view name, const std::string& value) {
   if (value.empty()) return;
   out << name << std::string(name.size() < 11 ? 11 - name.size() : 1, ' ') << value << '\n';
 }
@@ -45,7 +45,7 @@ void Line(std::ostream& out, std::string_view name, const std::string& value) {
 }  // namespace
 
 std::string FormatName(v1::ConfigFormat format) {
-  return NameOf(format, v1::ConfigFormat_Name(format), "CONFIG_FORMAT_");
+  return EnumName(format, v1::ConfigFormat_Name(format), "CONFIG_FORMAT_");
 }
 
 std::vector<std::string> FormatNames() {
@@ -73,15 +73,15 @@ v1::ConfigFormat FormatOfFile(std::string_view path) {
 }
 
 std::string StateName(v1::ReleaseState state) {
-  return NameOf(state, v1::ReleaseState_Name(state), "RELEASE_STATE_");
+  return EnumName(state, v1::ReleaseState_Name(state), "RELEASE_STATE_");
 }
 
 std::string StateName(v1::RolloutState state) {
-  return NameOf(state, v1::RolloutState_Name(state), "ROLLOUT_STATE_");
+  return EnumName(state, v1::RolloutState_Name(state), "ROLLOUT_STATE_");
 }
 
 std::string StateName(v1::ConfigClientState state) {
-  return NameOf(state, v1::ConfigClientState_Name(state), "CONFIG_CLIENT_STATE_");
+  return EnumName(state, v1::ConfigClientState_Name(state), "CONFIG_CLIENT_STATE_");
 }
 
 std::string TimeText(int64_t ms) {
@@ -236,31 +236,32 @@ void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items) {
 }
 
 void PrintRelease(std::ostream& out, const v1::ConfigRelease& release) {
-  Line(out, "release",
-       absl::StrCat(release.number(), " of ", release.namespace_(), ", ", StateName(release.state()),
-                    release.forced() ? ", published although it breaks its schema" : ""));
-  Line(out, "base", release.base() == 0 ? "none" : absl::StrCat(release.base()));
-  if (release.restored() != 0) Line(out, "restored", absl::StrCat("release ", release.restored()));
-  Line(out, "published",
-       absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(release.author()), ", revision ",
-                    release.revision()));
-  Line(out, "comment", Printable(release.comment()));
-  Line(out, "items", absl::StrCat(release.items(), ", ", FormatBytes(static_cast<int64_t>(release.bytes()))));
+  PrintField(out, "release",
+             absl::StrCat(release.number(), " of ", release.namespace_(), ", ", StateName(release.state()),
+                          release.forced() ? ", published although it breaks its schema" : ""));
+  PrintField(out, "base", release.base() == 0 ? "none" : absl::StrCat(release.base()));
+  if (release.restored() != 0) PrintField(out, "restored", absl::StrCat("release ", release.restored()));
+  PrintField(out, "published",
+             absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(release.author()), ", revision ",
+                          release.revision()));
+  PrintField(out, "comment", Printable(release.comment()));
+  PrintField(out, "items",
+             absl::StrCat(release.items(), ", ", FormatBytes(static_cast<int64_t>(release.bytes()))));
   std::vector<std::string> parents;
   for (const v1::ConfigParent& parent : release.parents()) parents.push_back(ParentText(parent));
-  Line(out, "parents", absl::StrJoin(parents, " "));
-  if (!release.schema().empty()) Line(out, "schema", absl::StrCat(release.schema().size(), " bytes"));
+  PrintField(out, "parents", absl::StrJoin(parents, " "));
+  if (!release.schema().empty()) PrintField(out, "schema", absl::StrCat(release.schema().size(), " bytes"));
 }
 
 void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
-  Line(out, "rollout",
-       absl::StrCat(rollout.id(), " of ", rollout.namespace_(), ", ", StateName(rollout.state())));
-  Line(out, "release", absl::StrCat(rollout.base(), " → ", rollout.target()));
-  Line(out, "begun", absl::StrCat(TimeText(rollout.time_ms()), " UTC by ", OrDash(rollout.author())));
+  PrintField(out, "rollout",
+             absl::StrCat(rollout.id(), " of ", rollout.namespace_(), ", ", StateName(rollout.state())));
+  PrintField(out, "release", absl::StrCat(rollout.base(), " → ", rollout.target()));
+  PrintField(out, "begun", absl::StrCat(TimeText(rollout.time_ms()), " UTC by ", OrDash(rollout.author())));
   for (int i = 0; i < rollout.plan().steps_size(); ++i) {
     const bool reached = static_cast<uint32_t>(i) <= rollout.step();
-    Line(out, absl::StrCat("step ", i + 1),
-         absl::StrCat(Printable(StepText(rollout.plan().steps(i))), reached ? "" : "  (to come)"));
+    PrintField(out, absl::StrCat("step ", i + 1),
+               absl::StrCat(Printable(StepText(rollout.plan().steps(i))), reached ? "" : "  (to come)"));
   }
   const v1::RolloutGuard& guard = rollout.plan().guard();
   std::vector<std::string> rules;
@@ -272,14 +273,14 @@ void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
     rules.push_back(
         absl::StrCat(guard.min_applied_percent(), " % applied within ", guard.within_s(), " s of each step"));
   }
-  Line(out, "guard", absl::StrJoin(rules, ", "));
-  Line(out, "clients", ProgressText(rollout));
-  for (const std::string& rejection : rollout.rejections()) Line(out, "rejected", Cell(rejection));
+  PrintField(out, "guard", absl::StrJoin(rules, ", "));
+  PrintField(out, "clients", ProgressText(rollout));
+  for (const std::string& rejection : rollout.rejections()) PrintField(out, "rejected", Cell(rejection));
   if (!rollout.moved_by().empty()) {
-    Line(out, rollout.state() == v1::ROLLOUT_STATE_RUNNING ? "promoted" : "ended",
-         absl::StrCat("by ", Printable(rollout.moved_by())));
+    PrintField(out, rollout.state() == v1::ROLLOUT_STATE_RUNNING ? "promoted" : "ended",
+               absl::StrCat("by ", Printable(rollout.moved_by())));
   }
-  Line(out, "reason", Printable(rollout.reason()));
+  PrintField(out, "reason", Printable(rollout.reason()));
 }
 
 std::string ProgressText(const v1::Rollout& rollout) {

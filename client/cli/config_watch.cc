@@ -21,14 +21,14 @@ namespace {
 
 constexpr char kClientName[] = "cairn config watch";
 
-struct WatchArguments {
+struct ConfigWatchArguments {
   std::string name_space, report, reason;
   ConfigClientArguments client;
   int64_t count = 0;
   bool progress = false;
 };
 
-void PrintUpdate(Session& session, const ConfigUpdate& update) {
+void PrintConfigUpdate(Session& session, const ConfigUpdate& update) {
   std::ostream& out = session.out();
   if (session.json()) {
     Json json = {{"revision", update.revision}};
@@ -61,7 +61,8 @@ void PrintUpdate(Session& session, const ConfigUpdate& update) {
   out.flush();
 }
 
-int WatchOnly(Session& session, const WatchArguments& arguments, const v1::ConfigClientIdentity& client) {
+int WatchOnly(Session& session, const ConfigWatchArguments& arguments,
+              const v1::ConfigClientIdentity& client) {
   v1::WatchConfigRequest request;
   request.set_namespace_(arguments.name_space);
   *request.mutable_client() = client;
@@ -73,7 +74,7 @@ int WatchOnly(Session& session, const WatchArguments& arguments, const v1::Confi
     if (!update.ok()) return session.Fail(update.status());
     if (update->progress() && !arguments.progress) continue;
     if (!update->full_state && !update->progress()) ++seen;
-    PrintUpdate(session, *update);
+    PrintConfigUpdate(session, *update);
   }
   return kExitOk;
 }
@@ -99,7 +100,7 @@ ConfigUpdate UpdateBetween(const Configuration& before, const Configuration& aft
 }
 
 // As a service does it: each configuration is answered.
-int WatchAndReport(Session& session, const WatchArguments& arguments,
+int WatchAndReport(Session& session, const ConfigWatchArguments& arguments,
                    const v1::ConfigClientIdentity& client) {
   std::mutex mutex;
   std::condition_variable changed;
@@ -108,7 +109,8 @@ int WatchAndReport(Session& session, const WatchArguments& arguments,
   const auto apply = [&](const Configuration& next) -> absl::Status {
     const std::lock_guard lock(mutex);
     if (last.source != Configuration::Source::kNone) ++seen;
-    if (arguments.count == 0 || seen <= arguments.count) PrintUpdate(session, UpdateBetween(last, next));
+    if (arguments.count == 0 || seen <= arguments.count)
+      PrintConfigUpdate(session, UpdateBetween(last, next));
     last = next;
     changed.notify_all();
     return arguments.report == "applied" ? absl::OkStatus() : absl::FailedPreconditionError(arguments.reason);
@@ -130,7 +132,7 @@ int WatchAndReport(Session& session, const WatchArguments& arguments,
   return reported.ok() ? kExitOk : session.Fail(reported);
 }
 
-int Watch(Session& session, const WatchArguments& arguments) {
+int WatchConfig(Session& session, const ConfigWatchArguments& arguments) {
   const absl::StatusOr<v1::ConfigClientIdentity> client = arguments.client.Parse();
   if (!client.ok()) return session.FailUsage(client.status());
   if (arguments.report.empty()) return WatchOnly(session, arguments, *client);
@@ -144,7 +146,7 @@ int Watch(Session& session, const WatchArguments& arguments) {
 }  // namespace
 
 void AddConfigWatch(CLI::App& config, Action* action) {
-  auto arguments = std::make_shared<WatchArguments>();
+  auto arguments = std::make_shared<ConfigWatchArguments>();
   CLI::App* command =
       config.add_subcommand("watch", "Show a configuration as a client has it, then each change of it");
   command->footer(
@@ -165,7 +167,7 @@ void AddConfigWatch(CLI::App& config, Action* action) {
                             ->check(CLI::IsMember({"applied", "rejected"}))
                             ->excludes(progress);
   command->add_option("--reason", arguments->reason, "Why it is rejected")->needs(report);
-  Runs(command, action, arguments, Watch);
+  Runs(command, action, arguments, WatchConfig);
 }
 
 }  // namespace cairn::client

@@ -211,7 +211,7 @@ Json ConnectionsToJson(const v1::DiagnoseResponse& diagnosis) {
   return connections;
 }
 
-Json MemberToJson(const MemberFacts& member) {
+Json MemberFactsToJson(const MemberFacts& member) {
   Json json = {{"id", FormatId(member.member.id())},
                {"name", member.member.name()},
                {"endpoint", member.endpoint},
@@ -251,7 +251,7 @@ Json MemberToJson(const MemberFacts& member) {
 void PrintReportAsJson(Session& session, const ClusterFacts& facts,
                        const std::vector<v1::Finding>& findings) {
   Json members = Json::array();
-  for (const MemberFacts& member : facts.members) members.push_back(MemberToJson(member));
+  for (const MemberFacts& member : facts.members) members.push_back(MemberFactsToJson(member));
   Json list = Json::array();
   for (const v1::Finding& finding : findings) {
     Json json = {{"severity", absl::AsciiStrToLower(SeverityWord(finding.severity()))},

@@ -149,7 +149,7 @@ int Get(Session& session, const GetArguments& arguments) {
 void AddRevisionFilters(CLI::App& command, GetArguments* arguments) {
   struct Filter {
     const char* option;
-    int64_t GetArguments::*revision;
+    int64_t GetArguments::* revision;
     const char* what;
   };
   for (const Filter& filter :

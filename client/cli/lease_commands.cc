@@ -20,7 +20,7 @@ struct LeaseArguments {
   bool once = false;
   bool keys = false;
 };
-using Arguments = std::shared_ptr<LeaseArguments>;
+using SharedLeaseArguments = std::shared_ptr<LeaseArguments>;
 
 int Grant(Session& session, const LeaseArguments& arguments) {
   etcdserverpb::LeaseGrantRequest request;
@@ -102,7 +102,7 @@ int TimeToLive(Session& session, const LeaseArguments& arguments) {
   return found ? kExitOk : kExitNo;
 }
 
-int List(Session& session) {
+int ListLeases(Session& session) {
   const auto response = session.client().LeaseLeases();
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
@@ -116,7 +116,7 @@ int List(Session& session) {
 }
 
 CLI::App* AddWithId(CLI::App& lease, const std::string& name, const std::string& what,
-                    const Arguments& arguments) {
+                    const SharedLeaseArguments& arguments) {
   CLI::App* command = lease.add_subcommand(name, what);
   command->add_option("lease", arguments->id, "The lease, as grant and list show it")
       ->required()
@@ -178,7 +178,7 @@ void AddLeaseCommands(CLI::App& app, Action* action) {
   AddTimeToLive(*lease, action);
   CLI::App* list = lease->add_subcommand("list", "Show all leases");
   list->footer("Example:\n  cairn lease list");
-  list->callback([action] { *action = List; });
+  list->callback([action] { *action = ListLeases; });
 }
 
 }  // namespace cairn::client

@@ -38,7 +38,7 @@ void PrintAlarms(Session& session, const etcdserverpb::AlarmResponse& response, 
   table.Print(session.out());
 }
 
-int List(Session& session) {
+int ListAlarms(Session& session) {
   const auto response = session.client().Alarms();
   if (!response.ok()) return session.Fail(response.status());
   PrintAlarms(session, *response, "ALARM", "no alarm is raised");
@@ -89,7 +89,7 @@ void AddMaintenanceCommands(CLI::App& app, Action* action) {
 
   CLI::App* list = alarm->add_subcommand("list", "Show raised alarms");
   list->footer("Example:\n  cairn alarm list");
-  list->callback([action] { *action = List; });
+  list->callback([action] { *action = ListAlarms; });
 
   auto arguments = std::make_shared<DisarmArguments>();
   CLI::App* disarm = alarm->add_subcommand("disarm", "Clear alarms");

@@ -57,7 +57,7 @@ Json MemberToJson(const ClusterView& view, const v1::ClusterMember& member) {
   return json;
 }
 
-int List(Session& session) {
+int ListMembers(Session& session) {
   const absl::StatusOr<ClusterView> view = ViewCluster(session);
   if (!view.ok()) return session.Fail(view.status());
   if (!view->linearizable) {
@@ -522,14 +522,14 @@ void AddWait(CLI::App& member, Action* action) {
   AddWaitLimit(*wait, arguments);
 }
 
-void AddList(CLI::App& app, const std::string& name, Action* action) {
+void AddMemberList(CLI::App& app, const std::string& name, Action* action) {
   CLI::App* list = app.add_subcommand(name, "List the members");
   list->footer(
       "STATE: leader, voter, learner; joining: it has started and will vote when it has caught up. Silent: "
       "the leader\nhas not heard from it; refused: it runs on an older copy of its data directory. LAG: log "
       "entries it has yet to get.\n\n"
       "Example:\n  cairn member list");
-  list->callback([action] { *action = List; });
+  list->callback([action] { *action = ListMembers; });
 }
 
 }  // namespace
@@ -542,12 +542,12 @@ void AddMemberCommands(CLI::App& app, Action* action) {
       "  cairn member add m4 --peer-urls http://10.0.0.4:2380\n"
       "  cairn member replace m2 m4 --peer-urls http://10.0.0.4:2380");
   member->require_subcommand(1);
-  AddList(*member, "list", action);
+  AddMemberList(*member, "list", action);
   AddAdd(*member, action);
   AddReplace(*member, action);
   AddWait(*member, action);
   AddChanges(*member, action);
-  AddList(app, "members", action);  // its former name
+  AddMemberList(app, "members", action);  // its former name
 }
 
 }  // namespace cairn::client

@@ -42,7 +42,7 @@ absl::Status WriteTo(const std::string& path, const std::string& content, bool m
 bool GiveOwner(int handle, const struct stat& there) {
   if (fchown(handle, there.st_uid, there.st_gid) == 0) return true;
   // There are file systems that refuse it always.
-  struct stat made {};
+  struct stat made{};
   return fstat(handle, &made) == 0 && made.st_uid == there.st_uid && made.st_gid == there.st_gid;
 }
 
@@ -67,9 +67,9 @@ int MakeBeside(const std::string& path, mode_t mode, std::string* name) {
 }  // namespace
 
 absl::Status ReplaceFile(const std::string& path, const std::string& content) {
-  struct stat there {};
+  struct stat there{};
   const bool exists = stat(path.c_str(), &there) == 0;
-  struct stat entry {};
+  struct stat entry{};
   const bool leads_nowhere = !exists && lstat(path.c_str(), &entry) == 0;
   if (leads_nowhere || (exists && !S_ISREG(there.st_mode))) {
     return WriteTo(path, content, /*make=*/leads_nowhere);

@@ -229,7 +229,7 @@ int Drain(Session& session, const InstanceArguments& arguments) {
   return Changed(session, response->header(), response->instance());
 }
 
-int Status(Session& session, const InstanceArguments& arguments) {
+int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
   const std::string& id = arguments.ids.front();
   if (!arguments.state.empty() || arguments.clear) {
     v1::SetStatusRequest request;
@@ -372,7 +372,7 @@ void AddServiceChanges(CLI::App& service, Action* action) {
   CLI::Option* state = status->add_option("state", set->state, "The state to set; shown when left out")
                            ->check(CLI::IsMember(SettableStates()));
   status->add_flag("--clear", set->clear, "Let TTL and checks decide again")->excludes(state);
-  Runs(status, action, set, Status);
+  Runs(status, action, set, SetInstanceStatus);
 }
 
 }  // namespace cairn::client

@@ -27,7 +27,7 @@ struct ListArguments {
   bool all_namespaces = false;
 };
 
-int List(Session& session, const ListArguments& arguments) {
+int ListServices(Session& session, const ListArguments& arguments) {
   RegistryClient registry(session.client());
   v1::ListServicesRequest request;
   request.set_namespace_(arguments.name_space);
@@ -165,7 +165,7 @@ int Pick(Session& session, const PickArguments& arguments) {
   return kExitOk;
 }
 
-struct WatchArguments {
+struct ServiceWatchArguments {
   ServiceArguments service;
   SelectorArguments selector;
   int64_t after = 0;
@@ -209,7 +209,7 @@ void PrintUpdate(Session& session, const ServiceUpdate& update) {
   session.out().flush();
 }
 
-int Watch(Session& session, const WatchArguments& arguments) {
+int WatchService(Session& session, const ServiceWatchArguments& arguments) {
   v1::WatchRequest request;
   request.set_namespace_(arguments.service.name_space);
   request.set_service(arguments.service.service);
@@ -305,7 +305,7 @@ void AddList(CLI::App& service, Action* action) {
       "  cairn -o json service list | jq -r '.services[].service'");
   AddNamespace(*command, &arguments->name_space);
   command->add_flag("--all-namespaces", arguments->all_namespaces, "Of all namespaces");
-  Runs(command, action, arguments, List);
+  Runs(command, action, arguments, ListServices);
 }
 
 void AddDiscover(CLI::App& service, Action* action) {
@@ -359,7 +359,7 @@ void AddPick(CLI::App& service, Action* action) {
 }
 
 void AddWatch(CLI::App& service, Action* action) {
-  auto arguments = std::make_shared<WatchArguments>();
+  auto arguments = std::make_shared<ServiceWatchArguments>();
   CLI::App* command =
       service.add_subcommand("watch", "Show the instances of a service, then each change of them");
   command->footer(
@@ -378,7 +378,7 @@ void AddWatch(CLI::App& service, Action* action) {
       ->check(IsPositive());
   command->add_flag("--progress", arguments->progress,
                     "Show now and then up to which revision all has been seen");
-  Runs(command, action, arguments, Watch);
+  Runs(command, action, arguments, WatchService);
 }
 
 }  // namespace

@@ -47,7 +47,7 @@ absl::Status SnapshotFile::Fail(const char* doing, int error) const {
 }
 
 absl::Status SnapshotFile::CheckPlace() const {
-  struct stat there {};
+  struct stat there{};
   // A symbolic link is found here only when it leads to no file.
   if (lstat(path_.c_str(), &there) != 0 || S_ISREG(there.st_mode)) return absl::OkStatus();
   return absl::InvalidArgumentError(

@@ -20,13 +20,13 @@ class MetricFamilies {
  public:
   // One after the other under the same name, with other labels, makes one family.
   template <typename Number>
-  requires std::integral<Number> || std::floating_point<Number>
+    requires std::integral<Number> || std::floating_point<Number>
   void Counter(const std::string& name, const std::string& help, Number value, MetricLabels labels = {}) {
     Metric(prometheus::MetricType::Counter, name, help, std::move(labels)).counter.value =
         static_cast<double>(value);
   }
   template <typename Number>
-  requires std::integral<Number> || std::floating_point<Number>
+    requires std::integral<Number> || std::floating_point<Number>
   void Gauge(const std::string& name, const std::string& help, Number value, MetricLabels labels = {}) {
     Metric(prometheus::MetricType::Gauge, name, help, std::move(labels)).gauge.value =
         static_cast<double>(value);

@@ -35,8 +35,8 @@ struct LogField {
   template <std::signed_integral T>
   LogField(std::string_view k, T v) : key(k), value(static_cast<int64_t>(v)) {}
   template <std::unsigned_integral T>
-  requires(!std::same_as<T, bool>) LogField(std::string_view k, T v)
-      : key(k), value(static_cast<uint64_t>(v)) {}
+    requires(!std::same_as<T, bool>)
+  LogField(std::string_view k, T v) : key(k), value(static_cast<uint64_t>(v)) {}
   LogField(std::string_view k, double v) : key(k), value(v) {}
   LogField(std::string_view k, std::string_view v) : key(k), value(v) {}
   LogField(std::string_view k, const char* v) : key(k), value(std::string_view(v)) {}

@@ -21,7 +21,7 @@ namespace {
 
 constexpr size_t kReadBytes = 1 << 20;
 
-struct HashStateFree {
+struct ChecksumStateFree {
   void operator()(XXH3_state_t* state) const { XXH3_freeState(state); }
 };
 
@@ -67,11 +67,11 @@ struct FileSnapshotSink::Hash {
   Hash() : state(XXH3_createState()) { XXH3_64bits_reset(state.get()); }
   void Add(std::string_view bytes) { XXH3_64bits_update(state.get(), bytes.data(), bytes.size()); }
   uint64_t value() const { return XXH3_64bits_digest(state.get()); }
-  const std::unique_ptr<XXH3_state_t, HashStateFree> state;
+  const std::unique_ptr<XXH3_state_t, ChecksumStateFree> state;
 };
 
 absl::StatusOr<uint64_t> FileChecksum(rocksdb::Env* env, const std::string& path) {
-  const std::unique_ptr<XXH3_state_t, HashStateFree> hash(XXH3_createState());
+  const std::unique_ptr<XXH3_state_t, ChecksumStateFree> hash(XXH3_createState());
   XXH3_64bits_reset(hash.get());
   absl::Status status = ReadThrough(
       env, path, [&](std::string_view part) { XXH3_64bits_update(hash.get(), part.data(), part.size()); });

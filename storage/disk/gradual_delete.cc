@@ -54,7 +54,7 @@ class GradualFileSystem : public rocksdb::FileSystemWrapper {
 int DeleteGradually(const char* path) {
   FileDescriptor file(open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
   if (unlink(path) != 0) return -1;
-  struct stat left {};
+  struct stat left{};
   const bool is_large = file.valid() && fstat(file.get(), &left) == 0 && S_ISREG(left.st_mode) &&
                         left.st_nlink == 0 && left.st_size > kStepBytes;
   if (!is_large) return 0;

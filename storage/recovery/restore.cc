@@ -247,7 +247,7 @@ absl::Status PrepareTarget(const std::string& target) {
 // Root restores for the user that the member runs as: whoever owns `place`.
 absl::Status GiveToOwnerOf(const std::string& place, std::string built) {
   if (geteuid() != 0) return absl::OkStatus();
-  struct stat owner {};
+  struct stat owner{};
   if (stat(place.c_str(), &owner) != 0) return ErrnoStatus(errno, "looking at", place);
   // fts notices when that user puts a link in the place of a directory meanwhile. Each directory comes after
   // what is in it: until then only root looks into it.

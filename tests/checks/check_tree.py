@@ -118,7 +118,7 @@ def no_machine_paths(root):
 def formatted(root):
     paths = [str(path) for path in tracked(root, "*.h", "*.cc")]
     result = subprocess.run(
-        ["clang-format", "--dry-run", *paths], cwd=root, capture_output=True, text=True, check=False
+        ["clang-format-19", "--dry-run", *paths], cwd=root, capture_output=True, text=True, check=False
     )
     seen = set()
     for line in result.stderr.splitlines():
@@ -126,7 +126,7 @@ def formatted(root):
             name = line.split(":")[0]
             if name not in seen:
                 seen.add(name)
-                yield f"{name}: not formatted (clang-format -i)"
+                yield f"{name}: not formatted (clang-format-19 -i)"
 
 
 RULES = {

@@ -12,7 +12,7 @@ namespace {
 
 constexpr auto kPatience = std::chrono::seconds(15);
 
-std::string Print(const Message& message) {
+std::string PrintStreamMessage(const Message& message) {
   google::protobuf::TextFormat::Printer printer;
   printer.SetSingleLineMode(true);
   std::string text;
@@ -151,12 +151,12 @@ std::string WatchPair::Take(Side side, const etcdserverpb::WatchResponse& respon
   normalised.response = head;
   SetAsideExpected(/*keep_header_revision=*/!names_.rank_revisions(), &normalised);
   if (response.fragment()) ++fragments_[side];
-  if (response.created()) matcher_.Add(side, {WatchItem::kCreated, Print(*head), id});
+  if (response.created()) matcher_.Add(side, {WatchItem::kCreated, PrintStreamMessage(*head), id});
   if (response.canceled() && !response.created()) {
-    matcher_.Add(side, {WatchItem::kCanceled, Print(*head), id});
+    matcher_.Add(side, {WatchItem::kCanceled, PrintStreamMessage(*head), id});
   }
   if (response.events().empty() && !response.created() && !response.canceled()) {
-    matcher_.Add(side, {WatchItem::kProgress, Print(*head), id});
+    matcher_.Add(side, {WatchItem::kProgress, PrintStreamMessage(*head), id});
   }
   if (response.created() || response.canceled()) streams_[side].last.erase(id);
   if (response.events().empty()) return "";
@@ -169,16 +169,16 @@ std::string WatchPair::Take(Side side, const etcdserverpb::WatchResponse& respon
   for (const mvccpb::Event& event : response.events()) {
     const int64_t raw = event.kv().mod_revision();
     if (raw > response.header().revision()) {
-      return absl::StrCat("  ", name, " sent an event ahead of its header on watch ", id, ": ", Print(event),
-                          "\n");
+      return absl::StrCat("  ", name, " sent an event ahead of its header on watch ", id, ": ",
+                          PrintStreamMessage(event), "\n");
     }
     last_revision = raw;
     mvccpb::Event copy = event;
     names_.FromSide(side, &copy);
-    WatchItem item = {WatchItem::kEvent, Print(copy), id, copy.kv().mod_revision()};
+    WatchItem item = {WatchItem::kEvent, PrintStreamMessage(copy), id, copy.kv().mod_revision()};
     if (copy.has_prev_kv()) {
       copy.clear_prev_kv();
-      item.without_previous = Print(copy);
+      item.without_previous = PrintStreamMessage(copy);
     }
     matcher_.Add(side, std::move(item));
   }

@@ -18,7 +18,7 @@ constexpr absl::Duration kProgressPatience = absl::Seconds(1);
 // For those who hear of the end of the process (deaths.h).
 const Cluster* current_cluster = nullptr;
 
-std::string Describe(Member& member) {
+std::string DescribeMember(Member& member) {
   std::string text = absl::StrCat("member ", member.id().value(), ": ");
   if (!member.running()) return text + (member.retired() ? "no more" : "does not run");
   const raft::Raft& raft = member.raft();
@@ -338,7 +338,7 @@ void Cluster::Note(std::string event) {
 void Cluster::Violate(Checker checker, std::string what) {
   if (!report_.violation.empty()) return;
   for (auto& member : members_) {
-    if (!member->retired()) Note(Describe(*member));
+    if (!member->retired()) Note(DescribeMember(*member));
   }
   report_.violation = std::move(what);
   report_.checker = checker;

@@ -9,14 +9,14 @@
 namespace cairn::sim {
 namespace {
 
-constexpr char kService[] = "sim/run/service";
+constexpr char kConfigService[] = "sim/run/service";
 constexpr char kParent[] = "sim/run/all";
 constexpr int kWatchers = 5;
 constexpr int kCanaries = 2;
 // Keys k0, k1, …: the parent's begin later, so that some are in both.
 constexpr int kKeys = 7;
 constexpr int kFirstOfParent = 3;
-constexpr absl::Duration kWatchCare = absl::Milliseconds(150);
+constexpr absl::Duration kConfigWatchCare = absl::Milliseconds(150);
 constexpr int64_t kBegin = 1'700'000'000'000;  // milliseconds since 1970
 // A guard looks once a second, and members say as often what their clients reported.
 constexpr absl::Duration kGuardTime = absl::Seconds(5);
@@ -36,7 +36,7 @@ RolloutPhase PhaseOf(cairn::v1::RolloutState state) {
   }
 }
 
-ConfigHeadState StateOf(const internal::ConfigHead& head) {
+ConfigHeadState HeadStateOf(const internal::ConfigHead& head) {
   const internal::ConfigRolloutRecord& rollout = head.rollout();
   return {head.current(),  head.newest(),    head.oldest(),  rollout.id(),
           rollout.base(),  rollout.target(), rollout.step(), PhaseOf(rollout.state()),
@@ -86,7 +86,7 @@ ConfigClients::ConfigClients(uint64_t seed, Scheduler& scheduler, History& keys,
       history_({options.clock_error, kParent}) {
   for (int i = 0; i < kWatchers; ++i) {
     watchers_.push_back(
-        std::make_unique<ConfigWatcher>(kService, ConfigReader{absl::StrCat("c", i), i < kCanaries},
+        std::make_unique<ConfigWatcher>(kConfigService, ConfigReader{absl::StrCat("c", i), i < kCanaries},
                                         ConfigWatcher::World{scheduler_, dice_, history_, calls_}));
   }
 }
@@ -122,7 +122,7 @@ void ConfigClients::OnApplied(const storage::RevisionEvents& revision) {
   ConfigChanges changes;
   for (const storage::Event& event : revision.events) {
     if (!TableListener::IsSystem(event) || event.is_delete) continue;
-    for (const char* name : {kParent, kService}) {
+    for (const char* name : {kParent, kConfigService}) {
       if (!event.key.starts_with(storage::ConfigReleasePrefix(name))) continue;
       const auto record = TableListener::RecordOf<internal::ConfigReleaseRecord>(event);
       changes.push_back(
@@ -136,7 +136,7 @@ void ConfigClients::OnApplied(const storage::RevisionEvents& revision) {
     if (key.kind != storage::ConfigKind::kHead) continue;
     changes.push_back({std::string(key.name_space), std::nullopt,
                        event.is_delete ? ConfigHeadState()
-                                       : StateOf(TableListener::RecordOf<internal::ConfigHead>(event))});
+                                       : HeadStateOf(TableListener::RecordOf<internal::ConfigHead>(event))});
   }
   history_.OnApplied(revision.revision.value(), changes, scheduler_.now());
 }
@@ -158,7 +158,7 @@ server::ConfigService* ConfigClients::Of(const Member& member) const {
 void ConfigClients::Operate() {
   if (finished_) return;
   scheduler_.After(dice_.Between(absl::Milliseconds(50), absl::Milliseconds(700)), [this] { Operate(); });
-  const std::string name = dice_.Chance(0.7) ? kService : kParent;
+  const std::string name = dice_.Chance(0.7) ? kConfigService : kParent;
   const uint64_t die = dice_.Below(100);
   if (die < 30 && history_.newest(name).runs()) {
     MoveRollout(name);
@@ -171,7 +171,7 @@ void ConfigClients::Operate() {
   } else if (die < 97) {
     SetRetention(name);
   } else {
-    Delete(kService);
+    Delete(kConfigService);
   }
 }
 
@@ -211,7 +211,7 @@ void ConfigClients::Edit(const std::string& comment, ConfigAsked* asked, cairn::
   if (of_parent) return;
   set(std::string(ConfigWatcher::kVerdict), comment, /*hidden=*/false);
   const ConfigHeadState parent = history_.newest(kParent);
-  if (history_.newest(kService).current != 0 && !dice_.Chance(0.15)) return;
+  if (history_.newest(kConfigService).current != 0 && !dice_.Chance(0.15)) return;
   const bool pinned = parent.oldest != 0 && dice_.Chance(0.3);
   asked->parent_release = pinned ? parent.oldest + dice_.Below(parent.newest - parent.oldest + 1) : 0;
   cairn::v1::ConfigParent* added = edit->mutable_parents()->add_parents();
@@ -325,7 +325,7 @@ void ConfigClients::Rollback(const std::string& name) {
 void ConfigClients::PublishLast() {
   const std::string comment = NewComment(ConfigWatcher::kBad);
   ConfigAsked asked;
-  asked.name_space = kService;
+  asked.name_space = kConfigService;
   asked.edit[std::string(ConfigWatcher::kVerdict)] = ConfigItemState{comment};
   asked.steps = {{/*canaries=*/true, /*percent=*/100}};
   asked.guard.max_rejected = 0;
@@ -382,7 +382,7 @@ void ConfigClients::Delete(const std::string& name) {
 
 void ConfigClients::Read() {
   scheduler_.After(dice_.Between(absl::Milliseconds(20), absl::Milliseconds(300)), [this] { Read(); });
-  const std::string name = dice_.Chance(0.8) ? kService : kParent;
+  const std::string name = dice_.Chance(0.8) ? kConfigService : kParent;
   if (dice_.Chance(0.6)) {
     ReadEffective(name);
   } else {
@@ -427,7 +427,7 @@ void ConfigClients::ReadRelease(const std::string& name) {
 }
 
 void ConfigClients::TendWatchers() {
-  scheduler_.After(kWatchCare, [this] { TendWatchers(); });
+  scheduler_.After(kConfigWatchCare, [this] { TendWatchers(); });
   for (auto& watcher : watchers_) {
     watcher->Tend();
     if (watcher->connected()) {
@@ -448,7 +448,7 @@ std::string ConfigClients::CheckEnd(const std::vector<Member*>& members, absl::D
     if (std::string broken = CheckMember(*member); !broken.empty()) return broken;
   }
   const absl::Duration now = scheduler_.now();
-  const ConfigHeadState head = history_.newest(kService);
+  const ConfigHeadState head = history_.newest(kConfigService);
   uint32_t rejected = 0;
   for (const auto& watcher : watchers_) {
     if (watcher->connected() && watcher->has_any() && history_.changed_at() + kShownWithin < now) {
@@ -457,7 +457,7 @@ std::string ConfigClients::CheckEnd(const std::vector<Member*>& members, absl::D
     if (watcher->RejectedSince(head.target) + kGuardTime < now) ++rejected;
   }
   if (head.runs() && history_.GuardForbids(head.rollout, rejected)) {
-    return absl::StrCat("rollout ", head.rollout, " of ", kService, " goes on though ", rejected,
+    return absl::StrCat("rollout ", head.rollout, " of ", kConfigService, " goes on though ", rejected,
                         " clients have rejected it long ago");
   }
   return history_.violation();
@@ -466,7 +466,7 @@ std::string ConfigClients::CheckEnd(const std::vector<Member*>& members, absl::D
 // It shows every release that is in the history, and answers at once what it knows.
 std::string ConfigClients::CheckMember(Member& member) {
   server::ConfigService& service = *Of(member);
-  for (const std::string name : {kParent, kService}) {
+  for (const std::string name : {kParent, kConfigService}) {
     const ConfigHeadState head = history_.newest(name);
     for (uint64_t number = head.oldest; number != 0 && number <= head.newest; ++number) {
       cairn::v1::GetReleaseRequest request;

@@ -15,7 +15,7 @@ bool Keeps(const ConfigHeadState& head, uint64_t number) {
   return head.oldest != 0 && number >= head.oldest && number <= head.newest;
 }
 
-std::string Describe(const ConfigItems& items, const std::string& key) {
+std::string DescribeItem(const ConfigItems& items, const std::string& key) {
   const auto item = items.find(key);
   return item == items.end() ? "nothing"
                              : absl::StrCat("\"", item->second.value.substr(0, 40), "\" of release ",
@@ -32,7 +32,7 @@ std::string Difference(const ConfigItems& shown, const ConfigItems& expected) {
     const auto a = shown.find(key);
     const auto b = expected.find(key);
     if (a != shown.end() && b != expected.end() && a->second == b->second) continue;
-    return absl::StrCat(key, " is ", Describe(shown, key), ", expected ", Describe(expected, key));
+    return absl::StrCat(key, " is ", DescribeItem(shown, key), ", expected ", DescribeItem(expected, key));
   }
   return "";
 }

@@ -108,7 +108,7 @@ void TellOfDeaths(void (*tell)(const RunOptions& options, const RunReport& repor
   other.ss_sp = stack.data();
   other.ss_size = stack.size();
   CAIRN_CHECK(sigaltstack(&other, nullptr) == 0) << "no stack for signals";
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = OnSignal;
   action.sa_flags = static_cast<int>(SA_RESETHAND) | SA_ONSTACK;
   for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGSYS, SIGALRM}) {

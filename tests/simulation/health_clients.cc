@@ -10,7 +10,7 @@ namespace cairn::sim {
 namespace {
 
 constexpr char kNamespace[] = "default";
-constexpr char kService[] = "web";
+constexpr char kCheckedService[] = "web";
 constexpr int kTargets = 6;
 constexpr uint32_t kFloorPercent = 50;
 constexpr uint32_t kIntervalMs = 1000;
@@ -25,12 +25,12 @@ Health HealthOf(cairn::v1::InstanceState state) {
   return storage::IsHealthy(state) ? Health::kGood : Health::kBad;
 }
 
-CheckState StateOf(const google::protobuf::RepeatedPtrField<internal::CheckRecord>& checks) {
+CheckState CheckedStateOf(const google::protobuf::RepeatedPtrField<internal::CheckRecord>& checks) {
   return {HealthOf(checks[0].state()), checks[0].note()};
 }
 
-CheckedInstance StateOf(const internal::InstanceRecord& record) {
-  return {record.create_revision(), StateOf(record.checks()),
+CheckedInstance CheckedStateOf(const internal::InstanceRecord& record) {
+  return {record.create_revision(), CheckedStateOf(record.checks()),
           record.held() != cairn::v1::INSTANCE_STATE_UNSPECIFIED};
 }
 
@@ -134,16 +134,18 @@ void HealthClients::OnApplied(const storage::RevisionEvents& revision) {
       changes.plan.emplace().epoch = plan.epoch();
       for (const auto& [id, target] : targets_) {
         changes.plan->owners[id] =
-            server::OwnerOf(plan, storage::InstanceKeyOf({kNamespace, kService, id})).value();
+            server::OwnerOf(plan, storage::InstanceKeyOf({kNamespace, kCheckedService, id})).value();
       }
     } else if (storage::ParseInstanceKey(event.key, &name)) {
       auto& instance = changes.instances[std::string(name.id)];
-      if (!event.is_delete) instance = StateOf(TableListener::RecordOf<internal::InstanceRecord>(event));
+      if (!event.is_delete)
+        instance = CheckedStateOf(TableListener::RecordOf<internal::InstanceRecord>(event));
     } else if (event.key.starts_with(storage::kQuietTable)) {
       const std::string key = storage::InstanceKeyOfQuiet(event.key);
       storage::ParseInstanceKey(key, &name);
       auto& check = changes.kept_back[std::string(name.id)];
-      if (!event.is_delete) check = StateOf(TableListener::RecordOf<internal::QuietRecord>(event).pending());
+      if (!event.is_delete)
+        check = CheckedStateOf(TableListener::RecordOf<internal::QuietRecord>(event).pending());
     }
   }
   history_.OnApplied(revision.revision.value(), changes, scheduler_.now());
@@ -167,7 +169,7 @@ void HealthClients::Tend() {
 void HealthClients::Register(const std::string& id) {
   cairn::v1::RegisterRequest request;
   cairn::v1::Instance& instance = *request.add_instances();
-  instance.set_service(kService);
+  instance.set_service(kCheckedService);
   instance.set_id(id);
   instance.set_address(id);
   cairn::v1::Check& check = *instance.add_checks();
@@ -182,7 +184,7 @@ void HealthClients::Register(const std::string& id) {
 
 void HealthClients::Deregister(const std::string& id) {
   cairn::v1::DeregisterRequest request;
-  request.add_instances()->set_service(kService);
+  request.add_instances()->set_service(kCheckedService);
   request.mutable_instances(0)->set_id(id);
   auto done = calls_.Once<cairn::v1::DeregisterResponse>([](const auto&) {});
   calls_.At([request, done](server::RegistryService& registry) { registry.Deregister(request, done); });

@@ -8,9 +8,9 @@
 namespace cairn::sim {
 namespace {
 
-constexpr int kOwners = 4;
+constexpr int kLockOwners = 4;
 constexpr int kLocks = 2;
-constexpr uint32_t kShortestTtl = 2;  // seconds
+constexpr uint32_t kShortestSessionTtl = 2;  // seconds
 
 std::string LockName(uint64_t number) { return absl::StrCat("locks/", number); }
 
@@ -35,7 +35,7 @@ LockClients::LockClients(uint64_t seed, Scheduler& scheduler, History& keys, Mem
       calls_(scheduler, std::move(pick),
              [](Member& member) { return member.running() ? &member.node() : nullptr; }),
       history_(terms) {
-  for (int i = 0; i < kOwners; ++i) owners_.push_back(std::make_unique<Owner>());
+  for (int i = 0; i < kLockOwners; ++i) owners_.push_back(std::make_unique<Owner>());
 }
 
 void LockClients::Start() {
@@ -103,7 +103,7 @@ void LockClients::Step(Owner& owner) {
 
 void LockClients::Begin(Owner& owner) {
   const std::string id = absl::StrCat("s", ++sessions_);
-  const auto ttl_s = kShortestTtl + static_cast<uint32_t>(dice_.Below(3));
+  const auto ttl_s = kShortestSessionTtl + static_cast<uint32_t>(dice_.Below(3));
   const auto delay = absl::Seconds(dice_.Below(3));
   internal::ConsulCommand command;
   command.mutable_create_session()->set_id(id);

@@ -25,7 +25,7 @@ bool SurelyNothingHappened(const std::optional<ClientError>& error) {
   return error.has_value() && *error != ClientError::kOk && InfoOf(*error).retry != Retry::kUnknown;
 }
 
-const char* NameOf(internal::MemberChange::Kind kind) {
+const char* OperationName(internal::MemberChange::Kind kind) {
   switch (kind) {
     case internal::MemberChange::ADD:
       return "add";
@@ -271,12 +271,13 @@ void Operators::MoveHouse(raft::NodeId id) {
 void Operators::Ask(Change change, Answered answered) {
   Member* via = AnyVoter();
   if (via == nullptr) return answered(ClientError::kNoLeader);
-  world_.note(absl::StrCat("member ", via->id().value(), " is asked to ", NameOf(change.kind()), " member ",
-                           change.kind() == Change::REPLACE ? absl::StrCat(change.replaces(), " by ") : "",
-                           change.member_id()));
+  world_.note(absl::StrCat(
+      "member ", via->id().value(), " is asked to ", OperationName(change.kind()), " member ",
+      change.kind() == Change::REPLACE ? absl::StrCat(change.replaces(), " by ") : "", change.member_id()));
   ++asking_;
   auto over = std::make_shared<bool>(false);
-  auto finish = [this, over, mending = mending_, answered = std::move(answered), name = NameOf(change.kind()),
+  auto finish = [this, over, mending = mending_, answered = std::move(answered),
+                 name = OperationName(change.kind()),
                  id = change.member_id()](std::optional<ClientError> error) {
     if (std::exchange(*over, true)) return;
     if (mending == mending_) --asking_;

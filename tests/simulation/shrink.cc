@@ -49,7 +49,7 @@ class Shrinker {
     return any;
   }
 
-  bool FewerOf(int RunOptions::*field, int now, int least) {
+  bool FewerOf(int RunOptions::* field, int now, int least) {
     for (int fewer = least; fewer < now; ++fewer) {
       RunOptions smaller = shrunk_.options;
       smaller.*field = fewer;

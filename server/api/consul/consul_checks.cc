@@ -31,7 +31,7 @@ constexpr uint32_t kLongestRemoveAfterS = 30 * 86'400;
 constexpr uint32_t kShortestRemoveAfterS = 60;
 
 template <typename... Parts>
-absl::Status Wrong(const Parts&... parts) {
+absl::Status WrongCheck(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
@@ -39,7 +39,7 @@ absl::Status Wrong(const Parts&... parts) {
 absl::StatusOr<std::string> Text(const ConsulJson& check, std::string_view name) {
   const ConsulJson* field = FindField(check, name);
   if (field == nullptr) return std::string();
-  if (!field->is_string()) return Wrong(std::string(name), " is not a text");
+  if (!field->is_string()) return WrongCheck(std::string(name), " is not a text");
   return field->get<std::string>();
 }
 
@@ -47,7 +47,7 @@ absl::Status ReadTime(const ConsulJson& check, const char* name, uint32_t* out) 
   const absl::StatusOr<std::string> text = Text(check, name);
   if (!text.ok() || text->empty()) return text.status();
   const absl::StatusOr<absl::Duration> time = ParseConsulDuration(*text);
-  if (!time.ok()) return Wrong(name, " ", std::string(time.status().message()));
+  if (!time.ok()) return WrongCheck(name, " ", std::string(time.status().message()));
   *out = static_cast<uint32_t>(std::clamp<int64_t>(absl::ToInt64Milliseconds(*time), 1, kMaxMs + 1));
   return absl::OkStatus();
 }
@@ -57,7 +57,8 @@ absl::Status ReadRemoval(const ConsulJson& check, uint32_t* out) {
   const absl::StatusOr<std::string> text = Text(check, "DeregisterCriticalServiceAfter");
   if (!text.ok() || text->empty()) return text.status();
   const absl::StatusOr<absl::Duration> after = ParseConsulDuration(*text);
-  if (!after.ok()) return Wrong("DeregisterCriticalServiceAfter ", std::string(after.status().message()));
+  if (!after.ok())
+    return WrongCheck("DeregisterCriticalServiceAfter ", std::string(after.status().message()));
   const int64_t seconds = absl::ToInt64Seconds(absl::Ceil(*after, absl::Seconds(1)));
   if (seconds == 0) return absl::OkStatus();
   *out = static_cast<uint32_t>(
@@ -71,7 +72,7 @@ absl::Status ReadRuns(const ConsulJson& check, const char* name, uint32_t* out) 
   const ConsulJson* field = FindField(check, name);
   if (field == nullptr) return absl::OkStatus();
   if (!field->is_number_integer() || field->get<double>() < 0 || field->get<double>() > 99) {
-    return Wrong(name, " is not a whole number from 0 to 99");
+    return WrongCheck(name, " is not a whole number from 0 to 99");
   }
   *out = field->get<uint32_t>() + 1;
   return absl::OkStatus();
@@ -109,11 +110,11 @@ absl::Status ReadTarget(const char* kind, std::string_view target, uint32_t defa
       number = 0;
   }
   if (number == 0 || number > 65'535) {
-    return Wrong(kind, " \"", std::string(target), "\" has no port: write it as HOST:PORT");
+    return WrongCheck(kind, " \"", std::string(target), "\" has no port: write it as HOST:PORT");
   }
   if (host != instance.address() && !IsLoopback(host)) {
-    return Wrong(kind, " check of ", host, ", but the service's address is ", instance.address(),
-                 ": checks go to the service's own address; register it under the one that is checked");
+    return WrongCheck(kind, " check of ", host, ", but the service's address is ", instance.address(),
+                      ": checks go to the service's own address; register it under the one that is checked");
   }
   check->set_port(number);
   return absl::OkStatus();
@@ -124,20 +125,20 @@ absl::Status ReadHttp(const ConsulJson& json, const std::string& url, const Inst
   for (const char* name : {"Header", "Body", "TLSServerName"}) {
     const ConsulJson* field = FindField(json, name);
     const bool says_nothing = field == nullptr || (field->is_string() ? *field == "" : field->empty());
-    if (!says_nothing) return Wrong(name, " is not sent with checks in this version: leave it out");
+    if (!says_nothing) return WrongCheck(name, " is not sent with checks in this version: leave it out");
   }
   const absl::StatusOr<std::string> method = Text(json, "Method");
   if (!method.ok()) return method.status();
   if (!method->empty() && *method != "GET")
-    return Wrong("Method ", *method, ": checks are GET in this version");
+    return WrongCheck("Method ", *method, ": checks are GET in this version");
   std::string_view rest = url;
   const bool tls = rest.starts_with("https://");
   if (!tls && !rest.starts_with("http://"))
-    return Wrong("HTTP \"", url, "\" does not begin with http:// or https://");
+    return WrongCheck("HTTP \"", url, "\" does not begin with http:// or https://");
   rest.remove_prefix(tls ? 8 : 7);
   const size_t slash = rest.find_first_of("/?");
   const std::string path(slash == std::string_view::npos ? std::string_view() : rest.substr(slash));
-  if (path.starts_with('?')) return Wrong("HTTP \"", url, "\": write a / before the query");
+  if (path.starts_with('?')) return WrongCheck("HTTP \"", url, "\": write a / before the query");
   check->mutable_http()->set_path(path);
   check->mutable_http()->set_tls(tls);
   check->mutable_http()->set_tls_skip_verify(tls && IsTrue(json, "TLSSkipVerify"));
@@ -156,9 +157,9 @@ absl::Status ReadGrpc(const ConsulJson& json, const std::string& target, const I
 
 absl::Status ReadTtl(const std::string& text, Check* check) {
   const absl::StatusOr<absl::Duration> ttl = ParseConsulDuration(text);
-  if (!ttl.ok()) return Wrong("TTL ", std::string(ttl.status().message()));
+  if (!ttl.ok()) return WrongCheck("TTL ", std::string(ttl.status().message()));
   if (*ttl <= absl::ZeroDuration() || *ttl > absl::Seconds(kMaxTtlS))
-    return Wrong("TTL ", text, ": more than 0s and at most 24h is wanted");
+    return WrongCheck("TTL ", text, ": more than 0s and at most 24h is wanted");
   check->mutable_ttl()->set_ttl_s(
       static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(*ttl, absl::Seconds(1)))));
   return absl::OkStatus();
@@ -172,7 +173,7 @@ absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
   uint32_t failing = 0;
   absl::Status status = ReadTime(json, "Interval", &interval);
   if (status.ok()) status = ReadTime(json, "Timeout", &timeout);
-  if (status.ok() && interval == 0) status = Wrong("the check has no Interval: write it like \"10s\"");
+  if (status.ok() && interval == 0) status = WrongCheck("the check has no Interval: write it like \"10s\"");
   if (status.ok()) status = ReadRuns(json, "SuccessBeforePassing", &passing);
   if (status.ok()) status = ReadRuns(json, "FailuresBeforeCritical", &failing);
   check->set_interval_ms(std::max(interval, kLeastIntervalMs));
@@ -193,8 +194,8 @@ absl::Status ReadKind(const ConsulJson& json, const Instance& instance, Check* c
     if (!text->ok()) return text->status();
     if (!(*text)->empty()) ++kinds;
   }
-  if (kinds == 0) return Wrong("the check is none of TTL, HTTP, TCP and GRPC");
-  if (kinds > 1) return Wrong("a check is one of TTL, HTTP, TCP and GRPC: make several of it");
+  if (kinds == 0) return WrongCheck("the check is none of TTL, HTTP, TCP and GRPC");
+  if (kinds > 1) return WrongCheck("a check is one of TTL, HTTP, TCP and GRPC: make several of it");
   if (!ttl->empty()) return ReadTtl(*ttl, check);
   absl::Status status;
   if (!http->empty()) status = ReadHttp(json, *http, instance, check);
@@ -209,19 +210,19 @@ absl::Status ReadKind(const ConsulJson& json, const Instance& instance, Check* c
 absl::Status RefuseKinds(const ConsulJson& check) {
   for (const char* kind : {"UDP", "H2PING", "AliasService", "AliasNode"}) {
     if (FindField(check, kind) == nullptr) continue;
-    return Wrong(kind,
-                 " checks are not run by this version: give the check a TTL and report to it with "
-                 "agent/check/pass");
+    return WrongCheck(kind,
+                      " checks are not run by this version: give the check a TTL and report to it with "
+                      "agent/check/pass");
   }
   for (const char* kind : {"Script", "Args", "DockerContainerID", "OSService"}) {
     if (FindField(check, kind) == nullptr) continue;
-    return Wrong(kind,
-                 " checks are never run by the server: run it beside the service and report to a TTL check");
+    return WrongCheck(
+        kind, " checks are never run by the server: run it beside the service and report to a TTL check");
   }
   return absl::OkStatus();
 }
 
-std::string MetaOf(const Instance& instance, const std::string& key) {
+std::string CheckMetaOf(const Instance& instance, const std::string& key) {
   const auto found = instance.metadata().find(key);
   return found == instance.metadata().end() ? std::string() : found->second;
 }
@@ -232,7 +233,7 @@ void SetMeta(const std::string& key, const std::string& text, Instance* instance
 
 // As Consul's clients know it.
 std::string IdOf(const Instance& instance, const Check& check) {
-  const std::string id = MetaOf(instance, kId + check.id());
+  const std::string id = CheckMetaOf(instance, kId + check.id());
   return id.empty() ? check.id() : id;
 }
 
@@ -271,14 +272,14 @@ void CopyCheck(const Instance& from, const Check& check, const std::string& new_
   *copy = check;
   copy->set_id(storage::ConsulRunCheckId(new_id));
   if (copy->id() != new_id) SetMeta(kId + copy->id(), new_id, instance);
-  SetMeta(kName + copy->id(), MetaOf(from, kName + check.id()), instance);
-  SetMeta(kNotes + copy->id(), MetaOf(from, kNotes + check.id()), instance);
+  SetMeta(kName + copy->id(), CheckMetaOf(from, kName + check.id()), instance);
+  SetMeta(kNotes + copy->id(), CheckMetaOf(from, kNotes + check.id()), instance);
 }
 
 }  // namespace
 
 absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Instance* instance) {
-  if (!json.is_object()) return Wrong("Check is not a JSON object");
+  if (!json.is_object()) return WrongCheck("Check is not a JSON object");
   Check check;
   absl::Status status = RefuseKinds(json);
   if (status.ok()) status = ReadKind(json, *instance, &check);
@@ -296,7 +297,7 @@ absl::Status AddCheck(const ConsulJson& json, const std::string& default_id, Ins
   const auto& [begin, name, notes, first_id, last_id] = texts;
   if (!begin.empty()) {
     const auto state = ParseConsulStatus(begin);
-    if (!state) return Wrong("Status is not passing, warning or critical");
+    if (!state) return WrongCheck("Status is not passing, warning or critical");
     check.set_begin_state(*state);
   }
   if (!first_id.empty()) id = first_id;
@@ -356,8 +357,8 @@ void KeepChecks(const Instance& known, Instance* instance) {
   check.set_begin_state(TtlStateOf(known));
   CopyCheck(known, check, own, instance);
   const std::string& known_as = instance->checks().rbegin()->id();
-  SetMeta(kName + known_as, MetaOf(known, kOwnName), instance);
-  SetMeta(kNotes + known_as, MetaOf(known, kOwnNotes), instance);
+  SetMeta(kName + known_as, CheckMetaOf(known, kOwnName), instance);
+  SetMeta(kNotes + known_as, CheckMetaOf(known, kOwnNotes), instance);
 }
 
 std::vector<std::string> SharedChecks(const Instance& one, const Instance& other) {
@@ -423,12 +424,12 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   for (const Check& check : instance.checks()) {
     const cairn::v1::CheckStatus* status = FindStatus(check.id(), instance);
     if (status == nullptr) continue;
-    add(IdOf(instance, check), MetaOf(instance, kName + check.id()), StatusOf(status->state()),
-        MetaOf(instance, kNotes + check.id()), status->note(), TypeOf(check));
+    add(IdOf(instance, check), CheckMetaOf(instance, kName + check.id()), StatusOf(status->state()),
+        CheckMetaOf(instance, kNotes + check.id()), status->note(), TypeOf(check));
   }
   if (!own.empty()) {
-    add(own, MetaOf(instance, kOwnName), StatusOf(TtlStateOf(instance)), MetaOf(instance, kOwnNotes),
-        instance.expired() ? "TTL expired" : note, "ttl");
+    add(own, CheckMetaOf(instance, kOwnName), StatusOf(TtlStateOf(instance)),
+        CheckMetaOf(instance, kOwnNotes), instance.expired() ? "TTL expired" : note, "ttl");
   }
   return all;
 }

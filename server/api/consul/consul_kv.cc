@@ -34,7 +34,7 @@ std::optional<HttpResponse> RefuseConflict(const HttpRequest& request,
 }
 
 // False: it is there and no number. Left alone where it is not there.
-bool ReadNumber(const HttpRequest& request, std::string_view name, uint64_t* number) {
+bool ReadQueryNumber(const HttpRequest& request, std::string_view name, uint64_t* number) {
   const std::string* text = request.Query(name);
   return text == nullptr || absl::SimpleAtoi(*text, number);
 }
@@ -133,12 +133,12 @@ void ConsulStore::PutKey(const HttpRequest& request, HttpReply reply) {
   op.set_key(request.below);
   op.set_value(request.body);
   uint64_t flags = 0;
-  if (!ReadNumber(request, "flags", &flags)) return reply(NoNumber("flags"));
+  if (!ReadQueryNumber(request, "flags", &flags)) return reply(NoNumber("flags"));
   op.set_flags(flags);
   op.set_verb(internal::CONSUL_VERB_SET);
   if (HasQuery(request, "cas")) {
     uint64_t index = 0;
-    if (!ReadNumber(request, "cas", &index)) return reply(NoNumber("cas"));
+    if (!ReadQueryNumber(request, "cas", &index)) return reply(NoNumber("cas"));
     op.set_verb(internal::CONSUL_VERB_CAS);
     op.set_index(index);
   } else if (const std::string* acquirer = request.Query("acquire")) {
@@ -159,7 +159,7 @@ void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
   if (HasQuery(request, "cas")) {
     internal::ConsulOp op;
     uint64_t index = 0;
-    if (!ReadNumber(request, "cas", &index)) return reply(NoNumber("cas"));
+    if (!ReadQueryNumber(request, "cas", &index)) return reply(NoNumber("cas"));
     op.set_verb(internal::CONSUL_VERB_DELETE_CAS);
     op.set_key(request.below);
     op.set_index(index);

@@ -38,22 +38,22 @@ constexpr std::array<std::pair<std::string_view, ConsulVerb>, 13> kVerbs = {{
     {"delete-cas", internal::CONSUL_VERB_DELETE_CAS},
 }};
 
-absl::Status Wrong(std::string_view what) {
+absl::Status WrongTxn(std::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat("Failed to parse body: ", std::string(what)));
 }
 
-absl::Status ReadText(const ConsulJson& object, std::string_view name, std::string* text) {
+absl::Status ReadTxnText(const ConsulJson& object, std::string_view name, std::string* text) {
   const ConsulJson* field = FindField(object, name);
   if (field == nullptr) return absl::OkStatus();
-  if (!field->is_string()) return Wrong(std::string(name) + " must be a string");
+  if (!field->is_string()) return WrongTxn(std::string(name) + " must be a string");
   *text = field->get<std::string>();
   return absl::OkStatus();
 }
 
-absl::Status ReadNumber(const ConsulJson& object, std::string_view name, uint64_t* number) {
+absl::Status ReadTxnNumber(const ConsulJson& object, std::string_view name, uint64_t* number) {
   const ConsulJson* field = FindField(object, name);
   if (field == nullptr) return absl::OkStatus();
-  if (!field->is_number_unsigned()) return Wrong(std::string(name) + " must be a whole number, 0 or more");
+  if (!field->is_number_unsigned()) return WrongTxn(std::string(name) + " must be a whole number, 0 or more");
   *number = field->get<uint64_t>();
   return absl::OkStatus();
 }
@@ -61,7 +61,8 @@ absl::Status ReadNumber(const ConsulJson& object, std::string_view name, uint64_
 absl::Status ReadOp(const ConsulJson& json, ConsulOp* op) {
   const ConsulJson* kv = FindField(json, "KV");
   if (kv == nullptr || !kv->is_object()) {
-    return Wrong("each operation is an object with KV; those on nodes, services and checks are not served");
+    return WrongTxn(
+        "each operation is an object with KV; those on nodes, services and checks are not served");
   }
   std::string verb;
   std::string value;
@@ -69,12 +70,12 @@ absl::Status ReadOp(const ConsulJson& json, ConsulOp* op) {
   uint64_t index = 0;
   for (const auto& [name, text] : {std::pair("Verb", &verb), std::pair("Key", op->mutable_key()),
                                    std::pair("Value", &value), std::pair("Session", op->mutable_session())}) {
-    if (absl::Status status = ReadText(*kv, name, text); !status.ok()) return status;
+    if (absl::Status status = ReadTxnText(*kv, name, text); !status.ok()) return status;
   }
-  if (absl::Status status = ReadNumber(*kv, "Flags", &flags); !status.ok()) return status;
-  if (absl::Status status = ReadNumber(*kv, "Index", &index); !status.ok()) return status;
+  if (absl::Status status = ReadTxnNumber(*kv, "Flags", &flags); !status.ok()) return status;
+  if (absl::Status status = ReadTxnNumber(*kv, "Index", &index); !status.ok()) return status;
   if (!absl::Base64Unescape(value, op->mutable_value())) {
-    return Wrong("the Value of key \"" + op->key() + "\" is not base64");
+    return WrongTxn("the Value of key \"" + op->key() + "\" is not base64");
   }
   op->set_flags(flags);
   op->set_index(index);
@@ -108,7 +109,7 @@ ConsulJson ResultJson(const internal::ConsulResult& result) {
 void ConsulStore::Txn(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
   const ConsulJson body = ParseConsulJson(request.body);
-  if (!body.is_array()) return reply(ConsulError(Wrong("a JSON list of operations is wanted")));
+  if (!body.is_array()) return reply(ConsulError(WrongTxn("a JSON list of operations is wanted")));
   if (body.size() > kMaxOps) {
     return reply(HttpResponse::Text(413, "Transaction contains too many operations (" +
                                              std::to_string(body.size()) + " > " + std::to_string(kMaxOps) +

@@ -20,14 +20,14 @@ constexpr absl::Duration kDefaultLockDelay = absl::Seconds(15);
 constexpr double kLeastNanoseconds = 1000;
 constexpr double kMaxNanoseconds = 9e18;
 
-absl::Status Wrong(std::string_view what) {
+absl::Status WrongSession(std::string_view what) {
   return absl::InvalidArgumentError(absl::StrCat("Request decode failed: ", std::string(what)));
 }
 
-absl::Status ReadText(const ConsulJson& object, std::string_view name, std::string* text) {
+absl::Status ReadSessionText(const ConsulJson& object, std::string_view name, std::string* text) {
   const ConsulJson* field = FindField(object, name);
   if (field == nullptr) return absl::OkStatus();
-  if (!field->is_string()) return Wrong(std::string(name) + " must be a string");
+  if (!field->is_string()) return WrongSession(std::string(name) + " must be a string");
   *text = field->get<std::string>();
   return absl::OkStatus();
 }
@@ -39,7 +39,7 @@ absl::Status ReadLockDelay(const ConsulJson& object, ConsulSession* session) {
   double nanoseconds = 0;
   if (field->is_string()) {
     const absl::StatusOr<absl::Duration> delay = ParseConsulDuration(field->get<std::string>());
-    if (!delay.ok()) return Wrong("LockDelay " + std::string(delay.status().message()));
+    if (!delay.ok()) return WrongSession("LockDelay " + std::string(delay.status().message()));
     nanoseconds = absl::ToDoubleNanoseconds(*delay);
   } else if (field->is_number()) {
     nanoseconds = field->get<double>();
@@ -47,12 +47,13 @@ absl::Status ReadLockDelay(const ConsulJson& object, ConsulSession* session) {
   } else {
     nanoseconds = -1;
   }
-  if (!(nanoseconds >= 0 && nanoseconds <= kMaxNanoseconds)) return Wrong("LockDelay is a duration like 15s");
+  if (!(nanoseconds >= 0 && nanoseconds <= kMaxNanoseconds))
+    return WrongSession("LockDelay is a duration like 15s");
   session->set_lock_delay_ns(static_cast<uint64_t>(std::llround(nanoseconds)));
   return absl::OkStatus();
 }
 
-absl::Status ReadTtl(ConsulSession* session) {
+absl::Status ReadSessionTtl(ConsulSession* session) {
   if (session->ttl().empty()) return absl::OkStatus();
   const absl::StatusOr<absl::Duration> ttl = ParseConsulDuration(session->ttl());
   if (!ttl.ok()) {
@@ -70,28 +71,28 @@ absl::Status ReadTtl(ConsulSession* session) {
 
 // `Checks` is what NodeChecks was called before; it may name checks of services too, and so may NodeChecks
 // here.
-absl::Status ReadChecks(const ConsulJson& object, ConsulSession* session) {
+absl::Status ReadSessionChecks(const ConsulJson& object, ConsulSession* session) {
   bool given = false;
   for (const char* name : {"Checks", "NodeChecks"}) {
     const ConsulJson* checks = FindField(object, name);
     if (checks == nullptr) continue;
     given = true;
-    if (!checks->is_array()) return Wrong(std::string(name) + " must be a list of check ids");
+    if (!checks->is_array()) return WrongSession(std::string(name) + " must be a list of check ids");
     for (const ConsulJson& check : *checks) {
-      if (!check.is_string()) return Wrong(std::string(name) + " must be a list of check ids");
+      if (!check.is_string()) return WrongSession(std::string(name) + " must be a list of check ids");
       session->add_node_checks(check.get<std::string>());
     }
   }
   if (!given) session->add_node_checks(std::string(kNodeHealthCheck));
   const ConsulJson* services = FindField(object, "ServiceChecks");
   if (services == nullptr) return absl::OkStatus();
-  if (!services->is_array()) return Wrong("ServiceChecks must be a list of objects with ID");
+  if (!services->is_array()) return WrongSession("ServiceChecks must be a list of objects with ID");
   for (const ConsulJson& check : *services) {
     internal::ConsulServiceCheck* read = session->add_service_checks();
-    if (absl::Status status = ReadText(check, "ID", read->mutable_id()); !status.ok()) return status;
-    if (absl::Status status = ReadText(check, "Namespace", read->mutable_namespace_()); !status.ok())
+    if (absl::Status status = ReadSessionText(check, "ID", read->mutable_id()); !status.ok()) return status;
+    if (absl::Status status = ReadSessionText(check, "Namespace", read->mutable_namespace_()); !status.ok())
       return status;
-    if (read->id().empty()) return Wrong("ServiceChecks must be a list of objects with ID");
+    if (read->id().empty()) return WrongSession("ServiceChecks must be a list of objects with ID");
   }
   return absl::OkStatus();
 }
@@ -101,21 +102,21 @@ absl::Status ReadChecks(const ConsulJson& object, ConsulSession* session) {
 absl::StatusOr<ConsulSession> ParseSession(const std::string& body) {
   ConsulJson json = ConsulJson::object();
   if (!body.empty()) json = ParseConsulJson(body);
-  if (!json.is_object()) return Wrong("a JSON object is wanted");
+  if (!json.is_object()) return WrongSession("a JSON object is wanted");
   ConsulSession session;
   std::string behavior;
   for (const auto& [name, text] :
        {std::pair("Name", session.mutable_name()), std::pair("Node", session.mutable_node()),
         std::pair("TTL", session.mutable_ttl()), std::pair("Behavior", &behavior)}) {
-    if (absl::Status status = ReadText(json, name, text); !status.ok()) return status;
+    if (absl::Status status = ReadSessionText(json, name, text); !status.ok()) return status;
   }
   if (behavior != "" && behavior != "release" && behavior != "delete") {
     return absl::InvalidArgumentError(absl::StrCat("Invalid Behavior setting '", behavior, "'"));
   }
   session.set_delete_keys(behavior == "delete");
   if (absl::Status status = ReadLockDelay(json, &session); !status.ok()) return status;
-  if (absl::Status status = ReadTtl(&session); !status.ok()) return status;
-  if (absl::Status status = ReadChecks(json, &session); !status.ok()) return status;
+  if (absl::Status status = ReadSessionTtl(&session); !status.ok()) return status;
+  if (absl::Status status = ReadSessionChecks(json, &session); !status.ok()) return status;
   return session;
 }
 

@@ -18,7 +18,7 @@ using cairn::v1::Instance;
 using cairn::v1::Port;
 
 constexpr uint32_t kMax16 = std::numeric_limits<uint16_t>::max();
-constexpr size_t kMaxLabelBytes = 63;
+constexpr size_t kMaxRecordLabelBytes = 63;
 constexpr size_t kMaxNameBytes = 253;
 
 bool HasTag(const Instance& instance, const std::string& tag) {
@@ -53,7 +53,7 @@ bool SetAddress(const std::string& address, DnsEndpoint* endpoint) {
   if (absl::EndsWith(name, ".")) name.remove_suffix(1);
   endpoint->host = absl::StrSplit(name, '.');
   return std::all_of(endpoint->host.begin(), endpoint->host.end(), [](const std::string& label) {
-    return !label.empty() && label.size() <= kMaxLabelBytes;
+    return !label.empty() && label.size() <= kMaxRecordLabelBytes;
   });
 }
 

@@ -68,7 +68,7 @@ std::optional<ProcessStats> ReadProcessStats() {
 }
 
 std::optional<DiskSpace> ReadDiskSpace(const std::string& path) {
-  struct statvfs found {};
+  struct statvfs found{};
   if (statvfs(path.c_str(), &found) != 0) return std::nullopt;
   return DiskSpace{.total_bytes = uint64_t{found.f_blocks} * found.f_frsize,
                    .free_bytes = uint64_t{found.f_bavail} * found.f_frsize};

@@ -54,8 +54,8 @@ struct KernelStatus {
   bool is_learner = false;
   std::vector<raft::PeerStatus> peers;  // the leader's view; empty on others
   std::vector<raft::NodeId> connected;  // members whose connections to and from this one stand
-  std::vector<std::string> problems;  // for Status.errors, etcd's texts: "etcdserver: no leader", …; alarms
-                                      // are not among them
+  std::vector<std::string> problems;    // for Status.errors, etcd's texts: "etcdserver: no leader", …; alarms
+                                        // are not among them
 };
 
 struct LeaseTime {

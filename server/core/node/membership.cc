@@ -234,8 +234,7 @@ void Node::ProposeSeen(internal::MemberSeen seen) {
   proposed = now;
   internal::Command command;
   *command.mutable_member_seen() = std::move(seen);
-  proposals_.Add(
-      command, [](storage::Result&&) {}, now);
+  proposals_.Add(command, [](storage::Result&&) {}, now);
   ScheduleDrive();
 }
 

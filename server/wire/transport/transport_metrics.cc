@@ -7,7 +7,7 @@ namespace cairn::server {
 void AddTransportMetrics(raft::NodeId self, const TransportStats& stats, MetricFamilies* out) {
   // A family's series stand together.
   const auto counters = [&](const char* name, const char* help, const char* label,
-                            uint64_t PeerTraffic::*field) {
+                            uint64_t PeerTraffic::* field) {
     for (const auto& [id, traffic] : stats.peers) {
       out->Counter(name, help, traffic.*field, {{label, FormatEtcdId(id.value())}});
     }

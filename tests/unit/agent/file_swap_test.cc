@@ -43,7 +43,7 @@ class FileSwapTest : public ::testing::Test {
     return names;
   }
   mode_t Mode() const {
-    struct stat there {};
+    struct stat there{};
     EXPECT_EQ(stat(path_.c_str(), &there), 0);
     return there.st_mode & 07777;
   }
@@ -68,7 +68,9 @@ TEST_F(FileSwapTest, TheNewTextIsBesideUntilItIsCommitted) {
 
 TEST_F(FileSwapTest, WhatIsNotCommittedLeavesNothing) {
   Write("old");
-  { ASSERT_TRUE(FileSwap::Prepare(path_, "new", std::nullopt).ok()); }
+  {
+    ASSERT_TRUE(FileSwap::Prepare(path_, "new", std::nullopt).ok());
+  }
   EXPECT_EQ(Read(path_), "old");
   EXPECT_THAT(Names(), ElementsAre("shop.conf"));
 }

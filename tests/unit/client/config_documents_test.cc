@@ -205,7 +205,7 @@ std::string RandomText(std::mt19937_64& random, bool is_key) {
   static constexpr const char* kParts[] = {
       "a",  "0", "1e3", "null", "true", "~",  " ",    "  ",   "\t",    "\n",    "\r",  "'",  "\"",
       "\\", "#", " #",  "=",    ":",    ": ", "- ",   "{",    "}",     "[",     "]",   "$x", "`",
-      "!",  "%", "&",   "*",    "ä",    "😀",  "\x01", "\x7f", "u0041", "\\u12", "yes", "."};
+      "!",  "%", "&",   "*",    "ä",    "😀", "\x01", "\x7f", "u0041", "\\u12", "yes", "."};
   std::string text = is_key ? "k" : "";
   for (uint64_t i = random() % 8; i > 0; --i) {
     text += is_key ? kKeyParts[random() % std::size(kKeyParts)] : kParts[random() % std::size(kParts)];

@@ -18,7 +18,7 @@ TEST(DurableFileTest, APartIsNotTakenForTheWhole) {
   std::FILE* const file = std::tmpfile();
   ASSERT_NE(file, nullptr);
   // The first write takes what there is room for, as on a disk that fills up; the next says why.
-  struct rlimit usual {};
+  struct rlimit usual{};
   ASSERT_EQ(getrlimit(RLIMIT_FSIZE, &usual), 0);
   const struct rlimit ten_bytes = {10, usual.rlim_max};
   const auto usual_handler = std::signal(SIGXFSZ, SIG_IGN);

@@ -117,7 +117,7 @@ TEST_F(ReplaceFileTest, AFileOfAnotherUserStaysHisOrIsLeftAlone) {
     EXPECT_EQ(seteuid(kSomebody), 0);
     absl::Status status = ReplaceFile(file_, content);
     EXPECT_EQ(seteuid(0), 0);
-    struct stat there {};
+    struct stat there{};
     EXPECT_EQ(stat(file_.c_str(), &there), 0);
     EXPECT_EQ(there.st_uid, kService);
     EXPECT_EQ(there.st_gid, kService);

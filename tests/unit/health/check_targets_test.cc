@@ -20,7 +20,7 @@ CheckTargets::Options Beyond(const std::string& allowed = "") {
   return options;
 }
 
-std::string Refusal(const CheckTargets& targets, const std::string& address, uint16_t port = 80) {
+std::string TargetRefusal(const CheckTargets& targets, const std::string& address, uint16_t port = 80) {
   const absl::Status status = targets.Check(Address(address), port);
   EXPECT_TRUE(status.ok() || absl::IsInvalidArgument(status)) << status;
   return std::string(status.message());
@@ -29,69 +29,70 @@ std::string Refusal(const CheckTargets& targets, const std::string& address, uin
 TEST(CheckTargetsTest, OrdinaryAddressesAreAllowed) {
   const CheckTargets targets(Beyond());
   for (const char* address : {"10.0.0.7", "192.0.2.1", "2001:db8::1", "fd00::1"}) {
-    EXPECT_EQ(Refusal(targets, address), "");
+    EXPECT_EQ(TargetRefusal(targets, address), "");
   }
 }
 
 TEST(CheckTargetsTest, LinkLocalMulticastAndNobodyAreRefused) {
   const CheckTargets targets(Beyond());
   for (const char* address : {"169.254.169.254", "fe80::1", "::ffff:169.254.169.254"}) {
-    EXPECT_THAT(Refusal(targets, address), HasSubstr("is link-local"));
+    EXPECT_THAT(TargetRefusal(targets, address), HasSubstr("is link-local"));
   }
   for (const char* address : {"224.0.0.1", "ff02::1"})
-    EXPECT_THAT(Refusal(targets, address), HasSubstr("is multicast"));
+    EXPECT_THAT(TargetRefusal(targets, address), HasSubstr("is multicast"));
   for (const char* address : {"0.0.0.0", "0.1.2.3", "255.255.255.255", "::"}) {
-    EXPECT_THAT(Refusal(targets, address), HasSubstr("names no host"));
+    EXPECT_THAT(TargetRefusal(targets, address), HasSubstr("names no host"));
   }
 }
 
 TEST(CheckTargetsTest, LoopbackIsRefusedUnlessTheMemberListensOnLoopbackOnly) {
   const CheckTargets beyond(Beyond());
   for (const char* address : {"127.0.0.1", "127.8.9.1", "::1", "::ffff:127.0.0.1"}) {
-    EXPECT_THAT(Refusal(beyond, address), HasSubstr("is loopback"));
-    EXPECT_THAT(Refusal(beyond, address), HasSubstr("--check-allow-cidr="));
+    EXPECT_THAT(TargetRefusal(beyond, address), HasSubstr("is loopback"));
+    EXPECT_THAT(TargetRefusal(beyond, address), HasSubstr("--check-allow-cidr="));
   }
   CheckTargets::Options options = Beyond();
   options.listens_on_loopback_only = true;
   const CheckTargets only(options);
-  EXPECT_EQ(Refusal(only, "127.0.0.1"), "");
-  EXPECT_EQ(Refusal(only, "::1"), "");
-  EXPECT_THAT(Refusal(only, "169.254.1.1"), HasSubstr("is link-local"));
+  EXPECT_EQ(TargetRefusal(only, "127.0.0.1"), "");
+  EXPECT_EQ(TargetRefusal(only, "::1"), "");
+  EXPECT_THAT(TargetRefusal(only, "169.254.1.1"), HasSubstr("is link-local"));
 }
 
 TEST(CheckTargetsTest, AllowedNetworksWiden) {
   const CheckTargets targets(Beyond("127.0.0.0/8, 169.254.10.0/24,::1"));
-  EXPECT_EQ(Refusal(targets, "127.0.0.1"), "");
-  EXPECT_EQ(Refusal(targets, "169.254.10.200"), "");
-  EXPECT_EQ(Refusal(targets, "::1"), "");
-  EXPECT_EQ(Refusal(targets, "::ffff:127.0.0.1"), "");
-  EXPECT_THAT(Refusal(targets, "169.254.11.1"), HasSubstr("is link-local"));
+  EXPECT_EQ(TargetRefusal(targets, "127.0.0.1"), "");
+  EXPECT_EQ(TargetRefusal(targets, "169.254.10.200"), "");
+  EXPECT_EQ(TargetRefusal(targets, "::1"), "");
+  EXPECT_EQ(TargetRefusal(targets, "::ffff:127.0.0.1"), "");
+  EXPECT_THAT(TargetRefusal(targets, "169.254.11.1"), HasSubstr("is link-local"));
 }
 
 TEST(CheckTargetsTest, AllOfIpv6IsNothingOfIpv4) {
   const CheckTargets targets(Beyond("::/0"));
-  EXPECT_EQ(Refusal(targets, "fe80::1"), "");
-  EXPECT_THAT(Refusal(targets, "169.254.169.254"), HasSubstr("is link-local"));
-  EXPECT_THAT(Refusal(targets, "::ffff:127.0.0.1"), HasSubstr("is loopback"));
+  EXPECT_EQ(TargetRefusal(targets, "fe80::1"), "");
+  EXPECT_THAT(TargetRefusal(targets, "169.254.169.254"), HasSubstr("is link-local"));
+  EXPECT_THAT(TargetRefusal(targets, "::ffff:127.0.0.1"), HasSubstr("is loopback"));
 }
 
 TEST(CheckTargetsTest, TheClustersOwnPortsAreRefusedWhateverIsAllowed) {
   CheckTargets targets(Beyond("0.0.0.0/0"));
-  EXPECT_THAT(Refusal(targets, "10.0.0.1", 2379), HasSubstr("is the cluster's own"));
-  EXPECT_THAT(Refusal(targets, "127.0.0.1", 8500), HasSubstr("is the cluster's own"));
-  EXPECT_EQ(Refusal(targets, "10.0.0.9", 8500), "") << "another machine's";
-  EXPECT_EQ(Refusal(targets, "10.0.0.2", 2380), "");
-  EXPECT_EQ(Refusal(targets, "10.0.0.2", 8500), "");
-  EXPECT_THAT(Refusal(targets, "0.0.0.0", 80), HasSubstr("names no host"));
+  EXPECT_THAT(TargetRefusal(targets, "10.0.0.1", 2379), HasSubstr("is the cluster's own"));
+  EXPECT_THAT(TargetRefusal(targets, "127.0.0.1", 8500), HasSubstr("is the cluster's own"));
+  EXPECT_EQ(TargetRefusal(targets, "10.0.0.9", 8500), "") << "another machine's";
+  EXPECT_EQ(TargetRefusal(targets, "10.0.0.2", 2380), "");
+  EXPECT_EQ(TargetRefusal(targets, "10.0.0.2", 8500), "");
+  EXPECT_THAT(TargetRefusal(targets, "0.0.0.0", 80), HasSubstr("names no host"));
   targets.SetMembers({Url{"10.0.0.2", 2380}, Url{"node-3.example", 12380}});
-  EXPECT_THAT(Refusal(targets, "10.0.0.2", 2380), HasSubstr("is the cluster's own"));
-  EXPECT_THAT(Refusal(targets, "::ffff:10.0.0.2", 2380), HasSubstr("is the cluster's own"));
-  EXPECT_THAT(Refusal(targets, "10.0.0.2", 8500), HasSubstr("is the cluster's own")) << "its door, as ours";
-  EXPECT_EQ(Refusal(targets, "10.0.0.2", 80), "");
-  EXPECT_THAT(Refusal(targets, "10.0.0.9", 12380), HasSubstr("is the cluster's own"))
+  EXPECT_THAT(TargetRefusal(targets, "10.0.0.2", 2380), HasSubstr("is the cluster's own"));
+  EXPECT_THAT(TargetRefusal(targets, "::ffff:10.0.0.2", 2380), HasSubstr("is the cluster's own"));
+  EXPECT_THAT(TargetRefusal(targets, "10.0.0.2", 8500), HasSubstr("is the cluster's own"))
+      << "its door, as ours";
+  EXPECT_EQ(TargetRefusal(targets, "10.0.0.2", 80), "");
+  EXPECT_THAT(TargetRefusal(targets, "10.0.0.9", 12380), HasSubstr("is the cluster's own"))
       << "the member's name may lead there";
   targets.SetMembers({Url{"fd00::2", 2380}});
-  EXPECT_THAT(Refusal(targets, "fd00::2%1", 2380), HasSubstr("is the cluster's own"))
+  EXPECT_THAT(TargetRefusal(targets, "fd00::2%1", 2380), HasSubstr("is the cluster's own"))
       << "a zone hides nothing";
 }
 

@@ -203,8 +203,7 @@ std::string Pattern(const std::string& path) {
 }
 
 TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
-  RegisterPlainRegistry(
-      router_, registry_, [] { return false; }, [] { return false; });
+  RegisterPlainRegistry(router_, registry_, [] { return false; }, [] { return false; });
   const YAML::Node description = YAML::LoadFile(CAIRN_OPENAPI_FILE);
   std::set<std::pair<std::string, std::string>> described;
   for (const auto& path : description["paths"]) {

@@ -38,11 +38,7 @@ class ProposalsTest : public ::testing::Test {
   void Add(const std::string& key, absl::Duration now = absl::ZeroDuration(), size_t value_bytes = 1) {
     internal::Command command = Put(key, value_bytes);
     proposals_.Add(
-        command,
-        [this, key](storage::Result&& result) {
-          answers_.push_back({key, result.error});
-        },
-        now);
+        command, [this, key](storage::Result&& result) { answers_.push_back({key, result.error}); }, now);
   }
 
   struct Answer {
@@ -116,13 +112,11 @@ TEST_F(ProposalsTest, RefusesATextThatNoMemberCouldReadAgain) {
   internal::Command command;
   command.mutable_v2()->set_path("/\xff");
   ClientError answer = ClientError::kOk;
-  proposals_.Add(
-      command, [&](storage::Result&& result) { answer = result.error; }, absl::ZeroDuration());
+  proposals_.Add(command, [&](storage::Result&& result) { answer = result.error; }, absl::ZeroDuration());
   EXPECT_EQ(answer, ClientError::kNotUtf8);
   EXPECT_FALSE(proposals_.has_queued());
   command.mutable_v2()->set_path("/\xc3\xa4");
-  proposals_.Add(
-      command, [](storage::Result&&) {}, absl::ZeroDuration());
+  proposals_.Add(command, [](storage::Result&&) {}, absl::ZeroDuration());
   EXPECT_TRUE(proposals_.has_queued());
 }
 
@@ -136,8 +130,7 @@ TEST_F(ProposalsTest, WhatTheDoorsTakeCanBeReadFromTheLog) {
   ASSERT_TRUE(ParseRequest(nested_groups(kMaxRequestDepth - 1), &put));
   internal::Command command;
   *command.mutable_put() = put;
-  proposals_.Add(
-      command, [](storage::Result&&) {}, absl::ZeroDuration());
+  proposals_.Add(command, [](storage::Result&&) {}, absl::ZeroDuration());
   const auto batch = proposals_.TakeBatch(raft::Term(1), false);
   ASSERT_NE(batch, nullptr);
   EXPECT_TRUE(internal::CommandBatch().ParseFromString(*batch));
@@ -192,8 +185,7 @@ TEST_F(ProposalsTest, ABrokenConnectionFailsOnlyWhatWasForwarded) {
 
 TEST_F(ProposalsTest, AnAnswerMayAddTheNextCommand) {
   internal::Command first = Put("a");
-  proposals_.Add(
-      first, [this](storage::Result&&) { Add("b"); }, absl::ZeroDuration());
+  proposals_.Add(first, [this](storage::Result&&) { Add("b"); }, absl::ZeroDuration());
   proposals_.TakeBatch(raft::Term(1), false);
   proposals_.Complete(100, {});
   EXPECT_THAT(Keys(proposals_.TakeBatch(raft::Term(1), false)), ElementsAre("b"));

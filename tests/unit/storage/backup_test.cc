@@ -197,8 +197,7 @@ TEST_F(BackupTest, ADirectoryMayBeNamedWithASlashAtItsEndOrByADot) {
 TEST_F(BackupTest, ADirectoryThatIsThereStaysTheSame) {
   MakeBackup(5);
   std::filesystem::create_directories(new_dir_ + "/restoring/raft");  // somebody ended an earlier try
-  struct stat before {
-  }, after{};
+  struct stat before{}, after{};
   ASSERT_EQ(stat(new_dir_.c_str(), &before), 0);
   auto restored = RestoreBackup(backup_, new_dir_, PlanFor("a"), nullptr);
   ASSERT_TRUE(restored.ok()) << restored.status();
@@ -216,7 +215,7 @@ TEST_F(BackupTest, ANewVolumeIsEmptyAndNobodyElseReadsWhatIsRestoredIntoIt) {
   ASSERT_EQ(chmod(new_dir_.c_str(), 0755), 0);
   mode_t while_building = 0;
   auto restored = RestoreBackup(backup_, new_dir_, PlanFor("a"), [&](uint64_t /*done*/, uint64_t /*total*/) {
-    struct stat there {};
+    struct stat there{};
     EXPECT_EQ(stat(new_dir_.c_str(), &there), 0);
     while_building = there.st_mode & 0777;
   });
@@ -292,7 +291,7 @@ TEST_F(BackupTest, WhatRootRestoresBelongsToTheOwnerOfItsPlace) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(name)) paths.push_back(entry);
     EXPECT_GT(paths.size(), 5u);
     for (const std::filesystem::path& path : paths) {
-      struct stat there {};
+      struct stat there{};
       ASSERT_EQ(lstat(path.c_str(), &there), 0);
       EXPECT_EQ(there.st_uid, kService) << path;
       EXPECT_EQ(there.st_gid, kService) << path;

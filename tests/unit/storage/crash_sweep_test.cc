@@ -195,8 +195,8 @@ TEST_F(CrashSweepTest, ThePowerMayBeCutAtAnyOperation) {
 // What was not synced is not only cut short: sectors of it read as zeros. The end of the log is cut off
 // there, and that of RocksDB's list of files.
 TEST_F(CrashSweepTest, ThePowerCutMayTearWhatWasNotSynced) {
-  const uint64_t points = Sweep(
-      11, [](FaultFs& disk, uint64_t at) { disk.CutPowerAt(at); }, /*torn_sectors=*/true);
+  const uint64_t points =
+      Sweep(11, [](FaultFs& disk, uint64_t at) { disk.CutPowerAt(at); }, /*torn_sectors=*/true);
   std::cout << "torn points: " << points << "\n";
 }
 

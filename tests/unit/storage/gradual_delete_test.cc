@@ -24,7 +24,7 @@ class GradualDeleteTest : public testing::Test {
     return FileDescriptor(open(path_.c_str(), O_RDONLY | O_CLOEXEC));
   }
   static int64_t BytesOf(const FileDescriptor& file) {
-    struct stat info {};
+    struct stat info{};
     EXPECT_EQ(fstat(file.get(), &info), 0);
     return info.st_size;
   }

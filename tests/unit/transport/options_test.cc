@@ -75,13 +75,13 @@ TEST(OptionsTest, FoundsANewClusterUnlessToldToJoinOne) {
 }
 
 TEST(OptionsTest, TakesAThreeMemberManifestOfEtcd) {
-  const Options options = World{
-      {"--name=n1", "--data-dir", "/var/lib/n1", "--listen-client-urls", "http://127.0.0.1:12379",
-       "--advertise-client-urls", "http://127.0.0.1:12379", "--listen-peer-urls", "http://127.0.0.1:12380",
-       "--initial-advertise-peer-urls", "http://127.0.0.1:12380", "--initial-cluster",
-       "n1=http://127.0.0.1:12380,n2=http://127.0.0.1:22380,n3=http://[::1]:32380", "--initial-cluster-token",
-       "t", "--initial-cluster-state",
-       "existing"}}.MustParse();
+  const Options options =
+      World{{"--name=n1", "--data-dir", "/var/lib/n1", "--listen-client-urls", "http://127.0.0.1:12379",
+             "--advertise-client-urls", "http://127.0.0.1:12379", "--listen-peer-urls",
+             "http://127.0.0.1:12380", "--initial-advertise-peer-urls", "http://127.0.0.1:12380",
+             "--initial-cluster", "n1=http://127.0.0.1:12380,n2=http://127.0.0.1:22380,n3=http://[::1]:32380",
+             "--initial-cluster-token", "t", "--initial-cluster-state", "existing"}}
+          .MustParse();
   ASSERT_EQ(options.initial_cluster.size(), 3u);
   EXPECT_TRUE(options.join_existing);
   EXPECT_EQ(JoinUrls(options.initial_cluster[2].peer_urls), "http://[::1]:32380");
