@@ -4,6 +4,7 @@ project(cairn VERSION 0.1.0 LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 if(NOT CMAKE_BUILD_TYPE)
@@ -14,14 +15,19 @@ option(CAIRN_WERROR "Treat compiler warnings as errors" OFF)
 option(CAIRN_TESTS "Build the tests" ON)
 option(CAIRN_BENCHMARKS "Build the benchmarks" ON)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=: address,undefined or thread")
+option(CAIRN_UNITY_BUILD "Compile the files of a library or test as one file" ON)
+option(CAIRN_PRECOMPILED_HEADERS "Precompile the headers that most files include" ON)
 
+# ccache cannot reuse files that were compiled with a precompiled header.
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND NOT CAIRN_PRECOMPILED_HEADERS)
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
 endif()
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(CairnDependencies)
+include(CairnFlags)
+include(CairnPrecompiled)
 include(CairnTargets)
 
 # The order is the order of dependence: a folder links only what stands above it (docs/architecture.md).

@@ -1,39 +1,84 @@
-# Every outside library, found once. What each is for: README.md, "Dependencies".
+# Finds every outside library, and lists all missing ones in one error. docs/hacking.md says what each one is for.
+
+set(cairn_missing)
+
+# cairn_find_package(NAME DEBIAN_PACKAGE argument...): the arguments go to find_package.
+macro(cairn_find_package name package)
+  find_package(${name} ${ARGN} QUIET)
+  if(NOT ${name}_FOUND)
+    list(APPEND cairn_missing "${name} (${package})")
+  endif()
+endmacro()
+
+# cairn_find_module(NAME DEBIAN_PACKAGE MODULE): makes the target PkgConfig::NAME.
+macro(cairn_find_module name package module)
+  if(PkgConfig_FOUND)
+    pkg_check_modules(${name} QUIET IMPORTED_TARGET ${module})
+  endif()
+  if(NOT ${name}_FOUND)
+    list(APPEND cairn_missing "${module} (${package})")
+  endif()
+endmacro()
+
+# cairn_find_file(library|path VARIABLE DEBIAN_PACKAGE NAME)
+macro(cairn_find_file kind variable package name)
+  cmake_language(CALL find_${kind} ${variable} ${name})
+  if(NOT ${variable})
+    list(APPEND cairn_missing "${name} (${package})")
+  endif()
+endmacro()
+
 find_package(Threads REQUIRED)
-find_package(Protobuf REQUIRED) # module mode: Debian ships no protobuf-config.cmake
-find_package(gRPC CONFIG REQUIRED)
-find_package(absl CONFIG REQUIRED)
-find_package(RocksDB CONFIG REQUIRED)
-find_package(Boost 1.81 REQUIRED)
-find_package(OpenSSL REQUIRED)
-find_package(CLI11 CONFIG REQUIRED)
-find_package(yaml-cpp CONFIG REQUIRED)
-find_package(spdlog CONFIG REQUIRED)
-find_package(nlohmann_json CONFIG REQUIRED)
-find_path(TOMLPLUSPLUS_INCLUDE toml++/toml.h REQUIRED) # its headers alone are used
-find_package(valijson CONFIG REQUIRED)
-find_package(ZLIB REQUIRED)
-find_package(PkgConfig REQUIRED)
-pkg_check_modules(CTEMPLATE REQUIRED IMPORTED_TARGET libctemplate)
-pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
-pkg_check_modules(LDNS REQUIRED IMPORTED_TARGET ldns)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
-pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
-# Its own CMake package asks for what only its HTTP server and its push client need.
-find_library(PROMETHEUS_CORE prometheus-cpp-core REQUIRED)
-find_path(PROMETHEUS_INCLUDE prometheus/text_serializer.h REQUIRED)
+cairn_find_package(PkgConfig pkg-config)
+cairn_find_package(Protobuf libprotobuf-dev) # Debian ships no protobuf-config.cmake, so this uses module mode.
+cairn_find_file(program Protobuf_PROTOC_EXECUTABLE protobuf-compiler protoc)
+cairn_find_package(gRPC libgrpc++-dev CONFIG)
+cairn_find_package(absl libabsl-dev CONFIG)
+cairn_find_package(RocksDB librocksdb-dev CONFIG)
+cairn_find_package(Boost "libboost-dev, 1.81 or newer" 1.81 CONFIG)
+cairn_find_package(OpenSSL libssl-dev)
+cairn_find_package(CLI11 libcli11-dev CONFIG)
+cairn_find_package(yaml-cpp libyaml-cpp-dev CONFIG)
+cairn_find_package(spdlog libspdlog-dev CONFIG)
+cairn_find_package(nlohmann_json nlohmann-json3-dev CONFIG)
+cairn_find_package(valijson libvalijson-dev CONFIG)
+cairn_find_package(ZLIB zlib1g-dev)
+cairn_find_module(CTEMPLATE libctemplate-dev libctemplate)
+cairn_find_module(NGHTTP2 libnghttp2-dev libnghttp2)
+cairn_find_module(LDNS libldns-dev ldns)
+cairn_find_module(RE2 libre2-dev re2)
+cairn_find_module(XXHASH libxxhash-dev libxxhash)
+cairn_find_file(path TOMLPLUSPLUS_INCLUDE libtomlplusplus-dev toml++/toml.h)
+# The CMake package of prometheus-cpp asks for libraries that only its HTTP server and its push client need.
+cairn_find_file(library PROMETHEUS_CORE prometheus-cpp-dev prometheus-cpp-core)
+cairn_find_file(path PROMETHEUS_INCLUDE prometheus-cpp-dev prometheus/text_serializer.h)
+if(NOT CAIRN_SANITIZE)
+  cairn_find_file(library TCMALLOC_MINIMAL libgoogle-perftools-dev tcmalloc_minimal)
+endif()
+if(CAIRN_TESTS)
+  cairn_find_package(GTest libgmock-dev CONFIG)
+endif()
+if(CAIRN_BENCHMARKS)
+  cairn_find_package(benchmark libbenchmark-dev CONFIG)
+endif()
+
+if(cairn_missing)
+  list(JOIN cairn_missing "\n  " cairn_missing)
+  message(FATAL_ERROR "These libraries are missing (with Debian's package names):\n  ${cairn_missing}\n"
+                      "Install them, or add their prefix to the environment variable CMAKE_PREFIX_PATH.")
+endif()
+
 add_library(PROMETHEUS::core SHARED IMPORTED)
 set_target_properties(PROMETHEUS::core PROPERTIES
   IMPORTED_LOCATION ${PROMETHEUS_CORE} INTERFACE_INCLUDE_DIRECTORIES ${PROMETHEUS_INCLUDE})
-# The malloc of programs that link it before all else (README.md, "Dependencies"). The sanitizers bring their own.
+
+# A program links this target first to use tcmalloc. The sanitizers bring their own allocator.
 add_library(cairn_malloc INTERFACE)
 if(NOT CAIRN_SANITIZE)
-  find_library(TCMALLOC_MINIMAL tcmalloc_minimal REQUIRED)
   target_link_libraries(cairn_malloc INTERFACE ${TCMALLOC_MINIMAL})
 endif()
-if(CAIRN_TESTS)
-  find_package(GTest CONFIG REQUIRED)
-endif()
-if(CAIRN_BENCHMARKS)
-  find_package(benchmark CONFIG REQUIRED)
+
+# yaml-cpp 0.8 renamed its target.
+if(NOT TARGET yaml-cpp::yaml-cpp)
+  add_library(yaml-cpp::yaml-cpp ALIAS yaml-cpp)
 endif()

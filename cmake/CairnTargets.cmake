@@ -1,132 +1,88 @@
-# Flags shared by all our targets, and the functions that declare them.
+# The functions that declare cairn's libraries, programs and tests.
 
-add_library(cairn_flags INTERFACE)
-target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-target_compile_options(cairn_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${CAIRN_WERROR}>:-Werror>)
-if(CAIRN_SANITIZE)
-  target_compile_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE} -fno-omit-frame-pointer
-                                               -fno-sanitize-recover=all)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # GCC's manual: with sanitizers warnings that follow the flow of data have false positives. The release build keeps them.
-    target_compile_options(cairn_flags INTERFACE -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread
-                                                 -Wno-array-bounds -Wno-restrict)
-  endif()
-  if(CAIRN_SANITIZE MATCHES "address.*undefined")
-    # A check at each use of a pointer doubles the time to compile, and most of what it finds AddressSanitizer finds, too.
-    target_compile_options(cairn_flags INTERFACE -fno-sanitize=null,vptr,object-size,pointer-overflow,alignment)
-  endif()
-  target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
-endif()
-
-# The tests' own files: compiled as fast as can be, after all other flags. What they test is compiled as everywhere.
-add_library(cairn_test_flags INTERFACE)
-target_compile_options(cairn_test_flags INTERFACE -O0)
-if(CAIRN_SANITIZE MATCHES undefined)
-  target_compile_options(cairn_test_flags INTERFACE -fno-sanitize=undefined)
-endif()
-
-# Headers parsed once a build instead of once a file, for builds from nothing. Off by default, since ccache, which saves more
-# where people build again and again, does not share what was compiled with them.
-option(CAIRN_PRECOMPILED_HEADERS "Precompile the headers that most files include" OFF)
-if(CAIRN_PRECOMPILED_HEADERS)
-  file(WRITE ${CMAKE_BINARY_DIR}/precompiled.cc "")
-  foreach(kind base messages test optimized_test client)
-    # The same flags as everywhere: a header compiled with others is not used.
-    add_library(cairn_precompiled_${kind} STATIC ${CMAKE_BINARY_DIR}/precompiled.cc)
-    target_link_libraries(cairn_precompiled_${kind} PRIVATE cairn_flags protobuf::libprotobuf absl::statusor)
-    string(REPLACE optimized_ "" header ${kind})
-    target_precompile_headers(cairn_precompiled_${kind} PRIVATE ${CMAKE_SOURCE_DIR}/cmake/precompiled_${header}.h)
-    if(NOT kind STREQUAL "base")
-      add_dependencies(cairn_precompiled_${kind} cairn_proto_headers)
-    endif()
-  endforeach()
-  target_link_libraries(cairn_precompiled_test PRIVATE GTest::gmock cairn_test_flags)
-  target_link_libraries(cairn_precompiled_optimized_test PRIVATE GTest::gmock)
-  target_link_libraries(cairn_precompiled_client PRIVATE gRPC::grpc++)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-    # GCC 12 reports false positives in precompiled system headers that it does not report otherwise.
-    target_compile_options(cairn_flags INTERFACE -Wno-error=stringop-overflow -Wno-error=stringop-overread
-                                                 -Wno-error=array-bounds -Wno-error=restrict)
-  endif()
-endif()
-
-# Which of them the libraries and programs of a folder use: `set(cairn_precompiled base)` in its CMakeLists.txt. `base` knows no messages,
-# `client` also grpc++.
-set(cairn_precompiled messages)
-function(cairn_precompile target kind)
-  if(CAIRN_PRECOMPILED_HEADERS)
-    target_precompile_headers(${target} REUSE_FROM cairn_precompiled_${kind})
-  endif()
-endfunction()
-
-# Several files of a library or a test compiled as one, for builds from nothing: what they include is parsed and optimized once.
-# Whoever builds again and again wants files apart.
-option(CAIRN_UNITY_BUILD "Compile several files of a library or a test as one" OFF)
-if(CAIRN_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # It takes what stands in an anonymous namespace of an included file, which here are the files themselves, for a header's.
-  target_compile_options(cairn_flags INTERFACE -Wno-subobject-linkage)
-endif()
-
-# cairn_library(NAME SOURCES file... [SEPARATE file...] [LINK target...])
-# SEPARATE: sources that are always compiled alone, since they have local names that others of the library have, too.
-function(cairn_library name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;SEPARATE;LINK" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES} ${ARG_SEPARATE})
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${CAIRN_UNITY_BUILD})
+# cairn_compile(TARGET HEADER [SEPARATE file...]): applies the unity build and a precompiled header to a target.
+function(cairn_compile target header)
+  cmake_parse_arguments(ARG "" "" "SEPARATE" ${ARGN})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CAIRN_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 0)
   set_source_files_properties(${ARG_SEPARATE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  cairn_use_precompiled(${target} ${header})
+endfunction()
+
+# cairn_library(NAME [COLD] SOURCES file... [SEPARATE file...] [LINK target...])
+#
+# A unity build compiles all SOURCES as one file, so their local names must differ. It compiles each SEPARATE file
+# alone. The variable `cairn_precompiled` of the folder selects the precompiled header. COLD marks code that no
+# put, get or watch runs through. A release build compiles such code with -O1.
+function(cairn_library name)
+  cmake_parse_arguments(ARG "COLD" "" "SOURCES;SEPARATE;LINK" ${ARGN})
+  add_library(${name} STATIC ${ARG_SOURCES} ${ARG_SEPARATE})
   target_link_libraries(${name} PUBLIC cairn_flags ${ARG_LINK})
-  cairn_precompile(${name} ${cairn_precompiled})
+  if(ARG_COLD)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O1>)
+  endif()
+  set_property(GLOBAL APPEND PROPERTY cairn_libraries ${name})
+  cairn_compile(${name} ${cairn_precompiled} SEPARATE ${ARG_SEPARATE})
 endfunction()
 
-# cairn_program(NAME SOURCES file... [LINK target...])
+# cairn_program(NAME SOURCES file... [SEPARATE file...] [LINK target...])
 function(cairn_program name)
-  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  cmake_parse_arguments(ARG "" "" "SOURCES;SEPARATE;LINK" ${ARGN})
+  add_executable(${name} ${ARG_SOURCES} ${ARG_SEPARATE})
   target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK})
-  cairn_precompile(${name} ${cairn_precompiled})
+  cairn_compile(${name} ${cairn_precompiled} SEPARATE ${ARG_SEPARATE})
 endfunction()
 
-# What the sanitizer builds build: tests labelled `sanitized` (AddressSanitizer, UndefinedBehaviorSanitizer) and
-# `threads` (ThreadSanitizer).
+# A sanitizer build registers only the tests that have its label, with its prefix in their names.
+if(CAIRN_SANITIZE MATCHES thread)
+  set(cairn_sanitizer_label threads)
+  set(cairn_test_prefix tsan_)
+elseif(CAIRN_SANITIZE)
+  set(cairn_sanitizer_label sanitized)
+  set(cairn_test_prefix asan_)
+endif()
+
+# The programs of the tests that have the label `unit`, and of the tests of a sanitizer build.
+add_custom_target(unit_tests)
 add_custom_target(sanitized_tests)
-add_custom_target(threads_tests)
 
-# cairn_label_target(TARGET label...): makes a test's program part of the sanitizer builds its labels ask for.
-function(cairn_label_target target)
-  foreach(label sanitized threads)
-    if(label IN_LIST ARGN)
-      add_dependencies(${label}_tests ${target})
+# cairn_add_test(NAME PROGRAM target [ARGUMENTS argument...] [LABELS label...] [TIMEOUT seconds])
+function(cairn_add_test name)
+  cmake_parse_arguments(ARG "" "PROGRAM;TIMEOUT" "ARGUMENTS;LABELS" ${ARGN})
+  if(CAIRN_SANITIZE)
+    if(NOT cairn_sanitizer_label IN_LIST ARG_LABELS)
+      return()
     endif()
-  endforeach()
-endfunction()
-
-# A run of everything builds each test once: what the sanitizer build runs is left out of the release build. Only tests of the core
-# (`optimized`) run in both, since an optimizer's mistake would show there.
-option(CAIRN_SANITIZED_TESTS "Build also the tests that the sanitizer build runs" ON)
-
-# cairn_test(NAME SOURCES file... [LINK target...] [DEFINITIONS name=value...] [LABELS label...] [TIMEOUT seconds])
-# One GoogleTest program, one ctest entry. Its sources have no local names in common, see CAIRN_UNITY_BUILD.
-function(cairn_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;DEFINITIONS;LABELS" ${ARGN})
-  if(NOT CAIRN_SANITIZED_TESTS AND sanitized IN_LIST ARG_LABELS AND NOT optimized IN_LIST ARG_LABELS)
-    return()
+    add_dependencies(sanitized_tests ${ARG_PROGRAM})
+  endif()
+  if(unit IN_LIST ARG_LABELS)
+    add_dependencies(unit_tests ${ARG_PROGRAM})
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300) # for what hangs; machines are shared, and sanitizers slow
+    set(ARG_TIMEOUT 300) # This limit only ends a test that hangs.
   endif()
+  add_test(NAME ${cairn_test_prefix}${name} COMMAND ${ARG_PROGRAM} ${ARG_ARGUMENTS})
+  set_tests_properties(${cairn_test_prefix}${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
+  if(CAIRN_SANITIZE)
+    set_tests_properties(${cairn_test_prefix}${name} PROPERTIES FIXTURES_REQUIRED ${cairn_test_prefix}programs)
+  endif()
+endfunction()
+
+# cairn_test_library(NAME SOURCES file... [LINK target...]): helpers that several GoogleTest programs use.
+function(cairn_test_library name)
+  cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
+  add_library(${name} STATIC ${ARG_SOURCES})
+  target_link_libraries(${name} PUBLIC cairn_flags ${ARG_LINK} PRIVATE GTest::gmock cairn_test_flags)
+  cairn_compile(${name} test)
+endfunction()
+
+# cairn_test(NAME SOURCES file... [LINK target...] [DEFINITIONS name=value...] [LABELS label...] [TIMEOUT seconds])
+# Declares one GoogleTest program as one ctest entry. docs/hacking.md lists the labels.
+function(cairn_test name)
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;DEFINITIONS;LABELS" ${ARGN})
   add_executable(${name} ${ARG_SOURCES})
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests
-                                           UNITY_BUILD ${CAIRN_UNITY_BUILD})
-  set(precompiled optimized_test)
-  set(flags)
-  if(CAIRN_SANITIZE OR NOT optimized IN_LIST ARG_LABELS)
-    set(precompiled test)
-    set(flags cairn_test_flags)
-  endif()
-  target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK} GTest::gmock GTest::gtest_main ${flags})
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK} GTest::gmock GTest::gtest_main cairn_test_flags)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINITIONS})
-  cairn_precompile(${name} ${precompiled})
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
-  cairn_label_target(${name} ${ARG_LABELS})
+  cairn_compile(${name} test)
+  cairn_add_test(${name} PROGRAM ${name} LABELS ${ARG_LABELS} TIMEOUT ${ARG_TIMEOUT})
 endfunction()

@@ -1,5 +1,4 @@
-// What most files include, parsed once a build with CAIRN_PRECOMPILED_HEADERS (cmake/CairnTargets.cmake). No
-// file may rely on it: builds without it are the rule.
+// The precompiled header of folders that use no messages (cmake/CairnPrecompiled.cmake).
 #include <algorithm>
 #include <array>
 #include <chrono>

@@ -4,3 +4,4 @@
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
+#include "proto/internal/peer.pb.h"

@@ -2,6 +2,9 @@
 # cairn_proto_grpc adds grpc++ stubs for the client, tests and benchmarks.
 
 set(cairn_precompiled base)
+if(CAIRN_SANITIZE MATCHES address)
+  set(cairn_precompiled uninstrumented)
+endif()
 
 # Compiles protos (paths from the source root) to <build>/<path>.pb.{h,cc}, or .grpc.pb.{h,cc} with GRPC.
 # Sets `out` to the generated sources.
@@ -32,17 +35,18 @@ set(messages proto/etcd/kv.proto proto/etcd/rpc.proto proto/internal/command.pro
 list(TRANSFORM messages PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
 cairn_generate(message_sources PROTOS ${messages})
-if(CAIRN_SANITIZE MATCHES address)
-  # Not ours to find faults in, and a seventh of the time to compile.
-  set_source_files_properties(${message_sources} PROPERTIES
-    COMPILE_OPTIONS "-O0;-fno-sanitize=all" SKIP_PRECOMPILE_HEADERS ON)
-endif()
-cairn_library(cairn_proto SOURCES errors.cc SEPARATE ${message_sources}
-  LINK protobuf::libprotobuf absl::status absl::statusor absl::strings)
+# The generated files have static arrays with equal names, so each is compiled alone.
+cairn_library(cairn_messages SEPARATE ${message_sources} LINK protobuf::libprotobuf)
+set(cairn_precompiled none)
+cairn_library(cairn_proto SOURCES errors.cc LINK cairn_messages absl::status absl::statusor absl::strings)
 
 cairn_generate(service_sources GRPC PROTOS proto/etcd/rpc.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto)
-cairn_library(cairn_proto_grpc SEPARATE ${service_sources} LINK cairn_proto gRPC::grpc++)
+cairn_library(cairn_proto_grpc SOURCES ${service_sources} LINK cairn_proto gRPC::grpc++)
+
+if(CAIRN_SANITIZE MATCHES address)
+  target_link_libraries(cairn_messages PRIVATE cairn_uninstrumented)
+endif()
 
 # For whatever includes messages without linking them: precompiled headers.
 add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources})
-add_dependencies(cairn_proto cairn_proto_headers)
+add_dependencies(cairn_messages cairn_proto_headers)

@@ -1,4 +1,5 @@
 # Each folder links only folders that come before it.
+set(cairn_precompiled sockets)
 add_subdirectory(loop)
 add_subdirectory(telemetry)
 add_subdirectory(wire)
@@ -6,15 +7,15 @@ add_subdirectory(core)
 add_subdirectory(services)
 add_subdirectory(api)
 
-# Flags, environment variables and the settings file.
-cairn_library(cairn_options
-  SOURCES options.cc setting_tables.cc settings.cc
-  LINK cairn_cidr cairn_dns cairn_transport CLI11::CLI11 yaml-cpp)
+# What a member learns before it starts: its settings, and its place in a running cluster.
+cairn_library(cairn_options COLD
+  SOURCES joining.cc options.cc setting_tables.cc settings.cc
+  LINK cairn_dns cairn_transport CLI11::CLI11 yaml-cpp::yaml-cpp)
 
-# The assembly of a member.
-cairn_library(cairn_server
-  SOURCES doors.cc http_doors.cc joining.cc member_events.cc server.cc
-  LINK cairn_admin cairn_config_api cairn_consul cairn_dns cairn_etcd cairn_guard cairn_keys_api cairn_metrics
-       cairn_node cairn_options cairn_prober cairn_registry_api cairn_storage cairn_v2keys)
-
-cairn_program(cairnd SOURCES main.cc LINK cairn_malloc cairn_server)
+# The linker keeps the first copy of each template instance, so the fully optimised libraries come first.
+cairn_program(cairnd
+  SOURCES doors.cc http_doors.cc main.cc member_events.cc server.cc
+  LINK cairn_malloc cairn_node cairn_etcd cairn_rpc cairn_transport cairn_loop cairn_watch cairn_storage cairn_mvcc
+       cairn_raft cairn_registry_api cairn_config_api cairn_consul cairn_dns cairn_keys_api cairn_v2keys cairn_http
+       cairn_registry cairn_config cairn_guard cairn_metrics cairn_messages cairn_net
+       cairn_admin cairn_options cairn_prober)

@@ -1,3 +1,5 @@
+set(cairn_precompiled sockets)
+
 # The client alone, for micro benchmarks as well.
 cairn_library(cairn_load_client SOURCES channel.cc reactor.cc LINK cairn_rpc cairn_raft absl::status absl::statusor
               absl::strings)

@@ -1,3 +1,3 @@
 # The program. The command tree is a library, so that tests can run commands.
-cairn_library(cairn_commands SOURCES cli.cc LINK cairn_agent cairn_cli)
+cairn_library(cairn_commands COLD SOURCES cli.cc LINK cairn_agent cairn_cli)
 cairn_program(cairn SOURCES main.cc LINK cairn_malloc cairn_commands)

@@ -1,8 +1,3 @@
-# Readers and writers of configuration files.
-cairn_library(cairn_cli_files
-  SOURCES config_documents.cc line_files.cc replace_file.cc
-  LINK cairn_terminal yaml-cpp)
-
 # The coefficients of `cairn plan`, from the measurements in docs/.
 set(capacity_file ${CMAKE_SOURCE_DIR}/docs/capacity.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${capacity_file})
@@ -13,11 +8,16 @@ string(JSON capacity_cpu_error GET "${capacity_json}" off_by "cpu_us, held_out")
 configure_file(capacity_data.h.in ${CMAKE_BINARY_DIR}/client/cli/capacity_data.h @ONLY)
 
 # The commands that talk to a cluster.
-cairn_library(cairn_cli
+cairn_library(cairn_cli COLD
   SOURCES capacity.cc cluster_commands.cc cluster_view.cc completion.cc config_arguments.cc config_changes.cc
-          config_diff.cc config_files.cc config_releases.cc config_text.cc doctor.cc doctor_command.cc
-          key_arguments.cc maintenance_commands.cc plan_command.cc rollout_syntax.cc snapshot_command.cc
-          snapshot_file.cc txn_command.cc txn_syntax.cc txn_tokens.cc
-  SEPARATE config_reads.cc config_rollout.cc config_watch.cc key_commands.cc lease_commands.cc member_commands.cc
-           service_changes.cc service_commands.cc watch_command.cc
+          config_files.cc config_reads.cc config_releases.cc config_rollout.cc config_watch.cc doctor.cc
+          doctor_command.cc key_arguments.cc key_commands.cc lease_commands.cc maintenance_commands.cc
+          member_commands.cc plan_command.cc service_changes.cc service_commands.cc snapshot_command.cc
+          snapshot_file.cc txn_command.cc txn_syntax.cc txn_tokens.cc watch_command.cc
   LINK cairn_cli_files cairn_offline OpenSSL::Crypto)
+
+# Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
+set(cairn_precompiled messages)
+cairn_library(cairn_cli_files COLD
+  SOURCES config_diff.cc config_documents.cc config_text.cc line_files.cc replace_file.cc rollout_syntax.cc
+  LINK cairn_durable_file cairn_text yaml-cpp::yaml-cpp)

@@ -1,4 +1,8 @@
-# What every command uses: the session, text, tables, JSON and progress.
-cairn_library(cairn_terminal
-  SOURCES json.cc progress.cc service_text.cc session.cc table.cc text.cc
-  LINK cairn_client CLI11::CLI11 nlohmann_json::nlohmann_json)
+# What every command uses.
+cairn_library(cairn_terminal COLD SOURCES service_text.cc session.cc LINK cairn_client cairn_text CLI11::CLI11)
+
+# Text, tables, JSON and progress.
+set(cairn_precompiled messages)
+cairn_library(cairn_text
+  SOURCES json.cc progress.cc table.cc text.cc
+  LINK cairn_common cairn_proto nlohmann_json::nlohmann_json)

@@ -5,7 +5,13 @@ foreach(rule raft-is-pure no-sleeps-in-tests no-machine-paths no-wall-clock one-
 endforeach()
 
 add_test(NAME tree_folder-order COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/folder_order.py)
-set_tests_properties(tree_folder-order PROPERTIES LABELS tree)
+add_test(NAME tree_local-names COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/local_names.py ${CMAKE_BINARY_DIR})
+set_tests_properties(tree_folder-order tree_local-names PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+
+foreach(tool clang-tidy ruff shellcheck mypy)
+  add_test(NAME lint_${tool} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
+  set_tests_properties(lint_${tool} PROPERTIES LABELS lint TIMEOUT 1200)
+endforeach()
 
 # What ./run builds where nothing is built yet, from nothing but its packages.
 add_test(NAME tree_builds-without-tests

@@ -7,7 +7,7 @@ cairn_library(cairn_test_cluster SOURCES ../harness/cluster.cc
   LINK cairn_proto_grpc absl::statusor absl::strings absl::time)
 cairn_library(cairn_differential
   SOURCES call.cc compare.cc coverage.cc expected_differences.cc generator.cc session.cc translate.cc
-  SEPARATE streams.cc
+          streams.cc
   LINK cairn_proto_grpc absl::strings absl::time Threads::Threads)
 
 cairn_program(differential SOURCES differential.cc LINK cairn_differential cairn_test_cluster CLI11::CLI11)

@@ -25,6 +25,8 @@ function(faults_test name seconds)
     SKIP_RETURN_CODE 77 ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
+integration_test(readme test_readme.py)
+set_property(TEST integration_readme APPEND PROPERTY LABELS quick)
 integration_test(history test_history.py)
 faults_test(three_members 50 --members 3)
 faults_test(five_members 50 --members 5)

@@ -24,17 +24,16 @@ cairn_library(cairn_simulation
     theme.cc
     verdict.cc
     watcher.cc
-  SEPARATE cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
+          cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
   LINK cairn_config cairn_health cairn_registry cairn_guard cairn_node cairn_memory_engines)
 cairn_program(simulate SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
 if(NOT CAIRN_TESTS)
   return()
 endif()
 
-# cairn_simulation_test(NAME TIMEOUT argument...)
+# cairn_simulation_test(NAME TIMEOUT argument... [LABELS label...])
 function(cairn_simulation_test name timeout)
-  add_test(NAME simulation_${name} COMMAND simulate ${ARGN})
-  set_tests_properties(simulation_${name} PROPERTIES TIMEOUT ${timeout} LABELS simulation)
+  cairn_add_test(simulation_${name} PROGRAM simulate TIMEOUT ${timeout} LABELS simulation ARGUMENTS ${ARGN})
 endfunction()
 
 # About two minutes of CPU together.
@@ -48,14 +47,16 @@ cairn_simulation_test(wrong_states 600 --seed 1 --seeds 200 --wrong-states)
 cairn_simulation_test(is_deterministic 300 --seed 1001 --seeds 20 --check-determinism)
 cairn_simulation_test(makes_no_system_calls 300 --seed 2001 --seeds 10 --no-system-calls)
 # The same under the sanitizers (and quickly here, too).
-add_test(NAME simulation_sanitized COMMAND simulate --seed 5001 --seeds 20)
-set_tests_properties(simulation_sanitized PROPERTIES TIMEOUT 600 LABELS "simulation;sanitized")
-cairn_label_target(simulate sanitized)
-cairn_test(config_history_test SOURCES config_history_test.cc LINK cairn_simulation LABELS sanitized)
-cairn_test(health_history_test SOURCES health_history_test.cc LINK cairn_simulation LABELS sanitized)
-cairn_test(history_test SOURCES history_test.cc LINK cairn_simulation LABELS sanitized)
-cairn_test(lock_history_test SOURCES lock_history_test.cc LINK cairn_simulation LABELS sanitized)
-cairn_test(registry_history_test SOURCES registry_history_test.cc LINK cairn_simulation LABELS sanitized)
+cairn_simulation_test(sanitized 600 --seed 5001 --seeds 20 LABELS sanitized)
+cairn_test(config_history_test SOURCES config_history_test.cc LINK cairn_simulation LABELS unit sanitized)
+cairn_test(health_history_test SOURCES health_history_test.cc LINK cairn_simulation LABELS unit sanitized)
+cairn_test(history_test SOURCES history_test.cc LINK cairn_simulation LABELS unit sanitized)
+cairn_test(lock_history_test SOURCES lock_history_test.cc LINK cairn_simulation LABELS unit sanitized)
+cairn_test(registry_history_test SOURCES registry_history_test.cc LINK cairn_simulation LABELS unit sanitized)
+
+if(CAIRN_SANITIZE)
+  return()
+endif()
 add_test(NAME simulation_scenarios_are_covered
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/check_scenarios.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(simulation_scenarios_are_covered PROPERTIES TIMEOUT 60 LABELS simulation)

@@ -1,10 +1,11 @@
 # Dynamic configuration: the catalog, validation, watches and rollouts.
-cairn_library(cairn_config_validation
+set(cairn_precompiled messages)
+cairn_library(cairn_config_validation COLD
   SOURCES documents.cc schema_cost.cc validation.cc
-  LINK cairn_common cairn_proto PkgConfig::RE2 yaml-cpp valijson nlohmann_json::nlohmann_json)
+  LINK cairn_common cairn_proto PkgConfig::RE2 yaml-cpp::yaml-cpp valijson nlohmann_json::nlohmann_json)
 
 cairn_library(cairn_config
   SOURCES catalog.cc check_queue.cc config_metrics.cc config_service.cc difference.cc names.cc publishing.cc reads.cc
           releases.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc shown.cc sweeper.cc system_reads.cc
           view.cc watch_steps.cc watches.cc writes.cc
-  LINK cairn_cidr cairn_config_validation cairn_kernel)
+  LINK cairn_net cairn_config_validation cairn_kernel)

@@ -1,8 +1,8 @@
 # Health checks. cairn_health assigns checks to members, and cairn_prober opens the connections.
 cairn_library(cairn_health
   SOURCES check_targets.cc health_plan.cc health_service.cc
-  LINK cairn_cidr cairn_registry)
+  LINK cairn_net cairn_registry)
 
-cairn_library(cairn_prober
-  SOURCES asio_prober.cc grpc_exchange.cc probe.cc
+cairn_library(cairn_prober COLD
+  SOURCES asio_prober.cc asio_ssl.cc grpc_exchange.cc probe.cc
   LINK cairn_health cairn_loop PkgConfig::NGHTTP2 OpenSSL::SSL)

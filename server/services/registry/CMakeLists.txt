@@ -1,4 +1,5 @@
 # The service registry.
+set(cairn_precompiled messages)
 cairn_library(cairn_registry
   SOURCES catalog.cc change_waits.cc encoding.cc heartbeats.cc picks.cc reads.cc registry_metrics.cc
           registry_service.cc selector.cc watches.cc writes.cc

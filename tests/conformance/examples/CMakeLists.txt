@@ -6,4 +6,4 @@ foreach(language python node go)
   set_tests_properties(example_${language} PROPERTIES TIMEOUT 300 LABELS conformance
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
-set_tests_properties(example_node example_go PROPERTIES RESOURCE_LOCK packages)
+needs_packages(example_node example_go)

@@ -1,4 +1,4 @@
-# The programs of the two texts the project grew from (docs/seeds.md), against three members. By hand:
+# Small programs that use the registry, Consul's API and etcd v2 as their users do, against three members. By hand:
 #   /usr/bin/python3 -m pytest tests/conformance/seeds/test_consul_programs.py
 function(seed_test name)
   # Debian's interpreter: it has Debian's python3-requests, python3-consul, python3-etcd and python3-flask.
@@ -14,4 +14,4 @@ seed_test(configuration_program)
 seed_test(consul_programs)
 seed_test(consul_keys)
 seed_test(node_consul)
-set_tests_properties(seed_node_consul PROPERTIES RESOURCE_LOCK packages)
+needs_packages(seed_node_consul)

@@ -1,5 +1,4 @@
-add_library(mvcc_store_disk STATIC store_disk.cc)
-target_link_libraries(mvcc_store_disk PUBLIC storage_fault_fs PRIVATE GTest::gtest)
+cairn_test_library(mvcc_store_disk SOURCES store_disk.cc LINK storage_fault_fs)
 
 cairn_test(mvcc_test
   SOURCES
@@ -19,7 +18,7 @@ cairn_test(mvcc_test
     system_space_test.cc
     ttl_checks_test.cc
   LINK mvcc_store_disk cairn_proto cairn_consul_rules cairn_registry_rules
-  LABELS unit mvcc sanitized optimized)
+  LABELS unit mvcc sanitized)
 
 cairn_test(mvcc_model_test
   SOURCES
@@ -29,4 +28,4 @@ cairn_test(mvcc_model_test
     store_model.cc
     store_model_test.cc
   LINK mvcc_store_disk cairn_proto
-  LABELS unit mvcc sanitized optimized)
+  LABELS unit mvcc sanitized)

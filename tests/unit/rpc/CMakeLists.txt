@@ -14,4 +14,4 @@ cairn_test(rpc_unit
   LINK cairn_rpc LABELS unit sanitized)
 
 # Hostile bytes on a live server; also run under ASan and UBSan (.ci/run).
-cairn_test(rpc_wire_fuzz SOURCES wire_fuzz_test.cc LINK cairn_rpc LABELS fuzz sanitized)
+cairn_test(rpc_wire_fuzz SOURCES wire_fuzz_test.cc LINK cairn_rpc LABELS unit fuzz sanitized)

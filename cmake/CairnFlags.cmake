@@ -1,0 +1,53 @@
+# Compiler and linker flags.
+
+add_library(cairn_flags INTERFACE)
+target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+target_compile_options(cairn_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${CAIRN_WERROR}>:-Werror>)
+
+# These two settings apply to cairn's own files only. Programs that link the client library do not inherit them.
+add_compile_definitions(CAIRN_VERSION="${PROJECT_VERSION}")
+# common/asio.cc compiles the functions of Asio that are not templates once.
+add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  # GCC collects its garbage from 128 MB on by default, which costs large files a fifth of their compile time.
+  add_compile_options(--param=ggc-min-heapsize=1048576)
+  if(CAIRN_UNITY_BUILD)
+    # GCC treats each file of a unity build as a header, and warns about its anonymous namespace.
+    add_compile_options(-Wno-subobject-linkage)
+  endif()
+  if(CAIRN_PRECOMPILED_HEADERS OR CAIRN_SANITIZE)
+    # These warnings have false positives in precompiled system headers and under sanitizers.
+    add_compile_options(-Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds -Wno-restrict)
+  endif()
+  if(CAIRN_SANITIZE)
+    add_compile_options(-Wno-maybe-uninitialized)
+  endif()
+endif()
+
+# One compiler process needs up to 2 GB, so the memory limits the number of parallel jobs too.
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR compile_jobs "(${memory_mb} + 2047) / 2048")
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
+set(CMAKE_JOB_POOL_COMPILE compile)
+
+if(CAIRN_SANITIZE)
+  target_compile_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE} -fno-omit-frame-pointer
+                                               -fno-sanitize-recover=all)
+  if(CAIRN_SANITIZE MATCHES "address.*undefined")
+    # A check at each use of a pointer doubles the compile time, and AddressSanitizer finds most of the same bugs.
+    target_compile_options(cairn_flags INTERFACE -fno-sanitize=null,vptr,object-size,pointer-overflow,alignment)
+  endif()
+  target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
+endif()
+
+# The tests' own files are not optimised, which saves two thirds of their compile time. Link this target last.
+add_library(cairn_test_flags INTERFACE)
+target_compile_options(cairn_test_flags INTERFACE -O0)
+if(CAIRN_SANITIZE MATCHES undefined)
+  target_compile_options(cairn_test_flags INTERFACE -fno-sanitize=undefined)
+endif()
+
+# Generated messages are not under test. AddressSanitizer builds compile them seven times faster with these flags.
+add_library(cairn_uninstrumented INTERFACE)
+target_compile_options(cairn_uninstrumented INTERFACE -O0 -fno-sanitize=all)
