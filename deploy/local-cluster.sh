@@ -78,8 +78,19 @@ for ((i = 0; i < members; i++)); do
   doors=()
 done
 
+# Asks over HTTP, because ./run may still be building the command line.
+all_ready() {
+  local port status
+  for port in "${client_ports[@]:0:members}"; do
+    status=$({
+      printf 'GET /readyz HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n' >&3
+      read -r -t 2 _ code _ <&3 && echo "$code"
+    } 3<>"/dev/tcp/127.0.0.1/$port") || return 1
+    [ "$status" = 200 ] || return 1
+  done
+}
+
 for ((try = 0; ; try++)); do
-  if build/cairn --endpoints "$endpoints" health >/dev/null 2>&1; then break; fi
   for ((i = 0; i < members; i++)); do
     if ! kill -0 "${pids[i]}" 2>/dev/null; then
       echo "member n$((i + 1)) ended; the end of $dir/n$((i + 1)).log:" >&2
@@ -88,6 +99,8 @@ for ((try = 0; ; try++)); do
       exit 1
     fi
   done
+  # The first round only gives the members time to fail: another server may answer on a port that is taken.
+  if [ "$try" -gt 0 ] && all_ready 2>/dev/null; then break; fi
   if [ "$try" -ge 150 ]; then
     echo "the cluster is not healthy after 30 seconds; see $dir/n*.log" >&2
     exit 1
@@ -113,6 +126,7 @@ Try, in another terminal:
   dig @127.0.0.1 -p $((8600 + offset)) web.service.cairn SRV
   ETCDCTL_API=3 etcdctl --endpoints $endpoints endpoint status -w table
 TEXT
+[ -x build/cairn ] || printf '\nbuild/cairn is not built yet. The members already serve all other clients.\n'
 
 # Any member that ends by itself is told; the others go on.
 while true; do
