@@ -85,14 +85,6 @@ class Coordinator {
       requests[side].set_physical(physical);
     }
     Do(MakeCall(requests[kEtcd]), MakeCall(requests[kCairn]));
-    // Every member has to have applied it: clients ask any of them next.
-    for (int member = 0; member < cairn_.members(); ++member) {
-      etcdserverpb::RangeRequest range;
-      range.set_key("mark");
-      Outcome outcome;
-      caller_.Send(cairn_, member, MakeCall(range), &outcome);
-      caller_.Wait();
-    }
   }
 
  private:
@@ -105,6 +97,14 @@ class Coordinator {
       if (outcomes[side].code != grpc::StatusCode::OK) {
         differences_.Add("a pause of all clients", Describe(outcomes[side]));
       }
+    }
+    // Every member must have applied the call, because a session may read its revision from any member next.
+    for (int member = 0; member < cairn_.members(); ++member) {
+      etcdserverpb::RangeRequest range;
+      range.set_key("mark");
+      Outcome outcome;
+      caller_.Send(cairn_, member, MakeCall(range), &outcome);
+      caller_.Wait();
     }
     return outcomes;
   }
