@@ -78,6 +78,13 @@ if(NOT CAIRN_SANITIZE)
   target_link_libraries(cairn_malloc INTERFACE ${TCMALLOC_MINIMAL})
 endif()
 
+# Newer RE2 packages pass on abseil's -DNOMINMAX. Only Windows needs it, and it invalidates the precompiled headers.
+get_target_property(options PkgConfig::RE2 INTERFACE_COMPILE_OPTIONS)
+if(options)
+  list(REMOVE_ITEM options -DNOMINMAX)
+  set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "${options}")
+endif()
+
 # yaml-cpp 0.8 renamed its target.
 if(NOT TARGET yaml-cpp::yaml-cpp)
   add_library(yaml-cpp::yaml-cpp ALIAS yaml-cpp)

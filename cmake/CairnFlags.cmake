@@ -25,6 +25,15 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 endif()
 
+# The flags of COLD libraries (CairnTargets.cmake). On x86, -O2 implies two machine flags in GCC 13 and later. GCC
+# rejects the precompiled headers unless -O1 comes with these flags too.
+set(cairn_cold_flags -O1)
+include(CheckCXXCompilerFlag)
+check_cxx_compiler_flag(-munroll-only-small-loops CAIRN_HAS_O2_MACHINE_FLAGS)
+if(CAIRN_HAS_O2_MACHINE_FLAGS)
+  list(APPEND cairn_cold_flags -munroll-only-small-loops -mvzeroupper)
+endif()
+
 # One compiler process needs up to 2 GB, so the memory limits the number of parallel jobs too.
 cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
 math(EXPR compile_jobs "(${memory_mb} + 2047) / 2048")
@@ -37,6 +46,10 @@ if(CAIRN_SANITIZE)
   if(CAIRN_SANITIZE MATCHES "address.*undefined")
     # A check at each use of a pointer doubles the compile time, and AddressSanitizer finds most of the same bugs.
     target_compile_options(cairn_flags INTERFACE -fno-sanitize=null,vptr,object-size,pointer-overflow,alignment)
+    if(absl_VERSION VERSION_GREATER_EQUAL 20240722)
+      # With these checks, GCC rejects a comparison with nullptr in a constant expression of abseil's hash tables.
+      target_compile_options(cairn_flags INTERFACE -fno-sanitize=nonnull-attribute,returns-nonnull-attribute)
+    endif()
   endif()
   target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
 endif()

@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/terminal/text.h"
+#include "common/hex.h"
 #include "common/utf8.h"
 #include "google/protobuf/util/json_util.h"
 
@@ -32,7 +32,7 @@ std::string Unescape(absl::string_view text) {
     const bool escaped = text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
                          absl::ascii_isxdigit(text[i + 2]);
     if (escaped) {
-      plain += absl::HexStringToBytes(text.substr(i + 1, 2));
+      plain += HexToBytes(text.substr(i + 1, 2));
       i += 2;
     } else {
       plain.push_back(text[i] == '+' ? ' ' : text[i]);

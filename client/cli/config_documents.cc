@@ -174,7 +174,7 @@ absl::StatusOr<std::string> KeyOf(const YAML::Node& key) {
 }
 
 // What stands in a list.
-absl::StatusOr<Json> ToJson(const YAML::Node& node, int level, Flattener* items) {
+absl::StatusOr<Json> NodeToJson(const YAML::Node& node, int level, Flattener* items) {
   if (absl::Status entered = items->Enter(level); !entered.ok()) return entered;
   if (node.IsNull()) return Json();
   if (node.IsScalar()) {
@@ -188,7 +188,7 @@ absl::StatusOr<Json> ToJson(const YAML::Node& node, int level, Flattener* items)
     absl::StatusOr<std::string> key = node.IsSequence() ? std::string() : KeyOf(entry.first);
     if (!key.ok()) return key.status();
     absl::StatusOr<Json> value =
-        ToJson(node.IsSequence() ? YAML::Node(entry) : entry.second, level + 1, items);
+        NodeToJson(node.IsSequence() ? YAML::Node(entry) : entry.second, level + 1, items);
     if (!value.ok()) return value.status();
     if (node.IsSequence()) {
       json.push_back(*std::move(value));
@@ -212,7 +212,7 @@ absl::Status FlattenYaml(const YAML::Node& node, const std::string& key, int lev
     }
     return absl::OkStatus();
   }
-  const absl::StatusOr<Json> value = ToJson(node, level, items);
+  const absl::StatusOr<Json> value = NodeToJson(node, level, items);
   if (!value.ok()) return value.status();
   if (value->is_null()) return items->Hide(key);
   if (value->is_string()) return items->Add(key, v1::CONFIG_FORMAT_TEXT, value->get<std::string>());

@@ -41,7 +41,8 @@ def new_files(wanted):
 def clang_tidy(files, build):
     # clang-tidy needs one command for each file. The unity build has none, so this configures the `dev` preset.
     database = build / "lint" / "commands"
-    run("cmake", "--preset", "dev", "-B", database, check=True, stdout=subprocess.DEVNULL)
+    # The build type None leaves out the optimisation flags that only GCC knows.
+    run("cmake", "--preset", "dev", "-B", database, "-DCMAKE_BUILD_TYPE=None", check=True, stdout=subprocess.DEVNULL)
     run("ninja", "-C", database, "cairn_proto_headers", check=True, stdout=subprocess.DEVNULL)
     # Each new header is checked as a file of its own, so findings in included headers are left out.
     options = ["-p", database, "--quiet", "--warnings-as-errors=*", "--header-filter=^$", f"--extra-arg=-I{build}"]

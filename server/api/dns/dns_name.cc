@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "common/hex.h"
 
 namespace cairn::server {
 namespace {
@@ -29,7 +30,7 @@ std::optional<boost::asio::ip::address> ParseAddressLabel(const std::string& lab
   if (!std::all_of(label.begin(), label.end(), [](unsigned char c) { return absl::ascii_isxdigit(c); })) {
     return std::nullopt;
   }
-  const std::string bytes = absl::HexStringToBytes(label);
+  const std::string bytes = HexToBytes(label);
   if (label.size() == 8) {
     boost::asio::ip::address_v4::bytes_type v4;
     std::copy(bytes.begin(), bytes.end(), v4.begin());

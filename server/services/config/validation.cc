@@ -26,23 +26,33 @@
 // Schema has it unless told otherwise.
 namespace valijson {
 
+// ValidationVisitor has one template parameter in valijson 1.0 and two in 1.0.3. These overloads name either
+// type.
+struct DefaultRegexEngine;
+template <template <typename> class Visitor, typename Adapter>
+Visitor<Adapter> VisitorFor();
+template <template <typename, typename> class Visitor, typename Adapter>
+Visitor<Adapter, DefaultRegexEngine> VisitorFor();
+using JsonVisitor = decltype(VisitorFor<ValidationVisitor, adapters::NlohmannJsonAdapter>());
+using StringVisitor = decltype(VisitorFor<ValidationVisitor, adapters::StdStringAdapter>());
+
 template <>
-bool ValidationVisitor<adapters::NlohmannJsonAdapter>::visit(const PatternConstraint&) {
+bool JsonVisitor::visit(const PatternConstraint&) {
   return true;
 }
 
 template <>
-bool ValidationVisitor<adapters::StdStringAdapter>::visit(const PatternConstraint&) {
+bool StringVisitor::visit(const PatternConstraint&) {
   return true;
 }
 
 template <>
-bool ValidationVisitor<adapters::NlohmannJsonAdapter>::visit(const FormatConstraint&) {
+bool JsonVisitor::visit(const FormatConstraint&) {
   return true;
 }
 
 template <>
-bool ValidationVisitor<adapters::StdStringAdapter>::visit(const FormatConstraint&) {
+bool StringVisitor::visit(const FormatConstraint&) {
   return true;
 }
 
