@@ -29,3 +29,8 @@ set_tests_properties(differential_sequential differential_concurrent PROPERTIES 
   LABELS differential)
 set_tests_properties(differential_etcd_agrees_with_itself differential_finds_a_planted_difference PROPERTIES TIMEOUT 300
   LABELS differential)
+set_property(TEST differential_sequential differential_concurrent differential_etcd_agrees_with_itself
+             APPEND PROPERTY LABELS long)
+
+add_test(NAME differential_short COMMAND ${run} --mode=sequential --seed=5 --ops=20000)
+set_tests_properties(differential_short PROPERTIES TIMEOUT 300 LABELS differential)

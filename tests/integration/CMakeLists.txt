@@ -36,6 +36,8 @@ faults_test(network 50 --members 3 --faults network)
 faults_test(network_of_five 60 --members 5 --faults network)
 faults_test(disk 45 --members 3 --faults disk)
 faults_test(replace 60 --members 3 --faults replace)
+set_property(TEST integration_faults_five_members integration_faults_one_member integration_faults_paused_leader
+                  integration_faults_network_of_five APPEND PROPERTY LABELS long)
 integration_test(hostile_client_port test_hostile_client_port.py TIMEOUT 400)
 integration_test(hostile_messages test_hostile_messages.py TIMEOUT 300)
 integration_test(http test_http.py TIMEOUT 300)
@@ -73,6 +75,9 @@ integration_test(agent_files test_agent_files.py)
 integration_test(dns test_dns.py)
 integration_test(doors test_doors.py)
 integration_test(silent_clients test_silent_clients.py)
+# These tests wait for about a minute each, so they start early.
+set_tests_properties(integration_silent_clients integration_health_checks integration_hostile_peer_port
+                     PROPERTIES COST 100)
 integration_test(cut_off test_cut_off.py)
 add_library(real_timers MODULE real_timers.cc) # preloaded by test_clocks.py
 set_target_properties(real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)

@@ -14,7 +14,8 @@ import urllib.request
 import pytest
 
 from harness import wait_until
-from harness.agent import SECONDS
+from harness.agent import SECONDS, Agent
+from harness.cluster import free_port
 
 
 class LocalService:
@@ -171,7 +172,9 @@ def test_a_reload_takes_a_good_file_and_refuses_a_bad_one(agent, discover):
     assert discover("two") == {}
 
 
-def test_a_bad_file_or_a_port_that_is_taken_ends_it_at_once(agent, cli):
+def test_a_bad_file_or_a_port_that_is_taken_ends_it_at_once(cli, request):
+    agent = Agent(cli, [f"127.0.0.1:{free_port()}"])  # The agent exits before it needs a cluster.
+    request.addfinalizer(agent.close)
     agent.write("services: 7\n")
     check = subprocess.run([cli, "agent", "--config", str(agent.file), "--check"], capture_output=True, text=True, timeout=SECONDS)
     assert check.returncode == 2 and "agent.yaml:3: the agent: services: a list is wanted" in check.stderr

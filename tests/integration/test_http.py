@@ -285,10 +285,10 @@ def test_ten_thousand_connections_leave_nothing_behind(shared_cluster, member):
     guard.check("ten thousand connections")
 
 
-def test_every_metric_is_documented_and_nothing_else(cluster):
+def test_every_metric_is_documented_and_nothing_else(shared_cluster):
     text = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md").read_text()
     documented = set(re.findall(r"`((?:etcd|cairn|grpc_server|process|os)_\w+)`", text))
     names = set()
-    for member in cluster.members:
+    for member in shared_cluster.members:
         names |= {re.sub("_(bucket|sum|count)$", "", name) for name in scrape(member)}
     assert names == documented

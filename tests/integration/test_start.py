@@ -157,20 +157,25 @@ def refused(ended, *texts):
         assert text in line, line
 
 
+@pytest.fixture(scope="module")
+def neighbour(server):
+    """One running member whose port and data directory other starts collide with."""
+    with Cluster(server, members=1) as cluster:
+        yield cluster
+
+
 @pytest.mark.parametrize("which", ["client", "peer"])
-def test_port_in_use_is_refused_with_the_address(server, tmp_path, which):
-    with Cluster(server, members=1) as cluster:
-        taken = int(cluster.members[0].endpoint.split(":")[1])
-        ended = run(server, *member_flags(tmp_path / "data", **{which: taken}))
-        refused(ended, f"127.0.0.1:{taken}", "use")
+def test_port_in_use_is_refused_with_the_address(server, neighbour, tmp_path, which):
+    taken = int(neighbour.members[0].endpoint.split(":")[1])
+    ended = run(server, *member_flags(tmp_path / "data", **{which: taken}))
+    refused(ended, f"127.0.0.1:{taken}", "use")
 
 
-def test_data_directory_in_use_is_refused_with_the_pid(server):
-    with Cluster(server, members=1) as cluster:
-        flags = member_flags(cluster.directory / "m0")
-        refused(run(server, *flags), "in use", str(cluster.members[0].pid))
-        with cluster.connect(0) as client:  # the one that runs is none the worse
-            client.KV.Put(cluster.api.PutRequest(key=b"a"), timeout=5)
+def test_data_directory_in_use_is_refused_with_the_pid(server, neighbour):
+    flags = member_flags(neighbour.directory / "m0")
+    refused(run(server, *flags), "in use", str(neighbour.members[0].pid))
+    with neighbour.connect(0) as client:  # The running member is unharmed.
+        client.KV.Put(neighbour.api.PutRequest(key=b"a"), timeout=5)
 
 
 def test_flags_about_the_initial_cluster_have_no_effect_on_data(alone):
@@ -216,11 +221,10 @@ def test_a_directory_whose_cluster_never_began_is_taken_for_another(server, tmp_
     start_until("ready to serve client requests", [server, *flags], tmp_path / "log")
 
 
-def test_after_a_peer_port_in_use_another_one_will_do(server, tmp_path):
-    with Cluster(server, members=1) as cluster:
-        taken = int(cluster.members[0].endpoint.split(":")[1])
-        refused(run(server, *member_flags(tmp_path / "data", peer=taken)), "choose another --listen-peer-urls")
-        start_until("ready to serve client requests", [server, *member_flags(tmp_path / "data")], tmp_path / "log")
+def test_after_a_peer_port_in_use_another_one_will_do(server, neighbour, tmp_path):
+    taken = int(neighbour.members[0].endpoint.split(":")[1])
+    refused(run(server, *member_flags(tmp_path / "data", peer=taken)), "choose another --listen-peer-urls")
+    start_until("ready to serve client requests", [server, *member_flags(tmp_path / "data")], tmp_path / "log")
 
 
 def test_newer_format_is_refused_and_left_alone(alone):

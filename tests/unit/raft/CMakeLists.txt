@@ -1,4 +1,6 @@
-cairn_test_library(raft_test_cluster SOURCES cluster.cc test_log.cc LINK cairn_raft)
+# The random test spends its time in this library, so the library is optimised.
+set(cairn_precompiled base)
+cairn_library(raft_test_cluster SOURCES cluster.cc test_log.cc LINK cairn_raft GTest::gtest)
 
 cairn_test(raft_scenario_test SOURCES scenario_test.cc LINK raft_test_cluster
   DEFINITIONS CAIRN_SCENARIO_DIR="${CMAKE_SOURCE_DIR}/tests/scenario" LABELS unit raft sanitized)

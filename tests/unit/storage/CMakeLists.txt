@@ -32,5 +32,8 @@ cairn_add_test(storage_log_store_crash_test_fails_without_sync PROGRAM storage_l
   ARGUMENTS --gtest_filter=LogStoreCrashTest.AcknowledgedWritesAndHardStateSurviveAPowerCut)
 set_tests_properties(storage_log_store_crash_test_fails_without_sync PROPERTIES WILL_FAIL TRUE)
 
-cairn_test(storage_crash_sweep_test SOURCES crash_sweep_test.cc crash_world.cc LINK cairn_recovery storage_fault_fs LABELS unit TIMEOUT 1500)
+cairn_test(storage_crash_sweep_test SOURCES crash_sweep_test.cc crash_world.cc LINK cairn_recovery storage_fault_fs LABELS long TIMEOUT 1500)
 set_tests_properties(storage_crash_sweep_test PROPERTIES COST 1000) # the longest: `ctest -j` begins with it
+# Two of the sweeps, which visit a sample of the crash points.
+cairn_add_test(storage_crash_sample_test PROGRAM storage_crash_sweep_test LABELS faults TIMEOUT 600
+  ARGUMENTS --gtest_filter=*MayTearWhatWasNotSynced:*AnyOperationMayFailOnce)
