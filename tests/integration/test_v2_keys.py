@@ -45,6 +45,9 @@ def keys(member, method, path, timeout=30, **fields):
 
 # --- Beside etcd ---
 
+# etcd 3.4 carries this request out, as cairn does. etcd 3.5.16 answers it with an internal error.
+DIRECTORY_UPDATE = ("PUT", "/t/d", {"dir": "true", "prevExist": "true", "ttl": "500"})
+
 # A conversation that visits every rule: (method, path, fields).
 CONVERSATION = [
     ("GET", "/t", {}),
@@ -58,7 +61,7 @@ CONVERSATION = [
     ("PUT", "/t", {"dir": "true"}),
     ("PUT", "/t/d", {"dir": "true"}),
     ("PUT", "/t/d", {"dir": "true", "prevExist": "false"}),
-    ("PUT", "/t/d", {"dir": "true", "prevExist": "true", "ttl": "500"}),
+    DIRECTORY_UPDATE,
     ("GET", "/t/d", {}),
     ("PUT", "/t/d", {"prevExist": "true", "value": "x"}),
     ("PUT", "/t/a", {"dir": "true"}),
@@ -156,11 +159,18 @@ def normal(value, first_index):
     return result
 
 
-def converse(member):
+def updates_directories(member):
+    keys(member, "PUT", "/probe", dir="true")
+    answer = keys(member, "PUT", "/probe", **DIRECTORY_UPDATE[2])
+    keys(member, "DELETE", "/probe", dir="true")
+    return answer.status == 200
+
+
+def converse(member, conversation):
     said = []
     first_index = keys(member, "PUT", "/begin", value="x").json["node"]["modifiedIndex"]
     keys(member, "DELETE", "/begin")
-    for method, path, fields in CONVERSATION:
+    for method, path, fields in conversation:
         answer = keys(member, method, urllib.parse.quote(path), **fields)
         assert answer.headers["content-type"].startswith("application/json"), answer.text
         assert answer.json.get("index", int(answer.headers["x-etcd-index"])) == int(answer.headers["x-etcd-index"])
@@ -172,9 +182,12 @@ def test_every_answer_is_etcd_s(server):
     etcd = shutil.which("etcd")
     assert etcd, "no etcd: install etcd-server"
     with Cluster(etcd, members=1, flags=["--enable-v2=true"]) as cluster:
-        expected = converse(cluster.members[0])
+        can_update = updates_directories(cluster.members[0])
+        conversation = [step for step in CONVERSATION if can_update or step is not DIRECTORY_UPDATE]
+        expected = converse(cluster.members[0], conversation)
     with Cluster(server, members=1) as cluster:
-        answered = converse(cluster.members[0])
+        assert updates_directories(cluster.members[0])
+        answered = converse(cluster.members[0], conversation)
     for ours, theirs in zip(answered, expected):
         assert ours == theirs
 
