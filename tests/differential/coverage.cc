@@ -117,6 +117,11 @@ void Coverage::AddForm(const std::string& name) {
   ++options_[name];
 }
 
+void Coverage::Waive(const std::string& option) {
+  std::lock_guard lock(mutex_);
+  waived_.insert(option);
+}
+
 std::map<std::string, int64_t> Coverage::ApiOptions() const {
   std::map<std::string, int64_t> all;
   std::set<const pb::Descriptor*> seen;
@@ -143,6 +148,7 @@ std::string Coverage::Missing(int64_t options, int64_t errors) const {
   std::lock_guard lock(mutex_);
   std::string text;
   for (const auto& [name, count] : ApiOptions()) {
+    if (waived_.contains(name)) continue;
     if (count < options) absl::StrAppend(&text, "  ", name, " was used ", count, " times of ", options, "\n");
   }
   for (const char* name : kReachableErrors) {

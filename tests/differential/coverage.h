@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 
 namespace cairn::differential {
@@ -20,6 +21,8 @@ class Coverage {
   void AddError(const std::string& text);
   // For what no single field tells, as "range_end \0".
   void AddForm(const std::string& name);
+  // Missing() does not ask for this option.
+  void Waive(const std::string& option);
 
   std::string Report() const;
   // Options used less often than `options` times and expected error texts met less often than `errors` times,
@@ -33,6 +36,7 @@ class Coverage {
   mutable std::mutex mutex_;
   std::map<std::string, int64_t> options_;  // "RangeRequest.sort_order=DESCEND" -> uses
   std::map<std::string, int64_t> errors_;
+  std::set<std::string> waived_;
 };
 
 }  // namespace cairn::differential

@@ -169,6 +169,14 @@ void Tamper(int64_t operation, int64_t from, Outcome* outcome) {
   }
 }
 
+bool IsEtcd34(const Target& etcd) {
+  Caller caller;
+  Outcome outcome;
+  caller.Send(etcd, 0, MakeCall(etcdserverpb::StatusRequest()), &outcome);
+  caller.Wait();
+  return static_cast<const etcdserverpb::StatusResponse&>(*outcome.response).version().starts_with("3.4.");
+}
+
 int Main(const Options& options) {
   using testing::Cluster;
   using testing::ClusterOptions;
@@ -193,6 +201,12 @@ int Main(const Options& options) {
   Differences differences(options.max_differences);
   SessionOptions session_options;
   session_options.trace = options.trace;
+  if (!IsEtcd34(etcd_target)) {
+    std::printf("progress requests are compared only with etcd 3.4\n");
+    session_options.requests_progress = false;
+    coverage.Waive("WatchRequest.progress_request");
+    coverage.Waive("WatchProgressRequest");
+  }
   session_options.tamper = [&options](int64_t operation, Outcome* outcome) {
     Tamper(operation, options.plant_from, outcome);
   };

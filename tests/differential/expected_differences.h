@@ -34,6 +34,9 @@
 //      which tells that watch of a revision before its start (etcd#20221, mended in 3.6.2); cairn when that
 //      revision has come.
 //  18. HashKV at the compact revision: refused by 3.4, answered since.
+//
+// Not sent to etcd 3.5.16:
+//  19. Progress requests. That version ignores them if the stream has no watch, or a watch that is behind.
 #ifndef CAIRN_TESTS_DIFFERENTIAL_EXPECTED_DIFFERENCES_H_
 #define CAIRN_TESTS_DIFFERENTIAL_EXPECTED_DIFFERENCES_H_
 

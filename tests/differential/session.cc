@@ -302,6 +302,7 @@ bool Session::WaitsForTheFuture(int stream) const {
 }
 
 void Session::RequestProgress() {
+  if (!options_.requests_progress) return;
   const int stream = static_cast<int>(generator_.Below(static_cast<int64_t>(streams_.size())));
   if (WaitsForTheFuture(stream)) return;  // expected_differences.h, 17
   WatchPair& pair = *streams_[stream];
