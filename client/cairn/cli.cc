@@ -8,6 +8,7 @@
 #include "CLI/CLI.hpp"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "client/agent/commands.h"
 #include "client/cli/commands.h"
@@ -29,6 +30,16 @@ constexpr char kFooter[] =
     "  cairn --endpoints 10.0.0.1:2379,10.0.0.2:2379 status\n"
     "  cairn -o json get --prefix workers/ | jq .kvs\n"
     "  cairn COMMAND --help            more examples";
+
+// Shows a default as TEXT=5s with every version of CLI11. Newer versions would show TEXT [5s].
+class HelpFormatter : public CLI::Formatter {
+ public:
+  std::string make_option_opts(const CLI::Option* option) const override {
+    const std::string& value = option->get_default_str();
+    return absl::StrReplaceAll(CLI::Formatter::make_option_opts(option),
+                               {{absl::StrCat(" [", value, "] "), absl::StrCat("=", value)}});
+  }
+};
 
 void AddGlobalOptions(CLI::App& app, GlobalOptions* options) {
   options->endpoints = kDefaultEndpoint;
@@ -89,6 +100,7 @@ int FailParse(const CLI::App& app, const CLI::ParseError& error, std::ostream& e
 int RunCli(int argc, const char* const* argv, Streams streams) {
   CLI::App app("Talks to a cairn cluster: keys, watches, leases, services, configurations, members.",
                "cairn");
+  app.formatter(std::make_shared<HelpFormatter>());
   app.footer(kFooter);
   app.set_version_flag("--version", "cairn " CAIRN_VERSION, "Print the version and end");
   app.require_subcommand(1);
