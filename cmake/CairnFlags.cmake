@@ -51,6 +51,10 @@ if(CAIRN_SANITIZE)
       target_compile_options(cairn_flags INTERFACE -fno-sanitize=nonnull-attribute,returns-nonnull-attribute)
     endif()
   endif()
+  if(CAIRN_SANITIZE MATCHES thread)
+    # The macro __SANITIZE_THREAD__ changes the layout of protobuf's maps, which then differs from the library's.
+    target_compile_options(cairn_flags INTERFACE -U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
+  endif()
   target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
 endif()
 

@@ -10,6 +10,15 @@ if(CAIRN_SANITIZE)
            COMMAND nice -n 19 ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} -j ${cores} --target sanitized_tests)
   set_tests_properties(${cairn_test_prefix}build PROPERTIES
     FIXTURES_SETUP ${cairn_test_prefix}programs TIMEOUT 5400 COST 10000)
+  if(CAIRN_SANITIZE MATCHES thread)
+    # A member exits at its first race, which fails the test.
+    add_dependencies(sanitized_tests cairnd)
+    add_test(NAME tsan_cluster COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/integration/faults.py
+                                       --seconds 30 --server $<TARGET_FILE:cairnd>)
+    set_tests_properties(tsan_cluster PROPERTIES
+      LABELS threads FIXTURES_REQUIRED tsan_programs RESOURCE_LOCK load TIMEOUT 300
+      ENVIRONMENT "TSAN_OPTIONS=halt_on_error=1 suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_cluster_suppressions.txt")
+  endif()
   return()
 endif()
 add_subdirectory(checks)

@@ -91,6 +91,9 @@ class AsyncLogger final : public Logger {
     logger_->set_level(spdlog::level::trace);
   }
 
+  // Joins the log thread before the sink is destroyed, which gives ThreadSanitizer an order that it can see.
+  ~AsyncLogger() override { pool_.reset(); }
+
   bool Enabled(LogLevel level) const override { return level >= level_; }
 
  protected:
@@ -116,7 +119,7 @@ class AsyncLogger final : public Logger {
   const LogLevel level_;
   const LogFormat format_;
   std::atomic<uint64_t> reported_drops_{0};
-  // The pool outlives the logger's last line: its destructor waits for the queue.
+  // The pool's destructor writes the queued lines.
   std::shared_ptr<spdlog::details::thread_pool> pool_;
   std::shared_ptr<spdlog::async_logger> logger_;
 };

@@ -1,6 +1,6 @@
 #include "tests/simulation/memory.h"
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#if defined(__SANITIZE_ADDRESS__) || defined(_GLIBCXX_TSAN)
 
 uint64_t cairn::sim::TakenBytes() { return 0; }
 

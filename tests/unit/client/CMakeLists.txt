@@ -19,6 +19,10 @@ cairn_test(client_test
 
 # What has threads of its own.
 cairn_test(client_services_test SOURCES balancer_test.cc config_follower_test.cc registry_test.cc LINK cairn_client LABELS unit threads)
+if(CAIRN_SANITIZE MATCHES thread)
+  set_tests_properties(tsan_client_services_test PROPERTIES
+    ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt)
+endif()
 
 # What reads files of strangers.
 cairn_test(client_documents_test SOURCES config_documents_test.cc durable_file_test.cc replace_file_test.cc LINK cairn_cli_files LABELS unit sanitized)

@@ -7,4 +7,4 @@ cairn_test(dns_test
     rate_limit_test.cc
     service_records_test.cc
   LINK cairn_dns cairn_proto
-  LABELS unit sanitized)
+  LABELS unit sanitized threads)

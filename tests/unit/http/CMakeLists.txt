@@ -6,4 +6,4 @@ cairn_test(http_test
     http_server_test.cc
     watch_events_test.cc
   LINK mvcc_store_disk cairn_api_shared cairn_metrics cairn_watch cairn_rpc cairn_mvcc cairn_storage
-  LABELS unit sanitized)
+  LABELS unit sanitized threads)

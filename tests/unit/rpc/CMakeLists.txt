@@ -11,7 +11,7 @@ cairn_test(rpc_unit
     status_test.cc
     tcp_listener_test.cc
     timer_queue_test.cc
-  LINK cairn_rpc LABELS unit sanitized)
+  LINK cairn_rpc LABELS unit sanitized threads)
 
 # Hostile bytes on a live server; also run under ASan and UBSan (.ci/run).
 cairn_test(rpc_wire_fuzz SOURCES wire_fuzz_test.cc LINK cairn_rpc LABELS unit fuzz sanitized)

@@ -12,7 +12,7 @@ cairn_test(storage_rocksdb_state_engine_test SOURCES rocksdb_state_engine_test.c
 cairn_test(storage_state_engine_crash_test SOURCES state_engine_crash_test.cc LINK storage_fault_fs LABELS unit sanitized)
 
 cairn_test(storage_state_keeper_contract_test SOURCES state_keeper_contract_test.cc LINK cairn_recovery storage_fault_fs LABELS unit sanitized threads)
-cairn_test(storage_backup_test SOURCES backup_test.cc free_space_test.cc LINK cairn_recovery OpenSSL::Crypto LABELS unit sanitized)
+cairn_test(storage_backup_test SOURCES backup_test.cc free_space_test.cc LINK cairn_recovery OpenSSL::Crypto LABELS unit sanitized threads)
 cairn_test(storage_verify_test SOURCES verify_test.cc LINK cairn_recovery LABELS unit sanitized)
 
 if(CAIRN_SANITIZE)
