@@ -63,7 +63,8 @@ function(cairn_add_test name)
   add_test(NAME ${cairn_test_prefix}${name} COMMAND ${ARG_PROGRAM} ${ARG_ARGUMENTS})
   set_tests_properties(${cairn_test_prefix}${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
   if(CAIRN_SANITIZE)
-    set_tests_properties(${cairn_test_prefix}${name} PROPERTIES FIXTURES_REQUIRED ${cairn_test_prefix}programs)
+    set_tests_properties(${cairn_test_prefix}${name} PROPERTIES FIXTURES_REQUIRED ${cairn_test_prefix}programs
+      ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan_suppressions.txt)
   endif()
 endfunction()
 

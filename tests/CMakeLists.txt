@@ -17,7 +17,7 @@ if(CAIRN_SANITIZE)
                                        --seconds 30 --server $<TARGET_FILE:cairnd>)
     set_tests_properties(tsan_cluster PROPERTIES
       LABELS threads FIXTURES_REQUIRED tsan_programs RESOURCE_LOCK load TIMEOUT 300
-      ENVIRONMENT "TSAN_OPTIONS=halt_on_error=1 suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_cluster_suppressions.txt")
+      ENVIRONMENT "TSAN_OPTIONS=halt_on_error=1 suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
   endif()
   return()
 endif()
