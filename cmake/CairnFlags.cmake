@@ -50,7 +50,14 @@ if(CAIRN_SANITIZE)
       target_compile_options(cairn_flags INTERFACE -fno-sanitize=nonnull-attribute,returns-nonnull-attribute)
     endif()
   endif()
+  if(CAIRN_SANITIZE MATCHES address AND absl_VERSION VERSION_GREATER_EQUAL 20240722)
+    # A part of abseil's hash tables is in its library, which is not instrumented. The headers must therefore add no
+    # fields for the sanitizer, and poison no slots that the library fills.
+    target_compile_definitions(cairn_flags INTERFACE NDEBUG_SANITIZER)
+    list(APPEND cairn_sanitizer_environment ASAN_OPTIONS=allow_user_poisoning=0)
+  endif()
   if(CAIRN_SANITIZE MATCHES thread)
+    list(APPEND cairn_sanitizer_environment TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan_suppressions.txt)
     # The macro __SANITIZE_THREAD__ changes the layout of protobuf's maps, which then differs from the library's.
     target_compile_options(cairn_flags INTERFACE -U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
   endif()

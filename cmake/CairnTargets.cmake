@@ -64,7 +64,7 @@ function(cairn_add_test name)
   set_tests_properties(${cairn_test_prefix}${name} PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS "${ARG_LABELS}")
   if(CAIRN_SANITIZE)
     set_tests_properties(${cairn_test_prefix}${name} PROPERTIES FIXTURES_REQUIRED ${cairn_test_prefix}programs
-      ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan_suppressions.txt)
+      ENVIRONMENT "${cairn_sanitizer_environment}")
   endif()
 endfunction()
 
