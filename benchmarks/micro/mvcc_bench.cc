@@ -513,6 +513,7 @@ class MapTables final : public TableTxn {
   }
   bool Delete(Space, std::string_view key) override { return values_.erase(std::string(key)) > 0; }
   Revision revision() const override { return Revision(revision_ + 1); }
+  Level level() const override { return kNewestLevel; }
   int64_t GrantLease(int64_t) override { return --lease_; }
   void EndLease(int64_t) override {}
 

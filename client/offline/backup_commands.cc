@@ -67,11 +67,13 @@ int Status(Session& session, const StatusArguments& arguments) {
                        {"term", manifest.meta.term.value()},
                        {"state_hash", FormatId(manifest.state_hash)},
                        {"keys", contents->keys},
+                       {"feature_level", storage::NumberOf(manifest.level)},
                        {"members", std::move(members)}});
     return kExitOk;
   }
   session.out() << arguments.file << " is whole: " << FormatBytes(static_cast<int64_t>(contents->info.bytes))
-                << ", sha256 " << SumOf(contents->info) << "\n\n";
+                << ", sha256 " << SumOf(contents->info) << "\n"
+                << "Feature level " << storage::NumberOf(manifest.level) << "\n\n";
   std::vector<std::string> names;
   for (const internal::MemberRecord& member : contents->members) {
     if (!member.removed()) names.push_back(Printable(member.name()));

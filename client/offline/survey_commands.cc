@@ -44,6 +44,7 @@ void PrintVerified(Session& session, const std::string& directory, const storage
                               {"events", report.events},
                               {"keys", report.keys},
                               {"leases", report.leases},
+                              {"feature_level", storage::NumberOf(report.level)},
                               {"findings", std::move(findings)},
                               {"suppressed", report.suppressed}});
   }
@@ -59,7 +60,8 @@ void PrintVerified(Session& session, const std::string& directory, const storage
     return;
   }
   session.out() << directory << " is sound: " << report.log_entries << " log entries, " << report.events
-                << " events, " << report.keys << " keys, " << report.leases << " leases\n";
+                << " events, " << report.keys << " keys, " << report.leases << " leases\n"
+                << "  feature level " << storage::NumberOf(report.level) << '\n';
   if (report.unapplied_entries > 0) {
     session.out()
         << "  " << report.unapplied_entries

@@ -1,6 +1,8 @@
 #include "storage/disk/log_meta.h"
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/absl_view.h"
 #include "storage/disk/log_record.h"
 #include "storage/ports/coding.h"
 #include "xxhash.h"
@@ -10,6 +12,19 @@ namespace cairn::storage {
 using raft::HardState;
 using raft::LogIndex;
 using raft::Term;
+
+std::string EncodeLevelStamp(const LevelStamp& stamp) {
+  return absl::StrCat(NumberOf(stamp.level), " ", stamp.build);
+}
+
+absl::StatusOr<LevelStamp> DecodeLevelStamp(std::string_view text) {
+  const size_t space = text.find(' ');
+  uint32_t level = 0;
+  if (space == std::string_view::npos || !absl::SimpleAtoi(ToAbsl(text.substr(0, space)), &level)) {
+    return LostData("the stamp of the feature level is damaged");
+  }
+  return LevelStamp{static_cast<Level>(level), std::string(text.substr(space + 1))};
+}
 
 std::string EncodeStart(uint64_t number, uint64_t token) {
   std::string record(kStartBytes, '\0');

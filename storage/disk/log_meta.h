@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "raft/types.h"
+#include "storage/ports/level.h"
 
 namespace cairn::storage {
 
@@ -21,7 +22,16 @@ inline constexpr std::string_view kFirstKey = "first";
 inline constexpr std::string_view kStateDirectoryKey = "state_directory";
 inline constexpr std::string_view kCopiedAtKey = "copied_at";
 inline constexpr std::string_view kStartKey = "start";
+inline constexpr std::string_view kLevelStampKey = "level";
 inline constexpr std::string_view kConfChangePrefix = "conf_change/";  // and the index; no value
+
+// A log has format 1 at feature level 1, so that the first release can open it. Format 2 adds the level
+// stamp.
+inline constexpr uint32_t kFirstLogFormat = 1;
+inline constexpr uint32_t kStampedLogFormat = 2;
+
+std::string EncodeLevelStamp(const LevelStamp& stamp);
+absl::StatusOr<LevelStamp> DecodeLevelStamp(std::string_view text);
 
 inline constexpr size_t kStartBytes = 24;  // of a value under kStartKey
 std::string EncodeStart(uint64_t number, uint64_t token);

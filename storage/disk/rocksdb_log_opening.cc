@@ -24,8 +24,6 @@ using raft::Term;
 
 namespace {
 
-constexpr uint32_t kLogFormat = 1;
-
 rocksdb::Options LogDatabaseOptions(const RocksDbLogStoreOptions& options) {
   rocksdb::Options db(CommonDbOptions(options.env), rocksdb::ColumnFamilyOptions());
   db.create_if_missing = options.create;
@@ -147,9 +145,13 @@ absl::Status RocksDbLogStore::LoadMeta() {
     return FromRocksDb(found, "reading the hard state");
   } else if (options_.create) {
     // A new database, or one whose making a crash cut short.
-    if (absl::Status status = StampFormat(db_.get(), SyncedWrite(), kLogFormat); !status.ok()) return status;
+    if (absl::Status status = StampFormat(db_.get(), SyncedWrite(), kFirstLogFormat); !status.ok())
+      return status;
   }
-  if (absl::Status status = CheckFormat(db_.get(), options_.path, kLogFormat); !status.ok()) return status;
+  // The level comes first, because its error names the build that can open the directory.
+  if (absl::Status status = LoadLevelStamp(); !status.ok()) return status;
+  if (absl::Status status = CheckFormat(db_.get(), options_.path, kStampedLogFormat); !status.ok())
+    return status;
 
   value.Reset();
   found = db_->Get({}, meta_.get(), ToSlice(kFirstKey), &value);
@@ -171,6 +173,17 @@ absl::Status RocksDbLogStore::LoadMeta() {
     copied_at_ = LogIndex(LoadLittle64(value.data()));
   }
   return absl::OkStatus();
+}
+
+absl::Status RocksDbLogStore::LoadLevelStamp() {
+  std::string text;
+  const rocksdb::Status found = db_->Get({}, meta_.get(), ToSlice(kLevelStampKey), &text);
+  if (found.IsNotFound()) return absl::OkStatus();
+  if (!found.ok()) return FromRocksDb(found, "reading the feature level");
+  const absl::StatusOr<LevelStamp> stamp = DecodeLevelStamp(text);
+  if (!stamp.ok()) return stamp.status();
+  initial_level_ = stamp->level;
+  return CheckLevelIsKnown("the data directory", *stamp);
 }
 
 uint64_t RocksDbLogStore::StoredBytes(LogIndex begin, LogIndex end) const {

@@ -102,6 +102,8 @@ class RocksDbLogStore : public LogStore {
 
   const std::string& state_directory() const override { return state_directory_; }
   raft::LogIndex copied_at() const override { return copied_at_; }
+  // The feature level in the stamp at opening.
+  Level initial_level() const { return initial_level_; }
   // Durable on return. Blocks: only before the first Append.
   absl::Status SetStateDirectory(std::string_view name);
   // Raises the number of starts; durable on return. Blocks: only before the first Append.
@@ -144,6 +146,7 @@ class RocksDbLogStore : public LogStore {
   // --- Opening (rocksdb_log_opening.cc) ---
   absl::Status Load();
   absl::Status LoadMeta();
+  absl::Status LoadLevelStamp();
   absl::Status LoadTail();
   raft::LogIndex TailBegin() const;
   uint64_t StoredBytes(raft::LogIndex begin, raft::LogIndex end) const;  // of tables, by their indexes
@@ -190,6 +193,7 @@ class RocksDbLogStore : public LogStore {
   raft::Term term_before_first_;
   std::string state_directory_;
   raft::LogIndex copied_at_;
+  Level initial_level_ = Level::kFirstRelease;
   std::vector<raft::LogIndex> conf_changes_;  // where the entries of that type are; ascending
   LogTail tail_;
   LogSizes sizes_;

@@ -2,6 +2,7 @@
 // that none is.
 #include <array>
 #include <chrono>
+#include <string>
 #include <utility>
 
 #include "storage/disk/log_meta.h"
@@ -131,6 +132,13 @@ void RocksDbLogStore::AddToBatch(const Submitted& submitted, rocksdb::WriteBatch
     batch->Put(meta_.get(), ToSlice(kCopiedAtKey), rocksdb::Slice(copied_at, sizeof copied_at));
   } else if (write.reset || write.copy_confirmed) {
     batch->Delete(meta_.get(), ToSlice(kCopiedAtKey));
+  }
+  if (write.stamp && write.stamp->level > Level::kFirstRelease) {
+    batch->Put(meta_.get(), ToSlice(kFormatKey), std::to_string(kStampedLogFormat));
+    batch->Put(meta_.get(), ToSlice(kLevelStampKey), EncodeLevelStamp(*write.stamp));
+  } else if (write.stamp) {
+    batch->Put(meta_.get(), ToSlice(kFormatKey), std::to_string(kFirstLogFormat));
+    batch->Delete(meta_.get(), ToSlice(kLevelStampKey));
   }
   for (LogIndex gone : submitted.gone_conf_changes) batch->Delete(meta_.get(), ConfChangeKey(gone));
   for (LogIndex gone = submitted.gone_from; gone < submitted.gone_to; ++gone) {

@@ -10,7 +10,6 @@
 
 namespace cairn::storage {
 namespace {
-constexpr std::string_view kFormatKey = "format";
 
 // In place of RocksDB's own log in the database's directory: Debian's build ends the process when a line
 // cannot be written to a full disk. What matters comes back as a status.

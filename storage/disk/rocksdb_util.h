@@ -18,6 +18,9 @@
 
 namespace cairn::storage {
 
+// In the default family of both databases.
+inline constexpr std::string_view kFormatKey = "format";
+
 inline rocksdb::Slice ToSlice(std::string_view s) { return {s.data(), s.size()}; }
 inline std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
 

@@ -21,6 +21,7 @@ absl::Status DescribeState(const StateEngine& engine, SnapshotManifest* manifest
   manifest->cluster_id = state->cluster_id;
   manifest->meta = {state->index, state->term, std::move(state->configuration)};
   manifest->state_hash = state->state_hash;
+  manifest->level = state->level;
   manifest->revision = state->revision;
   manifest->compact_revision = state->compact_revision;
   return absl::OkStatus();
@@ -51,7 +52,7 @@ absl::Status CheckManifest(const SnapshotManifest& manifest) {
 absl::Status CheckLoaded(const Store& store, const SnapshotManifest& manifest) {
   if (store.applied_index() == manifest.meta.index && store.applied_term() == manifest.meta.term &&
       store.state_hash() == manifest.state_hash && store.revision() == manifest.revision &&
-      store.configuration() == manifest.meta.configuration) {
+      store.configuration() == manifest.meta.configuration && store.level() == manifest.level) {
     return absl::OkStatus();
   }
   return absl::DataLossError(absl::StrCat("the snapshot holds index ", store.applied_index().value(),

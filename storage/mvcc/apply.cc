@@ -128,6 +128,7 @@ ClientError StoreImpl::RunCommand(uint64_t term, const Command& command, std::st
       break;
     case Command::kMemberStarted:
     case Command::kClusterFounding:
+    case Command::kRaiseLevel:
       break;  // mean something in the context of a configuration change only
     case Command::kRegistry:
       return ApplyRegistry(command.registry(), body, txn, outcome);

@@ -70,6 +70,9 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
         cluster_.members.SetIncarnation(command.member_started().member_id(),
                                         command.member_started().incarnation());
         break;
+      case Command::kRaiseLevel:
+        RaiseLevel(static_cast<Level>(command.raise_level().level()));
+        break;
       case Command::kMemberChange: {
         // Raft has done it already: there is nothing left to allow.
         const MemberChange& done = command.member_change();
@@ -84,6 +87,14 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
     }
   }
   StoreMembers(outcome);
+}
+
+void StoreImpl::RaiseLevel(Level level) {
+  if (level <= cluster_.level) return;
+  CAIRN_CHECK(level <= kNewestLevel) << "entry " << applied_.applied_index << " raises the feature level to "
+                                     << NumberOf(level) << ", which this build does not know";
+  cluster_.level = level;
+  PutMeta(kLevelKey, EncodeLevel(level));
 }
 
 ClientError StoreImpl::Check(const MemberChange& change) const {

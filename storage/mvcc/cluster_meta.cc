@@ -53,6 +53,16 @@ absl::Status ReadClusterId(const StateEngine& engine, uint64_t* id) {
   return absl::OkStatus();
 }
 
+absl::Status ReadLevel(const StateEngine& engine, Level* level) {
+  std::string bytes;
+  absl::Status status = ReadSealed(engine, kLevelKey, &bytes);
+  if (absl::IsNotFound(status)) return absl::OkStatus();
+  if (!status.ok()) return status;
+  if (bytes.size() != 4) return absl::DataLossError(kDamaged);
+  *level = static_cast<Level>(LoadLittle32(bytes.data()));
+  return CheckLevelIsKnown("the state", {*level, ""});
+}
+
 absl::Status ReadMembers(const StateEngine& engine, MemberTable* members) {
   auto rows = ScanMeta(engine, kMemberPrefix);
   for (; rows->Valid(); rows->Next()) {
@@ -95,6 +105,12 @@ std::string EncodeClusterId(uint64_t id) {
   return Sealed({bytes, sizeof bytes});
 }
 
+std::string EncodeLevel(Level level) {
+  char bytes[4];
+  StoreLittle32(bytes, NumberOf(level));
+  return Sealed({bytes, sizeof bytes});
+}
+
 std::string MemberKey(uint64_t member_id) {
   std::string key(kMemberPrefix);
   char id[8];
@@ -112,7 +128,8 @@ std::string AlarmKey(const AlarmSet::value_type& alarm) {
 }
 
 absl::Status ReadClusterMeta(const StateEngine& engine, ClusterMeta* meta) {
-  absl::Status status = ReadConfiguration(engine, &meta->configuration);
+  absl::Status status = ReadLevel(engine, &meta->level);
+  if (status.ok()) status = ReadConfiguration(engine, &meta->configuration);
   if (status.ok()) status = ReadClusterId(engine, &meta->cluster_id);
   if (status.ok()) status = ReadMembers(engine, &meta->members);
   if (status.ok()) status = ReadAlarms(engine, &meta->alarms);

@@ -16,12 +16,14 @@
 #include "proto/etcd/rpc.pb.h"
 #include "raft/types.h"
 #include "storage/mvcc/member_table.h"
+#include "storage/ports/level.h"
 #include "storage/ports/state_engine.h"
 
 namespace cairn::storage {
 
 inline constexpr std::string_view kConfigurationKey = "configuration";
 inline constexpr std::string_view kClusterIdKey = "cluster_id";
+inline constexpr std::string_view kLevelKey = "level";
 inline constexpr std::string_view kMemberPrefix = "member/";
 inline constexpr std::string_view kAlarmPrefix = "alarm/";
 
@@ -32,6 +34,7 @@ using AlarmSet = std::set<std::pair<uint64_t, etcdserverpb::AlarmType>>;
 struct ClusterMeta {
   raft::Configuration configuration;
   uint64_t cluster_id = 0;
+  Level level = Level::kFirstRelease;
   MemberTable members;
   AlarmSet alarms;
 
@@ -46,6 +49,7 @@ absl::Status ReadClusterMeta(const StateEngine& engine, ClusterMeta* meta);
 
 std::string EncodeConfiguration(const raft::Configuration& configuration);
 std::string EncodeClusterId(uint64_t id);
+std::string EncodeLevel(Level level);
 std::string MemberKey(uint64_t member_id);
 std::string AlarmKey(const AlarmSet::value_type& alarm);
 

@@ -65,6 +65,7 @@ absl::StatusOr<StateMeta> ReadSnapshotMeta(const StateEngine& engine) {
   meta.term = raft::Term(record.applied_term);
   meta.configuration = std::move(cluster.configuration);
   meta.cluster_id = cluster.cluster_id;
+  meta.level = cluster.level;
   meta.state_hash = record.state_hash;
   meta.revision = Revision(record.revision);
   meta.compact_revision = Revision(std::max<int64_t>(record.compact_revision, 0));

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
+#include "storage/ports/level.h"
 #include "storage/ports/state_engine.h"
 #include "storage/ports/types.h"
 
@@ -26,6 +27,7 @@ struct StateMeta {
   uint64_t state_hash = 0;
   Revision revision;
   Revision compact_revision;  // 0 = never compacted
+  Level level = Level::kFirstRelease;
 };
 absl::StatusOr<StateMeta> ReadSnapshotMeta(const StateEngine& engine);
 

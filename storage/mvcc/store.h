@@ -277,6 +277,8 @@ class Store {
   virtual const raft::Configuration& configuration() const = 0;
   // The founder's, from the first entry; 0 before it.
   virtual uint64_t cluster_id() const = 0;
+  // The feature level at which the next entry is applied.
+  virtual Level level() const = 0;
 
   virtual std::vector<etcdserverpb::AlarmMember> Alarms() const = 0;  // by member, then type
   // What the alarms that stand would answer to the command: kOk, kNoSpace or kCorrupt. NOSPACE of any member

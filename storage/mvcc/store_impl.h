@@ -118,6 +118,7 @@ class StoreImpl : public Store {
   ClientError Check(const cairn::internal::MemberChange& change) const override;
   const raft::Configuration& configuration() const override { return configuration_; }
   uint64_t cluster_id() const override { return cluster_.cluster_id; }
+  Level level() const override { return cluster_.level; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override;
   ClientError CheckAlarms(const cairn::internal::Command& command) const override;
   bool corrupt() const override;
@@ -179,6 +180,7 @@ class StoreImpl : public Store {
 
   // --- cluster_changes.cc
   void ApplyConfChange(const raft::Entry& entry, Outcome* outcome);
+  void RaiseLevel(Level level);
   ClientError ApplyMemberChange(const cairn::internal::MemberChange& change, Outcome* outcome);
   void ApplyMemberSeen(const cairn::internal::MemberSeen& seen, Outcome* outcome);
   ClientError ApplyMemberAttributes(const cairn::internal::MemberAttributes& attributes, Outcome* outcome);

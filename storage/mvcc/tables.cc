@@ -69,6 +69,7 @@ class StoreImpl::Tables final : public TableTxn {
   }
 
   Revision revision() const override { return Revision(txn_->begin_revision + 1); }
+  Level level() const override { return store_->level(); }
 
   int64_t GrantLease(int64_t ttl_s) override {
     // From what all members have alike. No other transaction has this revision, unless this one changes

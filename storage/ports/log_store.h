@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "raft/log_reader.h"
 #include "raft/types.h"
+#include "storage/ports/level.h"
 #include "storage/ports/post.h"
 
 namespace cairn::storage {
@@ -49,6 +50,8 @@ struct LogWrite {
   bool copy_confirmed = false;
   // Contiguous. Entries from the first one's index on that the log already has are replaced (Raft §5.3).
   std::vector<raft::Entry> entries;
+  // Set if this write changes the feature level that a program must know to open the data directory.
+  std::optional<LevelStamp> stamp;
 };
 
 // What a look at stored entries found.

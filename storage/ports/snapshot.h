@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "raft/types.h"
+#include "storage/ports/level.h"
 #include "storage/ports/types.h"
 
 namespace cairn::storage {
@@ -36,6 +37,7 @@ struct SnapshotManifest {
   Revision revision;
   Revision compact_revision;
   std::vector<SnapshotFile> files;  // by name
+  Level level = Level::kFirstRelease;
 
   uint64_t total_bytes() const {
     uint64_t total = 0;

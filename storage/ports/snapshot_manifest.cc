@@ -34,7 +34,9 @@ bool IsFileName(const std::string& name) {
 
 internal::SnapshotManifest ToProto(const SnapshotManifest& manifest) {
   internal::SnapshotManifest out;
-  out.set_format(kSnapshotFormat);
+  const bool names_level = manifest.level > Level::kFirstRelease;
+  out.set_format(names_level ? kSnapshotFormat : 1);
+  if (names_level) out.set_level(NumberOf(manifest.level));
   out.set_id(manifest.id);
   out.set_cluster_id(manifest.cluster_id);
   out.set_index(manifest.meta.index.value());
@@ -61,12 +63,14 @@ internal::SnapshotManifest ToProto(const SnapshotManifest& manifest) {
 }
 
 absl::StatusOr<SnapshotManifest> FromProto(const internal::SnapshotManifest& manifest) {
-  if (manifest.format() != kSnapshotFormat) {
+  if (manifest.format() == 0 || manifest.format() > kSnapshotFormat) {
     return absl::FailedPreconditionError(absl::StrCat("a snapshot of format ", manifest.format(),
-                                                      ", this version reads ", kSnapshotFormat,
+                                                      ", this version reads up to ", kSnapshotFormat,
                                                       ": use the version of cairn that made it"));
   }
   SnapshotManifest out;
+  out.level = std::max(static_cast<Level>(manifest.level()), Level::kFirstRelease);
+  if (absl::Status known = CheckLevelIsKnown("the snapshot", {out.level, ""}); !known.ok()) return known;
   out.id = manifest.id();
   out.cluster_id = manifest.cluster_id();
   out.meta.index = raft::LogIndex(manifest.index());

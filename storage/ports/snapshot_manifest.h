@@ -12,7 +12,8 @@
 
 namespace cairn::storage {
 
-inline constexpr uint32_t kSnapshotFormat = 1;
+// The newest format. A state at feature level 1 is written in format 1, which the first release reads.
+inline constexpr uint32_t kSnapshotFormat = 2;
 
 // Whether a manifest may name a file so: it cannot lead out of its directory.
 bool IsFileName(const std::string& name);

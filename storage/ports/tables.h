@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "storage/ports/level.h"
 #include "storage/ports/types.h"
 
 namespace cairn::storage {
@@ -49,6 +50,8 @@ class TableTxn {
 
   // The revision that this transaction's changes have, if it makes any.
   virtual Revision revision() const = 0;
+  // The cluster's feature level. Every change of a rule depends on it (docs/hacking.md).
+  virtual Level level() const = 0;
 
   // A lease of the store's own: its id is negative, no client can name it. It ends by expiry (then the rules
   // of the table whose keys it holds decide what becomes of them) or by EndLease, once it holds none any

@@ -324,6 +324,7 @@ absl::Status MakeLog(const std::string& path, const StateMeta& state) {
   LogWrite write;
   write.hard_state = raft::HardState{state.term, raft::NodeId(0), state.index};
   write.reset = LogReset{state.index, state.term, kFirstState};
+  write.stamp = LevelStamp{state.level, ""};
   return AppendNow(log->get(), std::move(write));
 }
 

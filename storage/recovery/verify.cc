@@ -257,6 +257,7 @@ absl::StatusOr<VerifyReport> VerifyDataDir(const std::string& path, const Verify
     return report;  // it alone says which state counts
   }
   verifier.Log(**log);
+  report.level = (*log)->initial_level();
 
   const std::string& state_directory = (*log)->state_directory();
   absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine = OpenEngine(**directory, state_directory);

@@ -16,6 +16,7 @@
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
 #include "storage/disk/data_dir.h"
+#include "storage/ports/level.h"
 #include "storage/ports/types.h"
 
 namespace cairn::storage {
@@ -42,6 +43,7 @@ struct VerifyReport {
   uint64_t keys = 0;
   uint64_t leases = 0;
   uint64_t checkpoints = 0;
+  Level level = Level::kFirstRelease;  // that a build must know to open the directory
 
   bool good() const {
     for (const Finding& finding : findings) {

@@ -42,6 +42,8 @@ def reachable(rules):
 
 
 def folder_of(path):
+    if path == "storage/levels.def":
+        return "storage/ports"
     return "proto" if path.startswith("proto/") else path.rpartition("/")[0]
 
 

@@ -37,6 +37,7 @@ void MemoryLogDisk::ApplyFirst(size_t count) {
       state_directory_ = step.write.reset->state_directory;
     }
     copied_at_ = CopiedAfter(step.write, copied_at_);
+    if (step.write.stamp) level_ = step.write.stamp->level;
     durable_.Append(step.write.entries);
     durable_.Cut(step.cut);
     pending_.pop_front();

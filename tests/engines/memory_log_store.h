@@ -34,6 +34,8 @@ class MemoryLogDisk {
   raft::LogIndex durable_index() const { return durable_.last_index(); }
   raft::HardState durable_hard_state() const { return hard_state_; }
   raft::LogIndex durable_copied_at() const { return copied_at_; }
+  // The feature level that a build must know to start on this disk.
+  Level durable_level() const { return level_; }
   // Of the state that a member would start with after a crash now; empty in a new log.
   const std::string& durable_state_directory() const { return state_directory_; }
   // What a first start writes before anything else. Only before the store is made.
@@ -55,6 +57,7 @@ class MemoryLogDisk {
   raft::HardState hard_state_;
   std::string state_directory_;
   raft::LogIndex copied_at_;
+  Level level_ = Level::kFirstRelease;
   uint64_t starts_ = 0;
   LogTail durable_;
   std::deque<Step> pending_;

@@ -27,7 +27,7 @@ constexpr uint32_t kRemoveAfterTtls = 3;
 constexpr uint32_t kMostPutOffS = 86'400;
 // … and each time for as long as they have so far, but for no longer than this: each is a revision, and an
 // event for all who watch.
-constexpr uint32_t kLongestPutOffS = 600;
+constexpr uint32_t LongestPutOffS(Level level) { return level >= Level::kPromptRemoval ? 60 : 600; }
 
 bool IsName(std::string_view name) { return !name.empty() && name.find('\0') == std::string_view::npos; }
 
@@ -178,7 +178,7 @@ const InstanceKey* KeyOf(const RegistryCommand& command) {
 // first went, the rest would be too few for the floor, and would be shown as failed.
 uint32_t PutOff(const std::string& instance_key, uint32_t remove_after_s, uint32_t put_off_s, TableTxn* txn) {
   if (put_off_s >= kMostPutOffS || !ServiceFloor(instance_key, txn).Holds()) return 0;
-  const uint32_t more = std::max(remove_after_s, std::min(put_off_s, kLongestPutOffS));
+  const uint32_t more = std::max(remove_after_s, std::min(put_off_s, LongestPutOffS(txn->level())));
   return std::min(more, kMostPutOffS - put_off_s);
 }
 

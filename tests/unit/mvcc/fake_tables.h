@@ -26,6 +26,7 @@ class FakeTables final : public TableTxn {
   int changes = 0;                    // of this transaction
   int visited = 0;                    // records, since the beginning
   std::map<int64_t, int64_t> leases;  // id → TTL in seconds
+  Level feature_level = kNewestLevel;
 
   std::vector<std::string> KeysOf(int64_t lease) const {
     std::vector<std::string> keys;
@@ -66,6 +67,7 @@ class FakeTables final : public TableTxn {
     return values_.erase({space, std::string(key)}) > 0;
   }
   Revision revision() const override { return Revision(revision_ + 1); }
+  Level level() const override { return feature_level; }
   int64_t GrantLease(int64_t ttl_s) override {
     EXPECT_GT(ttl_s, 0);
     leases[--last_lease_] = ttl_s;

@@ -446,6 +446,7 @@ TEST_F(HealthRulesTest, ExpiriesCountTowardsTheFloorAndHeldOnesAreNotRemoved) {
 }
 
 TEST_F(HealthRulesTest, WhoStaysForTheFloorIsSeldomWritten) {
+  tables_.feature_level = Level::kFirstRelease;
   Plan(1, 50);
   for (int i = 0; i < 4; ++i) Register(std::to_string(i), {}, /*ttl_s=*/2);
   for (int i = 0; i < 4; ++i) Expire(Record(std::to_string(i)).lease());
@@ -456,6 +457,20 @@ TEST_F(HealthRulesTest, WhoStaysForTheFloorIsSeldomWritten) {
     Expire(Record("0").lease());
   }
   EXPECT_EQ(longest_s, 600) << "so soon it goes once the floor is reached again";
+}
+
+TEST_F(HealthRulesTest, FromLevelTwoAPostponedRemovalIsReconsideredEveryMinute) {
+  tables_.feature_level = Level::kPromptRemoval;
+  Plan(1, 50);
+  for (int i = 0; i < 4; ++i) Register(std::to_string(i), {}, /*ttl_s=*/2);
+  for (int i = 0; i < 4; ++i) Expire(Record(std::to_string(i)).lease());
+  int64_t longest_s = 0;
+  for (int written = 0; Has("0"); ++written) {
+    ASSERT_LE(written, 24 * 60 + 10) << "watchers get about one event a minute, as from flap damping";
+    longest_s = std::max(longest_s, tables_.leases[Record("0").lease()]);
+    Expire(Record("0").lease());
+  }
+  EXPECT_EQ(longest_s, 60);
 }
 
 TEST_F(HealthRulesTest, OneThatIsStartingNeitherCountsNorFails) {

@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/member_storage.h"
+#include "storage/ports/snapshot_manifest.h"
 #include "storage/recovery/backup_file.h"
 #include "storage/recovery/restore.h"
 #include "tests/unit/storage/keeper_test_util.h"
@@ -46,6 +47,7 @@ class BackupTest : public testing::Test {
     auto member = Open(directory_.path() + "/old", {0xc1, raft::NodeId(1), 7});
     ASSERT_TRUE(member.ok()) << member.status();
     PutKeys(&member->keeper->store(), 0, keys);
+    if (level_ > Level::kFirstRelease) RaiseLevel(&member->keeper->store(), level_);
     old_revision_ = member->keeper->store().revision();
     BackupReader reader(TakeFrom(member->keeper.get(), &loop_).value());
     std::ofstream file(backup_, std::ios::binary);
@@ -74,6 +76,7 @@ class BackupTest : public testing::Test {
   ManualLoop loop_;
   uint64_t snapshots_ = 100;
   Revision old_revision_;
+  Level level_ = Level::kFirstRelease;  // of the member that MakeBackup copies
 };
 
 // What `etcdctl snapshot save` looks at.
@@ -103,6 +106,30 @@ TEST_F(BackupTest, SaysWhatItHolds) {
   EXPECT_EQ(contents->members[0].name(), "one");
   EXPECT_EQ(last_done, std::filesystem::file_size(backup_));
   EXPECT_FALSE(std::filesystem::exists(directory_.path() + "/scratch"));
+}
+
+TEST_F(BackupTest, RestoredDirectoryKeepsTheFeatureLevel) {
+  level_ = kNewestLevel;
+  MakeBackup(10);
+  const absl::StatusOr<Restored> restored = RestoreBackup(backup_, new_dir_, PlanFor("a"), nullptr);
+  ASSERT_TRUE(restored.ok()) << restored.status();
+  const auto member = Open(new_dir_, restored->identity);
+  ASSERT_TRUE(member.ok()) << member.status();
+  EXPECT_EQ(member->keeper->store().level(), kNewestLevel);
+  EXPECT_EQ(member->log->initial_level(), kNewestLevel);
+}
+
+TEST_F(BackupTest, ManifestHasTheFirstFormatUntilTheLevelRises) {
+  SnapshotManifest manifest;
+  EXPECT_EQ(ToProto(manifest).format(), 1u);
+  EXPECT_EQ(ToProto(manifest).level(), 0u);
+  manifest.level = kNewestLevel;
+  internal::SnapshotManifest written = ToProto(manifest);
+  EXPECT_EQ(written.format(), 2u);
+  EXPECT_EQ(FromProto(written).value().level, kNewestLevel);
+  written.set_level(900);
+  EXPECT_THAT(std::string(FromProto(written).status().message()),
+              HasSubstr("is at feature level 900, and this build knows levels up to"));
 }
 
 TEST_F(BackupTest, AnyChangedOrMissingByteIsFound) {

@@ -66,6 +66,16 @@ inline void PutKeys(Store* store, int from, int count) {
   ASSERT_TRUE(store->Commit().ok());
 }
 
+inline void RaiseLevel(Store* store, Level level) {
+  internal::CommandBatch context;
+  context.add_commands()->mutable_raise_level()->set_level(NumberOf(level));
+  const raft::Entry entry = {raft::Term(1), store->applied_index() + 1, raft::EntryType::kConfChange,
+                             raft::EncodeConfChange({store->configuration(), context.SerializeAsString()})};
+  Outcome outcome;
+  store->Apply({&entry, 1}, &outcome);
+  ASSERT_TRUE(store->Commit().ok());
+}
+
 inline absl::StatusOr<std::shared_ptr<SnapshotSource>> TakeFrom(StateKeeper* keeper, ManualLoop* loop) {
   absl::StatusOr<std::shared_ptr<SnapshotSource>> result;
   bool done = false;

@@ -388,7 +388,41 @@ TEST_F(RocksDbLogStoreTest, RefusesANewerFormat) {
   const absl::Status status = Open(Options(false));
   EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(std::string(status.message()),
-              HasSubstr("was written by a newer version: format 7, this cairnd reads up to 1"));
+              HasSubstr("was written by a newer version: format 7, this cairnd reads up to 2"));
+}
+
+TEST_F(RocksDbLogStoreTest, LevelStampSurvivesACrashAndCanBeTakenBack) {
+  const auto stored_format = [this] {
+    rocksdb::DB* db = nullptr;
+    EXPECT_TRUE(rocksdb::DB::OpenForReadOnly(rocksdb::Options(), path_, &db).ok());
+    std::string format;
+    EXPECT_TRUE(std::unique_ptr<rocksdb::DB>(db)->Get(rocksdb::ReadOptions(), "format", &format).ok());
+    return format;
+  };
+  ASSERT_TRUE(Open(Options(true)).ok());
+  uint64_t term = 0;
+  for (const auto& [level, format] : {std::pair(kNewestLevel, "2"), std::pair(Level::kFirstRelease, "1")}) {
+    LogWrite write = MakeWrite(1, 1, ++term);
+    write.stamp = LevelStamp{level, "0.1.0+test"};
+    ASSERT_TRUE(AppendAndWait(std::move(write)).ok());
+    Crash();
+    EXPECT_EQ(stored_format(), format) << "the first release opens format 1 only";
+    ASSERT_TRUE(Open(Options(false)).ok());
+    EXPECT_EQ(store_->initial_level(), level);
+  }
+}
+
+TEST_F(RocksDbLogStoreTest, RefusesAnUnknownLevelAndNamesTheBuildThatKnowsIt) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  LogWrite write = MakeWrite(1, 1, 1);
+  write.stamp = LevelStamp{static_cast<Level>(900), "9.0.0+future"};
+  ASSERT_TRUE(AppendAndWait(std::move(write)).ok());
+  store_.reset();
+  const absl::Status status = Open(Options(false));
+  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(std::string(status.message()),
+              HasSubstr(absl::StrCat("is at feature level 900, and this build knows levels up to ",
+                                     NumberOf(kNewestLevel), ": use build 9.0.0+future or a later one")));
 }
 
 TEST_F(RocksDbLogStoreTest, KeepsTheNameOfTheStateDirectory) {

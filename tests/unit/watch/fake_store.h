@@ -161,6 +161,7 @@ class FakeStore : public storage::Store {
   std::vector<cairn::internal::MemberRecord> Members() const override { return {}; }
   ClientError Check(const cairn::internal::MemberChange&) const override { return ClientError::kOk; }
   const raft::Configuration& configuration() const override { return configuration_; }
+  storage::Level level() const override { return storage::kNewestLevel; }
   uint64_t cluster_id() const override { return 0; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override { return {}; }
   ClientError CheckAlarms(const cairn::internal::Command&) const override { return ClientError::kOk; }
