@@ -20,11 +20,34 @@ Kernel::Done AnswerTo(UnaryCall call) {
   return [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); };
 }
 
+// A field that this build does not know must stay out of the log, because a later build might obey it on
+// replay. DiscardUnknownFields() would list every field of every put through reflection.
+template <typename Message>
+void DropUnknownFields(Message& message) {
+  const google::protobuf::Reflection& reflection = *Message::GetReflection();
+  if (!reflection.GetUnknownFields(message).empty()) reflection.MutableUnknownFields(&message)->Clear();
+}
+
+void DropUnknownFields(TxnRequest& txn) {
+  DropUnknownFields<TxnRequest>(txn);
+  for (etcdserverpb::Compare& compare : *txn.mutable_compare()) DropUnknownFields(compare);
+  for (auto* ops : {txn.mutable_success(), txn.mutable_failure()}) {
+    for (RequestOp& op : *ops) {
+      DropUnknownFields(op);
+      if (op.has_request_range()) DropUnknownFields(*op.mutable_request_range());
+      if (op.has_request_put()) DropUnknownFields(*op.mutable_request_put());
+      if (op.has_request_delete_range()) DropUnknownFields(*op.mutable_request_delete_range());
+      if (op.has_request_txn()) DropUnknownFields(*op.mutable_request_txn());
+    }
+  }
+}
+
 // Submits `request` as the field of the command that `mutable_field` gives, unless it is too large.
 template <typename Request>
 void Propose(DoorContext& door, UnaryCall call, Request& request,
              Request* (internal::Command::*mutable_field)()) {
   if (door.TooLarge(request.ByteSizeLong())) return call.Fail(ClientError::kRequestTooLarge);
+  DropUnknownFields(request);
   internal::Command command;
   (command.*mutable_field)()->Swap(&request);
   door.kernel().Propose(std::move(command), AnswerTo(std::move(call)));

@@ -52,6 +52,36 @@ TEST_F(EtcdDoorTest, ARequestThatIsWrongInItselfIsNotProposed) {
   OnLoop([&] { EXPECT_EQ(kernel_->proposals(), 0); });
 }
 
+TEST_F(EtcdDoorTest, UnknownFieldsStayOutOfTheLog) {
+  const auto add_unknown = [](google::protobuf::Message* message) {
+    message->GetReflection()->MutableUnknownFields(message)->AddLengthDelimited(999, "from a later API");
+  };
+  PutRequest put;
+  put.set_key("k");
+  const std::string known_put = put.SerializeAsString();
+  add_unknown(&put);
+  PutResponse put_response;
+  ASSERT_TRUE(Put(put, &put_response).ok());
+  OnLoop([&] { EXPECT_EQ(kernel_->last_command().put().SerializeAsString(), known_put); });
+
+  TxnRequest txn;
+  txn.add_compare()->set_key("k");
+  TxnRequest& inner = *txn.add_failure()->mutable_request_txn();
+  inner.add_success()->mutable_request_put()->set_key("a");
+  inner.add_success()->mutable_request_range()->set_key("b");
+  inner.add_failure()->mutable_request_delete_range()->set_key("c");
+  const std::string known_txn = txn.SerializeAsString();
+  for (google::protobuf::Message* part : std::initializer_list<google::protobuf::Message*>{
+           &txn, txn.mutable_compare(0), txn.mutable_failure(0), &inner,
+           inner.mutable_success(0)->mutable_request_put(), inner.mutable_success(1)->mutable_request_range(),
+           inner.mutable_failure(0)->mutable_request_delete_range()}) {
+    add_unknown(part);
+  }
+  TxnResponse txn_response;
+  ASSERT_TRUE(Call(*kv_, &KV::Stub::Txn, txn, &txn_response).ok());
+  OnLoop([&] { EXPECT_EQ(kernel_->last_command().txn().SerializeAsString(), known_txn); });
+}
+
 // etcd counts the request as its log entry carries it; 1,572,840 bytes is the longest value of a key of one
 // byte.
 TEST_F(EtcdDoorTest, TheLongestValueIsEtcds) {

@@ -44,6 +44,7 @@ class LocalKernel final : public Kernel {
   void set_proposal_time(absl::Duration time) { proposal_time_ = time; }
   storage::StoreHarness& harness() { return harness_; }
   int proposals() const { return proposals_; }
+  const internal::Command& last_command() const { return last_command_; }
   int read_txns() const { return read_txns_; }
   int barriers() const { return barriers_; }
 
@@ -78,6 +79,7 @@ class LocalKernel final : public Kernel {
 
   void Propose(internal::Command command, Done done) override {
     ++proposals_;
+    last_command_ = command;
     loop_.Advance(proposal_time_);
     if (failure_ != ClientError::kOk) return done({failure_, {}, {}});
     std::vector<internal::Command> commands;
@@ -247,6 +249,7 @@ class LocalKernel final : public Kernel {
   std::vector<LeaseDone> held_;
   ScanReport scan_;
   int proposals_ = 0;
+  internal::Command last_command_;
   int read_txns_ = 0;
   int barriers_ = 0;
 };
