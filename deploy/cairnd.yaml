@@ -25,6 +25,9 @@ initial-cluster: default=http://127.0.0.1:2380
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster
+# How long all members must run a newer build before going back ends. never: only by `cairn upgrade finish`.
+# The first release refuses this setting, so enable it only after an upgrade from that release is finished.
+# finish-upgrades-after: 24h
 
 # --- Timing and limits ---
 # Milliseconds. The heartbeat should be near the round trip between the members, the election timeout ten times

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "server/api/admin/admin_service.h"
+#include "server/api/admin/upgrade_service.h"
 #include "server/api/config/grpc_door.h"
 #include "server/api/metrics/health.h"
 #include "server/api/metrics/metrics.h"
@@ -95,6 +96,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   admin.data_dir = options.data_dir;
   admin.election_timeout = options.election_timeout;
   RegisterAdminService(rpc_, admin);
+  RegisterUpgradeService(rpc_, dependencies.kernel, dependencies.queries, dependencies.upgrades);
 
   const auto needs = std::make_shared<LeaderNeeds>(dependencies.kernel, options.election_timeout);
   RegisterRegistryDoor(rpc_, *registry_, needs);

@@ -20,6 +20,7 @@
 #include "server/api/etcd/watch_service.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/member_queries.h"
+#include "server/core/kernel/upgrades.h"
 #include "server/http_doors.h"
 #include "server/loop/asio_loop.h"
 #include "server/options.h"
@@ -43,6 +44,7 @@ class Doors {
     Random& random;
     Kernel& kernel;
     MemberQueries& queries;
+    Upgrades& upgrades;
     const SyncStats& syncs;
     std::function<void(const SlowRequest&)> on_slow_request;
     std::function<void(const ConfigDeleted&)> on_config_deleted;

@@ -39,6 +39,11 @@ void Server::OnApplyResumed(absl::Duration after) {
   log_.Info("the state takes writes again", {{"after", after}});
 }
 
+void Server::OnLevelRaised(storage::Level level) {
+  log_.Info("the feature level has risen: builds that do not know it are refused",
+            {{"feature_level", storage::NumberOf(level)}});
+}
+
 void Server::OnSnapshotSent(raft::NodeId to, raft::LogIndex index) {
   log_.Info("snapshot installed by a member", {{"member", NameOf(to)}, {"index", index.value()}});
 }

@@ -267,6 +267,10 @@ void ReadLimits(Converter* in, Options* options) {
   options->max_request_bytes = static_cast<uint32_t>(in->Integer("max-request-bytes", 1, kMaxRequestBytes));
   options->watch_progress_notify_interval =
       in->Duration("watch-progress-notify-interval", absl::Milliseconds(100), absl::Hours(24 * 365));
+  constexpr std::string_view kFinish = "finish-upgrades-after";
+  options->finish_upgrades_after = in->Text(kFinish) == "never"
+                                       ? absl::InfiniteDuration()
+                                       : in->Duration(kFinish, absl::ZeroDuration(), absl::Hours(24 * 365));
 }
 
 // In etcd's forms: a number of hours or a duration (periodic), a number of revisions; 0 = off.

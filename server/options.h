@@ -51,6 +51,7 @@ struct Options {
   // Of a member without data: joins a cluster that runs, whose members have added it, instead of founding
   // one.
   bool join_existing = false;
+  absl::Duration finish_upgrades_after;  // infinite: only on request
 
   absl::Duration heartbeat_interval;
   absl::Duration election_timeout;

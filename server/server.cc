@@ -19,6 +19,8 @@ constexpr size_t kEnvelopeBytes = 64;
 // Calls under way when the member stops may take so long; streams are ended at once.
 constexpr absl::Duration kShutdownGrace = absl::Seconds(1);
 
+Build OwnBuild() { return {storage::kNewestLevel, kVersion}; }
+
 absl::Status Annotate(const absl::Status& status, const std::string& what) {
   return absl::Status(status.code(), absl::StrCat(what, ": ", status.message()));
 }
@@ -251,6 +253,7 @@ absl::Status Server::OpenStorage() {
   const storage::Store& store = storage_.keeper->store();
   log_.Info("data loaded", {{"took", loop_.Now() - began},
                             {"keys", store.key_count()},
+                            {"feature_level", storage::NumberOf(store.level())},
                             {"revision", store.revision().value()},
                             {"applied_index", store.applied_index().value()},
                             {"last_index", storage_.log->LastIndex().value()}});
@@ -266,6 +269,7 @@ absl::Status Server::ListenForPeers() {
   options.cluster_id = identity_.cluster_id;
   options.self = identity_.member_id;
   options.start = ShownStart(identity_.incarnation_id, storage_.start, *storage_.log);
+  options.start.build = OwnBuild();
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   const std::vector<Url>& urls = options_.listen_peer_urls;
   for (const Url& url : urls) {
@@ -319,6 +323,8 @@ void Server::MakeNode() {
   options.start = storage_.start;
   options.members = known_members_;
   options.found_cluster = found_cluster_;
+  options.build = OwnBuild();
+  options.finish_upgrades_after = options_.finish_upgrades_after;
   options.client_urls = Strings(options_.advertise_client_urls);
   options.heartbeat_interval = options_.heartbeat_interval;
   options.election_timeout = options_.election_timeout;
@@ -343,6 +349,7 @@ absl::Status Server::OpenDoors() {
                           random_,
                           *node_,
                           node_->queries(),
+                          *node_,
                           syncs_,
                           [this](const SlowRequest& request) { OnSlowRequest(request); },
                           [this](const ConfigDeleted& deleted) { OnConfigDeleted(deleted); },

@@ -76,6 +76,7 @@ class Server final : private NodeObserver {
   void OnFatal(const absl::Status& reason) override;
   void OnApplyStalled(const absl::Status& reason) override;
   void OnApplyResumed(absl::Duration after) override;
+  void OnLevelRaised(storage::Level level) override;
   void OnSnapshotSent(raft::NodeId to, raft::LogIndex index) override;
   void OnSnapshotFailed(raft::NodeId to, const std::string& why) override;
   void OnSnapshotOffered(raft::NodeId from, const storage::SnapshotManifest& manifest) override;

@@ -34,6 +34,9 @@ constexpr SettingInfo kSettings[] = {
      "runs, to which this member was added (cairn member add). Of no effect once there is data"},
     {"initial-cluster-token", kCluster, "TOKEN", "cairn-cluster",
      "Tells apart clusters that were set up with the same addresses"},
+    {"finish-upgrades-after", kCluster, "DURATION", "24h",
+     "How long all members must run a newer build before the feature level rises and going back ends; never: "
+     "only by cairn upgrade finish. The leader's value counts"},
     {"heartbeat-interval", kTiming, "MS", "100", "Milliseconds between two heartbeats of the leader"},
     {"election-timeout", kTiming, "MS", "1000",
      "Milliseconds without a leader before an election; at least five heartbeats"},

@@ -18,6 +18,7 @@
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
+#include "storage/ports/level.h"
 #include "storage/ports/log_store.h"
 #include "storage/ports/snapshot.h"
 
@@ -153,6 +154,14 @@ struct PeerAddress {
   uint64_t incarnation = 0;  // 0: any is accepted
 };
 
+// The program that a member runs. The defaults describe the first release, which reports nothing about
+// itself.
+struct Build {
+  storage::Level newest_level = storage::Level::kFirstRelease;
+  std::string version = "0.1.0";
+  absl::Duration running_for = absl::ZeroDuration();  // when the member reported its build
+};
+
 // What a member shows of its data directory to each of the others: the same for one life of its process.
 struct PeerStart {
   uint64_t incarnation = 0;
@@ -161,8 +170,13 @@ struct PeerStart {
   raft::Term term;
   raft::NodeId vote;
   raft::LogIndex last_index;
+  Build build = {};
 
-  bool operator==(const PeerStart&) const = default;
+  // True for the same life of a process. The build's running time differs from one connection to the next.
+  bool operator==(const PeerStart& other) const {
+    return incarnation == other.incarnation && start == other.start && term == other.term &&
+           vote == other.vote && last_index == other.last_index;
+  }
 };
 
 // What the network tells and asks the core.

@@ -2,6 +2,7 @@ cairn_library(cairn_simulation
   SOURCES
     bad_memory.cc
     bounds.cc
+    build_changes.cc
     client.cc
     client_leases.cc
     config_watcher.cc
@@ -43,6 +44,8 @@ cairn_simulation_test(seven_members 600 --seed 20001 --seeds 40 --members 7)
 cairn_simulation_test(long_runs 600 --seed 30001 --seeds 4 --seconds 600)
 # Values spoiled in one member's memory: it is found and rebuilt, and nobody else believes it.
 cairn_simulation_test(wrong_states 600 --seed 1 --seeds 200 --wrong-states)
+# Members exchange their builds, forwards and back, while the feature level rises.
+cairn_simulation_test(levels 600 --seed 40001 --seeds 200 --levels LABELS levels)
 cairn_simulation_test(is_deterministic 300 --seed 1001 --seeds 20 --check-determinism)
 cairn_simulation_test(makes_no_system_calls 300 --seed 2001 --seeds 10 --no-system-calls)
 # The same under the sanitizers (and quickly here, too).

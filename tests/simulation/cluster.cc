@@ -66,6 +66,8 @@ Cluster::Cluster(const RunOptions& options)
       invariants_(profile_.has(FaultKind::kQuota),
                   [this](std::string what) { Violate(Checker::kInvariant, std::move(what)); }) {
   node_options_.cluster_id = 0xCA1;
+  node_options_.build = {options.newest_level, Member::VersionOf(options.newest_level)};
+  node_options_.finish_upgrades_after = profile_.finish_upgrades_after;
   node_options_.election_timeout = profile_.election_timeout;
   node_options_.heartbeat_interval = profile_.election_timeout / 10;
   for (int i = 1; i <= profile_.members; ++i) {
@@ -148,6 +150,9 @@ void Cluster::MakeLateFaults() {
   if (profile_.has(FaultKind::kFailedSync)) {
     failed_syncs_ = std::make_unique<FailedSyncs>(options_.seed * 0xD1B54A32D192ED03ull + 5, AllMachines());
   }
+  if (profile_.has(FaultKind::kBuilds)) {
+    builds_ = std::make_unique<BuildChanges>(options_.seed * 0xCB24D0A5C88C35B3ull + 5, AllMachines());
+  }
   if (profile_.has(FaultKind::kOldCopy)) {
     old_copies_ = std::make_unique<OldCopies>(options_.seed * 0x9FB21C651E98DF25ull + 5, AllMachines());
   }
@@ -223,6 +228,7 @@ Member& Cluster::AddMember(raft::NodeId id, bool founds) {
   };
   member->on_append = [this, member](const storage::LogWrite& write) {
     invariants_.OnAppend(*member, write);
+    if (builds_ != nullptr) builds_->OnAppend(*member, write);
   };
   member->on_send = [this, member](raft::NodeId to, const server::PeerBatch& batch) {
     invariants_.OnSend(*member, to, batch);
@@ -273,6 +279,7 @@ RunReport Cluster::Run() {
   if (old_copies_ != nullptr) old_copies_->Start();
   if (bad_memory_ != nullptr) bad_memory_->Start();
   if (failed_syncs_ != nullptr) failed_syncs_->Start();
+  if (builds_ != nullptr) builds_->Start();
   if (services_ != nullptr) services_->Start();
   if (RunUntil(options_.faulty_time)) {
     Note("faults stop");
@@ -282,6 +289,7 @@ RunReport Cluster::Run() {
     if (failed_syncs_ != nullptr) failed_syncs_->Stop();
     if (guards_ != nullptr) guards_->Stop();
     faults_->Stop();
+    if (builds_ != nullptr) builds_->Stop();
     if (bad_memory_ != nullptr) bad_memory_->Stop();
     if (services_ != nullptr) services_->Finish();
     if (profile_.has(FaultKind::kQuota)) MakeSpace();
@@ -307,6 +315,7 @@ RunReport Cluster::Run() {
   report_.faults = faults_->counts();
   report_.operators = operators_->counts();
   if (old_copies_ != nullptr) report_.old_copies = old_copies_->counts();
+  if (builds_ != nullptr) report_.builds = builds_->counts();
   if (bad_memory_ != nullptr) report_.bad_memory = bad_memory_->counts();
   if (services_ != nullptr) {
     report_.services = services_->counts();
@@ -359,6 +368,7 @@ void Cluster::StartMember(Member& member) {
 
 void Cluster::StartProcess(Member& member) {
   Note(absl::StrCat("member ", member.id().value(), " starts"));
+  if (builds_ != nullptr) builds_->BeforeStart(member);
   member.Start();
   invariants_.OnStart(member);
   if (guards_ != nullptr) guards_->OnStart(member);

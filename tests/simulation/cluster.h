@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tests/simulation/bad_memory.h"
+#include "tests/simulation/build_changes.h"
 #include "tests/simulation/client.h"
 #include "tests/simulation/failed_syncs.h"
 #include "tests/simulation/faults.h"
@@ -60,6 +61,7 @@ struct RunReport {
   OperatorCounts operators;
   OldCopyCounts old_copies;
   BadMemoryCounts bad_memory;
+  BuildCounts builds;
   uint64_t snapshots = 0;  // installed
   uint64_t full = 0;       // times that NOSPACE was raised
   uint64_t scans = 0;      // of all that a member has stored
@@ -146,6 +148,7 @@ class Cluster {
   std::unique_ptr<ServiceClients> services_;   // optional
   std::unique_ptr<Guards> guards_;             // kQuota
   std::unique_ptr<FailedSyncs> failed_syncs_;  // kFailedSync
+  std::unique_ptr<BuildChanges> builds_;       // kBuilds
   std::set<raft::NodeId> joining_;
   bool healing_ = false;         // all faults have stopped
   absl::Duration last_removal_;  // when a member last learnt of its removal

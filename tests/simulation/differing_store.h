@@ -134,6 +134,7 @@ class DifferingStore final : public storage::Store {
   std::vector<std::string> KeysOfLease(storage::LeaseId id) const override { return real_.KeysOfLease(id); }
   std::vector<internal::MemberRecord> Members() const override { return real_.Members(); }
   const raft::Configuration& configuration() const override { return real_.configuration(); }
+  storage::Level level() const override { return real_.level(); }
   uint64_t cluster_id() const override { return real_.cluster_id(); }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override { return real_.Alarms(); }
   ClientError CheckAlarms(const internal::Command& command) const override {

@@ -44,8 +44,15 @@ void Invariants::OnStart(Member& member) {
   Seen& seen = seen_[member.id()] = {member.store().applied_index(), raft::LogIndex(0), raft::Term(0)};
   seen.live_bytes = member.store().live_bytes();
   seen.full = WithoutSpace(member);
+  storage::Level needed = member.store().level();
   for (const raft::Entry& entry : member.log().initial_conf_changes()) {
     seen.conf_changes.push_back(ConfChangeOf(entry));
+    needed = std::max(needed, server::RaiseIn(entry).value_or(needed));
+  }
+  if (needed != member.log_disk().durable_level()) {
+    violate_(absl::StrCat("the directory of member ", member.id().value(), " needs feature level ",
+                          storage::NumberOf(needed), " and is stamped with level ",
+                          storage::NumberOf(member.log_disk().durable_level())));
   }
 }
 
@@ -88,6 +95,10 @@ void Invariants::OnAppend(const Member& member, const storage::LogWrite& write) 
   while (!changes.empty() && changes.back().index >= write.entries.front().index) changes.pop_back();
   for (const raft::Entry& entry : write.entries) {
     if (entry.type != raft::EntryType::kConfChange) continue;
+    if (server::RaiseIn(entry) > member.newest_level()) {
+      violate_(absl::StrCat("member ", member.id().value(),
+                            " stores a raise that its build does not know, at index ", entry.index.value()));
+    }
     if (member.leads() && !changes.empty() && changes.back().index > member.raft().commit()) {
       violate_(absl::StrCat("leader ", member.id().value(),
                             " begins the change of the configuration at index ", entry.index.value(),
@@ -170,6 +181,10 @@ void Invariants::CheckApplied(Member& member, Seen& seen) {
   if (applied < seen.applied && !member.suspect()) {
     violate_(absl::StrCat("member ", member.id().value(), " went back in what it applied, from ",
                           seen.applied.value(), " to ", applied.value()));
+  }
+  if (member.store().level() > member.newest_level()) {
+    violate_(absl::StrCat("the state of member ", member.id().value(),
+                          " is at a level that its build does not know"));
   }
   if (!member.suspect()) CheckState(member, applied);
   CheckSpace(member, seen, applied);

@@ -101,6 +101,15 @@ void Member::Release() {
   }
 }
 
+std::string Member::VersionOf(storage::Level newest) {
+  return absl::StrCat("for-level-", storage::NumberOf(newest));
+}
+
+void Member::InstallBuild(storage::Level newest) {
+  CAIRN_CHECK(!running()) << "member " << id() << " runs";
+  options_.build = {newest, VersionOf(newest)};
+}
+
 void Member::Start() {
   CAIRN_CHECK(!running() && !retired_) << "member " << id() << " is not to be started";
   ++lives_;
@@ -140,7 +149,8 @@ void Member::Start() {
       storage::MemoryStateKeeper::Open(&state_home_, life_->log->state_directory(), std::move(options));
   CAIRN_CHECK(keeper.ok()) << "member " << id() << " can't open its state: " << keeper.status().ToString();
   life_->keeper = *std::move(keeper);
-  const server::PeerStart shown = server::ShownStart(options_.incarnation, start, *life_->log);
+  server::PeerStart shown = server::ShownStart(options_.incarnation, start, *life_->log);
+  shown.build = options_.build;
   server::NodeOptions options_of_life = options_;
   options_of_life.start = start;
   if (wrap_keeper) life_->wrapper = wrap_keeper(*life_->keeper);
@@ -224,6 +234,10 @@ void Member::OnOutdated(raft::NodeId by, const std::string& why) {
 
 void Member::OnFatal(const absl::Status& reason) {
   if (on_fatal) on_fatal(reason);
+}
+
+void Member::OnLevelRaised(storage::Level level) {
+  Note(absl::StrCat("is at level ", storage::NumberOf(level)));
 }
 
 void Member::OnSnapshotSent(raft::NodeId to, raft::LogIndex index) {

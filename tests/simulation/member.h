@@ -45,6 +45,10 @@ class Member final : public server::NodeObserver {
   // Its state may differ from what the log says: nobody believes what it shows.
   void SetSuspect(bool suspect) { suspect_ = suspect; }
   bool suspect() const { return suspect_; }
+  // Selects the program for the member's next life: the build whose newest feature level is `newest`.
+  void InstallBuild(storage::Level newest);
+  static std::string VersionOf(storage::Level newest);
+  storage::Level newest_level() const { return options_.build.newest_level; }
   // What a member that joins is told about the others, before its first start.
   void SetMembers(std::vector<server::MemberInfo> members) { options_.members = std::move(members); }
   // The process ends. Of the disk writes under way a prefix reaches the disks.
@@ -129,6 +133,7 @@ class Member final : public server::NodeObserver {
   void OnApplyResumed(absl::Duration /*after*/) override {}
   void OnFounding(const std::vector<raft::NodeId>& /*missing*/, const std::string& /*problem*/) override {}
   void OnRemoved(raft::NodeId by) override;
+  void OnLevelRaised(storage::Level level) override;
   void OnSnapshotSent(raft::NodeId to, raft::LogIndex index) override;
   void OnSnapshotFailed(raft::NodeId to, const std::string& why) override;
   void OnSnapshotOffered(raft::NodeId from, const storage::SnapshotManifest& manifest) override;

@@ -17,7 +17,7 @@ server::PeerBatch RaftAlone(const server::PeerBatch& batch) {
 
 void Network::Attach(raft::NodeId member, server::NetEvents* events, SimLoop* loop,
                      const server::PeerStart& start) {
-  endpoints_[member] = {events, loop, ++lives_, start, {}, {}};
+  endpoints_[member] = {events, loop, ++lives_, start, scheduler_.now(), {}, {}};
   for (auto& [other, endpoint] : endpoints_) {
     if (other != member && endpoint.events != nullptr) {
       Dial(member, other, dice_.Between(absl::Milliseconds(1), absl::Milliseconds(30)));
@@ -81,10 +81,23 @@ void Network::Dial(raft::NodeId a, raft::NodeId b, absl::Duration after) {
     if (!Introduce(a, b) || !Introduce(b, a)) return Dial(a, b, absl::Milliseconds(100));
     connection.up = true;
     connection.last_delivery[0] = connection.last_delivery[1] = absl::ZeroDuration();
-    one.loop->Schedule(absl::ZeroDuration(),
-                       [events = one.events, b, start = other.start] { events->OnPeerUp(b, start); });
-    other.loop->Schedule(absl::ZeroDuration(),
-                         [events = other.events, a, start = one.start] { events->OnPeerUp(a, start); });
+    TellUp(a, b);
+    TellUp(b, a);
+  });
+}
+
+// As in the real transport, a member can send only after it has learnt who is at the other end.
+void Network::TellUp(raft::NodeId whom, raft::NodeId about) {
+  Connection& connection = connections_[Key(whom, about)];
+  bool& told = connection.told[whom < about ? 0 : 1];
+  told = false;
+  server::PeerStart start = endpoints_[about].start;
+  start.build.running_for = scheduler_.now() - endpoints_[about].started_at;
+  const Endpoint& endpoint = endpoints_[whom];
+  endpoint.loop->Schedule(absl::ZeroDuration(), [events = endpoint.events, about, start = std::move(start),
+                                                 &connection, epoch = connection.epoch, &told] {
+    if (connection.epoch == epoch) told = true;
+    events->OnPeerUp(about, start);
   });
 }
 
@@ -122,7 +135,7 @@ bool Network::Introduce(raft::NodeId member, raft::NodeId judge) {
   }
   if (!Knows(endpoints_[judge], member)) return false;
   const absl::Status judged = endpoints_[judge].events->JudgePeer(member, shown.start);
-  if (judged.ok()) return true;
+  if (!absl::IsDataLoss(judged)) return judged.ok();
   shown.loop->Schedule(absl::ZeroDuration(), [events = shown.events, judge, why = judged.ToString()] {
     events->OnOutdated(judge, why);
   });
@@ -131,7 +144,7 @@ bool Network::Introduce(raft::NodeId member, raft::NodeId judge) {
 
 bool Network::Send(raft::NodeId from, raft::NodeId to, server::PeerBatch batch) {
   Connection& connection = connections_[Key(from, to)];
-  if (!connection.up) return false;
+  if (!connection.up || !connection.told[from < to ? 0 : 1]) return false;
   if (IsCut(from, to) || dice_.Chance(faults_.loss)) return true;
   absl::Duration delay = dice_.Between(faults_.delay / 5, faults_.delay);
   if (dice_.Chance(faults_.slow)) delay = dice_.Spread(faults_.delay, faults_.slow_delay + faults_.delay);

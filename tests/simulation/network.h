@@ -71,6 +71,7 @@ class Network {
     SimLoop* loop = nullptr;
     uint64_t life = 0;
     server::PeerStart start;
+    absl::Duration started_at;
     // What its core has said of the others.
     std::map<raft::NodeId, uint64_t> directories;
     std::vector<raft::NodeId> removed;
@@ -79,6 +80,7 @@ class Network {
     bool up = false;
     uint64_t epoch = 0;               // rises when it breaks: what is under way is lost
     absl::Duration last_delivery[2];  // by direction, keeps order
+    bool told[2] = {};                // by direction: the sender has had its OnPeerUp
   };
   // On its way.
   struct Sent {
@@ -102,6 +104,7 @@ class Network {
   // By how much what is sent to a member now is late.
   absl::Duration LagOf(raft::NodeId to) const;
   void Dial(raft::NodeId a, raft::NodeId b, absl::Duration after);
+  void TellUp(raft::NodeId whom, raft::NodeId about);
   bool Knows(const Endpoint& endpoint, raft::NodeId other);
   bool Introduce(raft::NodeId member, raft::NodeId judge);
   void Deliver(std::unique_ptr<Sent> sent);

@@ -8,10 +8,10 @@ namespace cairn::sim {
 namespace {
 
 constexpr std::array<const char*, kFaultKinds> kNames = {
-    "kill",     "crash-point", "power-loss", "swizzle",    "pause",      "cut",     "break",
-    "stall",    "refuse",      "move",       "witness",    "figure-8",   "lag",     "loss",
-    "slow-net", "slow-disk",   "cold-reads", "clock-rate", "log-cut",    "members", "lost-disks",
-    "repeat",   "heir",        "stuck",      "old-copy",   "bad-memory", "quota",   "failed-sync"};
+    "kill",       "crash-point", "power-loss", "swizzle",     "pause",      "cut",    "break",    "stall",
+    "refuse",     "move",        "witness",    "figure-8",    "lag",        "loss",   "slow-net", "slow-disk",
+    "cold-reads", "clock-rate",  "log-cut",    "members",     "lost-disks", "repeat", "heir",     "stuck",
+    "old-copy",   "bad-memory",  "quota",      "failed-sync", "builds"};
 
 int DrawMembers(Dice& dice) {
   constexpr int kDraws[] = {3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 4, 6, 7};
@@ -98,6 +98,7 @@ void Profile::DrawLate(const RunOptions& options) {
   set(FaultKind::kQuota, !registry && dice.Chance(0.15));
   DrawServices(options);
   DrawLimits(options);
+  DrawBuilds(options);
   // Beside what their leases hold, which no operator deletes.
   quota_bytes = (12 + dice.Below(30) + static_cast<uint64_t>(clients) * workload.leases) << 10;
   for (FaultKind kind : options.without) set(kind, false);
@@ -123,6 +124,14 @@ void Profile::DrawLimits(const RunOptions& options) {
   enabled[static_cast<size_t>(FaultKind::kFailedSync)] = dice.Chance(0.1);
   const bool services = registry || config || health || locks;
   if (!services && dice.Chance(0.2)) max_waiting = 3 + dice.Below(20);
+}
+
+void Profile::DrawBuilds(const RunOptions& options) {
+  Dice dice(options.seed * 0xF1357AEA2E62A9C5ull + 19);
+  const bool drawn = dice.Chance(0.1) || options.levels;
+  if (!drawn || options.newest_level != storage::kNewestLevel) return;
+  enabled[static_cast<size_t>(FaultKind::kBuilds)] = true;
+  finish_upgrades_after = dice.Spread(absl::Milliseconds(10), absl::Seconds(3));
 }
 
 void Profile::DrawApart(const RunOptions& options) {

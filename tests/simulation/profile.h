@@ -49,6 +49,7 @@ enum class FaultKind : uint8_t {
   kBadMemory,   // the state of a member comes to differ from what the log says
   kQuota,       // the state has a quota that is soon reached, and the disk fills at times
   kFailedSync,  // syncs of the Raft log fail
+  kBuilds,      // members run an old and a new build in turn while the feature level rises
   kCount
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(FaultKind::kCount);
@@ -66,13 +67,15 @@ struct RunOptions {
   int members = 0;  // 0: drawn from the seed, as are the next two
   int clients = 0;
   int watchers = 4;
-  absl::Duration faulty_time = absl::Seconds(20);   // how long faults go on
-  absl::Duration healing_time = absl::Seconds(12);  // then everything must be well within this
-  std::vector<FaultKind> without;                   // kinds that are left out
-  bool wrong_states = false;                        // kBadMemory may be drawn
-  size_t kept_events = 40;                          // for the report
-  uint64_t dies_at_step = 0;                        // a check fails then, to see what is told of it; 0: never
-  uint64_t (*taken_bytes)() = nullptr;              // memory.h; null: nobody counts
+  absl::Duration faulty_time = absl::Seconds(20);       // how long faults go on
+  absl::Duration healing_time = absl::Seconds(12);      // then everything must be well within this
+  std::vector<FaultKind> without;                       // kinds that are left out
+  bool wrong_states = false;                            // kBadMemory may be drawn
+  bool levels = false;                                  // every seed has kBuilds
+  storage::Level newest_level = storage::kNewestLevel;  // if lower, all members run that older build
+  size_t kept_events = 40;                              // for the report
+  uint64_t dies_at_step = 0;            // a check fails then, to see what is told of it; 0: never
+  uint64_t (*taken_bytes)() = nullptr;  // memory.h; null: nobody counts
 };
 
 struct Profile {
@@ -93,9 +96,10 @@ struct Profile {
   server::SnapshotSender::Limits snapshot_sending;
   server::SnapshotReceiver::Limits snapshot_receiving;
   Client::Workload workload;
-  uint64_t quota_bytes = 0;  // kQuota
-  size_t max_waiting = 0;    // calls of each kind at a member; 0: as usual
-  bool registry = false;     // services register, and somebody looks for them
+  absl::Duration finish_upgrades_after;  // kBuilds
+  uint64_t quota_bytes = 0;              // kQuota
+  size_t max_waiting = 0;                // calls of each kind at a member; 0: as usual
+  bool registry = false;                 // services register, and somebody looks for them
   uint32_t registry_remove_after_s = 0;
   bool config = false;                  // operators publish configurations, and services follow them
   size_t config_large_value_bytes = 0;  // of some values; 0: all are small
@@ -115,6 +119,7 @@ struct Profile {
   void DrawLate(const RunOptions& options);
   void DrawServices(const RunOptions& options);
   void DrawLimits(const RunOptions& options);
+  void DrawBuilds(const RunOptions& options);
   void OnlyEvents(const std::vector<FaultKind>& kinds);
 };
 

@@ -87,6 +87,10 @@ std::string CommandLine(const RunOptions& options) {
     absl::StrAppend(&line, " --seconds ", absl::ToDoubleSeconds(options.faulty_time));
   }
   if (options.wrong_states) absl::StrAppend(&line, " --wrong-states");
+  if (options.levels) absl::StrAppend(&line, " --levels");
+  if (options.newest_level != usual.newest_level) {
+    absl::StrAppend(&line, " --newest-level ", storage::NumberOf(options.newest_level));
+  }
   if (options.dies_at_step != 0) absl::StrAppend(&line, " --die-at-step ", options.dies_at_step);
   const char* separator = " --without ";
   for (FaultKind kind : options.without) {

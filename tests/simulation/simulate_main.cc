@@ -45,6 +45,7 @@ struct Totals {
   OperatorCounts operators;
   OldCopyCounts old_copies;
   BadMemoryCounts bad_memory;
+  BuildCounts builds;
   uint64_t snapshots = 0;
   uint64_t full = 0;
   uint64_t scans = 0;
@@ -69,6 +70,7 @@ struct Totals {
     old_copies.refused += report.old_copies.refused;
     bad_memory.spoiled += report.bad_memory.spoiled;
     bad_memory.rebuilt += report.bad_memory.rebuilt;
+    builds.Add(report.builds);
     snapshots += report.snapshots;
     full += report.full;
     scans += report.scans;
@@ -140,6 +142,12 @@ void PrintTotals(const Totals& totals) {
       static_cast<unsigned long long>(totals.services.held),
       static_cast<unsigned long long>(totals.services.locks),
       static_cast<unsigned long long>(totals.services.incomplete));
+  std::printf(
+      "%s\n",
+      absl::StrCat(totals.builds.upgrades, " members upgraded, ", totals.builds.downgrades, " sent back (",
+                   totals.builds.refused_directories, " refused their directory), ", totals.builds.raises,
+                   " raises of the level proposed, ", totals.builds.stamps_taken_back, " stamps taken back")
+          .c_str());
   const auto each_second = [seconds](uint64_t count) {
     return seconds > 0 ? static_cast<double>(count) / seconds : 0;
   };
@@ -265,6 +273,11 @@ int Main(int argc, char** argv) {
                  "Fails a check at this step, to show what is told when the code under test does; 0: never");
   app.add_flag("--wrong-states", arguments.run.wrong_states,
                "One seed in ten also has members whose state comes to differ from the log");
+  app.add_flag("--levels", arguments.run.levels,
+               "Every seed exchanges the members' builds while the feature level rises, not only one in ten");
+  app.add_option("--newest-level", arguments.run.newest_level,
+                 "All members run the build with this newest level")
+      ->check(CLI::Range(1U, storage::NumberOf(storage::kNewestLevel)));
   app.add_flag("--verbose", arguments.verbose, "Lines for each seed");
   app.add_flag("--shrink", arguments.shrink, "Makes the failing run of --seed smaller");
   app.add_flag("--check-determinism", arguments.check_determinism,

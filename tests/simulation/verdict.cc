@@ -98,6 +98,11 @@ void Cluster::CheckLiveness() {
       Violate(Checker::kLiveness, absl::StrCat("the state of member ", member->id().value(),
                                                " is wrong, and nobody has found it"));
     }
+    if (member->store().level() != options_.newest_level) {
+      Violate(Checker::kLiveness, absl::StrCat("member ", member->id().value(), " stays at feature level ",
+                                               storage::NumberOf(member->store().level()),
+                                               " though all members know a higher one"));
+    }
     if (member->node().raft().role() == raft::Role::kLeader) ++leaders;
     if (member->node().leader() == raft::NodeId()) {
       Violate(Checker::kLiveness, absl::StrCat("member ", member->id().value(),

@@ -80,6 +80,10 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
 
 void AddState(Kernel& kernel, const KernelStatus& status, const KernelStats& stats, MetricFamilies* out) {
   const storage::Store& store = kernel.store();
+  out->Gauge("cairn_feature_level", "The cluster's feature level, as this member has applied it.",
+             storage::NumberOf(store.level()));
+  out->Gauge("cairn_newest_feature_level", "The highest feature level that this build knows.",
+             storage::NumberOf(storage::kNewestLevel));
   out->Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes of the replicated state on disk.", status.disk_bytes);
   out->Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Bytes of keys and values at the current revision.",
              status.live_bytes);

@@ -23,6 +23,8 @@ enum class QueryKind : uint32_t {
   kConfigClients = 2,        // cairn.v1.ListConfigClientsRequest; a cairn.v1.ListConfigClientsResponse
   kConfigReport = 3,         // cairn.v1.ReportConfigRequest; a cairn.v1.ReportConfigResponse
   kConfigTakeBack = 4,       // cairn.v1.ReportConfigRequest of a client that watches at the asker; nothing
+  kGetUpgrade = 5,           // nothing; a cairn.v1.GetUpgradeResponse
+  kFinishUpgrade = 6,        // nothing; a cairn.v1.GetUpgradeResponse from before the raise
 };
 
 class MemberQueries {

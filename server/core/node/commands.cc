@@ -41,6 +41,10 @@ void Node::Propose(internal::Command command, Done done) {
     refused.error = ClientError::kNotSupportedForLearner;
     return done(std::move(refused));
   }
+  if (NeedsHigherLevel(command)) {
+    refused.error = ClientError::kLevelTooLow;
+    return done(std::move(refused));
+  }
   refused.error = store_->CheckAlarms(command);
   if (refused.error == ClientError::kOk && admission_ != nullptr) refused.error = admission_->Admit(command);
   if (refused.error != ClientError::kOk) return done(std::move(refused));
@@ -66,6 +70,10 @@ void Node::ProposeQueued() {
   if (leader == raft::NodeId()) return;  // they wait for one, until their time limit
   if (leader != options_.self) return ForwardQueued();
   if (raft_->transferring()) return;
+  // A new cluster raises its level when the leader's first entry is applied. Its first commands follow the
+  // raise.
+  if (upgrades_.IsBelowFoundingLevel(directory_level_.level()) && store_->applied_term() != raft_->term())
+    return;
   if (!ProposalGateOpen()) {
     // What opens it by itself is the time; a commit or a finished write drives anyway.
     if (persisted_ >= last_proposed_ && gate_timer_ == nullptr) {

@@ -45,6 +45,7 @@ void Node::TendIntegrity() {
     }
   }
   JudgeStates();
+  if (store_->level() < options_.build.newest_level && StatesDiffer()) upgrades_.OnStatesDiffer();
   if (!quarantine_.empty()) SeekRebuild();
   TendCorruptAlarm();
 }
@@ -58,8 +59,16 @@ void Node::OnStateHashes(raft::NodeId from, std::span<const StateHash> reports) 
 void Node::JudgeStates() {
   const StateHashes::Verdict verdict = hashes_.verdict();
   if (verdict == StateHashes::Verdict::kMinority && quarantine_.empty()) {
-    Quarantine(absl::StrCat("the state of this member differs from the majority's (seen at index ",
-                            hashes_.differs_at().value(), ")"));
+    ++times_in_minority_;
+    std::string why = absl::StrCat("the state of this member differs from the majority's (seen at index ",
+                                   hashes_.differs_at().value(), ")");
+    if (const std::optional<std::string> other = BuildToGoBackTo()) {
+      absl::StrAppend(&why, " again after a rebuild. This member runs build ", options_.build.version,
+                      " and the majority runs build ", *other,
+                      ", so another rebuild would not help: go back to build ", *other,
+                      " on this member, and report the bug");
+    }
+    Quarantine(std::move(why));
   }
   const absl::Duration now = loop_.Now();
   if (verdict != StateHashes::Verdict::kDisputed) disputed_since_.reset();
@@ -121,6 +130,11 @@ void Node::EndQuarantine() {
   observer_.OnRebuilt();
 }
 
+std::optional<std::string> Node::BuildToGoBackTo() const {
+  if (times_in_minority_ < 2 || hashes_.verdict() != StateHashes::Verdict::kMinority) return std::nullopt;
+  return upgrades_.OtherMajorityBuild(raft_->configuration().voters);
+}
+
 void Node::SeekRebuild() {
   if (is_leader()) {
     const raft::NodeId successor = BestSuccessor();
@@ -130,7 +144,7 @@ void Node::SeekRebuild() {
   const raft::NodeId leader = raft_->leader();
   const absl::Duration now = loop_.Now();
   if (leader == raft::NodeId() || !is_up(leader) || snapshot_receiver_.active() || switching_) return;
-  if (now - rebuild_asked_at_ < options_.election_timeout) return;
+  if (now - rebuild_asked_at_ < options_.election_timeout || BuildToGoBackTo().has_value()) return;
   rebuild_asked_at_ = now;
   const raft::LogIndex applied = store_->applied_index();
   if (!rebuild_from_) rebuild_from_ = applied;  // else what comes may still answer the first question

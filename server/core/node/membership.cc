@@ -107,6 +107,7 @@ void Node::MembersChanged() {
   for (auto& [id, met] : peers_met_) met.outdated = met.outdated || !peer_starts_.Judge(id, met.shown).ok();
   SetPeers();
   if (removed && HasLeft(options_.self)) left_ = true;
+  if (store_->level() > reported_level_) observer_.OnLevelRaised(reported_level_ = store_->level());
 }
 
 bool Node::HasLeft(raft::NodeId member) const {
@@ -164,6 +165,10 @@ absl::Status Node::JudgePeer(raft::NodeId peer, const PeerStart& shown) {
   // What is committed counts, also while the engine refuses to write it: members_ comes behind that.
   peer_starts_.SetRecorded(store_->Members());
   if (judged.ok()) judged = peer_starts_.Judge(peer, shown);
+  if (judged.ok()) {
+    judged = JudgeBuild(peer, shown.build, store_->level(), options_.build.version);
+    if (!judged.ok() && !is_up(peer)) upgrades_.OnBuildSeen(peer, shown.build);
+  }
   if (judged.ok()) peer_starts_.OnAccepted(peer, shown);
   if (judged.ok() || stopped_) return judged;
   refused_[peer] = std::string(judged.message());
@@ -263,7 +268,7 @@ void Node::Reconcile() {
   // come of a table that is over (one whom a member was about to replace would be gone with its replacement).
   if (member_change_term_ == raft_->term() && store_->applied_index() < member_change_) return;
   const std::optional<DesiredChange> desired = DesiredConfiguration(View());
-  if (!desired.has_value()) return;
+  if (!desired.has_value()) return RaiseLevelIfDue();
   // Refused or lost: the next tick looks at it again.
   if (raft_->ProposeConfChange(desired->configuration, desired->context.SerializeAsString()) ==
       raft::ProposeResult::kAccepted) {

@@ -38,6 +38,13 @@ WatchHubOptions HubOptions(const NodeOptions& options, std::function<raft::Term(
   return hub;
 }
 
+UpgradeTracker::Options UpgradeOptions(const NodeOptions& options, const storage::LogStore& log) {
+  const bool founds = options.found_cluster && log.LastIndex() == raft::LogIndex(0);
+  // Only a restore makes a directory that has a state before its first start.
+  const bool restored = options.start.number == 1 && log.LastIndex() > raft::LogIndex(0);
+  return {options.self, options.build, options.finish_upgrades_after, founds || restored};
+}
+
 // A read that failed once may succeed after a restart; an entry that has rotted is gone from this disk.
 absl::Status UnreadableEntry(const absl::Status& why) {
   return absl::Status(
@@ -79,6 +86,9 @@ Node::Node(NodeOptions options, const Dependencies& dependencies)
       snapshot_sender_(loop_, keeper_, *this, options_.snapshot_sending),
       snapshot_receiver_(loop_, keeper_, *this, options_.snapshot_receiving),
       hashes_(options_.self, log_.copied_at()),
+      upgrades_(UpgradeOptions(options_, log_), loop_),
+      directory_level_(store_->level(), log_.initial_conf_changes()),
+      reported_level_(store_->level()),
       lag_(loop_.Now()) {
   peer_starts_.OnUp(options_.self, ShownStart(options_.incarnation, options_.start, log_));
   raft::Options raft_options;
@@ -281,6 +291,10 @@ void Node::WriteLog(raft::Ready& ready) {
   write.copy_confirmed = !switching_ && log_.copied_at() > hashes_.copied_at();
   write.hard_state = std::exchange(unwritten_hard_state_, std::nullopt);
   write.entries = std::move(ready.entries);
+  const auto snapshot_level = write.reset ? std::optional(installing_->manifest.level) : std::nullopt;
+  if (directory_level_.OnWrite(snapshot_level, write.entries)) {
+    write.stamp = storage::LevelStamp{directory_level_.level(), options_.build.version};
+  }
   log_.Append(std::move(write), [this, alive = alive_](const absl::Status& status) {
     if (*alive && !stopped_) OnLogWritten(status);
   });
@@ -319,6 +333,8 @@ void Node::SendPersisted(std::vector<raft::Message> messages) {
 
 void Node::SendOutbox() {
   for (auto& [peer, batch] : outbox_) {
+    if (batch.empty()) continue;
+    WithholdRaise(peer, &batch);
     if (batch.empty()) continue;
     if (!MayExchange(peer)) {
       // Only founding goes to a member that is not recorded; Raft waits until it is.
@@ -503,6 +519,7 @@ void Node::OnPeerUp(raft::NodeId peer, const PeerStart& shown) {
   if (stopped_) return;
   if (!peers_met_[peer].outdated) {
     peer_starts_.OnUp(peer, shown);
+    upgrades_.OnBuildSeen(peer, shown.build);
     refused_.erase(peer);
   }
   if (quarantine_.empty()) OutboxOf(peer).state_hashes = hashes_.Newest();

@@ -25,7 +25,10 @@
 #include "raft/raft.h"
 #include "server/core/kernel/admission.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/upgrades.h"
 #include "server/core/lease/lessor.h"
+#include "server/core/node/command_level.h"
+#include "server/core/node/directory_level.h"
 #include "server/core/node/founding.h"
 #include "server/core/node/lease_desk.h"
 #include "server/core/node/log_cutter.h"
@@ -40,6 +43,7 @@
 #include "server/core/node/snapshot_sender.h"
 #include "server/core/node/state_hashes.h"
 #include "server/core/node/state_lag.h"
+#include "server/core/node/upgrade_tracker.h"
 #include "server/core/watch/watch_hub.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/state_keeper.h"
@@ -60,6 +64,10 @@ struct NodeOptions {
   std::vector<MemberInfo> members;
   // With an empty log: founds a new cluster together with `members`. Else it waits for a leader.
   bool found_cluster = false;
+
+  Build build = {storage::kNewestLevel, "unversioned"};
+  // The time for which all members must run a newer build before the leader raises the feature level.
+  absl::Duration finish_upgrades_after = absl::Hours(24);
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration election_timeout = absl::Seconds(1);
@@ -99,6 +107,8 @@ class NodeObserver {
   // Once: `by` says that this member runs on an older copy of its data directory, or on another one. Nothing
   // is done any more; the directory is not to be started again, and the process is to end.
   virtual void OnOutdated(raft::NodeId by, const std::string& why) = 0;
+  // The state is now at a higher feature level.
+  virtual void OnLevelRaised(storage::Level level) = 0;
 
   // --- Snapshots to and from other members ---
   virtual void OnSnapshotSent(raft::NodeId to, raft::LogIndex index) = 0;
@@ -119,6 +129,7 @@ class NodeObserver {
 
 class Node final : public Kernel,
                    public NetEvents,
+                   public Upgrades,
                    private SnapshotSender::Owner,
                    private SnapshotReceiver::Owner {
  public:
@@ -190,6 +201,10 @@ class Node final : public Kernel,
   void OnPeerDown(raft::NodeId peer) override;
   void OnRemoved(raft::NodeId by) override;
   void OnOutdated(raft::NodeId by, const std::string& why) override;
+
+  // --- Upgrades ---
+  UpgradeStatus GetUpgrade() const override;
+  void FinishUpgrade() override;
 
   // For invariants and metrics.
   const raft::Raft& raft() const { return *raft_; }
@@ -270,6 +285,15 @@ class Node final : public Kernel,
   ClientError CheckAtLeader(const internal::MemberChange& change) const;
   void OnMemberCheckAnswer(const MemberCheckAnswer& answer);
 
+  // --- Upgrades (upgrades.cc) ---
+  UpgradeTracker::View UpgradeView() const;
+  bool StatesDiffer() const;
+  // Called on the leader when no other change of the configuration is pending or due.
+  void RaiseLevelIfDue();
+  // Removes from `batch` whatever could bring an older peer a raise that it does not know.
+  void WithholdRaise(raft::NodeId peer, PeerBatch* batch);
+  bool NeedsHigherLevel(const internal::Command& command);
+
   // --- Commands (commands.cc) ---
   bool ProposalGateOpen() const;
   void ProposeQueued();
@@ -319,6 +343,8 @@ class Node final : public Kernel,
   // operator wants it to be.
   void StayInQuarantine();
   void EndQuarantine();
+  // Returns the version of the majority if this member's other build is the likely cause of its quarantine.
+  std::optional<std::string> BuildToGoBackTo() const;
   void SeekRebuild();
   // Else nobody has a copy of this member's state.
   bool OthersVote() const;
@@ -471,6 +497,13 @@ class Node final : public Kernel,
   absl::Duration hashes_repeated_at_;  // to everybody
   absl::Duration compared_anew_at_;
   bool writes_stopped_ = false;
+  int times_in_minority_ = 0;  // in this life
+
+  // Upgrades.
+  UpgradeTracker upgrades_;
+  DirectoryLevel directory_level_;
+  storage::Level reported_level_;  // to the observer
+  std::optional<CommandLevels> command_levels_;
 
   // Reads.
   StateLag lag_;

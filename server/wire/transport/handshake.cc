@@ -1,5 +1,8 @@
 #include "server/wire/transport/handshake.h"
 
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "server/wire/transport/identity.h"
 #include "server/wire/transport/peer_codec.h"
@@ -9,6 +12,18 @@ namespace {
 
 constexpr size_t kMaxReasonBytes = 512;
 constexpr size_t kMaxOwnUrlBytes = 2 << 10;  // a Hello has kMaxHelloBytes
+constexpr size_t kMaxVersionBytes = 128;
+constexpr uint64_t kMaxRunningMs = uint64_t{1} << 50;
+
+Build BuildIn(const internal::Hello& hello) {
+  if (hello.newest_level() == 0) return {};
+  // The version appears in logs and error messages.
+  std::string version = hello.build().substr(0, kMaxVersionBytes);
+  std::replace_if(
+      version.begin(), version.end(), [](unsigned char c) { return !absl::ascii_isgraph(c); }, '?');
+  return {static_cast<storage::Level>(hello.newest_level()), std::move(version),
+          absl::Milliseconds(std::min(hello.running_ms(), kMaxRunningMs))};
+}
 
 }  // namespace
 
@@ -17,7 +32,8 @@ PeerStart StartIn(const internal::Hello& hello) {
           {hello.start().number(), hello.start().token()},
           raft::Term(hello.term()),
           raft::NodeId(hello.vote()),
-          raft::LogIndex(hello.last_index())};
+          raft::LogIndex(hello.last_index()),
+          BuildIn(hello)};
 }
 
 void Handshake::SetPeers(const std::vector<PeerAddress>& peers, const std::vector<raft::NodeId>& removed) {
@@ -49,6 +65,9 @@ internal::Hello Handshake::HelloTo(raft::NodeId to) const {
   hello.set_term(own_.term.value());
   hello.set_vote(own_.vote.value());
   hello.set_last_index(own_.last_index.value());
+  hello.set_newest_level(storage::NumberOf(own_.build.newest_level));
+  hello.set_build(own_.build.version);
+  hello.set_running_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(loop_.Now() - started_at_)));
   for (const std::string& url : own_urls_) hello.add_peer_urls(url);
   return hello;
 }

@@ -32,8 +32,9 @@ class Handshake {
   // copy or, for certain, on another one.
   using Judge = std::function<absl::Status(raft::NodeId member, const PeerStart& shown)>;
 
-  Handshake(uint64_t cluster_id, raft::NodeId self, const PeerStart& own)
-      : cluster_id_(cluster_id), self_(self), own_(own) {}
+  // `loop` outlives this object.
+  Handshake(uint64_t cluster_id, raft::NodeId self, const PeerStart& own, const Loop& loop)
+      : cluster_id_(cluster_id), self_(self), own_(own), loop_(loop), started_at_(loop.Now()) {}
 
   // Until then nobody's start is judged.
   void SetJudge(Judge judge) { judge_ = std::move(judge); }
@@ -72,6 +73,8 @@ class Handshake {
   const uint64_t cluster_id_;
   const raft::NodeId self_;
   const PeerStart own_;
+  const Loop& loop_;
+  const absl::Duration started_at_;
   Judge judge_;
   std::vector<std::string> own_urls_;
   std::map<raft::NodeId, Member> members_;  // without this one

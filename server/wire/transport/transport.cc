@@ -12,7 +12,7 @@ Transport::Transport(const TransportOptions& options, AsioLoop& loop, Random& ra
     : options_(options),
       loop_(loop),
       log_(log),
-      handshake_(options.cluster_id, options.self, options.start),
+      handshake_(options.cluster_id, options.self, options.start, loop),
       context_(new TransportContext{loop, random, log, handshake_, options_}),
       listener_(std::make_shared<PeerListener>(*context_)) {}
 

@@ -54,7 +54,9 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
   for (const SettingInfo& setting : Settings()) {
     if (setting.name == "config-file") continue;
-    std::string line = "\n" + std::string(setting.name) + ":";
+    // An older build refuses settings that it does not know, so later settings are commented out.
+    const bool is_later = setting.name == "finish-upgrades-after";
+    std::string line = (is_later ? "\n# " : "\n") + std::string(setting.name) + ":";
     if (!setting.default_value.empty()) line += " " + std::string(setting.default_value) + "\n";
     EXPECT_THAT(text.str(), ::testing::HasSubstr(line));
   }

@@ -296,5 +296,14 @@ TEST(OptionsTest, VersionNamesTheProgram) {
   EXPECT_THAT(*request->print, StartsWith("cairnd "));
 }
 
+TEST(OptionsTest, FinishUpgradesAfterTakesADurationOrNever) {
+  EXPECT_EQ(World{}.MustParse().finish_upgrades_after, absl::Hours(24));
+  EXPECT_EQ(World{{"--finish-upgrades-after=0"}}.MustParse().finish_upgrades_after, absl::ZeroDuration());
+  EXPECT_EQ(World{{"--finish-upgrades-after=never"}}.MustParse().finish_upgrades_after,
+            absl::InfiniteDuration());
+  EXPECT_THAT(std::string(World{{"--finish-upgrades-after=-1h"}}.Parse().status().message()),
+              HasSubstr("finish-upgrades-after"));
+}
+
 }  // namespace
 }  // namespace cairn::server

@@ -278,5 +278,31 @@ TEST_F(TransportTest, ManyAddressesTakeFewThreads) {
   EXPECT_LE(threads() - before, 16);
 }
 
+TEST_F(TransportTest, HelloCarriesTheBuild) {
+  TransportOptions options;
+  options.start.build = {storage::kNewestLevel, "0.1.0+20261225.abcdef0"};
+  Member a(loop_, random_, 1, options), b(loop_, random_, 2);
+  Start({&a, &b});
+  RunUntil([&] { return b.up[a.self.id]; });
+  EXPECT_EQ(b.judged[a.self.id].build.newest_level, storage::kNewestLevel);
+  EXPECT_EQ(b.judged[a.self.id].build.version, "0.1.0+20261225.abcdef0");
+}
+
+TEST_F(TransportTest, HelloWithoutABuildComesFromTheFirstRelease) {
+  const Build build = StartIn(internal::Hello()).build;
+  EXPECT_EQ(build.newest_level, storage::Level::kFirstRelease);
+  EXPECT_EQ(build.version, "0.1.0");
+}
+
+TEST_F(TransportTest, BuildOfAPeerIsShortPrintableText) {
+  internal::Hello hello;
+  hello.set_newest_level(7);
+  hello.set_build("1.0\n\x1b" + std::string(2000, 'x'));
+  hello.set_running_ms(90'000);
+  const Build build = StartIn(hello).build;
+  EXPECT_EQ(build.version, "1.0??" + std::string(123, 'x'));
+  EXPECT_EQ(build.running_for, absl::Seconds(90));
+}
+
 }  // namespace
 }  // namespace cairn::server

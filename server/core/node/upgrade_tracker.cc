@@ -1,0 +1,145 @@
+#include "server/core/node/upgrade_tracker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/format_id.h"
+
+namespace cairn::server {
+namespace {
+
+using storage::Level;
+using storage::NumberOf;
+
+std::string NameOrId(const UpgradeMember& member) {
+  return member.name.empty() ? FormatId(member.id.value()) : member.name;
+}
+
+std::string DescribeBuild(const std::string& member, const Build& build) {
+  return absl::StrCat("member ", member, " runs build ", build.version, ", which knows feature levels up to ",
+                      NumberOf(build.newest_level));
+}
+
+// `newest` is the build with the highest level in the cluster.
+std::optional<UpgradeObstacle> ObstacleOf(const UpgradeMember& member, Level level, const Build& newest) {
+  const std::string name = NameOrId(member);
+  const std::string install = absl::StrCat("install build ", newest.version, " on ", name, " and restart it");
+  if (member.build.has_value() && member.build->newest_level < level) {
+    return UpgradeObstacle{member.id,
+                           absl::StrCat(DescribeBuild(name, *member.build),
+                                        ", and is refused because the cluster is at level ", NumberOf(level)),
+                           install};
+  }
+  if (!member.started || newest.newest_level == level) return std::nullopt;
+  if (!member.connected || !member.build.has_value()) {
+    return UpgradeObstacle{
+        member.id, absl::StrCat("member ", name, " is not connected"),
+        absl::StrCat("start it with build ", newest.version, ", or run cairn member remove ", name)};
+  }
+  if (member.build->newest_level > level) return std::nullopt;
+  return UpgradeObstacle{member.id, DescribeBuild(name, *member.build), install};
+}
+
+}  // namespace
+
+UpgradeTracker::UpgradeTracker(const Options& options, const Loop& loop)
+    : options_(options),
+      loop_(loop),
+      founding_level_(options.new_cluster ? options.build.newest_level : Level::kFirstRelease) {
+  builds_[options.self] = {options.build, loop.Now()};
+}
+
+void UpgradeTracker::OnBuildSeen(raft::NodeId peer, const Build& build) {
+  builds_[peer] = {build, loop_.Now() - build.running_for};
+  founding_level_ = std::min(founding_level_, build.newest_level);
+}
+
+bool UpgradeTracker::Lacks(raft::NodeId peer, Level level) const {
+  const auto seen = builds_.find(peer);
+  return seen != builds_.end() && seen->second.build.newest_level < level;
+}
+
+std::optional<std::string> UpgradeTracker::OtherMajorityBuild(const std::vector<raft::NodeId>& voters) const {
+  std::map<std::string, size_t> counts;
+  for (const raft::NodeId voter : voters) {
+    const auto seen = builds_.find(voter);
+    if (seen == builds_.end()) continue;
+    const std::string& version = seen->second.build.version;
+    if (++counts[version] > voters.size() / 2 && version != options_.build.version) return version;
+  }
+  return std::nullopt;
+}
+
+UpgradeStatus UpgradeTracker::Describe(View view) const {
+  UpgradeStatus status;
+  status.level = status.next_level = view.level;
+  status.members = std::move(view.members);
+
+  const absl::Duration now = loop_.Now();
+  const Build* newest = &options_.build;
+  Level common = newest->newest_level;
+  absl::Duration ready_since = differed_at_;
+  for (UpgradeMember& member : status.members) {
+    const auto seen = builds_.find(member.id);
+    if (seen == builds_.end()) continue;
+    const auto& [build, started_at] = seen->second;
+    member.build = build;
+    // The first release does not report its running time.
+    const bool reports_time = member.connected && build.newest_level > Level::kFirstRelease;
+    member.build->running_for = reports_time ? now - started_at : absl::ZeroDuration();
+    if (build.newest_level > newest->newest_level) newest = &build;
+    if (!member.started) continue;
+    common = std::min(common, build.newest_level);
+    ready_since = std::max(ready_since, started_at);
+  }
+  for (const UpgradeMember& member : status.members) {
+    if (auto obstacle = ObstacleOf(member, view.level, *newest))
+      status.obstacles.push_back(*std::move(obstacle));
+  }
+  if (newest->newest_level == view.level) return status;
+
+  if (view.states_differ) {
+    status.obstacles.push_back(
+        {raft::NodeId(), "the states of the members differ",
+         "run cairn doctor, and go back to the previous build if the difference returns"});
+  }
+  if (status.members.empty()) {
+    status.obstacles.push_back(
+        {raft::NodeId(), "the cluster is not founded yet", "start all initial members"});
+  }
+  if (view.directory_level > view.level) {
+    status.state = UpgradeStatus::State::kRising;
+    status.next_level = view.directory_level;
+    status.obstacles.clear();
+  } else if (!status.obstacles.empty()) {
+    status.state = UpgradeStatus::State::kBlocked;
+  } else if (options_.finish_after == absl::InfiniteDuration()) {
+    status.state = UpgradeStatus::State::kManual;
+    status.next_level = common;
+  } else {
+    status.state = UpgradeStatus::State::kWaiting;
+    status.next_level = common;
+    status.rises_in = std::max(ready_since + options_.finish_after - now, absl::ZeroDuration());
+  }
+  return status;
+}
+
+std::optional<Level> UpgradeTracker::DueLevel(View view) const {
+  const UpgradeStatus status = Describe(std::move(view));
+  const bool waiting = status.state == UpgradeStatus::State::kWaiting;
+  if (!waiting && status.state != UpgradeStatus::State::kManual) return std::nullopt;
+  const bool due = (waiting && status.rises_in == absl::ZeroDuration()) || loop_.Now() <= requested_until_;
+  const Level level = due ? status.next_level : std::min(status.next_level, founding_level_);
+  return level > status.level ? std::optional(level) : std::nullopt;
+}
+
+absl::Status JudgeBuild(raft::NodeId member, const Build& build, Level level,
+                        const std::string& own_version) {
+  if (build.newest_level >= level) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat(DescribeBuild(FormatId(member.value()), build), ", and the cluster is at level ",
+                   NumberOf(level), ": start that member with build ", own_version, " or a later one"));
+}
+
+}  // namespace cairn::server
