@@ -4,7 +4,6 @@ add_library(cairn_flags INTERFACE)
 target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 target_compile_options(cairn_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${CAIRN_WERROR}>:-Werror>)
 
-add_compile_definitions(CAIRN_VERSION="${PROJECT_VERSION}")
 # common/asio.cc compiles the functions of Asio that are not templates once.
 add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION)
 

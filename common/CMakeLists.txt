@@ -1,7 +1,16 @@
 # What the server and the client share.
+
+# The version of programs that do not link cairn_version. It must be a separate member of the archive, because the
+# linker then skips it if a program defines the version itself.
+block()
+  set(version ${PROJECT_VERSION}+unknown)
+  configure_file(version.cc.in unknown_version.cc @ONLY)
+endblock()
+
 set(cairn_precompiled base)
 cairn_library(cairn_common
   SOURCES check.cc properties.cc utf8.cc
+  SEPARATE ${CMAKE_CURRENT_BINARY_DIR}/unknown_version.cc
   LINK absl::any_invocable absl::btree absl::flat_hash_map absl::flat_hash_set absl::span absl::status absl::statusor
        absl::str_format absl::strings absl::time)
 

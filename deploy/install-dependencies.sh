@@ -5,7 +5,7 @@ set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
 build_packages=(
-  ca-certificates cmake ninja-build g++ pkg-config
+  ca-certificates cmake ninja-build g++ pkg-config git
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev zlib1g-dev libgoogle-perftools-dev
@@ -17,7 +17,7 @@ test_packages=(
   etcd-server etcd-client nghttp2-client
   python3 python3-grpcio python3-grpc-tools python3-protobuf python3-pytest python3-etcd3 python3-yaml
   python3-requests python3-consul python3-etcd python3-flask bind9-dnsutils curl openssl
-  git procps strace faketime iproute2 nftables util-linux mount
+  procps strace faketime iproute2 nftables util-linux mount
 )
 # Go and Node from another source work too.
 toolchain_packages=()

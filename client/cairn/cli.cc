@@ -16,6 +16,7 @@
 #include "client/cli/plan_command.h"
 #include "client/endpoint.h"
 #include "client/offline/commands.h"
+#include "common/version.h"
 
 namespace cairn::client {
 namespace {
@@ -102,7 +103,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
                "cairn");
   app.formatter(std::make_shared<HelpFormatter>());
   app.footer(kFooter);
-  app.set_version_flag("--version", "cairn " CAIRN_VERSION, "Print the version and end");
+  app.set_version_flag("--version", absl::StrCat("cairn ", server::kVersion), "Print the version and end");
   app.require_subcommand(1);
   app.fallthrough();  // global options may also stand behind the command
   GlobalOptions options;

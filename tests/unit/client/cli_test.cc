@@ -270,7 +270,7 @@ TEST_F(CliTest, WhatIsNoNumberIsNamed) {
 
 TEST_F(CliTest, SaysItsVersion) {
   EXPECT_EQ(RunExactly({"cairn", "--version"}), kExitOk);
-  EXPECT_THAT(out_, ::testing::MatchesRegex("cairn [0-9]+\\.[0-9]+\\.[0-9]+\n"));
+  EXPECT_THAT(out_, ::testing::MatchesRegex("cairn [0-9]+\\.[0-9]+\\.[0-9]+\\+unknown\n"));
 }
 
 TEST_F(CliTest, HistoryIsGivenUpBeforeARevisionOrNow) {
