@@ -2,13 +2,19 @@ set(cairn_precompiled none)
 cairn_library(cairn_durable_file SOURCES durable_file.cc)
 
 # The client library: the whole API over grpc++.
-set(cairn_precompiled client)
+if(CAIRN_PROGRAMS)
+  set(cairn_precompiled client)
+endif()
 cairn_library(cairn_client
   SOURCES balancer.cc client.cc client_cluster.cc config_client.cc config_follower.cc config_snapshot.cc
           config_watcher.cc endpoint.cc endpoint_pool.cc error.cc lease_keeper.cc registration_keeper.cc
           registry_client.cc registry_watcher.cc resuming_stream.cc service_resolver.cc service_snapshot.cc
           snapshot_envelope.cc watcher.cc
   LINK cairn_balance cairn_common cairn_durable_file cairn_proto_grpc PkgConfig::XXHASH)
+add_library(cairn::client ALIAS cairn_client)
+if(NOT CAIRN_PROGRAMS)
+  return()
+endif()
 
 # The command line. Each folder links only folders that come before it.
 add_subdirectory(terminal)

@@ -1,8 +1,16 @@
 # Compiler and linker flags.
 
 add_library(cairn_flags INTERFACE)
-target_include_directories(cairn_flags INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-target_compile_options(cairn_flags INTERFACE -pthread -Wall -Wextra $<$<BOOL:${CAIRN_WERROR}>:-Werror>)
+target_compile_features(cairn_flags INTERFACE cxx_std_20)
+target_compile_options(cairn_flags INTERFACE -pthread)
+set(cairn_include_dirs $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}> $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}>)
+if(PROJECT_IS_TOP_LEVEL)
+  target_include_directories(cairn_flags INTERFACE ${cairn_include_dirs})
+  target_compile_options(cairn_flags INTERFACE "$<BUILD_INTERFACE:-Wall;-Wextra;$<$<BOOL:${CAIRN_WERROR}>:-Werror>>")
+else()
+  # Another project links this target too. It gets neither cairn's warning flags nor warnings about cairn's headers.
+  target_include_directories(cairn_flags SYSTEM INTERFACE ${cairn_include_dirs})
+endif()
 
 # common/asio.cc compiles the functions of Asio that are not templates once.
 add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION)
@@ -33,10 +41,12 @@ if(CAIRN_HAS_O2_MACHINE_FLAGS)
 endif()
 
 # One compiler process needs up to 2 GB, so the memory limits the number of parallel jobs too.
-cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
-math(EXPR compile_jobs "(${memory_mb} + 2047) / 2048")
-set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
-set(CMAKE_JOB_POOL_COMPILE compile)
+if(PROJECT_IS_TOP_LEVEL)
+  cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR compile_jobs "(${memory_mb} + 2047) / 2048")
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
+  set(CMAKE_JOB_POOL_COMPILE compile)
+endif()
 
 if(CAIRN_SANITIZE)
   target_compile_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE} -fno-omit-frame-pointer
@@ -56,7 +66,7 @@ if(CAIRN_SANITIZE)
     list(APPEND cairn_sanitizer_environment ASAN_OPTIONS=allow_user_poisoning=0)
   endif()
   if(CAIRN_SANITIZE MATCHES thread)
-    list(APPEND cairn_sanitizer_environment TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/tests/tsan_suppressions.txt)
+    list(APPEND cairn_sanitizer_environment TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan_suppressions.txt)
     # The macro __SANITIZE_THREAD__ changes the layout of protobuf's maps, which then differs from the library's.
     target_compile_options(cairn_flags INTERFACE -U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
   endif()

@@ -15,6 +15,10 @@ cairn_library(cairn_common
        absl::str_format absl::strings absl::time)
 
 add_subdirectory(balance)
+if(NOT CAIRN_PROGRAMS)
+  return()
+endif()
+
 add_subdirectory(names)
 
 # Everything that uses Boost links this library. The client library does not.

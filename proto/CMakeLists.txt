@@ -15,16 +15,16 @@ function(cairn_generate out)
     string(REGEX REPLACE "\\.proto$" "" stem ${proto})
     if(ARG_GRPC)
       set(stem ${stem}.grpc)
-      set(flags --grpc_out=${CMAKE_BINARY_DIR} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
+      set(flags --grpc_out=${PROJECT_BINARY_DIR} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
     else()
-      set(flags --cpp_out=${CMAKE_BINARY_DIR})
+      set(flags --cpp_out=${PROJECT_BINARY_DIR})
     endif()
     add_custom_command(
-      OUTPUT ${CMAKE_BINARY_DIR}/${stem}.pb.cc ${CMAKE_BINARY_DIR}/${stem}.pb.h
-      COMMAND protobuf::protoc -I ${CMAKE_SOURCE_DIR} ${flags} ${CMAKE_SOURCE_DIR}/${proto}
-      DEPENDS ${CMAKE_SOURCE_DIR}/${proto} ${all_protos}
+      OUTPUT ${PROJECT_BINARY_DIR}/${stem}.pb.cc ${PROJECT_BINARY_DIR}/${stem}.pb.h
+      COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} ${flags} ${PROJECT_SOURCE_DIR}/${proto}
+      DEPENDS ${PROJECT_SOURCE_DIR}/${proto} ${all_protos}
       VERBATIM)
-    list(APPEND sources ${CMAKE_BINARY_DIR}/${stem}.pb.cc ${CMAKE_BINARY_DIR}/${stem}.pb.h)
+    list(APPEND sources ${PROJECT_BINARY_DIR}/${stem}.pb.cc ${PROJECT_BINARY_DIR}/${stem}.pb.h)
   endforeach()
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
@@ -32,7 +32,7 @@ endfunction()
 set(messages proto/etcd/kv.proto proto/etcd/rpc.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
     proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
-list(TRANSFORM messages PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
+list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
 cairn_generate(message_sources PROTOS ${messages})
 # The generated files have static arrays with equal names, so each is compiled alone.
