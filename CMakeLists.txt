@@ -53,6 +53,8 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
+include(CairnInstall)
+include(CairnPackages)
 add_subdirectory(tests/engines EXCLUDE_FROM_ALL)
 if(CAIRN_TESTS)
   enable_testing()

@@ -39,7 +39,7 @@ watch:
   # - {namespace: prod, service: billing}
 
 # Files rendered from configurations, anew whenever a release changes them. Under systemd they need the drop-in
-# deploy/cairn-agent-files.conf.
+# /usr/share/cairn/cairn-agent-files.conf.
 # files:
 #   - config: acme/prod/shop              # the namespace
 #     template: /etc/cairn/templates/shop.conf

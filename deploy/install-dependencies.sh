@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Installs the missing packages with apt. `build` installs what the programs need. `test` adds what ./test needs, and
-# `all` adds Go and Node for ./test --all. The script prints nothing if all packages are installed.
+# Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `test` adds
+# what ./test needs, and `all` adds debootstrap, Go and Node for ./test --all. The script prints nothing if all packages
+# are installed.
 set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
 build_packages=(
-  ca-certificates cmake ninja-build g++ pkg-config git
+  ca-certificates cmake ninja-build g++ pkg-config git dpkg-dev file
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev zlib1g-dev libgoogle-perftools-dev
@@ -19,8 +20,8 @@ test_packages=(
   python3-requests python3-consul python3-etcd python3-flask bind9-dnsutils curl openssl
   procps strace faketime iproute2 nftables util-linux mount
 )
+toolchain_packages=(debootstrap)
 # Go and Node from another source work too.
-toolchain_packages=()
 command -v go >/dev/null || toolchain_packages+=(golang-go)
 command -v node >/dev/null || toolchain_packages+=(nodejs)
 command -v npm >/dev/null || toolchain_packages+=(npm)

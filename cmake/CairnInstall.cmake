@@ -1,0 +1,107 @@
+# The rules of `cmake --install`. Each component becomes one Debian package (CairnPackages.cmake):
+#
+#   server   cairnd with its unit, settings and man page
+#   cli      cairn with the agent's unit and settings, shell completion and man pages
+#   dev      the C++ client library
+
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+
+# --- Files made from the programs' own output ---
+
+set(cairn_manuals ${PROJECT_BINARY_DIR}/manuals)
+
+# cairn_man_pages(PROGRAM SECTION): makes the folder manSECTION with one page for each command.
+function(cairn_man_pages program section)
+  set(script ${PROJECT_SOURCE_DIR}/cmake/write_man_pages.sh)
+  add_custom_command(
+    OUTPUT ${cairn_manuals}/man${section}/${program}.${section}
+    COMMAND ${CMAKE_COMMAND} -E rm -rf ${cairn_manuals}/man${section}
+    COMMAND ${script} $<TARGET_FILE:${program}> ${section} ${cairn_manuals}/man${section}
+    DEPENDS ${program} ${script} ${PROJECT_SOURCE_DIR}/cmake/help_to_man.awk
+    COMMENT "Writing the man pages of ${program}"
+    VERBATIM)
+endfunction()
+cairn_man_pages(cairn 1)
+cairn_man_pages(cairnd 8)
+
+# cairn_completion(SHELL FOLDER NAME): makes the completion script, and installs it where the shell looks for it.
+function(cairn_completion shell folder name)
+  add_custom_command(
+    OUTPUT ${cairn_manuals}/completion.${shell}
+    COMMAND cairn completion ${shell} > ${cairn_manuals}/completion.${shell}
+    DEPENDS cairn
+    COMMENT "Writing the completion for ${shell}"
+    VERBATIM)
+  install(FILES ${cairn_manuals}/completion.${shell} DESTINATION ${CMAKE_INSTALL_DATADIR}/${folder} RENAME ${name}
+          COMPONENT cli)
+endfunction()
+cairn_completion(bash bash-completion/completions cairn)
+cairn_completion(fish fish/vendor_completions.d cairn.fish)
+cairn_completion(zsh zsh/vendor-completions _cairn)
+
+# This target builds everything that is installed, and no tests.
+add_custom_target(installed_files ALL
+  DEPENDS ${cairn_manuals}/man1/cairn.1 ${cairn_manuals}/man8/cairnd.8
+          ${cairn_manuals}/completion.bash ${cairn_manuals}/completion.fish ${cairn_manuals}/completion.zsh)
+add_dependencies(installed_files cairn cairnd cairn_client)
+
+# --- The programs ---
+
+# cairn_install_deploy_file(COMPONENT unit|settings|example NAME): installs deploy/NAME (install_deploy_file.cmake).
+function(cairn_install_deploy_file component kind name)
+  install(CODE "
+    block(PROPAGATE CMAKE_INSTALL_MANIFEST_FILES)
+      set(kind ${kind})
+      set(source [[${PROJECT_SOURCE_DIR}/deploy/${name}]])
+      set(bindir [[${CMAKE_INSTALL_BINDIR}]])
+      set(datadir [[${CMAKE_INSTALL_DATADIR}]])
+      set(sysconfdir [[${CMAKE_INSTALL_SYSCONFDIR}]])
+      include([[${PROJECT_SOURCE_DIR}/cmake/install_deploy_file.cmake]])
+    endblock()"
+    COMPONENT ${component})
+endfunction()
+
+install(TARGETS cairnd COMPONENT server)
+install(DIRECTORY ${cairn_manuals}/man8 TYPE MAN COMPONENT server)
+cairn_install_deploy_file(server unit cairnd.service)
+cairn_install_deploy_file(server settings cairnd.yaml)
+
+install(TARGETS cairn COMPONENT cli)
+install(DIRECTORY ${cairn_manuals}/man1 TYPE MAN COMPONENT cli)
+cairn_install_deploy_file(cli unit cairn-agent.service)
+cairn_install_deploy_file(cli settings agent.yaml)
+cairn_install_deploy_file(cli example cairn-agent-files.conf)
+
+# --- The client library ---
+
+# The headers include each other as "client/client.h" and "proto/errors.h", so they get a folder of their own.
+set(cairn_include_dir ${CMAKE_INSTALL_INCLUDEDIR}/cairn)
+set(cairn_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/cairn)
+
+# cairn::client is the interface. The other targets are its parts.
+foreach(name client balance common durable_file flags messages proto proto_grpc)
+  set_target_properties(cairn_${name} PROPERTIES EXPORT_NAME ${name})
+  install(TARGETS cairn_${name} EXPORT cairn-targets
+    ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/cairn COMPONENT dev
+    INCLUDES DESTINATION ${cairn_include_dir})
+endforeach()
+if(CAIRN_SANITIZE MATCHES address)
+  install(TARGETS cairn_uninstrumented EXPORT cairn-targets)
+endif()
+install(EXPORT cairn-targets NAMESPACE cairn:: DESTINATION ${cairn_package_dir} COMPONENT dev)
+
+# A program that was written for one release works with every later one.
+write_basic_package_version_file(cairn-config-version.cmake COMPATIBILITY AnyNewerVersion)
+install(FILES cmake/cairn-config.cmake ${PROJECT_BINARY_DIR}/cairn-config-version.cmake
+        DESTINATION ${cairn_package_dir} COMPONENT dev)
+
+# The regular expression leaves out the subfolders.
+install(DIRECTORY client/ DESTINATION ${cairn_include_dir}/client COMPONENT dev
+        FILES_MATCHING PATTERN *.h REGEX "/client/[^/.]+$" EXCLUDE)
+# The headers in client/balance are relative symbolic links into common/balance. They are installed as links.
+install(DIRECTORY client/balance DESTINATION ${cairn_include_dir}/client COMPONENT dev)
+install(DIRECTORY common/balance DESTINATION ${cairn_include_dir}/common COMPONENT dev FILES_MATCHING PATTERN *.h)
+install(FILES proto/errors.def proto/errors.h DESTINATION ${cairn_include_dir}/proto COMPONENT dev)
+install(DIRECTORY proto/cairn proto/etcd ${PROJECT_BINARY_DIR}/proto/cairn ${PROJECT_BINARY_DIR}/proto/etcd
+        DESTINATION ${cairn_include_dir}/proto COMPONENT dev FILES_MATCHING PATTERN *.proto PATTERN *.pb.h)

@@ -1,0 +1,49 @@
+# The Debian packages that `cpack` makes, one for each component of CairnInstall.cmake.
+
+set(CPACK_GENERATOR DEB)
+set(CPACK_SOURCE_GENERATOR "")
+set(CPACK_PACKAGE_CONTACT "The cairn developers" CACHE STRING "The Maintainer field of the Debian packages")
+set(CPACK_STRIP_FILES ON)
+# The settings go to /etc, which is outside the prefix.
+set(CPACK_SET_DESTDIR ON)
+set(CPACK_INSTALL_PREFIX /usr)
+set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_LIST_DIR}/before_cpack.cmake)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/before_archiving.cmake)
+set(CPACK_CAIRN_BUILD_DIR ${PROJECT_BINARY_DIR})
+set(CPACK_CAIRN_VERSION_FILE ${cairn_version_dir}/version.cmake)
+set(CPACK_VERBATIM_VARIABLES ON)
+
+set(CPACK_DEB_COMPONENT_INSTALL ON)
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
+set(CPACK_DEBIAN_PACKAGE_SECTION net)
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "service discovery and configuration, compatible with etcd v3")
+
+# cairn_package(COMPONENT NAME DESCRIPTION): the files in deploy/debian/NAME are the package's control files.
+macro(cairn_package component name description)
+  set(CPACK_DEBIAN_${component}_PACKAGE_NAME ${name})
+  set(CPACK_DEBIAN_${component}_DESCRIPTION "${description}")
+  file(GLOB CPACK_DEBIAN_${component}_PACKAGE_CONTROL_EXTRA ${PROJECT_SOURCE_DIR}/deploy/debian/${name}/*)
+endmacro()
+
+cairn_package(SERVER cairn-server "This package has the server, cairnd, and its systemd unit.")
+set(CPACK_DEBIAN_SERVER_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "adduser, ca-certificates") # HTTPS health checks need the certificates.
+set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS cairn)
+
+cairn_package(CLI cairn "This package has the command line and the agent.")
+set(CPACK_DEBIAN_CLI_PACKAGE_SHLIBDEPS ON)
+
+cairn_package(DEV libcairn-dev "This package has the static C++ client library, for find_package(cairn).")
+set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
+# The compiled code and the generated headers work only with the release series that they were built with.
+string(REGEX MATCH "^[0-9]+\\.[0-9]+" protobuf_series "${Protobuf_VERSION}")
+string(REGEX MATCH "^[0-9]+\\.[0-9]+" grpc_series "${gRPC_VERSION}")
+string(JOIN ", " CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
+  "libprotobuf-dev (>= ${Protobuf_VERSION})" "libprotobuf-dev (<< ${protobuf_series}.999)"
+  "libgrpc++-dev (>= ${gRPC_VERSION})" "libgrpc++-dev (<< ${grpc_series}.999)"
+  "libabsl-dev (>= ${absl_VERSION})" "libabsl-dev (<< ${absl_VERSION}.999)"
+  libxxhash-dev pkg-config
+  protobuf-compiler-grpc) # The CMake package of gRPC fails without its code generators.
+
+include(CPack)

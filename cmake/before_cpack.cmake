@@ -1,0 +1,6 @@
+# cpack reads this file first. The build brings the programs and their version up to date.
+
+execute_process(COMMAND ${CMAKE_COMMAND} --build ${CPACK_CAIRN_BUILD_DIR} --target installed_files
+                COMMAND_ERROR_IS_FATAL ANY)
+include(${CPACK_CAIRN_VERSION_FILE})
+set(CPACK_DEBIAN_PACKAGE_VERSION ${cairn_package_version})
