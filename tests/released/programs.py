@@ -18,6 +18,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tarfile
 from collections.abc import Iterator
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -91,7 +92,10 @@ def _unpack(archive: pathlib.Path, commit: str) -> pathlib.Path:
     with _locked(commit):
         if not target.exists():
             partial = _empty_folder(CACHE / commit / "partial")
-            subprocess.run(["tar", "--extract", "--no-same-owner", "--file", archive], cwd=partial, check=True)
+            with tarfile.open(archive) as opened:  # A minimal Debian has no xz program.
+                for name in PROGRAMS:
+                    (partial / name).write_bytes(opened.extractfile(name).read())
+                    (partial / name).chmod(0o755)
             partial.rename(target)
     return target
 
