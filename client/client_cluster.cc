@@ -224,4 +224,17 @@ absl::StatusOr<v1::DiagnoseResponse> Client::Diagnose() {
   });
 }
 
+absl::StatusOr<v1::GetUpgradeResponse> Client::GetUpgrade() {
+  return Call<v1::GetUpgradeResponse>(CallKind::kRead, [&](auto& context, auto& endpoint, auto* response) {
+    return endpoint.admin().GetUpgrade(&context, v1::GetUpgradeRequest(), response);
+  });
+}
+
+absl::StatusOr<v1::FinishUpgradeResponse> Client::FinishUpgrade() {
+  return Call<v1::FinishUpgradeResponse>(
+      CallKind::kRepeatableWrite, [&](auto& context, auto& endpoint, auto* response) {
+        return endpoint.admin().FinishUpgrade(&context, v1::FinishUpgradeRequest(), response);
+      });
+}
+
 }  // namespace cairn::client

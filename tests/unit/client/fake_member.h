@@ -87,6 +87,8 @@ class FakeMember {
   Script<v1::ReplaceMemberRequest, v1::ReplaceMemberResponse> on_replace_member;
   Script<v1::GetIntegrityRequest, v1::GetIntegrityResponse> on_get_integrity;
   Script<v1::DiagnoseRequest, v1::DiagnoseResponse> on_diagnose;
+  Script<v1::GetUpgradeRequest, v1::GetUpgradeResponse> on_get_upgrade;
+  Script<v1::FinishUpgradeRequest, v1::FinishUpgradeResponse> on_finish_upgrade;
 
   // Its own, unless it is told to share another member's before the first call.
   FakeRegistry& registry() { return *registry_.store; }
@@ -234,6 +236,14 @@ class FakeMember {
     grpc::Status Diagnose(grpc::ServerContext*, const v1::DiagnoseRequest* request,
                           v1::DiagnoseResponse* response) override {
       return Answer(member->on_diagnose, *request, response);
+    }
+    grpc::Status GetUpgrade(grpc::ServerContext*, const v1::GetUpgradeRequest* request,
+                            v1::GetUpgradeResponse* response) override {
+      return Answer(member->on_get_upgrade, *request, response);
+    }
+    grpc::Status FinishUpgrade(grpc::ServerContext*, const v1::FinishUpgradeRequest* request,
+                               v1::FinishUpgradeResponse* response) override {
+      return Answer(member->on_finish_upgrade, *request, response);
     }
     FakeMember* member;
   };
