@@ -120,6 +120,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddMemberCommands(app, &action);
   AddMaintenanceCommands(app, &action);
   AddSnapshotCommands(app, &action);
+  AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);
   AddVerifyCommand(app, &action);
   AddRecoverCommand(app, &action);

@@ -12,8 +12,9 @@ cairn_library(cairn_cli COLD
   SOURCES capacity.cc cluster_commands.cc cluster_view.cc completion.cc config_arguments.cc config_changes.cc
           config_files.cc config_reads.cc config_releases.cc config_rollout.cc config_watch.cc doctor.cc
           doctor_command.cc key_arguments.cc key_commands.cc lease_commands.cc maintenance_commands.cc
-          member_commands.cc plan_command.cc service_changes.cc service_commands.cc snapshot_command.cc
-          snapshot_file.cc txn_command.cc txn_syntax.cc txn_tokens.cc watch_command.cc
+          member_commands.cc plan_command.cc save_backup.cc service_changes.cc service_commands.cc
+          snapshot_command.cc snapshot_file.cc txn_command.cc txn_syntax.cc txn_tokens.cc upgrade_commands.cc
+          upgrade_finish.cc upgrade_status.cc upgrade_view.cc upgrade_wait.cc watch_command.cc
   LINK cairn_cli_files cairn_offline OpenSSL::Crypto)
 
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.

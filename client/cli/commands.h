@@ -4,6 +4,8 @@
 #ifndef CAIRN_CLIENT_CLI_COMMANDS_H_
 #define CAIRN_CLIENT_CLI_COMMANDS_H_
 
+#include <string>
+
 #include "CLI/CLI.hpp"
 #include "client/terminal/runs.h"
 #include "client/terminal/session.h"
@@ -20,6 +22,7 @@ void AddMemberCommands(CLI::App& app, Action* action);
 void AddMaintenanceCommands(CLI::App& app, Action* action);  // alarm list, disarm; defrag
 void AddSnapshotCommands(CLI::App& app, Action* action);     // snapshot save, status, restore
 void AddDoctorCommand(CLI::App& app, Action* action);        // doctor
+void AddUpgradeCommands(CLI::App& app, Action* action);      // upgrade status, wait, finish
 // service register, deregister, drain, status, list, discover, watch
 void AddServiceCommands(CLI::App& app, Action* action);
 void AddConfigCommands(CLI::App& app, Action* action);  // config get, set, publish, rollout start, …
@@ -28,6 +31,8 @@ void AddConfigCommands(CLI::App& app, Action* action);  // config get, set, publ
 CLI::Validator IsId();
 // Accepts whole numbers from 1 on.
 CLI::Validator IsPositive();
+// Adds --wait-limit. The value of `*limit` is the default. ParseTimeout accepts every value that passes.
+CLI::Option* AddWaitLimit(CLI::App& command, std::string* limit);
 
 }  // namespace cairn::client
 

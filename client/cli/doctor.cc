@@ -45,6 +45,7 @@ class Examination {
           "start them all; if the cluster runs already, name members of it in --endpoints");
     }
     Versions();
+    Upgrade();
     Clocks();
     Connections();
     Lag();
@@ -138,7 +139,8 @@ class Examination {
 
   void Silent() {
     for (const MemberFacts& member : facts_.members) {
-      if (member.of_another_cluster) continue;  // said already
+      if (member.of_another_cluster) continue;     // said already
+      if (IsTooOld(member.member.id())) continue;  // Upgrade() gives the reason and the next step.
       const std::string name = NameOf(member.member);
       if (!member.member.started()) {
         Add(Finding::WARNING, "peer", member.member.id(),
@@ -242,7 +244,34 @@ class Examination {
       parts.push_back(absl::StrCat(version, " on ", absl::StrJoin(who, ", ")));
     }
     Add(Finding::WARNING, "version", 0, absl::StrCat("versions differ: ", absl::StrJoin(parts, "; ")),
-        "before version 1.0 they may come to differ: stop all members, then start the new program on all");
+        diagnosed ? "continue the upgrade or go back, one member at a time: see cairn upgrade"
+                  : "bring all members to one version, one member at a time");
+  }
+
+  // True if the cluster refuses the member because its build does not know the feature level.
+  bool IsTooOld(uint64_t id) const {
+    if (!facts_.upgrade.has_value() || facts_.upgrade->state() != v1::GetUpgradeResponse::FINISHED) {
+      return false;
+    }
+    const auto& obstacles = facts_.upgrade->obstacles();
+    return std::any_of(obstacles.begin(), obstacles.end(),
+                       [id](const v1::UpgradeObstacle& obstacle) { return obstacle.member_id() == id; });
+  }
+
+  void Upgrade() {
+    if (!facts_.upgrade.has_value()) return;
+    const v1::GetUpgradeResponse& upgrade = *facts_.upgrade;
+    if (upgrade.state() == v1::GetUpgradeResponse::FINISHED) {
+      for (const v1::UpgradeObstacle& refused : upgrade.obstacles()) {
+        Add(Finding::WARNING, "version", refused.member_id(), refused.text(), refused.next_step());
+      }
+    } else if (upgrade.state() != v1::GetUpgradeResponse::RISING) {
+      Add(Finding::NOTE, "version", 0,
+          absl::StrCat("an upgrade is not finished: the cluster is still at feature level ", upgrade.level()),
+          upgrade.state() == v1::GetUpgradeResponse::BLOCKED
+              ? "see what keeps the level down: cairn upgrade"
+              : "see how long you can go back: cairn upgrade; or run cairn upgrade finish --backup FILE");
+    }
   }
 
   void Clocks() {

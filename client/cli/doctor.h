@@ -44,7 +44,8 @@ struct ClusterFacts {
   std::vector<MemberFacts> members;
   std::vector<MemberFacts> strangers;  // members of another cluster that the endpoints given lead to
   etcdserverpb::AlarmResponse alarms;
-  bool alarms_told = true;  // the cluster has answered what alarms there are
+  bool alarms_told = true;                        // the cluster has answered what alarms there are
+  std::optional<v1::GetUpgradeResponse> upgrade;  // Empty if no member that answers has feature levels.
 
   bool knows_alarms() const { return view.linearizable && alarms_told; }
 };

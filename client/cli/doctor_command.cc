@@ -2,6 +2,8 @@
 #include <cstddef>
 #include <future>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "client/cli/commands.h"
 #include "client/cli/doctor.h"
+#include "client/cli/upgrade_view.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -127,6 +130,16 @@ void CompareHashes(const Session& session, ClusterFacts* facts) {
   }
 }
 
+std::optional<v1::GetUpgradeResponse> AskAboutUpgrade(const Session& session, const ClusterFacts& facts) {
+  std::set<std::string> endpoints;
+  for (const MemberFacts& member : facts.members) {
+    if (member.diagnosis.has_value()) endpoints.insert(member.endpoint);
+  }
+  std::optional<UpgradeView> view = FindUpgradeView(session, facts.view, endpoints);
+  if (!view.has_value()) return std::nullopt;
+  return std::move(view->upgrade);
+}
+
 ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
   ClusterFacts facts;
   Progress progress(session.progress());
@@ -150,6 +163,7 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     auto alarms = session.client().Alarms();
     facts.alarms_told = alarms.ok();
     if (alarms.ok()) facts.alarms = *std::move(alarms);
+    facts.upgrade = AskAboutUpgrade(session, facts);
   }
   if (arguments.hash) CompareHashes(session, &facts);
   return facts;

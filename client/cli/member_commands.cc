@@ -434,16 +434,6 @@ CLI::App* AddMemberCommand(CLI::App& member, Action* action, const std::string& 
   return command;
 }
 
-CLI::Option* AddWaitLimit(CLI::App& command, const Arguments& arguments) {
-  const auto check = [](const std::string& text) {
-    return std::string(ParseTimeout(text).status().message());
-  };
-  return command
-      .add_option("--wait-limit", arguments->wait_limit, "How long to wait at most, like 90s or 1h")
-      ->check(CLI::Validator(check, "TIME"))
-      ->capture_default_str();
-}
-
 void AddAdd(CLI::App& member, Action* action) {
   auto arguments = std::make_shared<MemberArguments>();
   CLI::App* add = AddMemberCommand(member, action, "add", "Add a member", arguments, Add);
@@ -479,7 +469,7 @@ void AddReplace(CLI::App& member, Action* action) {
   AddPeerUrls(*replace, arguments)->required(false);
   CLI::Option* waits =
       replace->add_flag("--wait", arguments->wait, "Wait until the new one votes and the old one is gone");
-  AddWaitLimit(*replace, arguments)->needs(waits);
+  AddWaitLimit(*replace, &arguments->wait_limit)->needs(waits);
   replace->add_flag("--yes", arguments->yes, "Do not ask");
 }
 
@@ -519,20 +509,30 @@ void AddWait(CLI::App& member, Action* action) {
       "Example:\n  cairn member wait m4");
   wait->add_option("member", arguments->existing, "The name the member is started with, or its id")
       ->required();
-  AddWaitLimit(*wait, arguments);
+  AddWaitLimit(*wait, &arguments->wait_limit);
 }
 
 void AddMemberList(CLI::App& app, const std::string& name, Action* action) {
   CLI::App* list = app.add_subcommand(name, "List the members");
   list->footer(
       "STATE: leader, voter, learner; joining: it has started and will vote when it has caught up. Silent: "
-      "the leader\nhas not heard from it; refused: it runs on an older copy of its data directory. LAG: log "
-      "entries it has yet to get.\n\n"
+      "the leader\nhas not heard from it; refused: its build is too old, or it runs on an older copy of its "
+      "data "
+      "directory.\nLAG: log entries it has yet to get.\n\n"
       "Example:\n  cairn member list");
   list->callback([action] { *action = ListMembers; });
 }
 
 }  // namespace
+
+CLI::Option* AddWaitLimit(CLI::App& command, std::string* limit) {
+  const auto check = [](const std::string& text) {
+    return std::string(ParseTimeout(text).status().message());
+  };
+  return command.add_option("--wait-limit", *limit, "How long to wait at most, like 90s or 1h")
+      ->check(CLI::Validator(check, "TIME"))
+      ->capture_default_str();
+}
 
 void AddMemberCommands(CLI::App& app, Action* action) {
   CLI::App* member = app.add_subcommand("member", "Members: who they are, who joins, who leaves");

@@ -1,15 +1,9 @@
-#include <unistd.h>
-
 #include <memory>
 #include <string>
 
-#include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "client/cli/commands.h"
-#include "client/cli/snapshot_file.h"
+#include "client/cli/save_backup.h"
 #include "client/offline/commands.h"
-#include "client/terminal/progress.h"
-#include "client/terminal/text.h"
 
 namespace cairn::client {
 namespace {
@@ -20,56 +14,13 @@ struct SaveArguments {
 };
 
 int Save(Session& session, const SaveArguments& arguments) {
-  SnapshotFile file(arguments.file);
-  if (absl::Status place = file.CheckPlace(); !place.ok()) return session.Fail(place);
-  if (access(arguments.file.c_str(), F_OK) == 0) {
-    const absl::Status confirmed =
-        session.Confirm(absl::StrCat(arguments.file, " exists and will be replaced"), arguments.yes);
-    if (!confirmed.ok()) return session.Fail(confirmed);
-  }
-  if (absl::Status created = file.Create(); !created.ok()) return session.Fail(created);
-
-  const absl::Time begun = absl::Now();
-  Progress progress(session.progress());
-  etcdserverpb::ResponseHeader header;
-  std::string version;
-  uint64_t remaining = 0;
-  const Client::OnSnapshotPart take = [&](const etcdserverpb::SnapshotResponse& part) {
-    if (file.bytes() == 0) {
-      header = part.header();
-      version = part.version();
-    }
-    remaining = part.remaining_bytes();
-    absl::Status written = file.Append(part.blob());
-    progress.Bytes("receiving", file.bytes(), file.bytes() + remaining);
-    return written;
-  };
-  absl::Status received = session.client().Snapshot(take);
-  if (IsNoLeader(received)) {
-    session.Note("no member that answers knows a leader: the newest writes may be missing in this backup");
-    received = session.client().Snapshot(take, /*needs_leader=*/false);
-  }
-  if (!received.ok()) return session.Fail(received);
-  if (remaining != 0) {
-    return session.Fail(absl::UnavailableError(absl::StrCat("the member ended the snapshot ", remaining,
-                                                            " bytes before its end; nothing was kept")));
-  }
-  const absl::StatusOr<std::string> sum =
-      file.Finish([&](uint64_t done, uint64_t total) { progress.Bytes("verifying", done, total); });
-  if (!sum.ok()) return session.Fail(sum.status());
-  const absl::Duration took = absl::Now() - begun;
-
+  const absl::StatusOr<SavedBackup> backup =
+      SaveBackup(session, session.client(), {.file = arguments.file, .replace = arguments.yes});
+  if (!backup.ok()) return session.Fail(backup.status());
   if (session.json()) {
-    Json json = {{"file", arguments.file},
-                 {"bytes", file.bytes()},
-                 {"sha256", *sum},
-                 {"took_ms", absl::ToDoubleMilliseconds(took)}};
-    if (header.member_id() != 0) json["header"] = ToJson(header);
-    if (!version.empty()) json["version"] = version;
-    session.PrintJson(json);
+    session.PrintJson(BackupToJson(*backup));
   } else {
-    session.out() << "saved " << arguments.file << ": " << FormatBytes(static_cast<int64_t>(file.bytes()))
-                  << " in " << FormatElapsed(took) << ", verified (sha256 " << *sum << ")\n";
+    session.out() << DescribeBackup(*backup) << '\n';
   }
   return kExitOk;
 }

@@ -82,6 +82,8 @@ class Session {
   // Where progress is drawn; null when nobody looks on.
   std::ostream* progress() { return streams_.err_is_terminal ? &streams_.err : nullptr; }
 
+  // True if Confirm can ask a person.
+  bool interactive() const { return streams_.interactive; }
   // Asks a person whether to go on with what cannot be undone, unless `yes`. FAILED_PRECONDITION when there
   // is nobody to ask, ABORTED when the answer is no: nothing has changed.
   absl::Status Confirm(std::string_view what, bool yes);

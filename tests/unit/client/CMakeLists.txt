@@ -14,6 +14,7 @@ cairn_test(client_test
     snapshot_command_test.cc
     text_test.cc
     txn_syntax_test.cc
+    upgrade_commands_test.cc
   LINK cairn_commands
   LABELS unit)
 

@@ -64,6 +64,10 @@ TEST_F(CliTest, HelpOfEveryCommandHasAnExample) {
                                              {"recover"},
                                              {"health"},
                                              {"move-leader"},
+                                             {"upgrade"},
+                                             {"upgrade", "status"},
+                                             {"upgrade", "wait"},
+                                             {"upgrade", "finish"},
                                              {"completion"},
                                              {"completion", "bash"}}) {
     std::vector<const char*> line = {"cairn"};

@@ -282,6 +282,42 @@ TEST(DoctorTest, VersionsAndLagAreCompared) {
                           "WARNING progress: m3 is 15001 log entries behind"));
 }
 
+TEST(DoctorTest, DifferentVersionsPointToTheRollingUpgrade) {
+  ClusterFacts facts = Healthy();
+  facts.members[2].diagnosis->set_version("1.1.0");
+  const std::vector<Finding> findings = Examine(facts);
+  ASSERT_EQ(findings.size(), 1);
+  EXPECT_THAT(findings[0].next_step(), HasSubstr("one member at a time: see cairn upgrade"));
+}
+
+TEST(DoctorTest, RemindsOfAnUnfinishedUpgrade) {
+  ClusterFacts facts = Healthy();
+  facts.upgrade.emplace().set_level(1);
+  for (const auto state :
+       {v1::GetUpgradeResponse::BLOCKED, v1::GetUpgradeResponse::WAITING, v1::GetUpgradeResponse::MANUAL}) {
+    facts.upgrade->set_state(state);
+    EXPECT_THAT(
+        Shown(Examine(facts)),
+        ElementsAre("NOTE version: an upgrade is not finished: the cluster is still at feature level 1"));
+  }
+  facts.upgrade->set_state(v1::GetUpgradeResponse::FINISHED);
+  EXPECT_THAT(Shown(Examine(facts)), IsEmpty());
+}
+
+TEST(DoctorTest, NamesAMemberThatIsTooOldAndDoesNotAdviseReplacingIt) {
+  ClusterFacts facts = Healthy();
+  Kill(&facts.members[2]);
+  facts.upgrade.emplace().set_state(v1::GetUpgradeResponse::FINISHED);
+  v1::UpgradeObstacle& refused = *facts.upgrade->add_obstacles();
+  refused.set_member_id(3);
+  refused.set_text("m3 knows only level 1");
+  refused.set_next_step("start the new build");
+  const std::vector<Finding> findings = Examine(facts);
+  EXPECT_THAT(Shown(findings),
+              ElementsAre(HasSubstr("WARNING quorum"), "WARNING version: m3 knows only level 1"));
+  EXPECT_EQ(findings.back().next_step(), "start the new build");
+}
+
 TEST(DoctorTest, MembersOfEtcdSayTheirVersionInTheStatus) {
   ClusterFacts facts = Healthy();
   facts.members[2].diagnosis.reset();  // did not answer in time: its version is not known
