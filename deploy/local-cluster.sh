@@ -73,7 +73,8 @@ for ((i = 0; i < members; i++)); do
     --advertise-client-urls "http://127.0.0.1:${client_ports[i]}" \
     --listen-peer-urls "http://127.0.0.1:${peer_ports[i]}" \
     --initial-advertise-peer-urls "http://127.0.0.1:${peer_ports[i]}" \
-    --initial-cluster "$cluster" --initial-cluster-token local "${doors[@]}" >>"$dir/$name.log" 2>&1 &
+    --initial-cluster "$cluster" --initial-cluster-token local --finish-upgrades-after=0 \
+    "${doors[@]}" >>"$dir/$name.log" 2>&1 &
   pids+=($!)
   doors=()
 done
