@@ -25,6 +25,8 @@ namespace {
 // Members compare their state hashes at every log index that is a multiple of this number.
 constexpr uint64_t kEntriesPerComparison = 64;
 constexpr std::chrono::milliseconds kUpgradePollPause{100};
+// A small store is rebuilt in less than 100 ms and then agrees again. Slower polls would miss the quarantine.
+constexpr std::chrono::milliseconds kAgreementPollPause{5};
 // The time that a comparison gets before the next one is forced.
 constexpr std::chrono::seconds kComparisonPause{1};
 
@@ -41,19 +43,23 @@ class AgreementWait {
   // DATA_LOSS means that the members' states differ.
   absl::Status Run() {
     Progress progress(session_.progress());
-    std::string noted;
-    for (;; std::this_thread::sleep_for(kUpgradePollPause)) {
+    std::string shown;
+    for (;; std::this_thread::sleep_for(Pause())) {
       const absl::StatusOr<std::string> missing = Poll();
       if (!missing.ok() || missing->empty()) return missing.status();
       if (Clock::now() >= deadline_) {
         return absl::DeadlineExceededError(absl::StrCat("gave up after ", arguments_.limit, ": ", *missing));
       }
       const std::string text = Printable(*missing);
-      progress.Text(caught_up_at_.has_value()
-                        ? absl::StrCat(text, ": agreed up to index ", integrity_.agreed_index(), " of ",
-                                       integrity_.applied_index())
-                        : text);
-      if (session_.progress() == nullptr && text != std::exchange(noted, text)) session_.Note(text);
+      if (session_.progress() == nullptr) {
+        if (text != std::exchange(shown, text)) session_.Note(text);
+        continue;
+      }
+      const std::string line = caught_up_at_.has_value()
+                                   ? absl::StrCat(text, ": agreed up to index ", integrity_.agreed_index(),
+                                                  " of ", integrity_.applied_index())
+                                   : text;
+      if (line != std::exchange(shown, line)) progress.Text(line);
     }
   }
 
@@ -63,6 +69,11 @@ class AgreementWait {
   const v1::GetIntegrityResponse& integrity() const { return integrity_; }
 
  private:
+  std::chrono::milliseconds Pause() const {
+    if (!caught_up_at_.has_value()) return kUpgradePollPause;
+    return entries_to_write_ > 0 ? std::chrono::milliseconds(0) : kAgreementPollPause;
+  }
+
   // Returns what is still missing, or an empty string at the end. An error ends the wait.
   absl::StatusOr<std::string> Poll() {
     if (client_ == nullptr) {
@@ -85,10 +96,8 @@ class AgreementWait {
     if (integrity_.applied_index() < *caught_up_at_ && !member_.votes()) {
       return absl::StrCat("waiting for ", name, " to catch up");
     }
-    if (Clock::now() >= next_comparison_) {
-      if (absl::Status written = ForceComparison(); !written.ok()) {
-        return StartOver("waiting for the cluster to accept writes", written);
-      }
+    if (absl::Status written = ApproachComparison(); !written.ok()) {
+      return StartOver("waiting for the cluster to accept writes", written);
     }
     return absl::StrCat("waiting for a majority to agree with the state of ", name);
   }
@@ -97,6 +106,7 @@ class AgreementWait {
   absl::StatusOr<std::string> Connect() {
     const std::string& name = arguments_.member;
     absl::StatusOr<ClusterView> cluster = ViewCluster(session_);
+    if (absl::IsFailedPrecondition(cluster.status())) return cluster.status();  // All endpoints are learners.
     if (!cluster.ok()) return absl::StrCat("waiting for the cluster to answer: ", cluster.status().message());
     cluster_ = *std::move(cluster);
     const absl::StatusOr<v1::ClusterMember> member = cluster_.Find(name);
@@ -129,6 +139,7 @@ class AgreementWait {
     client_.reset();
     leader_client_.reset();
     caught_up_at_.reset();
+    entries_to_write_ = 0;
     return absl::StrCat(missing, ": ", failure.message());
   }
 
@@ -199,16 +210,18 @@ class AgreementWait {
     return integrity->applied_index();
   }
 
-  // Fills the log up to the next comparison, which an idle cluster would never reach. Lease 0 cannot exist,
-  // so revoking it takes a log entry and changes no key, lease or revision.
-  absl::Status ForceComparison() {
+  // Writes one more entry towards the next comparison, which an idle cluster would never reach. Lease 0
+  // cannot exist, so revoking it takes a log entry and changes no key, lease or revision.
+  absl::Status ApproachComparison() {
+    if (entries_to_write_ == 0) {
+      if (Clock::now() < next_comparison_) return absl::OkStatus();
+      entries_to_write_ = kEntriesPerComparison - integrity_.applied_index() % kEntriesPerComparison;
+    }
     const absl::StatusOr<Client*> voter = Voter();
     if (!voter.ok()) return voter.status();
-    const uint64_t entries = kEntriesPerComparison - integrity_.applied_index() % kEntriesPerComparison;
-    for (uint64_t written = 0; written < entries && Clock::now() < deadline_; ++written) {
-      absl::Status revoked = (*voter)->LeaseRevoke(0).status();
-      if (!revoked.ok() && !absl::IsNotFound(revoked)) return revoked;
-    }
+    absl::Status revoked = (*voter)->LeaseRevoke(0).status();
+    if (!revoked.ok() && !absl::IsNotFound(revoked)) return revoked;
+    --entries_to_write_;
     next_comparison_ = Clock::now() + kComparisonPause;
     return absl::OkStatus();
   }
@@ -217,6 +230,7 @@ class AgreementWait {
   const UpgradeWaitArguments& arguments_;
   const Clock::time_point deadline_;
   Clock::time_point next_comparison_;
+  uint64_t entries_to_write_ = 0;
 
   ClusterView cluster_;
   v1::ClusterMember member_;

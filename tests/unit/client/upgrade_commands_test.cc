@@ -355,6 +355,24 @@ TEST_F(UpgradeWaitTest, FailsIfTheMemberIsQuarantined) {
   ExpectAdviceToGoBack("m2 is quarantined: it differs at index 192");
 }
 
+TEST_F(UpgradeWaitTest, SeesAQuarantineThatEndsBeforeTheNextComparison) {
+  second_.on_get_integrity = [this](const auto&, v1::GetIntegrityResponse* response) {
+    response->set_applied_index(applied_);
+    response->set_agreed_index(applied_ / 64 * 64);
+    response->set_quarantined(applied_ == kStart + 10);
+    return grpc::Status::OK;
+  };
+  ExpectAdviceToGoBack("m2 is quarantined");
+}
+
+TEST_F(UpgradeWaitTest, FailsAtOnceIfAllEndpointsAreLearners) {
+  member_.on_member_list = [](const auto&, auto*) {
+    return WireStatus(ClientError::kNotSupportedForLearner);
+  };
+  EXPECT_EQ(Run({"upgrade", "wait", "m1"}), kExitFailed);
+  EXPECT_THAT(err_, HasSubstr("send it to a voting member"));
+}
+
 TEST_F(UpgradeWaitTest, FailsIfTheMemberOutvotesAnother) {
   after_writes_.add_diverged(1);
   ExpectAdviceToGoBack("the state of m2 differs from the state of m1");
