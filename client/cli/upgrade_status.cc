@@ -25,6 +25,11 @@ std::string FormatTimeSpan(int64_t seconds) {
   return absl::StrCat(seconds, "s");
 }
 
+// Builds from before level 2 do not report how long they have run.
+bool ReportsRunningTime(const v1::MemberBuild& member) {
+  return member.connected() && member.newest_level() > 1;
+}
+
 std::string ConnectionOfBuild(const v1::GetUpgradeResponse& upgrade, const v1::MemberBuild& member) {
   if (member.connected()) return member.member_id() == upgrade.leader_id() ? "leader" : "connected";
   if (member.newest_level() != 0 && member.newest_level() < upgrade.level()) return "refused";
@@ -34,12 +39,11 @@ std::string ConnectionOfBuild(const v1::GetUpgradeResponse& upgrade, const v1::M
 void PrintBuilds(std::ostream& out, const v1::GetUpgradeResponse& upgrade) {
   Table table({"MEMBER", "BUILD", ">NEWEST LEVEL", ">RUNNING", "CONNECTION"});
   for (const v1::MemberBuild& member : upgrade.members()) {
-    // Builds from before level 2 do not report how long they have run.
-    const bool timed = member.running_s() > 0 || (member.connected() && member.newest_level() > 1);
     table.Add({member.name().empty() ? FormatId(member.member_id()) : Printable(member.name()),
                member.version().empty() ? "-" : Printable(member.version()),
                member.newest_level() == 0 ? "-" : absl::StrCat(member.newest_level()),
-               timed ? FormatTimeSpan(member.running_s()) : "-", ConnectionOfBuild(upgrade, member)});
+               ReportsRunningTime(member) ? FormatTimeSpan(member.running_s()) : "-",
+               ConnectionOfBuild(upgrade, member)});
   }
   table.Print(out);
 }
@@ -110,7 +114,7 @@ Json UpgradeToJson(const v1::GetUpgradeResponse& upgrade) {
                  {"leader", member.member_id() == upgrade.leader_id()}};
     if (!member.version().empty()) json["version"] = member.version();
     if (member.newest_level() != 0) json["newest_level"] = member.newest_level();
-    if (member.running_s() != 0) json["running_s"] = member.running_s();
+    if (ReportsRunningTime(member)) json["running_s"] = member.running_s();
     members.push_back(std::move(json));
   }
   Json obstacles = Json::array();

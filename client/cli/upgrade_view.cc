@@ -73,6 +73,19 @@ UpgradeView ViewWithoutLevels(const ClusterView& cluster, const std::map<uint64_
   return view;
 }
 
+// A member that knows no leader may be cut off from a cluster that works, so the other endpoints are asked.
+UpgradeView PreferViewWithLeader(const Session& session, v1::GetUpgradeResponse first) {
+  if (first.leader_id() == 0 && session.endpoints().size() > 1) {
+    ClusterView cluster;
+    for (const v1::MemberBuild& member : first.members())
+      cluster.members.emplace_back().set_id(member.member_id());
+    const std::set<std::string> endpoints(session.endpoints().begin(), session.endpoints().end());
+    if (std::optional<UpgradeView> best = FindUpgradeView(session, cluster, endpoints))
+      return *std::move(best);
+  }
+  return {.upgrade = std::move(first), .client = nullptr};
+}
+
 }  // namespace
 
 std::optional<UpgradeView> FindUpgradeView(const Session& session, const ClusterView& cluster,
@@ -91,7 +104,7 @@ std::optional<UpgradeView> FindUpgradeView(const Session& session, const Cluster
 
 absl::StatusOr<UpgradeView> ViewUpgrade(Session& session) {
   absl::StatusOr<v1::GetUpgradeResponse> upgrade = session.client().GetUpgrade();
-  if (upgrade.ok()) return UpgradeView{.upgrade = *std::move(upgrade), .client = nullptr};
+  if (upgrade.ok()) return PreferViewWithLeader(session, *std::move(upgrade));
   if (!absl::IsUnimplemented(upgrade.status())) return upgrade.status();
 
   const absl::StatusOr<ClusterView> cluster = ViewCluster(session);

@@ -112,10 +112,11 @@ class AgreementWait {
     const absl::StatusOr<v1::ClusterMember> member = cluster_.Find(name);
     if (!member.ok()) {
       // A member has no name before its first start.
-      const bool may_be_new = std::any_of(cluster_.members.begin(), cluster_.members.end(),
-                                          [](const v1::ClusterMember& each) { return each.name().empty(); });
-      if (!absl::IsNotFound(member.status()) || !may_be_new) return member.status();
-      return absl::StrCat("waiting for ", name, " to start");
+      const auto unnamed = std::find_if(cluster_.members.begin(), cluster_.members.end(),
+                                        [](const v1::ClusterMember& each) { return each.name().empty(); });
+      if (!absl::IsNotFound(member.status()) || unnamed == cluster_.members.end()) return member.status();
+      return absl::StrCat("waiting for ", name, " to start", unnamed->problem().empty() ? "" : ": ",
+                          unnamed->problem());
     }
     member_ = *member;
     // The refusal may date from the member's previous process, so it does not end the wait.

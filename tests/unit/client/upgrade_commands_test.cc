@@ -120,6 +120,23 @@ TEST_F(UpgradeTest, StatusFindsAnUpgradedMemberThatIsNotAnEndpoint) {
   EXPECT_EQ(RunJson({"upgrade"})["state"], "manual");
 }
 
+TEST_F(UpgradeTest, StatusPrefersAnEndpointThatKnowsALeader) {
+  GiveNewBuild(second_, 2);
+  member_.on_get_upgrade = [this](const auto&, Upgrade* response) {
+    *response = upgrade_;
+    response->set_state(Upgrade::BLOCKED);
+    response->set_member_id(1);
+    response->set_leader_id(0);
+    return grpc::Status::OK;
+  };
+  const std::string both = member_.address() + "," + second_.address();
+  ASSERT_EQ(RunExactly({"cairn", "--endpoints", both.c_str(), "--timeout", "20s", "upgrade"}), kExitOk)
+      << err_;
+  EXPECT_THAT(out_, HasSubstr("only on your command"));
+  ASSERT_EQ(Run({"upgrade"}), kExitOk) << err_;
+  EXPECT_THAT(err_, HasSubstr("no leader is known"));
+}
+
 TEST_F(UpgradeTest, StatusIgnoresAMemberOfAnotherCluster) {
   GiveNewBuild(second_, 77);
   EXPECT_EQ(RunJson({"upgrade"})["state"], "finished");
