@@ -3,6 +3,9 @@
 A block ```sh runs anywhere, ```sh m2 on the machine m2; a block ```text behind it is what its output must contain, line by line,
 with … for anything. What the page cannot do itself (a machine that dies) stands in comments: <!-- test: kill m2 -->. So the commands
 run in the state that they are for. Without root m1 has no small disk of its own, and the commands of a full one run with room.
+
+The released build founds the cluster, so that the page's upgrade has a level to raise. Without the released programs,
+this build plays both parts.
 """
 
 import contextlib
@@ -19,6 +22,7 @@ from harness import wait_until
 from harness.api import SOURCE_ROOT
 from harness.cluster import free_port
 from harness.pages import contains, read_steps
+from released.programs import released_programs
 
 DOCUMENT = SOURCE_ROOT / "docs" / "operations.md"
 MACHINES = [f"m{number}" for number in range(1, 8)]
@@ -44,7 +48,7 @@ start() {
   # The member is to die with the tests, its parent once this script is gone: not with the script.
   (
     while kill -0 $$ 2>/dev/null; do sleep 0.01; done
-    exec setsid setpriv --pdeathsig KILL "$CAIRND" --config-file="$CONFIG"
+    exec setsid setpriv --pdeathsig KILL "$BIN/cairnd" --config-file="$CONFIG"
   ) </dev/null >>"$MACHINE_DIR/log" 2>&1 &
   echo $! > "$pid_file"
 }
@@ -78,6 +82,8 @@ class Machines:
         (self.directory / "backup").mkdir()
         for name in MACHINES:
             (self.directory / name).mkdir()
+            (self.directory / f"bin-{name}").mkdir()
+            (self.directory / f"bin-{name}" / "cairnd").symlink_to(programs / "cairnd")
         self.small_disk = self.directory / "m1"
         mounted = subprocess.run(["mount", "-t", "tmpfs", "-o", SMALL_DISK, "cairn-test", str(self.small_disk)], check=False,
                                  capture_output=True)
@@ -86,7 +92,7 @@ class Machines:
             self.write_configuration(name)
         self.environment = {
             "PATH": f"{programs}:{os.environ['PATH']}", "HOME": str(self.directory), "LANG": "C.UTF-8",
-            "CAIRND": str(pathlib.Path(server).resolve()), "BACKUP": str(self.directory / "backup"),
+            "NEW": str(programs), "OLD": str(released_programs() or programs), "BACKUP": str(self.directory / "backup"),
             "CAIRN_ENDPOINTS": ",".join(self.client.values()),
             **{f"{name.upper()}_PEER": url for name, url in self.peer.items()},
             **{f"{name.upper()}_DATA": str(self.directory / name / "data") for name in MACHINES},
@@ -108,7 +114,8 @@ class Machines:
         environment = dict(self.environment)
         if machine is not None:
             folder = self.directory / machine
-            environment.update(MACHINE_DIR=str(folder), CONFIG=str(folder / "cairnd.yaml"), DATA=str(folder / "data"))
+            environment.update(MACHINE_DIR=str(folder), CONFIG=str(folder / "cairnd.yaml"), DATA=str(folder / "data"),
+                               BIN=str(self.directory / f"bin-{machine}"))
         # The output through a file: a member that a block starts would keep a pipe open.
         with open(self.directory / "output", "w+", encoding="utf-8") as output:
             ended = subprocess.run(["timeout", str(BLOCK_SECONDS), "bash", "-euo", "pipefail", "-c", script],
@@ -135,6 +142,13 @@ class Machines:
         """The machine with its disk."""
         self.kill(machine)
         shutil.rmtree(self.directory / machine / "data", ignore_errors=True)
+
+    def install(self, machine, build):
+        """Starts or restarts the member with the build in $OLD or $NEW."""
+        script = (f"install ${build}/cairnd $BIN/cairnd; systemctl restart cairnd\n"
+                  f"cairn --timeout 30s --endpoints ${machine.upper()}_CLIENT health")
+        code, output = self.run(script, machine)
+        assert code == 0, output
 
     def fill(self, what):
         """The store up to its quota, or the disk of m1 with something else; until the cluster says so."""
@@ -201,7 +215,7 @@ def follow(machines, step):
         action, _, names = step.text.partition(" ")
         for name in names.split():
             {"kill": machines.kill, "lose": machines.lose, "fill": machines.fill, "free": machines.free,
-             "await": machines.wait_for}[action](name)
+             "await": machines.wait_for, "downgrade": lambda machine: machines.install(machine, "OLD")}[action](name)
         return
     code, output = machines.run(step.text, step.machine)
     where = f"docs/operations.md:{step.line} ({step.section})\n$ {step.text}\n{output}"
@@ -216,10 +230,14 @@ def follow(machines, step):
 def test_every_command_of_the_page_does_what_it_says(machines):
     steps = read_steps(DOCUMENT.read_text(), MACHINES)
     assert len(steps) > 20 and len({step.section for step in steps}) > 5
-    code, output = machines.run("systemctl start cairnd && cairn --timeout 30s --endpoints $M1_CLIENT put greeting hello", "m1")
+    machines.install("m1", "OLD")
+    machines.install("m1", "NEW")
+    code, output = machines.run("cairn --timeout 30s --endpoints $M1_CLIENT put greeting hello", "m1")
     assert code == 0, output
     for step in steps:
         follow(machines, step)
+    # The page's upgrade saves this backup only if the level really rises.
+    assert (machines.directory / "backup" / "before-upgrade.db").exists() == (released_programs() is not None)
 
 
 @pytest.mark.parametrize("command", ["cairn snapshot restore", "cairn recover --from"])
