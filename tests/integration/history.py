@@ -174,6 +174,15 @@ class History:
 
     # --- The verdict ---
 
+    def allow_revisions_without_keys(self):
+        """Call before check() if the run also changed the registry or configurations, which use up revisions.
+
+        A lost event is still found, by the versions of its key and by the write that caused it.
+        """
+        with self._lock:
+            for revision in range(2, self._seen + 1):
+                self._log.setdefault(revision, [])
+
     def check(self):
         """The first broken rule, or None."""
         if self._violation:
