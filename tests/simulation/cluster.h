@@ -81,6 +81,7 @@ class Cluster {
   // What is known by now, but for the counts. Looks at no member: one may be in the middle of its turn.
   RunReport SoFar() const;
   const RunOptions& options() const { return options_; }
+  Invariants& invariants() { return invariants_; }
   // The one that there is; null: none.
   static const Cluster* current();
 

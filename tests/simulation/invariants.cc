@@ -94,6 +94,7 @@ void Invariants::OnAppend(const Member& member, const storage::LogWrite& write) 
   if (write.entries.empty()) return;
   while (!changes.empty() && changes.back().index >= write.entries.front().index) changes.pop_back();
   for (const raft::Entry& entry : write.entries) {
+    if (keeps_entries_) kept_entries_[{entry.index, entry.term}] = entry;
     if (entry.type != raft::EntryType::kConfChange) continue;
     if (server::RaiseIn(entry) > member.newest_level()) {
       violate_(absl::StrCat("member ", member.id().value(),
@@ -112,6 +113,16 @@ void Invariants::OnAppend(const Member& member, const storage::LogWrite& write) 
                           " goes by another configuration than that at index ", changes.back().index.value(),
                           ", the newest in its log"));
   }
+}
+
+std::vector<raft::Entry> Invariants::CommittedLog() const {
+  std::vector<raft::Entry> log;
+  for (raft::LogIndex index(1); index.value() < committed_terms_.size(); ++index) {
+    const auto kept = kept_entries_.find({index, committed_terms_[index.value()]});
+    if (kept == kept_entries_.end()) break;
+    log.push_back(kept->second);
+  }
+  return log;
 }
 
 void Invariants::Check(Member& member) {

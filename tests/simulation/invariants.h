@@ -45,6 +45,11 @@ class Invariants {
   // How often NOSPACE was raised, as the state says.
   uint64_t alarms_raised() const { return alarms_raised_.size(); }
 
+  // Keeps every entry that is appended from now on, for CommittedLog().
+  void KeepEntries() { keeps_entries_ = true; }
+  // The committed entries from the first on. The log ends before an entry that no check has seen applied.
+  std::vector<raft::Entry> CommittedLog() const;
+
  private:
   struct ConfChange {
     raft::LogIndex index;
@@ -84,6 +89,9 @@ class Invariants {
   std::map<raft::LogIndex, const raft::Configuration*> configurations_;  // of the known ones
   std::map<raft::NodeId, uint64_t> directories_;                         // that members were recorded with
   std::set<raft::LogIndex> alarms_raised_;                               // where
+
+  bool keeps_entries_ = false;
+  std::map<std::pair<raft::LogIndex, raft::Term>, raft::Entry> kept_entries_;
 };
 
 // Could a quorum of `a` and one of `b` have no member in common?
