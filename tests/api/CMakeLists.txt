@@ -1,4 +1,4 @@
-# The published API only grows: breaking.py and its own tests.
+# The published API only grows. Its list of messages is in tests/released.
 add_test(NAME api_published
   COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_published_api.py)
 set_tests_properties(api_published PROPERTIES LABELS unit TIMEOUT 60

@@ -1,29 +1,29 @@
 """proto/cairn/v1 is a published API: it only grows, says what everything means, and serves every language.
 
-Then: that breaking.py finds each kind of break, and nothing else.
+The second half checks that the list of messages (tests/released/messages.py) shows each kind of break, and nothing else.
 """
 
-import os
+import pathlib
+import sys
 
 import pytest
-from breaking import LANGUAGE_OPTIONS, additions, breaks, compile_protos, read_published
 from google.protobuf.descriptor_pb2 import FieldDescriptorProto, FileDescriptorSet
 
-PROTOC = os.environ.get("CAIRN_PROTOC", "protoc")
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "released"))
+
+import recorded
+from messages import LANGUAGE_OPTIONS, PUBLIC, compile_protos, describe
 
 
 @pytest.fixture(scope="module")
 def now():
-    return compile_protos(protoc=PROTOC)
+    return compile_protos(["proto/cairn/v1"])
 
 
-def test_nothing_that_was_published_is_broken(now):
-    published = read_published()
-    assert len(published.file) > 0
-    assert breaks(published, now) == []
-    new = additions(published, now)
-    if new:
-        print("not published yet (tests/api/breaking.py --accept):", *new, sep="\n  ")
+def test_nothing_published_is_broken_and_all_additions_are_recorded():
+    assert recorded.lines("messages")
+    problems = recorded.problems("messages", describe(compile_protos(PUBLIC)))
+    assert not problems, "\n".join(problems)
 
 
 def test_every_language_is_told_where_its_code_belongs(now):
@@ -71,7 +71,7 @@ def _paths_of(file):
             yield (6, i, 2, j), f"{service.name}.{method.name}"
 
 
-# --- breaking.py ---
+# --- The list of messages ---
 
 
 def example():
@@ -83,6 +83,8 @@ def example():
     message.field.add(name="id", number=1, type=FieldDescriptorProto.TYPE_STRING, label=1, json_name="id")
     message.field.add(name="size", number=2, type=FieldDescriptorProto.TYPE_UINT32, label=1, json_name="size")
     message.field.add(name="kind", number=3, type=FieldDescriptorProto.TYPE_ENUM, type_name=".a.Kind", label=1)
+    message.oneof_decl.add(name="choice")
+    message.field.add(name="chosen", number=6, type=FieldDescriptorProto.TYPE_BOOL, label=1, oneof_index=0)
     message.reserved_range.add(start=7, end=9)
     message.reserved_name.append("colour")
     message.nested_type.add(name="Part").field.add(
@@ -108,84 +110,91 @@ def _set(target, **values):
 
 
 BREAKS = {
-    "a file is removed": (lambda f: f.ClearField("file"), "a.proto: the file was removed"),
-    "the package changes": (lambda f: _set(f.file[0], package="b"), "package a has become b"),
+    "a file is removed": (lambda f: f.ClearField("file"), "file a.proto"),
+    "the package changes": (lambda f: _set(f.file[0], package="b"), "file a.proto package a"),
     "a language's package changes": (
         lambda f: _set(f.file[0].options, go_package="b.test/b"),
-        "option go_package was 'a.test/a'",
+        "go_package = a.test/a",
     ),
-    "a message is removed": (lambda f: f.file[0].ClearField("message_type"), "a.Thing: the message was removed"),
-    "an inner message is removed": (lambda f: _thing(f).ClearField("nested_type"), "a.Thing.Part: the message was"),
-    "a field is removed": (lambda f: _thing(f).field.pop(1), "a.Thing.size: the field was removed"),
+    "a message is removed": (lambda f: f.file[0].ClearField("message_type"), "message a.Thing"),
+    "an inner message is removed": (lambda f: _thing(f).ClearField("nested_type"), "message a.Thing.Part"),
+    "a field is removed": (lambda f: _thing(f).field.pop(1), "field a.Thing.size"),
     "a field of an inner message is removed": (
         lambda f: _thing(f).nested_type[0].ClearField("field"),
-        "a.Thing.Part.text: the field was removed",
+        "field a.Thing.Part.text",
     ),
-    "a field is renumbered": (lambda f: _set(_thing(f).field[1], number=4), "number 2 has become 4"),
+    "a field is renumbered": (lambda f: _set(_thing(f).field[1], number=4), "field a.Thing.size = 2"),
     "a field is renamed": (
         lambda f: _set(_thing(f).field[1], name="bytes"),
-        "number 2 was that of size and is that of bytes",
+        "field a.Thing.size",
     ),
     "a field is retyped": (
         lambda f: _set(_thing(f).field[1], type=FieldDescriptorProto.TYPE_UINT64),
-        "type uint32 has become uint64",
+        "a.Thing.size = 2 uint32",
     ),
-    "a field is of another enum": (lambda f: _set(_thing(f).field[2], type_name=".a.Other"), "type .a.Kind has become"),
-    "a field is repeated": (lambda f: _set(_thing(f).field[0], label=3), "optional has become repeated"),
-    "a field's presence changes": (lambda f: _set(_thing(f).field[0], proto3_optional=True), "being optional"),
-    "a field goes into a oneof": (lambda f: _set(_thing(f).field[0], oneof_index=0), "part of a oneof"),
-    "a field has another name in JSON": (lambda f: _set(_thing(f).field[0], json_name="ID"), "its name in JSON was id"),
+    "a field is of another enum": (lambda f: _set(_thing(f).field[2], type_name=".a.Other"), "a.Thing.kind = 3 .a.Kind"),
+    "a field is repeated": (lambda f: _set(_thing(f).field[0], label=3), "a.Thing.id = 1 string"),
+    "a field's presence changes": (lambda f: _set(_thing(f).field[0], proto3_optional=True), "a.Thing.id = 1 string"),
+    "a field goes into a oneof": (lambda f: _set(_thing(f).field[0], oneof_index=0), "a.Thing.id has joined a oneof"),
+    "a field leaves a oneof": (lambda f: _thing(f).field[3].ClearField("oneof_index"), "oneof a.Thing.chosen"),
+    "the syntax changes": (lambda f: _set(f.file[0], syntax="proto2"), "syntax proto3"),
+    "a call takes a stream": (lambda f: _set(f.file[0].service[0].method[0], client_streaming=True), "a.Things.Get"),
+    "a field has another name in JSON": (lambda f: _set(_thing(f).field[0], json_name="ID"), "json id"),
     "the number of a removed field is used again": (
         lambda f: _set(_thing(f).field[1], name="length", type=FieldDescriptorProto.TYPE_STRING),
-        "number 2 was that of size and is that of length",
+        "field a.Thing.size = 2",
     ),
     "a reserved number is used": (
         lambda f: _thing(f).field.add(name="new", number=8, type=9, label=1),
-        "number 8 was reserved and is that of new",
+        "reserved a.Thing 8",
     ),
     "a reserved name is used": (
         lambda f: _thing(f).field.add(name="colour", number=4, type=9, label=1),
-        "the name colour was reserved",
+        "reserved a.Thing colour",
     ),
-    "a reservation ends": (lambda f: _thing(f).ClearField("reserved_range"), "what was reserved has to stay so"),
+    "a reservation ends": (lambda f: _thing(f).ClearField("reserved_range"), "reserved a.Thing 7"),
     "a reservation of an enum ends": (
         lambda f: f.file[0].enum_type[0].ClearField("reserved_range"),
-        "what was reserved has to stay so",
+        "reserved a.Kind 5",
     ),
-    "an enum is removed": (lambda f: f.file[0].ClearField("enum_type"), "a.Kind: the enum was removed"),
-    "a value is removed": (lambda f: f.file[0].enum_type[0].value.pop(1), "a.Kind.GOOD: the value was removed"),
-    "a value is renumbered": (lambda f: _set(f.file[0].enum_type[0].value[1], number=2), "number 1 has become 2"),
+    "an enum is removed": (lambda f: f.file[0].ClearField("enum_type"), "enum a.Kind"),
+    "a value is removed": (lambda f: f.file[0].enum_type[0].value.pop(1), "value a.Kind.GOOD"),
+    "a value is renumbered": (lambda f: _set(f.file[0].enum_type[0].value[1], number=2), "value a.Kind.GOOD = 1"),
     "a value is renamed": (
         lambda f: _set(f.file[0].enum_type[0].value[1], name="FINE"),
-        "number 1 was that of GOOD and is that of FINE",
+        "value a.Kind.GOOD",
     ),
     "a reserved value is used": (
         lambda f: f.file[0].enum_type[0].value.add(name="NEW", number=5),
-        "number 5 was reserved and is that of NEW",
+        "reserved a.Kind 5",
     ),
-    "a service is removed": (lambda f: f.file[0].ClearField("service"), "a.Things: the service was removed"),
-    "a call is removed": (lambda f: f.file[0].service[0].method.pop(0), "a.Things.Get: the call was removed"),
+    "a service is removed": (lambda f: f.file[0].ClearField("service"), "service a.Things"),
+    "a call is removed": (lambda f: f.file[0].service[0].method.pop(0), "call a.Things.Get"),
     "a call takes another message": (
         lambda f: _set(f.file[0].service[0].method[0], input_type=".a.Thing.Part"),
-        "its input type .a.Thing has become .a.Thing.Part",
+        "call a.Things.Get(.a.Thing)",
     ),
     "a call answers another message": (
         lambda f: _set(f.file[0].service[0].method[0], output_type=".a.Thing.Part"),
-        "its output type .a.Thing has become .a.Thing.Part",
+        "Get(.a.Thing) returns .a.Thing",
     ),
     "a call becomes a stream": (
         lambda f: _set(f.file[0].service[0].method[0], server_streaming=True),
-        "server streaming has changed",
+        "call a.Things.Get",
     ),
     "a stream ends": (
         lambda f: _set(f.file[0].service[0].method[1], server_streaming=False),
-        "server streaming has changed",
+        "call a.Things.List",
     ),
     "a message becomes an enum": (
         lambda f: (f.file[0].ClearField("message_type"), f.file[0].enum_type.add(name="Thing")),
-        "a.Thing: the message has become a enum",
+        "message a.Thing",
     ),
 }
+
+
+def breaks(published, now):
+    return recorded.breaks("messages", describe(published), describe(now))
 
 
 @pytest.mark.parametrize("name", BREAKS)
@@ -199,7 +208,7 @@ def test_finds_it_when(name):
 
 def test_what_is_added_breaks_nothing():
     published, grown = example(), example()
-    assert breaks(published, grown) == [] and additions(published, grown) == []
+    assert breaks(published, grown) == []
     grown.file.add(name="b.proto", package="b").message_type.add(name="New")
     _thing(grown).field.add(name="weight", number=4, type=FieldDescriptorProto.TYPE_DOUBLE, label=1)
     _thing(grown).reserved_range.add(start=20, end=21)
@@ -208,4 +217,5 @@ def test_what_is_added_breaks_nothing():
     grown.file[0].options.java_package = "test.a"
     _thing(grown).field[1].options.deprecated = True
     assert breaks(published, grown) == []
-    assert additions(published, grown) == ["a.Kind.BAD", "a.Thing.weight", "a.Things.Put", "b.New", "b.proto"]
+    added = {line.split()[1].partition("(")[0] for line in describe(grown) - describe(published)}
+    assert added == {"a.Kind.BAD", "a.Thing", "a.Thing.weight", "a.Things.Put", "a.proto", "b.New", "b.proto"}

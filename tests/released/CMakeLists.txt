@@ -1,0 +1,42 @@
+# Tests that hold this build to earlier releases (README.md).
+
+# released_test(NAME LABELS label... COMMAND script argument...): exit code 77 means that the test was skipped.
+function(released_test name)
+  cmake_parse_arguments(ARG "" "" "LABELS;COMMAND" ${ARGN})
+  add_test(NAME ${name} COMMAND /usr/bin/python3 -B ${ARG_COMMAND} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT 900 SKIP_RETURN_CODE 77
+    ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+endfunction()
+set(pytest -m pytest -q -rs -p no:cacheprovider)
+
+released_test(released_checksums LABELS released tree COMMAND checksums.py)
+released_test(released_data LABELS released COMMAND open_data.py)
+# The stored members have fixed ports. The script uses its own network namespace where the system allows it.
+set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports)
+released_test(released_interface LABELS released COMMAND interface.py)
+released_test(released_command_line LABELS released COMMAND ${pytest} test_command_line.py)
+set_tests_properties(released_command_line PROPERTIES SKIP_REGULAR_EXPRESSION "`./test --all` builds them")
+released_test(released_example LABELS released COMMAND ${pytest} test_example.py)
+released_test(released_tools LABELS released unit COMMAND ${pytest} test_tools.py)
+
+file(GLOB examples */example.cc)
+foreach(example ${examples})
+  cmake_path(GET example PARENT_PATH folder)
+  cmake_path(GET folder FILENAME commit)
+  # Like a user's program, the example has no precompiled header that could hide a missing include.
+  add_executable(example_${commit} ${example})
+  target_link_libraries(example_${commit} PRIVATE cairn_client cairn_test_flags)
+  set_target_properties(example_${commit} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+endforeach()
+
+cairn_library(cairn_released_logs COLD SOURCES logs.cc LINK cairn_memory_engines)
+cairn_program(replay SOURCES replay.cc LINK cairn_released_logs)
+cairn_program(random_log SOURCES random_log.cc LINK cairn_released_logs cairn_simulation)
+set_target_properties(random_log PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+
+released_test(levels_replay LABELS levels released COMMAND replay_logs.py stored)
+released_test(levels_random LABELS levels COMMAND replay_logs.py random --seed 101 --seeds 100)
+released_test(levels_random_500 LABELS levels long COMMAND replay_logs.py random --seed 201 --seeds 500)
+released_test(levels_fields LABELS levels unit COMMAND level_fields.py)
+cairn_test(levels_hashes SOURCES hashes_test.cc LINK cairn_config cairn_health cairn_transport cairn_consul_rules
+  LABELS levels unit)

@@ -1,0 +1,140 @@
+#!/usr/bin/python3
+"""Opens the data that each release stored with this build, and compares all answers with the release's.
+
+usage: open_data.py [CASE...]
+
+The cases are the archives in a release's data/, without their suffix. The default is all of them.
+"""
+
+import json
+import pathlib
+import signal
+import sys
+import tempfile
+
+import archives
+import members
+import programs
+from members import Agent, Failure, Member, ask, cli, differences, request
+
+CASES = ("three-stopped", "three-killed", "one-stopped", "one-killed", "backup", "agent")
+
+
+class Case:
+    """One archive of one release."""
+
+    def __init__(self, release, expected, name, folder):
+        self.release, self.expected, self.name, self.folder = release, expected, name, folder
+        self.cairnd, self.cairn = members.program("cairnd"), members.program("cairn")
+        self.running = []
+        self.problems = []
+        self.compared = 0
+
+    def run(self):
+        try:
+            {"backup": self.open_backup, "agent": self.open_agent}.get(self.name, self.open_cluster)()
+            for process in reversed(self.running):
+                if (code := process.stop()) != 0:
+                    self.problems.append(f"{process.name} exited with {code} on SIGTERM: {process.last_log_line()}")
+        except Failure as failure:
+            self.problems.append(str(failure))
+        finally:
+            for process in self.running:
+                process.stop(signal.SIGKILL)
+
+    def open_cluster(self):
+        size, _, ending = self.name.partition("-")
+        cluster, killed = self.expected["clusters"][size], ending == "killed"
+        archives.unpack(self.release / "data" / f"{self.name}.tar.xz", self.folder)
+        for name in cluster["members"]:
+            code, output = cli(self.cairn, None, ["verify", str(self.folder / name)])
+            if code != 0:
+                self.problems.append(f"cairn verify {name} exited with {code}: {output.decode(errors='replace')}")
+        self.start({name: self.expected["peers"][name] for name in cluster["members"]})
+        # The writes during the kill change the answers that are marked "stopped".
+        questions = [question for question in cluster["questions"] if not (killed and question.get("stopped"))]
+        self.compare(questions, self.running[0])
+        for member in self.running[1:]:
+            self.compare([question for question in questions if "http" in question], member)
+        if killed:
+            self.compare_last_writes(cluster["late"])
+        self.write(self.running[-1])
+
+    def open_backup(self):
+        port = self.expected["peers"]["s1"]
+        members.restore_backup(self.cairn, self.release, self.folder, port)
+        self.start({"r1": port})
+        questions = self.expected["clusters"]["three"]["questions"]
+        self.compare([question for question in questions if question["restored"]], self.running[0])
+        self.write(self.running[0])
+
+    def open_agent(self):
+        """The agent reaches no member, so it must answer from its files."""
+        archives.unpack(self.release / "data" / "agent.tar.xz", self.folder)
+        agent = Agent(self.cairn, self.folder / "agent", f"127.0.0.1:{members.free_port()}")
+        (agent.snapshots / "shop.config").rename(agent.config_snapshot)
+        self.running.append(agent)
+        agent.start()
+        self.note("agent", differences(self.expected["agent"], agent.answers()))
+
+    def start(self, peer_ports):
+        self.running = [Member(self.cairnd, self.folder, name, port) for name, port in peer_ports.items()]
+        members.start_members(self.running)
+
+    def note(self, what, sentences):
+        """Counts one comparison, and keeps its first difference."""
+        self.compared += 1
+        if first := next(iter(sentences), None):
+            self.problems.append(f"{what}: {first}")
+
+    def compare(self, questions, member):
+        for question in questions:
+            what = question.get("http") or "cairn " + " ".join(question["cli"])
+            self.note(f"{member.name} {what}", differences(question["answer"], ask(question, member, self.cairn)))
+
+    def compare_last_writes(self, late):
+        """Every write that was acknowledged before the kill must be there. Every other one must have been sent."""
+        _, _, body = request(self.running[0].endpoint, "GET", "/kv/late/?prefix&limit=10000")
+        found = {int(item["key"].removeprefix("late/")): item["value"] for item in json.loads(body)["kvs"]}
+        _, _, body = request(self.running[0].endpoint, "GET", "/v1/registry/discover?service=late")
+        found.update({int(item["id"]): f"late {int(item['id'])}" for item in json.loads(body).get("instances", [])})
+        self.note("acknowledged writes", [f"{i:06} is lost" for i in late["taken"] if found.get(i) != f"late {i}"])
+        self.note("other writes", [f"{i:06} was never sent" for i in found.keys() - set(late["sent"])])
+
+    def write(self, member):
+        code, _ = cli(self.cairn, member.endpoint, ["put", "new", "written by this build"])
+        status, _, body = request(member.endpoint, "GET", "/kv/new")
+        if code != 0 or status != 200 or b"written by this build" not in body:
+            self.problems.append(f"{member.name}: a new write cannot be read (cairn put: {code}, GET /kv: {status})")
+
+
+def main(names):
+    if set(names) - set(CASES):
+        sys.exit(f"{__doc__}\nCases: {' '.join(CASES)}")
+    members.enter_own_network()
+    answers = {
+        commit: json.loads((programs.HERE / commit / "expected.json").read_text()) for commit in programs.releases()
+    }
+    checked_ports = {expected["checked"] for expected in answers.values()}
+    peer_ports = {port for expected in answers.values() for port in expected["peers"].values()}
+    holders = {port: members.reserve_port(port) for port in checked_ports | peer_ports}
+    for port in checked_ports:
+        members.accept_connections(holders[port])
+
+    failed = False
+    for commit, expected in answers.items():
+        for name in names or CASES:
+            with tempfile.TemporaryDirectory(prefix="cairn-released-") as folder:
+                case = Case(programs.HERE / commit, expected, name, pathlib.Path(folder).resolve())
+                case.run()
+            for problem in case.problems:
+                print(f"{commit}/{name}: {problem}")
+            print(f"{commit}/{name}: {case.compared} answers compared, {len(case.problems)} problems", flush=True)
+            failed |= bool(case.problems)
+    if failed:
+        print("Restore the released behaviour. If a released answer was wrong, see tests/released/corrections.md.")
+    return int(failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

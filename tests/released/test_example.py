@@ -1,0 +1,25 @@
+"""The C++ example of each release compiles against this library, and runs against members of this build."""
+
+import subprocess
+
+import members
+import programs
+import pytest
+from harness import Cluster, find_build_directory
+
+
+@pytest.fixture(scope="module")
+def endpoints():
+    """The endpoints of a cluster that has the example's service and configuration."""
+    with Cluster(members.program("cairnd")) as cluster:
+        for command in ("service register compute 127.0.0.1:8080 --ttl 1h", "config set acme/prod/shop port 9090"):
+            assert members.cli(members.program("cairn"), ",".join(cluster.endpoints), command.split())[0] == 0, command
+        yield cluster.endpoints
+
+
+@pytest.mark.parametrize("commit", sorted(path.parent.name for path in programs.HERE.glob("*/example.cc")))
+def test_the_example_finds_its_service_and_its_configuration(endpoints, commit, tmp_path):
+    example = (find_build_directory() / "tests" / f"example_{commit}").resolve()
+    done = subprocess.run([example, *endpoints], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.splitlines() == ["asked 127.0.0.1:8080", "port 9090"]
