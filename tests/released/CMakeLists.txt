@@ -15,7 +15,8 @@ released_test(released_data LABELS released COMMAND open_data.py)
 set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports)
 released_test(released_interface LABELS released COMMAND interface.py)
 released_test(released_command_line LABELS released COMMAND ${pytest} test_command_line.py)
-set_tests_properties(released_command_line PROPERTIES SKIP_REGULAR_EXPRESSION "`./test --all` builds them")
+# This matches pytest's summary only if every case was skipped.
+set_tests_properties(released_command_line PROPERTIES SKIP_REGULAR_EXPRESSION "\n[0-9]+ skipped in ")
 released_test(released_example LABELS released COMMAND ${pytest} test_example.py)
 released_test(released_tools LABELS released unit COMMAND ${pytest} test_tools.py)
 
