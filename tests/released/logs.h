@@ -26,7 +26,7 @@ class Replayer {
   // Applies the next entry. Returns the lower half of the state hash, which is what the files keep.
   uint32_t Apply(const raft::Entry& entry);
 
-  const storage::Store& store() const { return *store_; }
+  storage::Store& store() { return *store_; }
   const storage::StateEngine& engine() const { return engine_; }
 
  private:

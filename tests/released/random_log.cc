@@ -20,13 +20,16 @@
 #include "common/check.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_state_engine.h"
+#include "storage/tables/registry/instance_record.h"
 #include "tests/released/logs.h"
 #include "tests/simulation/cluster.h"
 
 namespace cairn::released {
 namespace {
 
-constexpr int kExtraCommands = 150;
+constexpr int kKeyCommands = 150;
+constexpr int kExtraCommands = kKeyCommands + 40;
+constexpr int kInstances = 5;
 constexpr char kStateDirectory[] = "state.1";
 
 std::vector<raft::Entry> SimulatedLog(uint64_t seed, [[maybe_unused]] uint32_t level, uint32_t seconds) {
@@ -41,21 +44,25 @@ std::vector<raft::Entry> SimulatedLog(uint64_t seed, [[maybe_unused]] uint32_t l
   return cluster.invariants().CommittedLog();
 }
 
-// The simulator's clients use neither etcd's v2 API nor most of Consul's verbs. This class draws such
-// commands. It uses few keys, so that the commands meet each other.
+// Draws the commands that the simulator's clients do not send: etcd's v2 API, most of Consul's verbs, and
+// expiries after hours. It uses few names, so that the commands affect each other.
 class ExtraCommands {
  public:
-  ExtraCommands(uint64_t seed, const storage::Store& store) : dice_(seed), store_(store) {}
+  ExtraCommands(uint64_t seed, storage::Store& store) : dice_(seed), store_(store) {}
 
   internal::Command Next() {
+    const int number = drawn_++;
     internal::Command command;
-    if (dice_.Chance(0.08)) {
-      DrawExpiry(*command.mutable_lease_expire());
-    } else if (dice_.Chance(0.6)) {
-      DrawV2(*command.mutable_v2());
+    if (number < kKeyCommands) {
+      DrawKeyCommand(command);
+    } else if (number == kKeyCommands) {
+      DrawHealthPlan(*command.mutable_registry()->mutable_health_plan());
+    } else if (number <= kKeyCommands + kInstances) {
+      DrawRegistration(number - kKeyCommands - 1, *command.mutable_registry()->mutable_register_());
+    } else if (dice_.Chance(0.1)) {
+      DrawRegistration(Below(kInstances), *command.mutable_registry()->mutable_register_());
     } else {
-      internal::ConsulTxn& txn = *command.mutable_consul()->mutable_txn();
-      for (uint64_t count = 1 + Below(2); count > 0; --count) DrawConsul(*txn.add_ops());
+      DrawExpiry(/*share=*/0.7, *command.mutable_lease_expire());  // A long outage of the service.
     }
     return command;
   }
@@ -71,10 +78,54 @@ class ExtraCommands {
     return path;
   }
 
-  void DrawExpiry(internal::LeaseExpire& expiry) {
+  std::string Session() const {
+    return absl::StrCat("00000000-0000-0000-0000-", 100'000'000'000 + sessions_);
+  }
+
+  void DrawKeyCommand(internal::Command& command) {
+    if (dice_.Chance(0.08)) {
+      DrawExpiry(/*share=*/0.3, *command.mutable_lease_expire());
+    } else if (dice_.Chance(0.08)) {
+      DrawSessionChange(*command.mutable_consul());
+    } else if (dice_.Chance(0.55)) {
+      DrawV2(*command.mutable_v2());
+    } else {
+      internal::ConsulTxn& txn = *command.mutable_consul()->mutable_txn();
+      for (uint64_t count = 1 + Below(2); count > 0; --count) DrawConsul(*txn.add_ops());
+    }
+  }
+
+  void DrawExpiry(double share, internal::LeaseExpire& expiry) {
     expiry.set_term(store_.applied_term().value());
-    const std::vector<storage::LeaseInfo> leases = store_.AllLeases();
-    if (!leases.empty()) expiry.add_ids(leases[Below(leases.size())].id.value());
+    for (const storage::LeaseInfo& lease : store_.AllLeases()) {
+      if (dice_.Chance(share)) expiry.add_ids(lease.id.value());
+    }
+  }
+
+  void DrawHealthPlan(internal::HealthPlan& plan) {
+    const auto stored = store_.FindSystem(std::string(1, storage::kHealthPlanTable));
+    if (stored.ok() && stored->has_value()) CAIRN_CHECK(plan.ParseFromString(*(*stored)->bytes));
+    plan.set_epoch(plan.epoch() + 1);
+    plan.set_floor_percent(30 * Below(4));
+  }
+
+  void DrawRegistration(uint64_t instance, internal::InstanceRegistration& registration) {
+    registration.mutable_key()->set_namespace_("default");
+    registration.mutable_key()->set_service("outage");
+    registration.mutable_key()->set_id(absl::StrCat(instance));
+    registration.set_ttl_s(2 + Below(100));
+    if (dice_.Chance(0.3)) registration.set_remove_after_s(1 + Below(40'000));
+  }
+
+  void DrawSessionChange(internal::ConsulCommand& consul) {
+    has_session_ = !has_session_;
+    if (!has_session_) return consul.mutable_end_session()->set_id(Session());
+    ++sessions_;
+    consul.mutable_create_session()->set_id(Session());
+    internal::ConsulSession& session = *consul.mutable_create_session()->mutable_session();
+    session.set_node("node");
+    session.set_lock_delay_ns(Below(100) * 1'000'000'000);
+    session.set_delete_keys(dice_.Chance(0.5));
   }
 
   void DrawV2(internal::V2Command& v2) {
@@ -96,8 +147,9 @@ class ExtraCommands {
   }
 
   void DrawConsul(internal::ConsulOp& op) {
-    const uint64_t verb = dice_.Chance(0.3) ? 1 : 1 + Below(internal::CONSUL_VERB_DELETE_CAS);
-    op.set_verb(static_cast<internal::ConsulVerb>(verb));
+    op.set_verb(static_cast<internal::ConsulVerb>(1 + Below(internal::CONSUL_VERB_DELETE_CAS)));
+    if (dice_.Chance(0.4)) op.set_verb(has_session_ ? internal::CONSUL_VERB_LOCK : internal::CONSUL_VERB_SET);
+    op.set_session(Session());
     // Some keys begin with a slash, which makes them visible to the v2 API too.
     op.set_key(Path().substr(dice_.Chance(0.2) ? 0 : 1));
     op.set_value(Value());
@@ -106,7 +158,10 @@ class ExtraCommands {
   }
 
   sim::Dice dice_;
-  const storage::Store& store_;
+  storage::Store& store_;
+  int drawn_ = 0;
+  uint64_t sessions_ = 0;
+  bool has_session_ = false;
 };
 
 void CheckOk(const absl::Status& status) { CAIRN_CHECK(status.ok()) << status; }

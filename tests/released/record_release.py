@@ -35,7 +35,7 @@ CHECKED = 34167  # The port of the instance that has a TCP check.
 TTL = 86_400  # The longest TTL. It runs down only while a cluster has a leader.
 YEARS = 300_000_000
 SHOP = "acme/prod/shop"
-# With the simulator of 7910003, these seeds use every field of a command that the first hundred seeds use.
+# These seeds were chosen to cover many fields of commands in a small archive.
 LOG_SEEDS = (2, 5, 11, 13, 15, 20, 24, 25, 30, 35, 55, 62, 64, 74, 76, 86, 91, 92, 93, 94, 95, 98)
 LOG_SECONDS = 5
 
