@@ -104,6 +104,7 @@ class ExtraCommands {
 
   void DrawHealthPlan(internal::HealthPlan& plan) {
     const auto stored = store_.FindSystem(std::string(1, storage::kHealthPlanTable));
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): the check does not see through StatusOr.
     if (stored.ok() && stored->has_value()) CAIRN_CHECK(plan.ParseFromString(*(*stored)->bytes));
     plan.set_epoch(plan.epoch() + 1);
     plan.set_floor_percent(30 * Below(4));
