@@ -32,11 +32,11 @@ constexpr int kExtraCommands = kKeyCommands + 40;
 constexpr int kInstances = 5;
 constexpr char kStateDirectory[] = "state.1";
 
-std::vector<raft::Entry> SimulatedLog(uint64_t seed, [[maybe_unused]] uint32_t level, uint32_t seconds) {
+std::vector<raft::Entry> SimulatedLog(uint64_t seed, uint32_t level, uint32_t seconds) {
   sim::RunOptions options;
   options.seed = seed;
   options.faulty_time = absl::Seconds(seconds);
-  // Limit the members to `level` here, once the simulator has feature levels.
+  options.newest_level = static_cast<storage::Level>(level);
   sim::Cluster cluster(options);
   cluster.invariants().KeepEntries();
   const sim::RunReport report = cluster.Run();
