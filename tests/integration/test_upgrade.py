@@ -1,6 +1,7 @@
 """Rolling upgrades between the released build and this build, with real processes."""
 
 import json
+import pathlib
 import re
 import subprocess
 import urllib.request
@@ -11,8 +12,9 @@ from mixed_cluster import PATIENCE_SECONDS, MixedCluster, metric, whole_log
 from released.programs import released_programs, why_unavailable
 from retrying_load import RetryingLoad
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 RELEASED_LEVEL = 1
-NEWEST_LEVEL = 2
+NEWEST_LEVEL = len(re.findall(r"^CAIRN_LEVEL", (ROOT / "storage" / "levels.def").read_text(), re.MULTILINE))
 DEAD_INSTANCES = 4
 
 
