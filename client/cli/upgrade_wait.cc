@@ -25,7 +25,8 @@ namespace {
 // Members compare their state hashes at every log index that is a multiple of this number.
 constexpr uint64_t kEntriesPerComparison = 64;
 constexpr std::chrono::milliseconds kUpgradePollPause{100};
-// A small store is rebuilt in less than 100 ms and then agrees again. Slower polls would miss the quarantine.
+// A small store is rebuilt in less than 100 ms and then agrees again. The first release does not report past
+// differences, so slower polls would miss its quarantine.
 constexpr std::chrono::milliseconds kAgreementPollPause{5};
 // The time that a comparison gets before the next one is forced.
 constexpr std::chrono::seconds kComparisonPause{1};
@@ -161,6 +162,10 @@ class AgreementWait {
     if (integrity_.quarantined()) {
       return absl::DataLossError(absl::StrCat(name, " is quarantined: ", integrity_.quarantine()));
     }
+    if (integrity_.differences() > 0) {
+      return absl::DataLossError(absl::StrCat(
+          "the state of ", name, " has differed from the majority's since its start, and was rebuilt"));
+    }
     if (integrity_.writes_stopped()) {
       return absl::DataLossError("the members' states differ and no majority agrees, so writes have stopped");
     }
@@ -244,9 +249,10 @@ class AgreementWait {
 int FailUpgradeWait(Session& session, const std::string& name, const absl::Status& failure) {
   std::string next_step = NextStep(failure);
   if (absl::IsDataLoss(failure)) {
-    next_step = absl::StrCat("upgrade no other member, and go back: restart ", name,
-                             " with its previous build. If you just went back, run this command again after "
-                             "the rebuild");
+    next_step =
+        absl::StrCat("upgrade no other member, and go back: restart ", name,
+                     " with its previous build. If you just went back, restart it once more after the "
+                     "rebuild, and run this command again");
   } else if (absl::IsDeadlineExceeded(failure)) {
     next_step = absl::StrCat("restart no other member yet. Read the log of ", name, ", and run cairn doctor");
   }

@@ -151,6 +151,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     response.set_agreed_index(status.agreed_index.value());
     response.set_quarantined(!status.quarantine.empty());
     response.set_quarantine(status.quarantine);
+    response.set_differences(status.differences);
     response.set_writes_stopped(status.writes_stopped);
     for (const raft::NodeId member : status.diverged) response.add_diverged(member.value());
     response.set_snapshot_from(status.snapshot_from.value());

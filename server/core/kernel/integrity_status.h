@@ -44,6 +44,8 @@ struct IntegrityStatus {
   raft::LogIndex agreed_index;
   // Not empty: why this member serves nothing until its state has been replaced.
   std::string quarantine;
+  // How often this process has found its state to differ from the majority's.
+  uint64_t differences = 0;
   // No majority agrees, or it cannot be found out: nobody takes writes.
   bool writes_stopped = false;
   // Voters whose state differs from that of the majority, this member being part of it.

@@ -277,6 +277,7 @@ IntegrityStatus Node::GetIntegrity() const {
   status.state_hash = store_->state_hash();
   status.agreed_index = hashes_.agreed();
   status.quarantine = quarantine_;
+  status.differences = times_in_minority_;
   status.writes_stopped = writes_stopped_;
   status.diverged = hashes_.diverged();
   const SnapshotReceiver::Progress progress = snapshot_receiver_.progress();

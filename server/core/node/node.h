@@ -497,7 +497,7 @@ class Node final : public Kernel,
   absl::Duration hashes_repeated_at_;  // to everybody
   absl::Duration compared_anew_at_;
   bool writes_stopped_ = false;
-  int times_in_minority_ = 0;  // in this life
+  uint64_t times_in_minority_ = 0;  // in this life
 
   // Upgrades.
   UpgradeTracker upgrades_;

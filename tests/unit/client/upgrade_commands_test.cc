@@ -372,6 +372,11 @@ TEST_F(UpgradeWaitTest, FailsIfTheMemberIsQuarantined) {
   ExpectAdviceToGoBack("m2 is quarantined: it differs at index 192");
 }
 
+TEST_F(UpgradeWaitTest, FailsIfTheMemberWasAlreadyRebuilt) {
+  after_writes_.set_differences(1);
+  ExpectAdviceToGoBack("the state of m2 has differed from the majority's since its start");
+}
+
 TEST_F(UpgradeWaitTest, SeesAQuarantineThatEndsBeforeTheNextComparison) {
   second_.on_get_integrity = [this](const auto&, v1::GetIntegrityResponse* response) {
     response->set_applied_index(applied_);

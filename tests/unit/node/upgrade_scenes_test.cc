@@ -268,6 +268,7 @@ TEST_F(UpgradeScenesTest, MemberOfAnotherBuildThatDiffersTwiceStaysOutUntilItGoe
   MakeWrong(upgraded);
   PutUntilCompared();
   ASSERT_TRUE(RunUntil([&] { return upgraded.snapshots_installed() == 1 && AllWell(); }));
+  EXPECT_EQ(upgraded.node().GetIntegrity().differences, 1U);
   PutUntilCompared();
 
   MakeWrong(upgraded);
