@@ -78,7 +78,7 @@ def hello(messages, identities, shared_cluster):
         cluster, member, incarnation = identities[1]
         fields = dict(protocol_version=1, cluster_id=cluster, member_id=member, to_member_id=identities[0][1],
                       incarnation_id=incarnation, start=shown.start, term=shown.term, vote=shown.vote,
-                      last_index=shown.last_index)
+                      last_index=shown.last_index, newest_level=shown.newest_level, build=shown.build)
         return messages.Hello(**{**fields, **changes}).SerializeToString()
 
     return make

@@ -317,7 +317,7 @@ TEST_F(MembershipScenesTest, OnlyWhoHasFollowedALeaderTellsAMemberThatItRunsOnAn
   Found(3);
   Member& judge = Follower();
   const NodeId other = Leader()->id();
-  const PeerStart emptied = {kIncarnation + 99, {1, 1}, {}, {}, {}};
+  const PeerStart emptied = {kIncarnation + 99, {1, 1}, {}, {}, {}, NodeOptions().build};
   const absl::Status judged = judge.node().JudgePeer(other, emptied);
   EXPECT_TRUE(absl::IsDataLoss(judged)) << judged;
   EXPECT_NE(judged.message().find("another data directory"), std::string::npos) << judged;
@@ -356,8 +356,8 @@ TEST_F(MembershipScenesTest, ARestartedMemberThatCampaignsBeforeItIsCalledBackIs
   const Member& restarted = Follower();
   Node& other = Leader()->node();
   const raft::HardState disk = restarted.log_disk().durable_hard_state();
-  const PeerStart shown = {
-      restarted.incarnation(), {2, 2}, disk.term, disk.vote, restarted.log().LastIndex()};
+  const PeerStart shown = {restarted.incarnation(), {2, 2}, disk.term, disk.vote, restarted.log().LastIndex(),
+                           NodeOptions().build};
   other.OnPeerDown(restarted.id());
   ASSERT_TRUE(other.JudgePeer(restarted.id(), shown).ok()) << "it calls";
   PeerBatch batch;
