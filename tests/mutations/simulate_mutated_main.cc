@@ -12,7 +12,7 @@ namespace {
 // The seeds of a hunt are these and no others, so that a list of known seeds means the same everywhere.
 constexpr uint64_t kFirstSeed = 1;
 // After a change of the code under test a known seed may take another course; it is then looked for anew.
-constexpr uint64_t kMostSeeds = 1000;
+constexpr uint64_t kMostSeeds = 3000;
 // So many findings tell whether something other than the histories notices a bug, too.
 constexpr int kFindingsForOnly = 4;
 
