@@ -84,7 +84,10 @@ void Node::RaiseLevelIfDue() {
 
 void Node::WithholdRaise(raft::NodeId peer, PeerBatch* batch) {
   if (!upgrades_.Lacks(peer, directory_level_.level())) return;
-  batch->snapshots.clear();
+  // Requests must pass, because a snapshot from an older leader may be the only way to replace the raise.
+  std::erase_if(batch->snapshots, [](const SnapshotMessage& message) {
+    return message.kind == SnapshotMessage::Kind::kOffer || message.kind == SnapshotMessage::Kind::kPart;
+  });
   if (std::erase_if(batch->raft, IsSentByLeadersOrCandidates) > 0) raft_->PeerUnreachable(peer);
 }
 

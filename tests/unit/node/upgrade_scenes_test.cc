@@ -24,8 +24,10 @@ constexpr absl::Duration kWait = absl::Seconds(30);
 
 class UpgradeScenesTest : public IntegrityScenesTest {
  protected:
-  void Found(const std::vector<Level>& builds, absl::Duration finish_after = kWait) {
+  void Found(const std::vector<Level>& builds, absl::Duration finish_after = kWait,
+             LogCutOptions log_cut = {}) {
     NodeOptions options;
+    options.log_cut = log_cut;
     options.finish_upgrades_after = finish_after;
     for (const Level build : builds)
       AddMember(members_.size() + 1, builds.size(), options).InstallBuild(build);
@@ -231,6 +233,32 @@ TEST_F(UpgradeScenesTest, RaiseThatIsLostWithItsLeaderTakesTheStampBack) {
   EXPECT_TRUE(AllAt(kOld));
   Restart(leader, kOld);
   Settle();
+}
+
+TEST_F(UpgradeScenesTest, MemberWithALostRaiseFetchesASnapshotFromAnOldLeader) {
+  LogCutOptions log_cut;
+  log_cut.entries = 10;
+  log_cut.keep_entries = 2;
+  Found({kOld, kOld, kOld}, absl::InfiniteDuration(), log_cut);
+  RestartAll(kNew);
+  Member& stamped = *Leader();
+  const std::vector<Member*> others = {&Follower(0), &Follower(1)};
+  for (const Member* other : others) network_.Cut(stamped.id(), other->id());
+  stamped.node().FinishUpgrade();
+  ASSERT_TRUE(RunUntil([&] { return stamped.log_disk().durable_level() == kNew; }));
+  const raft::LogIndex raise = stamped.raft().last_index();
+  stamped.Crash(/*silent=*/false);
+  network_.HealAll();
+
+  for (Member* other : others) Restart(*other, kOld);
+  Put(200);
+  RunFor(absl::Seconds(1));
+  ASSERT_GT(Leader()->log().FirstIndex(), raise + 1);
+  const uint64_t installed = stamped.snapshots_installed();
+  stamped.Start();
+  Settle();
+  EXPECT_EQ(stamped.snapshots_installed(), installed + 1);
+  EXPECT_TRUE(AllAt(kOld));
 }
 
 TEST_F(UpgradeScenesTest, CommandAboveTheLevelIsRefused) {
