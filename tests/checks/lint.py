@@ -4,7 +4,10 @@
 usage: lint.py clang-tidy|ruff|shellcheck|mypy BUILD_DIRECTORY
 """
 
+import concurrent.futures
+import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -44,9 +47,21 @@ def clang_tidy(files, build):
     # The build type None leaves out the optimisation flags that only GCC knows.
     run("cmake", "--preset", "dev", "-B", database, "-DCMAKE_BUILD_TYPE=None", check=True, stdout=subprocess.DEVNULL)
     run("ninja", "-C", database, "cairn_proto_headers", check=True, stdout=subprocess.DEVNULL)
-    # Each new header is checked as a file of its own, so findings in included headers are left out.
-    options = ["-p", database, "--quiet", "--warnings-as-errors=*", "--header-filter=^$", f"--extra-arg=-I{build}"]
-    return run("clang-tidy-19", *options, "--extra-arg=-Qunused-arguments", *files)
+    options = ["-p", database, "--quiet", "--warnings-as-errors=*", f"--extra-arg=-I{build}"]
+    options.append("--extra-arg=-Qunused-arguments")
+    # Parsing takes most of the time, so a header is checked together with its source file if that file is new too.
+    headers = {name: header for name in files if (header := name.removesuffix(".cc") + ".h") in files}
+
+    def check(name):
+        header_filter = f"/{re.escape(headers[name])}$" if name in headers else "^$"
+        done = run("clang-tidy-19", *options, f"--header-filter={header_filter}", name, capture_output=True, text=True)
+        if done.returncode:
+            print(done.stdout + done.stderr, flush=True)
+        return done
+
+    with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        results = list(pool.map(check, [name for name in files if name not in headers.values()]))
+    return max(results, key=lambda done: abs(done.returncode))
 
 
 def ruff(files, build):
