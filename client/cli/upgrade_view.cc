@@ -7,12 +7,13 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "storage/ports/level.h"
 
 namespace cairn::client {
 namespace {
 
 // The level of every build that does not implement GetUpgrade.
-constexpr uint32_t kFirstLevel = 1;
+constexpr uint32_t kFirstLevel = storage::NumberOf(storage::Level::kFirstRelease);
 
 template <typename Response>
 struct EndpointAnswer {
@@ -73,7 +74,7 @@ UpgradeView ViewWithoutLevels(const ClusterView& cluster, const std::map<uint64_
   return view;
 }
 
-// A member that knows no leader may be cut off from a cluster that works, so the other endpoints are asked.
+// Asks the other endpoints if the first member knows no leader. That member may be cut off from the cluster.
 UpgradeView PreferViewWithLeader(const Session& session, v1::GetUpgradeResponse first) {
   if (first.leader_id() == 0 && session.endpoints().size() > 1) {
     ClusterView cluster;

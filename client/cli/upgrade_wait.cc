@@ -18,12 +18,11 @@
 #include "client/terminal/json.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/text.h"
+#include "storage/mvcc/store.h"
 
 namespace cairn::client {
 namespace {
 
-// Members compare their state hashes at every log index that is a multiple of this number.
-constexpr uint64_t kEntriesPerComparison = 64;
 constexpr std::chrono::milliseconds kUpgradePollPause{100};
 // A small store is rebuilt in less than 100 ms and then agrees again. The first release does not report past
 // differences, so slower polls would miss its quarantine.
@@ -103,7 +102,7 @@ class AgreementWait {
     return absl::StrCat("waiting for a majority to agree with the state of ", name);
   }
 
-  // Finds the member and connects to it. Returns like Poll().
+  // Finds the member and connects to it. Returns what is still missing, or an empty string once connected.
   absl::StatusOr<std::string> Connect() {
     const std::string& name = arguments_.member;
     absl::StatusOr<ClusterView> cluster = ViewCluster(session_);
@@ -221,7 +220,7 @@ class AgreementWait {
   absl::Status ApproachComparison() {
     if (entries_to_write_ == 0) {
       if (Clock::now() < next_comparison_) return absl::OkStatus();
-      entries_to_write_ = kEntriesPerComparison - integrity_.applied_index() % kEntriesPerComparison;
+      entries_to_write_ = storage::kHashInterval - integrity_.applied_index() % storage::kHashInterval;
     }
     const absl::StatusOr<Client*> voter = Voter();
     if (!voter.ok()) return voter.status();

@@ -47,6 +47,7 @@ class Build:
         run("cmake", "-G", "Ninja", "-S", source, "-B", self.folder)
 
     def update(self):
+        # This time zone is 14 hours ahead of UTC, so a version with the local date would differ.
         return run("ninja", "-C", self.folder, TZ="XXX-14")
 
     def version(self):

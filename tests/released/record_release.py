@@ -459,8 +459,7 @@ def write_until_killed(running):
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         for number in range(8):
             pool.submit(write, number)
-        while len(taken) < 400:
-            pause(0.001)
+        harness.wait_until(lambda: len(taken) >= 400, members.PATIENCE, "400 acknowledged writes", every=0.001)
         for member in running:
             member.process.send_signal(signal.SIGKILL)
         for member in running:

@@ -107,7 +107,10 @@ void Node::MembersChanged() {
   for (auto& [id, met] : peers_met_) met.outdated = met.outdated || !peer_starts_.Judge(id, met.shown).ok();
   SetPeers();
   if (removed && HasLeft(options_.self)) left_ = true;
-  if (store_->level() > reported_level_) observer_.OnLevelRaised(reported_level_ = store_->level());
+  if (store_->level() > reported_level_) {
+    reported_level_ = store_->level();
+    observer_.OnLevelRaised(reported_level_);
+  }
 }
 
 bool Node::HasLeft(raft::NodeId member) const {

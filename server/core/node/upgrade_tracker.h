@@ -57,7 +57,8 @@ class UpgradeTracker {
   bool Lacks(raft::NodeId peer, storage::Level level) const;
   // True if the leader of a new cluster has yet to raise it from `level`.
   bool IsBelowFoundingLevel(storage::Level level) const { return level < founding_level_; }
-  // Returns the version that a majority of `voters` runs, if this member runs another one.
+  // Returns the version that a majority of `voters` runs. Returns nothing if no majority exists, or if this
+  // member runs that version too.
   std::optional<std::string> OtherMajorityBuild(const std::vector<raft::NodeId>& voters) const;
 
   UpgradeStatus Describe(View view) const;
