@@ -25,14 +25,25 @@ using etcdserverpb::StatusResponse;
 // One for each to ask, or why it is not known.
 using Endpoints = std::vector<absl::StatusOr<std::string>>;
 
-Endpoints EndpointsOf(const MemberListResponse& members) {
+// A founder has no name until it publishes one, just like a member that was added and never started. Only
+// cairn's own API tells the two apart.
+bool HasEverStarted(Client& client, uint64_t id) {
+  const absl::StatusOr<v1::ListMembersResponse> known = client.ListMembers();
+  if (!known.ok()) return !absl::IsUnimplemented(known.status());
+  return std::any_of(known->members().begin(), known->members().end(), [id](const v1::ClusterMember& member) {
+    return member.id() == id && (member.started() || !member.name().empty());
+  });
+}
+
+Endpoints EndpointsOf(Client& client, const MemberListResponse& members) {
   Endpoints endpoints;
   for (const etcdserverpb::Member& member : members.members()) {
     if (!member.clienturls().empty()) {
       endpoints.push_back(ParseEndpoint(member.clienturls(0)));
-    } else if (!member.name().empty()) {  // without a name it has been added and not started yet
-      endpoints.emplace_back(absl::UnavailableError(
-          absl::StrCat(member.name(), " has not said yet where it listens for clients")));
+    } else if (!member.name().empty() || HasEverStarted(client, member.id())) {
+      const std::string name = member.name().empty() ? FormatId(member.id()) : member.name();
+      endpoints.emplace_back(
+          absl::UnavailableError(absl::StrCat(name, " has not said yet where it listens for clients")));
     }
   }
   return endpoints;
@@ -53,7 +64,7 @@ absl::StatusOr<Endpoints> EndpointsToAsk(Session& session, bool whole_cluster) {
       if (!local.ok()) return members.status();
       members = std::move(local);
     }
-    Endpoints endpoints = EndpointsOf(*members);
+    Endpoints endpoints = EndpointsOf(session.client(), *members);
     const bool all_known =
         !endpoints.empty() &&
         std::all_of(endpoints.begin(), endpoints.end(), [](const auto& endpoint) { return endpoint.ok(); });

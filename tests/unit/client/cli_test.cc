@@ -329,6 +329,34 @@ TEST_F(CliTest, HealthOfANewClusterWaitsUntilItsMembersCanBeAsked) {
   EXPECT_EQ(looks, 3);
 }
 
+TEST_F(CliTest, HealthWaitsForAFounderThatHasNoNameYet) {
+  member_.on_alarm = [](const auto&, auto*) { return grpc::Status::OK; };
+  int looks = 0;
+  member_.on_member_list = [&](const auto&, etcdserverpb::MemberListResponse* response) {
+    ++looks;
+    for (const int id : {1, 2, 3}) {
+      etcdserverpb::Member& member = *response->add_members();
+      member.set_id(id);
+      if (id == 3 || id > looks) continue;  // Member 3 was added and never starts.
+      member.set_name("m" + std::to_string(id));
+      member.add_clienturls("http://" + member_.address());
+    }
+    return grpc::Status::OK;
+  };
+  member_.on_list_members = [](const auto&, v1::ListMembersResponse* response) {
+    for (const int id : {1, 2, 3}) {
+      v1::ClusterMember& member = *response->add_members();
+      member.set_id(id);
+      member.set_started(id != 3);
+    }
+    return grpc::Status::OK;
+  };
+  const Json json = RunJson({"health", "--cluster"});
+  EXPECT_EQ(json["healthy"], true);
+  EXPECT_EQ(json["members"].size(), 2);
+  EXPECT_EQ(looks, 2);
+}
+
 TEST_F(CliTest, AClusterThatHasNotBegunIsNotHealthy) {
   member_.on_member_list = [](const auto& request, etcdserverpb::MemberListResponse* response) {
     if (request.linearizable()) return WireStatus(ClientError::kNoLeader);
