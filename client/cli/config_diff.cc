@@ -120,7 +120,9 @@ std::string TitleOf(const v1::ConfigItemChange& change) {
   if (!change.has_before()) return "added    " + key + " (" + KindNameOf(change.after()) + ")";
   if (!change.has_after()) return "removed  " + key + " (" + KindNameOf(change.before()) + ")";
   const std::string before = KindNameOf(change.before()), after = KindNameOf(change.after());
-  return "changed  " + key + " (" + (before == after ? after : before + " → " + after) + ")";
+  const bool nests_alike = std::ranges::equal(change.before().literal_dots(), change.after().literal_dots());
+  return "changed  " + key + " (" + (before == after ? after : before + " → " + after) +
+         (nests_alike ? ")" : ", nested differently)");
 }
 
 }  // namespace

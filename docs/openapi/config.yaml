@@ -692,6 +692,7 @@ components:
         value: {type: string}
         format: {$ref: '#/components/schemas/ConfigFormat'}
         hidden: {type: boolean, description: "The item is not there, and hides one of that key that a parent has. `value` is empty."}
+        literalDots: {type: array, items: {type: integer, format: uint32}, description: "The dots of `key` that belong to a name and do not nest, as ascending byte offsets. Exports use them. A cluster below feature level 3 does not store them."}
         release: {type: string, format: uint64, description: "The release of `from` in which the item became as it is."}
         from: {type: string, description: "The namespace it comes from; only in effective configurations, and there empty when it is the one asked for."}
     ConfigParent:

@@ -44,6 +44,15 @@ absl::Status CheckName(const std::string& what, std::string_view value, size_t m
   return absl::OkStatus();
 }
 
+bool AreDotsOfKey(const cairn::v1::ConfigItem& item) {
+  size_t least = 0;
+  for (const size_t dot : item.literal_dots()) {
+    if (dot < least || dot >= item.key().size() || item.key()[dot] != '.') return false;
+    least = dot + 1;
+  }
+  return true;
+}
+
 }  // namespace
 
 absl::Status CheckConfigNamespace(std::string_view name_space) {
@@ -110,6 +119,10 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
     if (item.hidden() && !item.value().empty()) {
       return Invalid("item ", item.key(), " is hidden and has a value: leave one of them out");
     }
+    if (!AreDotsOfKey(item)) {
+      return Invalid("item ", item.key(),
+                     " has wrong literal_dots: list offsets of dots in the key, ascending");
+    }
     if (!cairn::v1::ConfigFormat_IsValid(item.format())) {
       return Invalid("item ", item.key(), " has format ", static_cast<int>(item.format()),
                      ", which is not known: use TEXT, PROPERTIES, JSON, YAML or TOML");
@@ -132,11 +145,12 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
   return status;
 }
 
-void NormalizeItems(cairn::v1::ConfigEdit* edit) {
+void NormalizeItems(storage::Level level, cairn::v1::ConfigEdit* edit) {
   edit->DiscardUnknownFields();  // no limit counts them
   for (cairn::v1::ConfigItem& item : *edit->mutable_set()) {
     item.clear_release();
     item.clear_from();
+    if (level < storage::Level::kClientHabits) item.clear_literal_dots();
     if (item.format() == cairn::v1::CONFIG_FORMAT_UNSPECIFIED) item.set_format(cairn::v1::CONFIG_FORMAT_TEXT);
   }
 }

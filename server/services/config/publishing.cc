@@ -418,7 +418,7 @@ void ConfigService::Publish(cairn::v1::PublishRequest request, Done<PublishRespo
   publishing->force = request.force();
   publishing->dry_run = request.dry_run();
   TakeDescription(request, &publishing->command);
-  NormalizeItems(request.mutable_edit());
+  NormalizeItems(kernel_.store().level(), request.mutable_edit());
   publishing->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*request.mutable_edit()));
   Begin(publishing);
 }

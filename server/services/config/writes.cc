@@ -97,7 +97,7 @@ void ConfigService::ProposeEdit(cairn::v1::EditDraftRequest request,
   internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
   edit->set_draft(DraftOrDefault(request.draft()));
   edit->mutable_edit()->Swap(request.mutable_edit());
-  NormalizeItems(edit->mutable_edit());
+  NormalizeItems(kernel_.store().level(), edit->mutable_edit());
   edit->set_author(request.author());
   edit->set_restart(request.restart());
   Propose(std::move(command), [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),

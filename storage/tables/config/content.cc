@@ -1,5 +1,6 @@
 #include "storage/tables/config/content.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/tables/config/limits.h"
@@ -12,7 +13,9 @@ using cairn::internal::ConfigPartRef;
 size_t BytesOf(const ConfigItem& item) { return item.key().size() + item.value().size(); }
 
 bool SameItem(const ConfigItem& a, const ConfigItem& b) {
-  return a.format() == b.format() && a.hidden() == b.hidden() && a.value() == b.value();
+  // No item has literal dots below Level::kClientHabits, because the service removes them.
+  return a.format() == b.format() && a.hidden() == b.hidden() && a.value() == b.value() &&
+         std::ranges::equal(a.literal_dots(), b.literal_dots());
 }
 
 namespace {
