@@ -9,7 +9,7 @@ endblock()
 
 set(cairn_precompiled base)
 cairn_library(cairn_common
-  SOURCES check.cc properties.cc utf8.cc
+  SOURCES check.cc utf8.cc
   SEPARATE ${CMAKE_CURRENT_BINARY_DIR}/unknown_version.cc
   LINK absl::any_invocable absl::btree absl::flat_hash_map absl::flat_hash_set absl::span absl::status absl::statusor
        absl::str_format absl::strings absl::time)
@@ -19,6 +19,7 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+add_subdirectory(formats)
 add_subdirectory(names)
 
 # Everything that uses Boost links this library. The client library does not.

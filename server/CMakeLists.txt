@@ -10,7 +10,7 @@ add_subdirectory(api)
 # What a member learns before it starts: its settings, and its place in a running cluster.
 cairn_library(cairn_options COLD
   SOURCES joining.cc options.cc setting_tables.cc settings.cc
-  LINK cairn_dns cairn_transport CLI11::CLI11 yaml-cpp::yaml-cpp)
+  LINK cairn_dns cairn_transport CLI11::CLI11 cairn_formats)
 
 # The linker keeps the first copy of each template instance, so the fully optimised libraries come first.
 cairn_program(cairnd

@@ -131,6 +131,9 @@ int Main(int argc, char** argv) {
   log_options.level = request->options.log_level;
   log_options.format = request->options.log_format;
   std::unique_ptr<Logger> log = MakeLogger(log_options);
+  if (!request->empty_file.empty()) {
+    log->Warn("the settings file has no settings", {{"file", request->empty_file}});
+  }
   const int exit_code = Run(request->options, log);
   return EndLog(log, exit_code);
 }

@@ -314,6 +314,7 @@ absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
   if (!raw.ok()) return raw.status();
   StartRequest request;
   request.print = raw->print;
+  request.empty_file = raw->empty_file;
   if (request.print.has_value()) return request;
 
   Converter in(*raw);

@@ -82,6 +82,8 @@ struct StartRequest {
   // Set for --help and --version: print it and exit with 0.
   std::optional<std::string> print;
   Options options;
+  // The path of --config-file if that file has no settings.
+  std::string empty_file;
 };
 
 // INVALID_ARGUMENT with one message for the person at the keyboard.

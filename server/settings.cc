@@ -1,11 +1,10 @@
 #include "server/settings.h"
 
-#include <yaml-cpp/yaml.h>
-
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cctype>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 
@@ -13,6 +12,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "common/absl_view.h"
+#include "common/formats/document.h"
+#include "common/formats/problem.h"
+#include "common/formats/yaml_reader.h"
 #include "common/version.h"
 
 namespace cairn::server {
@@ -156,40 +158,46 @@ absl::Status CollectEnvironment(const OptionSources& sources, RawSettings* setti
   return absl::OkStatus();
 }
 
-absl::Status CollectFile(const std::string& path, std::string_view text, RawSettings* settings) {
-  YAML::Node root;
-  try {
-    root = YAML::Load(std::string(text));
-  } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(absl::StrCat(path, ": not YAML: ", error.what()));
-  }
-  if (root.IsNull()) return absl::OkStatus();
-  if (!root.IsMap()) {
+// Returns the map of settings, or a null node for a file without settings.
+absl::StatusOr<formats::Node> ReadSettingsFile(const std::string& path, std::string_view text) {
+  absl::StatusOr<formats::Node> root = formats::ReadYaml(text);
+  if (!root.ok())
+    return absl::InvalidArgumentError(absl::StrCat(path, ": not YAML: ", root.status().message()));
+  if (!root->IsNull() && !root->IsMap()) {
     return absl::InvalidArgumentError(absl::StrCat(path, ": must be a YAML map of settings, name: value"));
   }
-  std::map<std::string, int> seen;
-  for (const auto& item : root) {
-    if (!item.first.IsScalar()) {
-      return absl::InvalidArgumentError(absl::StrCat(path, ": a setting's name must be plain text"));
-    }
-    const std::string name = item.first.Scalar();
-    const std::string origin = absl::StrCat(name, " in ", path);
-    if (seen[name]++ > 0)
-      return absl::InvalidArgumentError(absl::StrCat(origin, ": stands there twice: remove one"));
+  return root;
+}
+
+// Returns a scalar as a flag would spell it. Only a numeric setting reads 0x80 as 128: a name stays as it is.
+std::string FlagText(const SettingInfo& setting, const formats::Node& value) {
+  const std::string_view unit = setting.placeholder;
+  const bool is_numeric = unit == "MS" || unit == "COUNT" || unit == "BYTES" || unit == "PERCENT";
+  const std::optional<int64_t> number = is_numeric ? formats::WholeNumber(value) : std::nullopt;
+  return number.has_value() ? absl::StrCat(*number) : value.text;
+}
+
+absl::Status CollectFile(const std::string& path, std::string_view text, RawSettings* settings) {
+  const absl::StatusOr<formats::Node> root = ReadSettingsFile(path, text);
+  if (!root.ok()) return root.status();
+  if (root->children.empty()) settings->empty_file = path;
+  for (const formats::Node& item : root->children) {
+    const std::string& name = item.key;
+    const std::string origin = absl::StrCat(formats::Shown(name), " in ", path);
     if (const RefusedSetting* refused = FindRefused(name)) {
-      if (item.second.IsNull()) continue;  // "key:" with nothing behind it asks for nothing
+      if (item.IsNull()) continue;  // "key:" with nothing behind it asks for nothing
       return Refuse(*refused, origin);
     }
     if (FindSetting(name) == nullptr || name == "config-file") {
       return absl::InvalidArgumentError(
           absl::StrCat(origin, ": unknown setting: the names are those of the flags, see cairnd --help"));
     }
-    if (item.second.IsNull()) continue;
-    if (!item.second.IsScalar()) {
+    if (item.IsNull()) continue;
+    if (!item.IsScalar()) {
       return absl::InvalidArgumentError(
           absl::StrCat(origin, ": must be one value (several URLs in one text, separated by commas)"));
     }
-    Offer(name, item.second.Scalar(), origin, settings);
+    Offer(name, FlagText(*FindSetting(name), item), origin, settings);
   }
   return absl::OkStatus();
 }

@@ -40,6 +40,7 @@ struct RawValue {
 struct RawSettings {
   std::map<std::string, RawValue, std::less<>> values;  // by name; defaults are not among them
   std::optional<std::string> print;                     // --help, --version
+  std::string empty_file;  // the path of --config-file if that file has no settings
 };
 
 // Collects by precedence. INVALID_ARGUMENT: unknown or refused settings, unreadable file, bad command line.

@@ -19,9 +19,9 @@
 #include "client/agent/yaml_section.h"
 #include "client/registry_client.h"
 #include "client/terminal/service_text.h"
+#include "common/formats/problem.h"
+#include "common/formats/yaml_reader.h"
 #include "common/names/names.h"
-#include "common/utf8.h"
-#include "google/protobuf/message.h"
 #include "google/protobuf/util/message_differencer.h"
 
 namespace cairn::agent {
@@ -63,7 +63,7 @@ void ReadHttpTarget(YamlSection& section, CheckConfig* check) {
   }
 }
 
-CheckConfig ReadCheck(YamlFile& file, const YAML::Node& node, const std::string& service) {
+CheckConfig ReadCheck(YamlFile& file, const formats::Node& node, const std::string& service) {
   YamlSection section(file, node, absl::StrCat("check of ", service));
   CheckConfig check;
   const std::vector<std::pair<const char*, CheckConfig::Kind>> kinds = {
@@ -118,12 +118,6 @@ void ReadSeconds(YamlSection& section, const std::string& key, uint32_t least, u
   }
 }
 
-// For one text that is none, a member refuses all instances of a message.
-void CheckTexts(YamlSection& section, const google::protobuf::Message& message) {
-  if (IsUtf8(message.Utf8DebugString())) return;
-  section.Fail("a text of it is no UTF-8: convert the file, as in iconv -f latin1 -t utf8");
-}
-
 v1::Instance ReadInstance(YamlSection& section) {
   v1::Instance instance;
   instance.set_namespace_(section.Text("namespace", "default"));
@@ -146,7 +140,6 @@ v1::Instance ReadInstance(YamlSection& section) {
   for (const auto& [key, value] : section.Pairs("metadata")) (*instance.mutable_metadata())[key] = value;
   ReadSeconds(section, "ttl", 2, 15, &v1::Instance::set_ttl_s, &instance);
   ReadSeconds(section, "remove-after", 1, 0, &v1::Instance::set_remove_after_s, &instance);
-  CheckTexts(section, instance);
   // Before the instance that runs is given up for one that nobody takes.
   if (const absl::Status taken = server::CheckRegistration(instance); !taken.ok()) {
     section.Fail(std::string(taken.message()));
@@ -154,7 +147,7 @@ v1::Instance ReadInstance(YamlSection& section) {
   return instance;
 }
 
-ServiceConfig ReadService(YamlFile& file, const YAML::Node& node) {
+ServiceConfig ReadService(YamlFile& file, const formats::Node& node) {
   YamlSection section(file, node, "service");
   ServiceConfig service;
   service.instance = ReadInstance(section);
@@ -167,7 +160,7 @@ ServiceConfig ReadService(YamlFile& file, const YAML::Node& node) {
     section.Fail("on-stop", absl::StrCat("'", on_stop, "': write deregister, drain or keep"));
   }
   std::set<std::string> names;
-  section.Each("checks", kMostChecks, [&](const YAML::Node& each) {
+  section.Each("checks", kMostChecks, [&](const formats::Node& each) {
     service.checks.push_back(ReadCheck(file, each, service.instance.service()));
     if (!names.insert(service.checks.back().name).second) {
       file.Fail(each, absl::StrCat("two checks of ", service.instance.service(), " are called '",
@@ -178,14 +171,14 @@ ServiceConfig ReadService(YamlFile& file, const YAML::Node& node) {
   return service;
 }
 
-void CheckWatch(YamlFile& file, const YAML::Node& node, const WatchConfig& watch) {
+void CheckWatch(YamlFile& file, const formats::Node& node, const WatchConfig& watch) {
   const absl::Status names = server::CheckNames(watch.name_space, watch.service);
   if (!names.ok()) file.Fail(node, absl::StrCat("watch: ", names.message()));
 }
 
-WatchConfig ReadWatch(YamlFile& file, const YAML::Node& node) {
+WatchConfig ReadWatch(YamlFile& file, const formats::Node& node) {
   if (node.IsScalar()) {
-    WatchConfig watch{"default", node.Scalar()};
+    WatchConfig watch{"default", node.text};
     CheckWatch(file, node, watch);
     return watch;
   }
@@ -240,7 +233,7 @@ std::string HostName() {
   return gethostname(name, sizeof name - 1) == 0 ? name : "localhost";
 }
 
-FileConfig ReadRenderedFile(YamlFile& yaml, const YAML::Node& node) {
+FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node) {
   YamlSection section(yaml, node, "file");
   FileConfig file;
   file.name_space = section.RequiredText("config");
@@ -261,7 +254,6 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const YAML::Node& node) {
   }
   file.client.set_zone(section.Text("zone"));
   for (const auto& [key, value] : section.Pairs("labels")) (*file.client.mutable_labels())[key] = value;
-  CheckTexts(section, file.client);
   file.debounce = section.Time("debounce", file.debounce, absl::ZeroDuration(), absl::Hours(1));
   file.check = section.Texts("check");
   const auto names_the_file = [](const std::string& word) { return absl::StrContains(word, "{}"); };
@@ -293,13 +285,13 @@ void ReadListen(YamlSection& section, AgentConfig* config) {
   }
 }
 
-AgentConfig ReadConfig(YamlFile& file, const YAML::Node& root) {
+AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   YamlSection section(file, root, "the agent");
   AgentConfig config;
   ReadListen(section, &config);
   config.snapshot_dir = section.Text("snapshot-dir");
   std::set<std::tuple<std::string, std::string, std::string>> names;
-  section.Each("services", kMostServices, [&](const YAML::Node& each) {
+  section.Each("services", kMostServices, [&](const formats::Node& each) {
     config.services.push_back(ReadService(file, each));
     const v1::Instance& instance = config.services.back().instance;
     if (!names.emplace(instance.namespace_(), instance.service(), instance.id()).second) {
@@ -308,14 +300,14 @@ AgentConfig ReadConfig(YamlFile& file, const YAML::Node& root) {
     }
   });
   std::set<WatchConfig> watched;
-  section.Each("watch", kMostWatches, [&](const YAML::Node& each) {
+  section.Each("watch", kMostWatches, [&](const formats::Node& each) {
     config.watches.push_back(ReadWatch(file, each));
     if (!watched.insert(config.watches.back()).second) {
       file.Fail(each, absl::StrCat("watch: ", config.watches.back().service, " stands there twice"));
     }
   });
   std::set<std::string> targets;
-  section.Each("files", kMostFiles, [&](const YAML::Node& each) {
+  section.Each("files", kMostFiles, [&](const formats::Node& each) {
     config.files.push_back(ReadRenderedFile(file, each));
     if (!targets.insert(config.files.back().target).second) {
       file.Fail(each, absl::StrCat("file: ", config.files.back().target, " stands there twice"));
@@ -345,14 +337,21 @@ absl::StatusOr<AgentConfig> ParseAgentConfig(const std::string& text, const std:
     return absl::InvalidArgumentError(
         absl::StrCat(file_name, ": it is larger than ", kMostFileBytes, " bytes"));
   }
-  try {  // yaml-cpp throws
-    YamlFile file(file_name);
-    AgentConfig config = ReadConfig(file, YAML::Load(text));
-    if (!file.status().ok()) return file.status();
-    return config;
-  } catch (const YAML::Exception& error) {
-    return absl::InvalidArgumentError(absl::StrCat(file_name, ":", error.mark.line + 1, ": ", error.msg));
+  YamlFile file(file_name);
+  formats::Problem problem;
+  const absl::StatusOr<formats::Node> root = formats::ReadYaml(text, formats::Source::kFile, &problem);
+  if (!root.ok()) {
+    file.Fail(problem.position, absl::StrCat("column ", problem.position.column, ": ", problem.cause));
+    return file.status();
   }
+  // An empty file is usually one that is being written. Applying it would deregister every service.
+  if (root->IsNull()) {
+    file.Fail(formats::Position(), "the file is empty: to run without services, write services: []");
+    return file.status();
+  }
+  AgentConfig config = ReadConfig(file, *root);
+  if (!file.status().ok()) return file.status();
+  return config;
 }
 
 absl::StatusOr<AgentConfig> ReadAgentConfig(const std::string& file) {

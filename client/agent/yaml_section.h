@@ -7,7 +7,7 @@
 //   section.RefuseOthers();
 //   if (!file.status().ok()) return file.status();
 //
-// Thread safety: none. A section borrows its file.
+// Thread safety: none. A section borrows its file and its node.
 #ifndef CAIRN_CLIENT_AGENT_YAML_SECTION_H_
 #define CAIRN_CLIENT_AGENT_YAML_SECTION_H_
 
@@ -20,7 +20,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "yaml-cpp/yaml.h"
+#include "common/formats/document.h"
 
 namespace cairn::agent {
 
@@ -30,7 +30,8 @@ class YamlFile {
 
   // INVALID_ARGUMENT: the first thing that was wrong.
   const absl::Status& status() const { return status_; }
-  void Fail(const YAML::Node& at, const std::string& what);
+  void Fail(const formats::Node& at, const std::string& what) { Fail(at.position, what); }
+  void Fail(formats::Position at, const std::string& what);
 
  private:
   const std::string name_;
@@ -39,8 +40,8 @@ class YamlFile {
 
 class YamlSection {
  public:
-  // `what` stands in errors. A node that is no map is an error; one that is not there is an empty map.
-  YamlSection(YamlFile& file, const YAML::Node& node, std::string what);
+  // `what` stands in errors. A node that is no map is an error; a null node is an empty map.
+  YamlSection(YamlFile& file, const formats::Node& node, std::string what);
 
   bool Has(const std::string& key);
   std::string Text(const std::string& key, const std::string& otherwise = "");
@@ -60,10 +61,10 @@ class YamlSection {
   void Fail(const std::string& key, const std::string& what);
 
  private:
-  YAML::Node Find(const std::string& key);
+  const formats::Node* Find(const std::string& key);
 
   YamlFile& file_;
-  const YAML::Node node_;
+  const formats::Node& node_;
   const std::string what_;
   std::set<std::string> asked_;
 };

@@ -21,4 +21,5 @@ cairn_library(cairn_cli COLD
 set(cairn_precompiled messages)
 cairn_library(cairn_cli_files COLD
   SOURCES config_diff.cc config_documents.cc config_text.cc line_files.cc replace_file.cc rollout_syntax.cc
-  LINK cairn_durable_file cairn_text yaml-cpp::yaml-cpp)
+          tree_files.cc
+  LINK cairn_durable_file cairn_text cairn_formats)

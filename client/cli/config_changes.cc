@@ -13,6 +13,7 @@
 #include "client/config_client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/formats/text.h"
 #include "common/utf8.h"
 
 namespace cairn::client {
@@ -30,9 +31,9 @@ struct SetArguments {
   bool has_value = false, hide = false;
 };
 
-// The format that the item has by now, in the draft if that is what is edited; TEXT when there is none of
-// that key.
-absl::StatusOr<v1::ConfigFormat> FormatNow(Session& session, const SetArguments& arguments) {
+// The item as it is by now, in the draft if that is what is edited; an empty one when there is none of that
+// key.
+absl::StatusOr<v1::ConfigItem> ItemNow(Session& session, const SetArguments& arguments) {
   ConfigClient config(session.client());
   bool has_draft = false;
   if (!arguments.edit.draft.empty()) {
@@ -45,7 +46,7 @@ absl::StatusOr<v1::ConfigFormat> FormatNow(Session& session, const SetArguments&
     has_draft = response.ok();
     if (has_draft) {
       for (const v1::ConfigItem& item : response->items()) {
-        if (item.key() == arguments.key) return item.hidden() ? v1::CONFIG_FORMAT_TEXT : item.format();
+        if (item.key() == arguments.key) return item;
       }
     }
   }
@@ -56,7 +57,11 @@ absl::StatusOr<v1::ConfigFormat> FormatNow(Session& session, const SetArguments&
   if (!response.ok()) return response.status();
   // An item of the namespace itself that the draft has not is removed there.
   const bool is_there = !response->items().empty() && !(has_draft && response->items(0).from().empty());
-  return is_there ? response->items(0).format() : v1::CONFIG_FORMAT_TEXT;
+  return is_there ? response->items(0) : v1::ConfigItem();
+}
+
+v1::ConfigFormat FormatToSet(const SetArguments& arguments) {
+  return arguments.format.empty() ? FormatOfFile(arguments.file) : ParseFormat(arguments.format);
 }
 
 int Set(Session& session, const SetArguments& arguments) {
@@ -76,17 +81,21 @@ int Set(Session& session, const SetArguments& arguments) {
   if (!arguments.file.empty()) {
     absl::StatusOr<std::string> value = ReadInput(session, arguments.file, kItemValueBytes);
     if (!value.ok()) return session.FailUsage(value.status());
-    item->set_value(*std::move(value));
+    // Many parsers refuse a byte order mark. Only text that is UTF-8 already is kept byte for byte.
+    const bool is_document = FormatToSet(arguments) > v1::CONFIG_FORMAT_TEXT;
+    const bool is_utf16 = value->starts_with("\xff\xfe") || value->starts_with("\xfe\xff");
+    item->set_value(is_document || is_utf16 ? formats::ToUtf8(*value) : *std::move(value));
   }
   if (!IsUtf8(item->value())) {
     return session.FailUsage(
         absl::InvalidArgumentError("the value is no UTF-8: convert it first, as in iconv -f latin1 -t utf8"));
   }
-  item->set_format(arguments.format.empty() ? FormatOfFile(arguments.file) : ParseFormat(arguments.format));
+  item->set_format(FormatToSet(arguments));
   if (!arguments.hide && item->format() == v1::CONFIG_FORMAT_UNSPECIFIED) {
-    const absl::StatusOr<v1::ConfigFormat> format = FormatNow(session, arguments);
-    if (!format.ok()) return session.Fail(format.status());
-    item->set_format(*format);
+    const absl::StatusOr<v1::ConfigItem> now = ItemNow(session, arguments);
+    if (!now.ok()) return session.Fail(now.status());
+    item->set_format(now->hidden() || now->key().empty() ? v1::CONFIG_FORMAT_TEXT : now->format());
+    *item->mutable_literal_dots() = now->literal_dots();
   }
   return CarryOut(session, arguments.edit, std::move(edit));
 }
@@ -250,6 +259,7 @@ int SetSchema(Session& session, const SchemaArguments& arguments) {
   v1::ConfigEdit edit;
   absl::StatusOr<std::string> schema = ReadInput(session, arguments.file, kSchemaBytes);
   if (!schema.ok()) return session.FailUsage(schema.status());
+  *schema = formats::ToUtf8(*schema);
   if (schema->empty()) {
     return session.FailUsage(
         absl::InvalidArgumentError("the schema is empty: to have none, use cairn config schema remove"));

@@ -2,24 +2,25 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
-#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/line_files.h"
-#include "client/terminal/json.h"
-#include "client/terminal/text.h"
-#include "common/utf8.h"
-#include "yaml-cpp/yaml.h"
+#include "client/cli/tree_files.h"
+#include "common/formats/document.h"
+#include "common/formats/env_reader.h"
+#include "common/formats/json_reader.h"
+#include "common/formats/problem.h"
+#include "common/formats/properties_reader.h"
+#include "common/formats/tree_builder.h"
+#include "common/formats/yaml_reader.h"
 
 namespace cairn::client {
 namespace {
 
-constexpr int kMostLevels = 100;
-constexpr size_t kMostValues = 200'000;
+using formats::Node;
+
 constexpr char kSeparator = '.';
 
 struct NamedFormat {
@@ -31,306 +32,170 @@ constexpr std::array<NamedFormat, 4> kFormats = {{{"yaml", FileFormat::kYaml},
                                                   {"properties", FileFormat::kProperties},
                                                   {"env", FileFormat::kEnv}}};
 
-absl::Status Bad(const std::string& what) { return absl::InvalidArgumentError(what); }
+using Dots = std::vector<uint32_t>;  // offsets in a key
+
+Dots LiteralDots(const v1::ConfigItem& item) {
+  return {item.literal_dots().begin(), item.literal_dots().end()};
+}
+
+void SetLiteralDots(const Dots& dots, v1::ConfigItem* item) {
+  item->mutable_literal_dots()->Assign(dots.begin(), dots.end());
+}
 
 // --- Reading: values to items ---
 
-// Collects items, and refuses what is too much.
+absl::Status Bad(formats::Position position, const std::string& cause) {
+  return formats::Problem{formats::Problem::Kind::kContent, position, cause}.ToStatus();
+}
+
+absl::StatusOr<Node> ReadTree(std::string_view text, FileFormat format) {
+  if (format == FileFormat::kProperties) return formats::ReadProperties(text);
+  if (format == FileFormat::kEnv) return formats::ReadEnv(text);
+  const bool is_yaml = format == FileFormat::kYaml;
+  formats::Problem problem;
+  absl::StatusOr<Node> root =
+      (is_yaml ? formats::ReadYaml : formats::ReadJson)(text, formats::Source::kFile, &problem);
+  if (!root.ok()) {
+    if (problem.kind != formats::Problem::Kind::kSyntax) return root;
+    return absl::InvalidArgumentError(
+        absl::StrCat("no well-formed ", is_yaml ? "YAML, " : "JSON, ", root.status().message()));
+  }
+  if (root->IsMap() || (is_yaml && root->IsNull())) return root;
+  return Bad(root->position, is_yaml ? "the document has to be a mapping: KEY: VALUE"
+                                     : "the document has to be an object: {\"KEY\": VALUE, …}");
+}
+
+// A scalar such as `!secret x` stands for another value, which cairn cannot know.
+const Node* FindTaggedScalar(const Node& node) {
+  if (!node.IsMap() && !node.IsList()) return node.tag.empty() ? nullptr : &node;
+  for (const Node& child : node.children) {
+    if (const Node* found = FindTaggedScalar(child)) return found;
+  }
+  return nullptr;
+}
+
+// Returns an item without a key.
+v1::ConfigItem ItemOfValue(const Node& value) {
+  v1::ConfigItem item;
+  if (value.IsNull()) {
+    item.set_hidden(true);
+  } else if (value.kind == Node::Kind::kString) {
+    item.set_format(v1::CONFIG_FORMAT_TEXT);
+    item.set_value(value.text);
+  } else {
+    item.set_format(IsJson(value) ? v1::CONFIG_FORMAT_JSON : v1::CONFIG_FORMAT_YAML);
+    item.set_value(WriteCompact(value));
+  }
+  return item;
+}
+
 class Flattener {
  public:
-  absl::Status Add(const std::string& key, v1::ConfigFormat format, std::string value) {
-    v1::ConfigItem item;
-    item.set_value(std::move(value));
-    item.set_format(format);
-    return Insert(key, std::move(item));
-  }
-  absl::Status Hide(const std::string& key) {
-    v1::ConfigItem item;
-    item.set_hidden(true);
-    return Insert(key, std::move(item));
-  }
-  // Of each value in the document, before it is looked at.
-  absl::Status Enter(int level) {
-    if (level > kMostLevels) return Bad(absl::StrCat("it is deeper than ", kMostLevels, " levels"));
-    if (++values_ > kMostValues) return Bad(absl::StrCat("it has more than ", kMostValues, " values"));
-    return absl::OkStatus();
-  }
-  ConfigItems Take() { return std::move(items_); }
+  // The dots in the keys of properties and .env files are not literal: there, they are the way to nest.
+  explicit Flattener(FileFormat format) : nests_(HasTypes(format)) {}
 
- private:
-  absl::Status Insert(const std::string& key, v1::ConfigItem item) {
-    if (key.empty()) return Bad("a key is empty");
-    if (!IsUtf8(key) || !IsUtf8(item.value())) {
-      return Bad(absl::StrCat("item ", Printable(key),
-                              " is no UTF-8: convert the file first, as in iconv -f latin1 -t utf8"));
-    }
-    item.set_key(key);
-    if (!items_.emplace(key, std::move(item)).second)
-      return Bad(absl::StrCat("key ", key, " is there twice"));
-    return absl::OkStatus();
-  }
-
-  ConfigItems items_;
-  size_t values_ = 0;
-};
-
-std::string Below(const std::string& key, int level, const std::string& name) {
-  return level == 0 ? name : absl::StrCat(key, std::string(1, kSeparator), name);
-}
-
-// --- JSON ---
-
-absl::Status FlattenJson(const Json& json, const std::string& key, int level, Flattener* items) {
-  if (absl::Status entered = items->Enter(level); !entered.ok()) return entered;
-  switch (json.type()) {
-    case Json::value_t::object:
-      if (json.empty() && level > 0) return items->Add(key, v1::CONFIG_FORMAT_JSON, "{}");
-      for (const auto& [name, value] : json.items()) {
-        if (absl::Status status = FlattenJson(value, Below(key, level, name), level + 1, items);
-            !status.ok()) {
-          return status;
-        }
+  // `prefix` is empty or ends with a dot. `prefix_dots` are its literal dots.
+  absl::Status AddChildren(const Node& map, const std::string& prefix, const Dots& prefix_dots) {
+    for (const Node& child : map.children) {
+      key_bytes_ += prefix.size() + child.key.size();
+      if (key_bytes_ > formats::kMaxTextBytes) {
+        return Bad(child.key_position,
+                   absl::StrCat("it has more than ", formats::kMaxTextBytes, " bytes of keys"));
       }
-      return absl::OkStatus();
-    case Json::value_t::null:
-      return items->Hide(key);
-    case Json::value_t::string:
-      return items->Add(key, v1::CONFIG_FORMAT_TEXT, json.get<std::string>());
-    default:
-      return items->Add(key, v1::CONFIG_FORMAT_JSON, json.dump());
-  }
-}
-
-absl::StatusOr<ConfigItems> ReadJson(std::string_view text) {
-  // The parser itself keeps the last of equal names, and any depth.
-  std::vector<std::set<std::string>> names;
-  std::string twice;
-  bool deep = false;
-  const Json::parser_callback_t look = [&](int depth, Json::parse_event_t event, Json& parsed) {
-    deep = deep || depth > kMostLevels;
-    if (event == Json::parse_event_t::object_start) names.emplace_back();
-    if (event == Json::parse_event_t::object_end) names.pop_back();
-    if (event == Json::parse_event_t::key && !names.back().insert(parsed.get<std::string>()).second) {
-      twice = parsed.get<std::string>();
-    }
-    return true;
-  };
-  Json json;
-  try {
-    json = Json::parse(text, look);
-  } catch (const Json::parse_error& error) {
-    return Bad(absl::StrCat("no well-formed JSON, at byte ", error.byte));
-  } catch (const Json::out_of_range&) {
-    return Bad("it has a number that is too large");
-  }
-  if (deep) return Bad(absl::StrCat("it is deeper than ", kMostLevels, " levels"));
-  if (!twice.empty()) return Bad(absl::StrCat("name ", twice, " is there twice in one object"));
-  if (!json.is_object()) return Bad("the document has to be an object: {\"KEY\": VALUE, …}");
-  Flattener items;
-  if (absl::Status status = FlattenJson(json, "", 0, &items); !status.ok()) return status;
-  return items.Take();
-}
-
-// --- YAML ---
-
-bool IsJsonNumber(const std::string& text) {
-  const Json parsed = Json::parse(text, nullptr, /*allow_exceptions=*/false);
-  return parsed.is_number() && !std::isspace(static_cast<unsigned char>(text.front())) &&
-         !std::isspace(static_cast<unsigned char>(text.back()));
-}
-
-enum class ScalarKind : uint8_t { kString, kNull, kJson };
-
-// YAML 1.2's core schema, of numbers those that JSON has too: others stay the text that they are.
-ScalarKind KindOfPlain(const std::string& text) {
-  if (text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL")
-    return ScalarKind::kNull;
-  if (text == "true" || text == "false") return ScalarKind::kJson;
-  return IsJsonNumber(text) ? ScalarKind::kJson : ScalarKind::kString;
-}
-
-// Before lists are written as JSON, which throws at other bytes.
-absl::Status CheckUtf8(const YAML::Node& scalar) {
-  if (IsUtf8(scalar.Scalar())) return absl::OkStatus();
-  return Bad(absl::StrCat("line ", scalar.Mark().line + 1, ": ", Printable(scalar.Scalar()),
-                          " is no UTF-8: convert the file first, as in iconv -f latin1 -t utf8"));
-}
-
-absl::StatusOr<ScalarKind> KindOf(const YAML::Node& scalar) {
-  if (absl::Status text = CheckUtf8(scalar); !text.ok()) return text;
-  const std::string& tag = scalar.Tag();
-  if (tag.empty() || tag == "?") return KindOfPlain(scalar.Scalar());
-  if (tag == "!" || tag == "tag:yaml.org,2002:str") return ScalarKind::kString;
-  return Bad(absl::StrCat("line ", scalar.Mark().line + 1, ": tag ", tag, " is not read; leave it out"));
-}
-
-absl::StatusOr<std::string> KeyOf(const YAML::Node& key) {
-  if (!key.IsScalar()) return Bad(absl::StrCat("line ", key.Mark().line + 1, ": a key has to be a scalar"));
-  if (absl::Status text = CheckUtf8(key); !text.ok()) return text;
-  if (key.Scalar() == "<<") {
-    return Bad(absl::StrCat("line ", key.Mark().line + 1, ": merge keys are not read; write the keys out"));
-  }
-  return key.Scalar();
-}
-
-// What stands in a list.
-absl::StatusOr<Json> NodeToJson(const YAML::Node& node, int level, Flattener* items) {
-  if (absl::Status entered = items->Enter(level); !entered.ok()) return entered;
-  if (node.IsNull()) return Json();
-  if (node.IsScalar()) {
-    const absl::StatusOr<ScalarKind> kind = KindOf(node);
-    if (!kind.ok()) return kind.status();
-    if (*kind == ScalarKind::kNull) return Json();
-    return *kind == ScalarKind::kJson ? Json::parse(node.Scalar()) : Json(node.Scalar());
-  }
-  Json json = node.IsSequence() ? Json::array() : Json::object();
-  for (const auto& entry : node) {
-    absl::StatusOr<std::string> key = node.IsSequence() ? std::string() : KeyOf(entry.first);
-    if (!key.ok()) return key.status();
-    absl::StatusOr<Json> value =
-        NodeToJson(node.IsSequence() ? YAML::Node(entry) : entry.second, level + 1, items);
-    if (!value.ok()) return value.status();
-    if (node.IsSequence()) {
-      json.push_back(*std::move(value));
-    } else if (json.contains(*key)) {
-      return Bad(absl::StrCat("key ", *key, " is there twice"));
-    } else {
-      json[*key] = *std::move(value);
-    }
-  }
-  return json;
-}
-
-absl::Status FlattenYaml(const YAML::Node& node, const std::string& key, int level, Flattener* items) {
-  if (node.IsMap() && (node.size() > 0 || level == 0)) {
-    if (absl::Status entered = items->Enter(level); !entered.ok()) return entered;
-    for (const auto& entry : node) {
-      const absl::StatusOr<std::string> name = KeyOf(entry.first);
-      if (!name.ok()) return name.status();
-      absl::Status status = FlattenYaml(entry.second, Below(key, level, *name), level + 1, items);
+      const std::string key = prefix + child.key;
+      Dots dots = prefix_dots;
+      for (size_t i = prefix.size(); nests_ && i < key.size(); ++i) {
+        if (key[i] == kSeparator) dots.push_back(static_cast<uint32_t>(i));
+      }
+      absl::Status status = child.IsMap() && !child.children.empty()
+                                ? AddChildren(child, key + kSeparator, dots)
+                                : Add(child, key, dots);
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
   }
-  const absl::StatusOr<Json> value = NodeToJson(node, level, items);
-  if (!value.ok()) return value.status();
-  if (value->is_null()) return items->Hide(key);
-  if (value->is_string()) return items->Add(key, v1::CONFIG_FORMAT_TEXT, value->get<std::string>());
-  // Numbers as they are written: 1.10 is not made 1.1.
-  return items->Add(key, v1::CONFIG_FORMAT_JSON, node.IsScalar() ? node.Scalar() : value->dump());
-}
 
-absl::StatusOr<ConfigItems> ReadYaml(std::string_view text) {
-  try {
-    const std::vector<YAML::Node> documents = YAML::LoadAll(std::string(text));
-    if (documents.size() > 1) return Bad("it holds several documents; one is read");
-    if (documents.empty() || documents.front().IsNull()) return ConfigItems();
-    if (!documents.front().IsMap()) return Bad("the document has to be a mapping: KEY: VALUE");
-    Flattener items;
-    if (absl::Status status = FlattenYaml(documents.front(), "", 0, &items); !status.ok()) return status;
-    return items.Take();
-  } catch (const YAML::Exception& error) {
-    return Bad(absl::StrCat("no well-formed YAML, line ", error.mark.line + 1, ": ", error.msg));
-  }
-}
+  ConfigItems Take() { return std::move(items_); }
 
-absl::StatusOr<ConfigItems> ItemsOf(absl::StatusOr<KeyValues> pairs) {
-  if (!pairs.ok()) return pairs.status();
-  Flattener items;
-  for (auto& [key, value] : *pairs) {
-    if (absl::Status status = items.Enter(1); !status.ok()) return status;
-    if (absl::Status status = items.Add(key, v1::CONFIG_FORMAT_TEXT, std::move(value)); !status.ok()) {
-      return status;
+ private:
+  absl::Status Add(const Node& value, const std::string& key, const Dots& dots) {
+    if (key.empty()) return Bad(value.key_position, "a key is empty");
+    if (const Node* tagged = FindTaggedScalar(value)) {
+      return Bad(tagged->position, absl::StrCat("tag ", tagged->tag, " is not read; leave it out (in ",
+                                                formats::Shown(key), ")"));
     }
+    const auto [first, is_new] = lines_.emplace(key, value.key_position.line);
+    if (!is_new) {
+      return Bad(value.key_position,
+                 absl::StrCat("key ", formats::Shown(key), " is there twice, first in line ", first->second));
+    }
+    v1::ConfigItem& item = items_[key] = ItemOfValue(value);
+    item.set_key(key);
+    SetLiteralDots(dots, &item);
+    return absl::OkStatus();
   }
-  return items.Take();
-}
+
+  const bool nests_;
+  ConfigItems items_;
+  std::map<std::string, int> lines_;  // by key
+  size_t key_bytes_ = 0;
+};
 
 // --- Writing ---
 
-// What stands for the item in a tree: what is read back as the same text, or a string.
-Json TypedValue(const v1::ConfigItem& item) {
-  if (item.hidden()) return Json();
-  if (item.format() == v1::CONFIG_FORMAT_JSON) {
-    Json json = Json::parse(item.value(), nullptr, /*allow_exceptions=*/false);
-    const bool is_leaf =
-        json.is_number() || json.is_boolean() || json.is_array() || (json.is_object() && json.empty());
-    if (is_leaf && json.dump() == item.value()) return json;
-  }
-  return item.value();
-}
-
-// Puts the value where the dots of the key lead. In the order of keys: "a" is there before "a.b", which then
-// stays one name.
-void Place(std::string_view key, Json value, Json* root) {
-  Json* at = root;
-  for (size_t dot = key.find(kSeparator); dot != std::string_view::npos; dot = key.find(kSeparator)) {
-    const std::string name(key.substr(0, dot));
-    const auto found = at->find(name);
-    // An empty object is an item's value; a dot at the end parts nothing.
-    if ((found != at->end() && (!found->is_object() || found->empty())) || dot + 1 == key.size()) break;
-    if (found == at->end()) {
-      at = &((*at)[name] = Json::object());
-    } else {
-      at = &*found;
+// What stands for the item in a tree: what is read back as the same item, or a string.
+Node TypedValue(const v1::ConfigItem& item) {
+  if (item.hidden()) return {};
+  const bool is_json = item.format() == v1::CONFIG_FORMAT_JSON;
+  if (is_json || item.format() == v1::CONFIG_FORMAT_YAML) {
+    absl::StatusOr<Node> value =
+        (is_json ? formats::ReadJson : formats::ReadYaml)(item.value(), formats::Source::kItem, nullptr);
+    if (value.ok() && (!value->IsMap() || value->children.empty())) {
+      const v1::ConfigItem again = ItemOfValue(*value);
+      if (again.format() == item.format() && again.value() == item.value()) return *std::move(value);
     }
-    key.remove_prefix(dot + 1);
   }
-  (*at)[std::string(key)] = std::move(value);
+  return formats::MakeNode(Node::Kind::kString, {}, item.value());
 }
 
-Json TreeOf(const ConfigItems& items) {
-  Json root = Json::object();
-  for (const auto& [key, item] : items) Place(key, TypedValue(item), &root);
+// Puts the value where the dots of the key lead, and returns the dots that stayed within a name. In the order
+// of keys: "a" is there before "a.b", which then stays one name.
+Dots Place(const std::string& key, const Dots& literal_dots, Node value, Node* root) {
+  Node* map = root;
+  size_t name_begin = 0;
+  bool is_blocked = false;
+  Dots within_names;
+  for (size_t dot = key.find(kSeparator); dot != std::string::npos; dot = key.find(kSeparator, dot + 1)) {
+    const bool is_literal = std::binary_search(literal_dots.begin(), literal_dots.end(), dot);
+    const std::string name = key.substr(name_begin, dot - name_begin);
+    const auto found = std::find_if(map->children.rbegin(), map->children.rend(),
+                                    [&](const Node& child) { return child.key == name; });
+    const bool is_new = found == map->children.rend();
+    // An empty map is an item's value; a dot at the end parts nothing.
+    is_blocked = is_blocked || (!is_literal && !is_new && (!found->IsMap() || found->children.empty()));
+    if (is_literal || is_blocked || dot + 1 == key.size()) {
+      within_names.push_back(static_cast<uint32_t>(dot));
+      continue;
+    }
+    map = is_new ? &map->children.emplace_back(formats::MakeNode(Node::Kind::kMap, {})) : &*found;
+    map->key = name;
+    name_begin = dot + 1;
+  }
+  value.key = key.substr(name_begin);
+  map->children.push_back(std::move(value));
+  return within_names;
+}
+
+Node TreeOf(const ConfigItems& items) {
+  Node root = formats::MakeNode(Node::Kind::kMap, {});
+  for (const auto& [key, item] : items) Place(key, LiteralDots(item), TypedValue(item), &root);
   return root;
 }
 
-// Whether every reader of YAML, 1.1 or 1.2, takes it for a string as it stands.
-bool IsPlain(const std::string& text) {
-  constexpr std::string_view kSafe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./-";
-  if (text.empty() || text.find_first_not_of(kSafe) != std::string::npos) return false;
-  if (absl::ascii_isalpha(static_cast<unsigned char>(text.front())) == 0 && text.front() != '/') return false;
-  static constexpr std::array<std::string_view, 9> kWords = {"null", "true", "false", "yes", "no",
-                                                             "on",   "off",  "y",     "n"};
-  const std::string lower = absl::AsciiStrToLower(text);
-  return std::find(kWords.begin(), kWords.end(), lower) == kWords.end();
-}
-
-void EmitString(const std::string& text, YAML::Emitter* out) {
-  if (IsPlain(text)) {
-    *out << text;
-  } else {
-    *out << YAML::DoubleQuoted << text;
-  }
-}
-
-void Emit(const Json& json, YAML::Emitter* out) {
-  switch (json.type()) {
-    case Json::value_t::object:
-      if (json.empty()) *out << YAML::Flow;
-      *out << YAML::BeginMap;
-      for (const auto& [name, value] : json.items()) {
-        *out << YAML::Key;
-        EmitString(name, out);
-        *out << YAML::Value;
-        Emit(value, out);
-      }
-      *out << YAML::EndMap;
-      return;
-    case Json::value_t::array:
-      if (json.empty()) *out << YAML::Flow;
-      *out << YAML::BeginSeq;
-      for (const Json& value : json) Emit(value, out);
-      *out << YAML::EndSeq;
-      return;
-    case Json::value_t::string:
-      return EmitString(json.get<std::string>(), out);
-    case Json::value_t::null:
-      *out << YAML::Null;
-      return;
-    default:
-      *out << json.dump();
-  }
+// True if `read` is what an export to JSON makes of `stored`, such as 31 of the YAML item 0x1F.
+bool IsSameInJson(const v1::ConfigItem& stored, const v1::ConfigItem& read) {
+  return stored.format() == v1::CONFIG_FORMAT_YAML && read.format() == v1::CONFIG_FORMAT_JSON &&
+         WriteJson(TypedValue(stored)) == WriteJson(TypedValue(read));
 }
 
 KeyValues PairsOf(const ConfigItems& items) {
@@ -357,37 +222,55 @@ std::optional<FileFormat> ParseFileFormat(std::string_view name) {
 }
 
 std::optional<FileFormat> FileFormatOf(std::string_view path) {
-  const size_t dot = path.rfind('.');
-  if (dot == std::string_view::npos) return std::nullopt;
-  const std::string_view ending = path.substr(dot + 1);
-  return ParseFileFormat(ending == "yml" ? "yaml" : ending);
+  const std::string name = absl::AsciiStrToLower(std::string(path.substr(path.rfind('/') + 1)));
+  const size_t dot = name.rfind('.');
+  if (dot == std::string::npos) return std::nullopt;
+  const std::string ending = name.substr(dot + 1);
+  const std::optional<FileFormat> format = ParseFileFormat(ending == "yml"     ? "yaml"
+                                                           : ending == "jsonc" ? "json"
+                                                                               : ending);
+  if (format.has_value()) return format;
+  const bool is_env = name.starts_with(".env.") || name.starts_with(".env-") || name.starts_with(".env_");
+  return is_env ? std::optional(FileFormat::kEnv) : std::nullopt;
 }
 
 bool HasTypes(FileFormat format) { return format == FileFormat::kYaml || format == FileFormat::kJson; }
 
 absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat format) {
-  switch (format) {
-    case FileFormat::kYaml:
-      return ReadYaml(text);
-    case FileFormat::kJson:
-      return ReadJson(text);
-    case FileFormat::kProperties:
-      return ItemsOf(ReadProperties(text));
-    case FileFormat::kEnv:
-      return ItemsOf(ReadEnv(text));
+  const absl::StatusOr<Node> root = ReadTree(text, format);
+  if (!root.ok()) return root.status();
+  Flattener items(format);
+  if (absl::Status status = items.AddChildren(*root, "", {}); !status.ok()) return status;
+  return items.Take();
+}
+
+ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat format) {
+  Node exported = formats::MakeNode(Node::Kind::kMap, {});
+  for (const auto& [key, had] : stored) {
+    const Dots exported_dots = Place(key, LiteralDots(had), {}, &exported);
+    const auto found = read.find(key);
+    if (found == read.end()) continue;
+    v1::ConfigItem& item = found->second;
+    if (!HasTypes(format) || LiteralDots(item) == exported_dots) SetLiteralDots(LiteralDots(had), &item);
+    if (!had.hidden() && !item.hidden()) {
+      if (format == FileFormat::kJson && IsSameInJson(had, item)) item.set_value(had.value());
+      // The file cannot tell the format, or shows the value as a string.
+      if (!HasTypes(format) || had.value() == item.value()) item.set_format(had.format());
+    }
+    const bool is_same_value =
+        had.hidden() == item.hidden() &&
+        (had.hidden() || (had.value() == item.value() && had.format() == item.format()));
+    if (is_same_value && LiteralDots(had) == LiteralDots(item)) read.erase(found);
   }
-  return Bad("no such format");
+  return read;
 }
 
 std::string WriteDocument(const ConfigItems& items, FileFormat format) {
   switch (format) {
-    case FileFormat::kYaml: {
-      YAML::Emitter out;
-      Emit(TreeOf(items), &out);
-      return absl::StrCat(out.c_str(), "\n");
-    }
+    case FileFormat::kYaml:
+      return WriteYaml(TreeOf(items));
     case FileFormat::kJson:
-      return TreeOf(items).dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+      return WriteJson(TreeOf(items));
     case FileFormat::kProperties:
       return WriteProperties(PairsOf(items));
     case FileFormat::kEnv:

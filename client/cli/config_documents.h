@@ -1,10 +1,11 @@
 // Items of a configuration as a file, and back. A tree (YAML, JSON) is laid flat: the item of `db: {host: x}`
-// has the key "db.host"; back, a key is parted at its dots again, as far as no other item stands in the way.
+// has the key "db.host"; back, a key is parted at its dots again, except at its `literal_dots` and where
+// another item stands in the way.
 //
 //   in the file          the item
 //   a string             TEXT
-//   a number, a boolean  JSON, as it is written
-//   a list, {}           JSON
+//   a boolean            JSON
+//   a number, a list, {} JSON with numbers as they are written; YAML if JSON has no such spelling (0x1F)
 //   null                 hidden: not there, and hides what parents have
 //
 // Items whose text would not come out of such a tree again (JSON documents that are objects, YAML, TOML, and
@@ -32,7 +33,8 @@ enum class FileFormat : uint8_t { kYaml, kJson, kProperties, kEnv };
 // "yaml", "json", "properties", "env".
 std::vector<std::string> FileFormatNames();
 std::optional<FileFormat> ParseFileFormat(std::string_view name);
-// By the ending of the name: .yaml, .yml, .json, .properties, .env (also a file that is called just that).
+// By the ending of the name, in any case: .yaml, .yml, .json, .jsonc, .properties, .env. Names such as
+// .env.production are .env files too.
 std::optional<FileFormat> FileFormatOf(std::string_view path);
 // Whether it tells numbers from strings, and has a null.
 bool HasTypes(FileFormat format);
@@ -45,6 +47,10 @@ absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat forma
 
 // Hidden items are left out where the format has no null.
 std::string WriteDocument(const ConfigItems& items, FileFormat format);
+
+// Returns the items that an import must set, so that `stored` agrees with the items read from a file. A value
+// that only looks different in the file's format is no change.
+ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat format);
 
 }  // namespace cairn::client
 

@@ -20,6 +20,7 @@
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_documents.h"
 #include "client/cli/config_text.h"
+#include "client/cli/line_files.h"
 #include "client/cli/replace_file.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
@@ -92,27 +93,34 @@ struct ImportArguments {
   bool replace = false;
 };
 
-bool SameItem(const v1::ConfigItem& a, const v1::ConfigItem& b) {
-  return a.hidden() == b.hidden() && (a.hidden() || (a.value() == b.value() && a.format() == b.format()));
+// Returns the items whose keys are longer than the prefix and begin with it, by the rest of their keys.
+ConfigItems WithoutPrefix(const ConfigItems& items, const std::string& prefix) {
+  ConfigItems below;
+  for (const auto& [key, item] : items) {
+    if (!key.starts_with(prefix) || key.size() == prefix.size()) continue;
+    v1::ConfigItem& copy = below[key.substr(prefix.size())] = item;
+    copy.clear_literal_dots();
+    for (const uint32_t dot : item.literal_dots()) {
+      if (dot >= prefix.size()) copy.add_literal_dots(static_cast<uint32_t>(dot - prefix.size()));
+    }
+  }
+  return below;
 }
 
 // What leads from the items there are to those of the file.
-v1::ConfigEdit EditBetween(const ConfigItems& before, ConfigItems wanted, const ImportArguments& arguments,
-                           FileFormat format) {
+v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
+                           const ImportArguments& arguments, FileFormat format) {
+  const std::string& prefix = arguments.prefix;
   v1::ConfigEdit edit;
-  for (auto& [key, item] : wanted) {
-    const auto had = before.find(key);
-    if (had != before.end() && !had->second.hidden() && !item.hidden() &&
-        (!HasTypes(format) || had->second.value() == item.value())) {
-      item.set_format(had->second.format());  // the file cannot tell, or shows it as a string
-    }
-    if (had == before.end() || !SameItem(had->second, item)) *edit.add_set() = item;
+  for (auto& [key, item] : ChangedItems(WithoutPrefix(before, prefix), read, format)) {
+    item.set_key(prefix + key);
+    for (uint32_t& dot : *item.mutable_literal_dots()) dot += static_cast<uint32_t>(prefix.size());
+    *edit.add_set() = std::move(item);
   }
   if (!arguments.replace) return edit;
   for (const auto& [key, item] : before) {
     const bool can_be_said = HasTypes(format) || !item.hidden();
-    if (can_be_said && wanted.find(key) == wanted.end() &&
-        key.compare(0, arguments.prefix.size(), arguments.prefix) == 0) {
+    if (can_be_said && key.starts_with(prefix) && !read.contains(key.substr(prefix.size()))) {
       edit.add_remove(key);
     }
   }
@@ -197,12 +205,7 @@ int Import(Session& session, const ImportArguments& arguments) {
         absl::InvalidArgumentError(absl::StrCat(arguments.file == "-" ? "standard input" : arguments.file,
                                                 ": ", std::string(read.status().message()))));
   }
-  ConfigItems wanted;
-  for (auto& [key, item] : *read) {
-    const std::string full = absl::StrCat(arguments.prefix, key);
-    item.set_key(full);
-    wanted.emplace(full, std::move(item));
-  }
+  const ConfigItems& wanted = *read;
   ConfigClient config(session.client());
   const std::string& draft = arguments.edit.draft;
   const absl::StatusOr<Known> known = draft.empty() ? ReadRelease(config, publication.name_space, 0)
@@ -353,21 +356,22 @@ int Export(Session& session, const ExportArguments& arguments) {
   }
   ConfigItems items;
   std::vector<std::string> left_out;
-  for (auto& [key, item] : known->items) {
-    if (key.compare(0, arguments.prefix.size(), arguments.prefix) != 0 ||
-        key.size() == arguments.prefix.size()) {
-      continue;
-    }
+  for (auto& [key, item] : WithoutPrefix(known->items, arguments.prefix)) {
     if (item.hidden() && !HasTypes(*format)) {
-      left_out.push_back(key);
-      continue;
+      left_out.push_back(item.key());
+    } else {
+      items.emplace(key, std::move(item));
     }
-    items.emplace(key.substr(arguments.prefix.size()), item);
   }
   if (arguments.env_names) {
     absl::StatusOr<ConfigItems> renamed = WithEnvNames(items);
     if (!renamed.ok()) return session.FailUsage(renamed.status());
     items = *std::move(renamed);
+  }
+  for (const auto& [key, item] : items) {
+    if (*format != FileFormat::kEnv || IsEnvKey(key)) continue;
+    return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
+        "a .env file cannot hold the key ", Printable(key), ": add --env-names, or choose another format")));
   }
   if (!left_out.empty()) {
     session.Note(absl::StrCat("without what is hidden, which this format cannot say: ",

@@ -67,7 +67,7 @@ v1::ConfigFormat ParseFormat(std::string_view name) {
 v1::ConfigFormat FormatOfFile(std::string_view path) {
   const size_t dot = path.rfind('.');
   if (dot == std::string_view::npos) return v1::CONFIG_FORMAT_UNSPECIFIED;
-  const std::string_view ending = path.substr(dot + 1);
+  const std::string ending = absl::AsciiStrToLower(std::string(path.substr(dot + 1)));
   if (ending == "text") return v1::CONFIG_FORMAT_UNSPECIFIED;
   return ParseFormat(ending == "yml" ? "yaml" : ending);
 }

@@ -1,5 +1,4 @@
-// Files of keys and values line by line: Java's properties, and .env files as shells and dotenv readers take
-// them. What is written is read back the same.
+// Writes Java's properties and .env files. The readers in common/formats read the same pairs back.
 //
 // Thread safety: free functions.
 #ifndef CAIRN_CLIENT_CLI_LINE_FILES_H_
@@ -7,19 +6,18 @@
 
 #include <string>
 #include <string_view>
-
-#include "absl/status/statusor.h"
-#include "common/properties.h"
+#include <utility>
+#include <vector>
 
 namespace cairn::client {
 
-// As ReadProperties (common/properties.h) takes them.
+using KeyValues = std::vector<std::pair<std::string, std::string>>;
+
+// Writes only ASCII, with \u escapes, because Java reads these files as ISO 8859-1.
 std::string WriteProperties(const KeyValues& pairs);
 
-// `KEY=VALUE`, with or without `export` before it; # begins a comment, behind a value only after a blank. A
-// value is bare, in single quotes (all as it stands) or in double quotes (\n \r \t \\ \" \$ \`); nothing is
-// expanded. INVALID_ARGUMENT names the line.
-absl::StatusOr<KeyValues> ReadEnv(std::string_view text);
+// A .env file has no escapes in keys, so it cannot hold every key.
+bool IsEnvKey(std::string_view key);
 std::string WriteEnv(const KeyValues& pairs);
 
 }  // namespace cairn::client

@@ -366,6 +366,52 @@ def test_import_and_export_of_each_format(config, tmp_path):
     assert "new" not in config.values(name) and "added    new" in config("draft", "show", name, "later").stdout
 
 
+def test_names_with_dots_are_exported_as_they_were_imported(config):
+    name, text = "cli/test/dots", "hosts:\n  a.example:\n    port: 1.10\n  b:\n    example: 0x1F\n"
+    importing = ("import", name, "-", "--format", "yaml", "--prefix", "app.")
+    config(*importing, stdin=text)
+    assert config.values(name) == {"app.hosts.a.example.port": "1.10", "app.hosts.b.example": "0x1F"}
+    assert config("export", name, "--prefix", "app.").stdout == text
+    assert "nothing to import" in config(*importing, stdin=text).stdout
+    config("set", name, "app.hosts.a.example.port", "2")
+    assert config("export", name, "--prefix", "app.").stdout == text.replace("1.10", "2")
+
+
+def test_files_are_read_as_windows_saves_them(config, tmp_path):
+    files = {
+        "SHOP.YML": "a: grün\nb: |-\n  x\n  y\n",
+        "appsettings.JSON": '{\n  // said\n  "a": "grün",\n  "b": "x\\ny",\n}\n',
+        "Shop.Properties": "a=grün\nb=x\\ny\n",
+        ".env.production": 'a=grün\nb="x\ny"\n',
+    }
+    for number, (file, text) in enumerate(files.items()):
+        name = f"cli/test/windows-{number}"
+        (tmp_path / file).write_text(text, encoding="utf-16", newline="\r\n")
+        config("import", name, str(tmp_path / file))
+        assert config.values(name) == {"a": "grün", "b": "x\ny"}
+    for encoding in ("utf-8-sig", "utf-16"):
+        (tmp_path / "item.json").write_text("[1]", encoding=encoding)
+        config("set", name, encoding, "--file", str(tmp_path / "item.json"))
+        assert config.values(name)[encoding] == "[1]"
+
+
+def test_broken_files_are_refused_with_line_and_key_and_change_nothing(config):
+    name = "cli/test/broken"
+    config("set", name, "port", "8080")
+    for kind, text, cause in (
+        ("yaml", 'a: 1\ngröße: "hello\nport: 1\n', "(in größe)"),
+        ("yaml", "a: 1\ntimeout\n", "colon"),
+        ("yaml", "db: {a: 1}\ndb: {b: 2}\n", "db is there twice"),
+        ("json", '{"db": 1,\n"db": 2}', "db is there twice"),
+    ):
+        imported = config("import", name, "-", "--format", kind, "--replace", stdin=text, code=USAGE).stderr
+        item = config("set", name, "file", "--file", "-", "--format", kind, stdin=text, code=FAILED).stderr
+        assert all("line 2, column" in message and cause in message for message in (imported, item)), (imported, item)
+    profiles = "a=1\n#---\nb=2\n"
+    assert "line 2" in config("import", name, "-", "--format", "properties", stdin=profiles, code=USAGE).stderr
+    assert config.values(name) == {"port": "8080"}
+
+
 def test_a_large_import_is_one_release(config, tmp_path):
     name = "cli/test/large"
     file = tmp_path / "large.json"

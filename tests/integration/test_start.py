@@ -133,6 +133,13 @@ def test_listening_to_the_world_is_a_warning_when_asked_for(server):
         wait_until(lambda: " warn  other machines can reach this member" in member.log(), 10, "the warning")
 
 
+def test_an_empty_settings_file_is_a_warning(server, tmp_path):
+    (tmp_path / "empty.yaml").write_text("")
+    with Cluster(server, members=1, flags=[f"--config-file={tmp_path}/empty.yaml"]) as cluster:
+        log = cluster.members[0].log
+        wait_until(lambda: " warn  the settings file has no settings" in log(), 10, "the warning")
+
+
 @pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="no IPv6 here")
 @pytest.mark.parametrize("hosts", [["[::]"], ["[::]", "0.0.0.0"], ["127.0.0.1", "[::]"]], ids=" ".join)
 def test_members_call_by_ipv4_where_all_addresses_are_listened_on(server, hosts):

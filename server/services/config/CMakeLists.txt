@@ -2,7 +2,7 @@
 set(cairn_precompiled messages)
 cairn_library(cairn_config_validation COLD
   SOURCES documents.cc schema_cost.cc validation.cc
-  LINK cairn_common cairn_proto PkgConfig::RE2 yaml-cpp::yaml-cpp valijson nlohmann_json::nlohmann_json)
+  LINK cairn_common cairn_proto PkgConfig::RE2 cairn_formats valijson nlohmann_json::nlohmann_json)
 
 cairn_library(cairn_config
   SOURCES catalog.cc check_queue.cc config_metrics.cc config_service.cc difference.cc names.cc publishing.cc reads.cc

@@ -1,6 +1,9 @@
 #include "server/services/config/documents.h"
 
-#include <cmath>
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -11,12 +14,13 @@
 #define TOML_HEADER_ONLY 1
 // It asserts what malformed documents break ("[*.md]", "a = [}"), and refuses them by itself without asserts.
 #define TOML_ASSERT(expr) static_assert(true)
-#include "absl/strings/numbers.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/properties.h"
+#include "common/formats/json_reader.h"
+#include "common/formats/problem.h"
+#include "common/formats/properties_reader.h"
+#include "common/formats/yaml_reader.h"
 #include "toml++/toml.h"
-#include "yaml-cpp/eventhandler.h"
-#include "yaml-cpp/yaml.h"
 
 namespace cairn::server {
 
@@ -28,6 +32,73 @@ absl::Status Malformed(std::string_view format, const std::string& why) {
   return absl::InvalidArgumentError(absl::StrCat("is no well-formed ", std::string(format), ": ", why));
 }
 
+absl::Status NestsTooDeep() {
+  return absl::InvalidArgumentError(
+      absl::StrCat("nests more than ", kMaxDocumentDepth, " deep: make it flatter"));
+}
+
+absl::Status HasTooManyValues() {
+  return absl::InvalidArgumentError(
+      absl::StrCat("has more than ", kMaxDocumentValues, " values: use several items"));
+}
+
+// --- JSON, YAML and properties
+
+absl::Status RefusalOf(cairn::v1::ConfigFormat format, const formats::Problem& problem) {
+  switch (problem.kind) {
+    case formats::Problem::Kind::kTooDeep:
+      return NestsTooDeep();
+    case formats::Problem::Kind::kTooManyValues:
+      return HasTooManyValues();
+    case formats::Problem::Kind::kTooMuchText:
+      return absl::InvalidArgumentError(
+          absl::StrCat("has more than ", kMaxDocumentTextBytes,
+                       " bytes of texts with its aliases written out: use fewer"));
+    case formats::Problem::Kind::kSecondDocument:
+      return absl::InvalidArgumentError(absl::StrCat("has a second YAML document in line ",
+                                                     problem.position.line,
+                                                     ": one is allowed, use several items"));
+    default:
+      break;
+  }
+  const std::string why(problem.ToStatus().message());
+  if (format == cairn::v1::CONFIG_FORMAT_JSON) return Malformed("JSON", "parse error at " + why);
+  return Malformed(format == cairn::v1::CONFIG_FORMAT_YAML ? "YAML" : "properties file", why);
+}
+
+json ValueOfScalar(const formats::Node& node, cairn::v1::ConfigFormat format) {
+  if (node.IsNull()) return nullptr;
+  if (node.kind == formats::Node::Kind::kString) return node.text;
+  const std::optional<std::string> spelling = formats::JsonSpelling(node);
+  if (!spelling.has_value()) {
+    using Limits = std::numeric_limits<double>;
+    if (absl::EqualsIgnoreCase(node.text, ".nan")) return Limits::quiet_NaN();
+    return node.text.starts_with('-') ? -Limits::infinity() : Limits::infinity();
+  }
+  json value = json::parse(*spelling, nullptr, /*allow_exceptions=*/false);
+  // The schema library would read an integer from 2^63 on as a negative one.
+  if (format == cairn::v1::CONFIG_FORMAT_YAML && value.is_number_unsigned() &&
+      value.get<uint64_t>() > uint64_t{std::numeric_limits<int64_t>::max()}) {
+    return value.get<double>();
+  }
+  return value;
+}
+
+json ValueOfNode(const formats::Node& node, cairn::v1::ConfigFormat format) {
+  if (!node.IsMap() && !node.IsList()) return ValueOfScalar(node, format);
+  json value = node.IsMap() ? json::object() : json::array();
+  for (const formats::Node& child : node.children) {
+    if (node.IsMap()) {
+      value[child.key] = ValueOfNode(child, format);
+    } else {
+      value.push_back(ValueOfNode(child, format));
+    }
+  }
+  return value;
+}
+
+// --- TOML
+
 // Counts values and depth while a document is turned into JSON; both are bounded.
 class Bounds {
  public:
@@ -36,172 +107,16 @@ class Bounds {
     if (++values_ > kMaxDocumentValues) too_many_ = true;
     return !too_deep_ && !too_many_;
   }
-  // Before a text is copied: an alias of three bytes may stand for a long one.
-  bool Take(const std::string& text) {
-    text_bytes_ += text.size();
-    return text_bytes_ <= kMaxDocumentTextBytes;
-  }
   absl::Status status() const {
-    if (too_deep_) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("nests more than ", kMaxDocumentDepth, " deep: make it flatter"));
-    }
-    if (too_many_) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("has more than ", kMaxDocumentValues, " values: use several items"));
-    }
-    if (text_bytes_ > kMaxDocumentTextBytes) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("has more than ", kMaxDocumentTextBytes,
-                       " bytes of texts with its aliases written out: use fewer"));
-    }
-    return absl::OkStatus();
+    if (too_deep_) return NestsTooDeep();
+    return too_many_ ? HasTooManyValues() : absl::OkStatus();
   }
 
  private:
   size_t values_ = 0;
-  size_t text_bytes_ = 0;
   bool too_deep_ = false;
   bool too_many_ = false;
 };
-
-// --- JSON
-
-// Looks at the document without building it, so that a hostile one costs no memory.
-class JsonBounds final : public json::json_sax_t {
- public:
-  bool null() override { return Value(); }
-  bool boolean(bool) override { return Value(); }
-  bool number_integer(number_integer_t) override { return Value(); }
-  bool number_unsigned(number_unsigned_t) override { return Value(); }
-  bool number_float(number_float_t, const string_t&) override { return Value(); }
-  bool string(string_t&) override { return Value(); }
-  bool binary(binary_t&) override { return Value(); }
-  bool key(string_t&) override { return true; }
-  bool start_object(std::size_t) override { return Open(); }
-  bool end_object() override { return Close(); }
-  bool start_array(std::size_t) override { return Open(); }
-  bool end_array() override { return Close(); }
-  bool parse_error(std::size_t, const std::string&, const nlohmann::detail::exception& error) override {
-    error_ = error.what();
-    return false;
-  }
-  absl::Status status() const {
-    if (absl::Status status = bounds_.status(); !status.ok()) return status;
-    if (error_.empty()) return absl::OkStatus();
-    // "[json.exception.parse_error.101] parse error at line 1, column 5: …": who wrote the document needs no
-    // more than where and why.
-    const size_t at = error_.find("] ");
-    return Malformed("JSON", at == std::string::npos ? error_ : error_.substr(at + 2));
-  }
-
- private:
-  bool Value() { return bounds_.Enter(depth_); }
-  bool Open() { return bounds_.Enter(depth_++); }
-  bool Close() {
-    --depth_;
-    return true;
-  }
-  Bounds bounds_;
-  int depth_ = 0;
-  std::string error_;
-};
-
-absl::StatusOr<json> ParseJson(std::string_view text) {
-  JsonBounds bounds;
-  json::sax_parse(text.begin(), text.end(), &bounds);
-  if (absl::Status status = bounds.status(); !status.ok()) return status;
-  return json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-}
-
-// --- YAML
-
-json YamlScalar(const YAML::Node& node) {
-  const std::string& text = node.Scalar();
-  if (node.Tag() == "!") return text;  // it was quoted
-  if (text.empty() || text == "~" || text == "null" || text == "Null" || text == "NULL") return nullptr;
-  if (text == "true" || text == "True" || text == "TRUE") return true;
-  if (text == "false" || text == "False" || text == "FALSE") return false;
-  int64_t integer = 0;
-  if (absl::SimpleAtoi(text, &integer)) return integer;
-  double number = 0;
-  const bool begins_as_number = text.find_first_of("0123456789") <= 2;
-  if (begins_as_number && absl::SimpleAtod(text, &number) && std::isfinite(number)) return number;
-  return text;
-}
-
-json YamlToJson(const YAML::Node& node, int depth, Bounds* bounds) {
-  if (!bounds->Enter(depth)) return nullptr;
-  if (node.IsScalar()) return bounds->Take(node.Scalar()) ? YamlScalar(node) : json();
-  if (node.IsSequence()) {
-    json array = json::array();
-    for (const YAML::Node& element : node) {
-      array.push_back(YamlToJson(element, depth + 1, bounds));
-      if (!bounds->status().ok()) break;
-    }
-    return array;
-  }
-  if (node.IsMap()) {
-    json object = json::object();
-    for (const auto& entry : node) {
-      if (entry.first.IsScalar() && !bounds->Take(entry.first.Scalar())) break;
-      object[entry.first.IsScalar() ? entry.first.Scalar() : std::string("?")] =
-          YamlToJson(entry.second, depth + 1, bounds);
-      if (!bounds->status().ok()) break;
-    }
-    return object;
-  }
-  return nullptr;
-}
-
-// Looks at documents without building them.
-class YamlDocuments final : public YAML::EventHandler {
- public:
-  const YAML::Mark& begin() const { return begin_; }  // of the last one
-
-  void OnDocumentStart(const YAML::Mark& mark) override { begin_ = mark; }
-  void OnDocumentEnd() override {}
-  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
-  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t, const std::string&) override {}
-  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
-                       YAML::EmitterStyle::value) override {}
-  void OnSequenceEnd() override {}
-  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t, YAML::EmitterStyle::value) override {
-  }
-  void OnMapEnd() override {}
-
- private:
-  YAML::Mark begin_;
-};
-
-// YAML::Load stops behind the first document, whatever follows.
-absl::Status CheckOneYamlDocument(const std::string& text) {
-  std::istringstream stream(text);
-  YAML::Parser parser(stream);
-  YamlDocuments documents;
-  if (!parser.HandleNextDocument(documents) || !parser.HandleNextDocument(documents)) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("has a second YAML document in line ",
-                                                 documents.begin().line + 1,
-                                                 ": one is allowed, use several items"));
-}
-
-// The library throws; what it throws ends here.
-absl::StatusOr<json> ParseYaml(std::string_view text) {
-  try {
-    if (absl::Status status = CheckOneYamlDocument(std::string(text)); !status.ok()) return status;
-    Bounds bounds;
-    json document = YamlToJson(YAML::Load(std::string(text)), 0, &bounds);
-    if (absl::Status status = bounds.status(); !status.ok()) return status;
-    return document;
-  } catch (const YAML::Exception& error) {
-    return Malformed("YAML", error.mark.is_null() ? error.msg
-                                                  : absl::StrCat("line ", error.mark.line + 1, ", column ",
-                                                                 error.mark.column + 1, ": ", error.msg));
-  }
-}
-
-// --- TOML
 
 json TomlToJson(const toml::node& node, int depth, Bounds* bounds) {
   if (!bounds->Enter(depth)) return nullptr;
@@ -264,10 +179,7 @@ class TomlKeys {
       } else if (c == ',' || c == '\n') {
         parts_ = Outside();
       }
-      if (parts_ + open_.size() > kMaxDocumentDepth) {
-        return absl::InvalidArgumentError(
-            absl::StrCat("nests more than ", kMaxDocumentDepth, " deep: make it flatter"));
-      }
+      if (parts_ + open_.size() > kMaxDocumentDepth) return NestsTooDeep();
       if (in_all_ > kMaxDotted) {
         return absl::InvalidArgumentError(
             absl::StrCat("has more than ", kMaxDotted, " dots in its keys: use tables, or several items"));
@@ -321,35 +233,37 @@ absl::StatusOr<json> ParseToml(std::string_view text) {
   return document;
 }
 
-// --- Properties
-
-absl::StatusOr<json> ParseProperties(std::string_view text) {
-  absl::StatusOr<KeyValues> pairs = ReadProperties(text);
-  if (!pairs.ok()) return Malformed("properties file", std::string(pairs.status().message()));
-  json object = json::object();
-  Bounds bounds;
-  for (auto& [key, value] : *pairs) {
-    if (!bounds.Enter(1)) return bounds.status();
-    object[key] = std::move(value);
+absl::StatusOr<json> ParseFrom(formats::Source source, cairn::v1::ConfigFormat format,
+                               std::string_view text) {
+  formats::Problem problem;
+  absl::StatusOr<formats::Node> root;
+  switch (format) {
+    case cairn::v1::CONFIG_FORMAT_JSON:
+      root = formats::ReadJson(text, source, &problem);
+      break;
+    case cairn::v1::CONFIG_FORMAT_YAML:
+      root = formats::ReadYaml(text, source, &problem);
+      break;
+    case cairn::v1::CONFIG_FORMAT_PROPERTIES:
+      root = formats::ReadProperties(text, source, &problem);
+      break;
+    case cairn::v1::CONFIG_FORMAT_TOML:
+      return ParseToml(text);
+    default:
+      return json(std::string(text));
   }
-  return object;
+  if (!root.ok()) return RefusalOf(format, problem);
+  return ValueOfNode(*root, format);
 }
 
 }  // namespace
 
 absl::StatusOr<json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text) {
-  switch (format) {
-    case cairn::v1::CONFIG_FORMAT_JSON:
-      return ParseJson(text);
-    case cairn::v1::CONFIG_FORMAT_YAML:
-      return ParseYaml(text);
-    case cairn::v1::CONFIG_FORMAT_TOML:
-      return ParseToml(text);
-    case cairn::v1::CONFIG_FORMAT_PROPERTIES:
-      return ParseProperties(text);
-    default:
-      return json(std::string(text));
-  }
+  return ParseFrom(formats::Source::kItem, format, text);
+}
+
+absl::StatusOr<json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text) {
+  return ParseFrom(formats::Source::kStoredItem, format, text);
 }
 
 }  // namespace cairn::server

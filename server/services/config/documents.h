@@ -8,18 +8,23 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "common/formats/document.h"
 #include "nlohmann/json.hpp"
 #include "proto/cairn/v1/config.pb.h"
 
 namespace cairn::server {
 
-inline constexpr int kMaxDocumentDepth = 100;
-inline constexpr size_t kMaxDocumentValues = 200'000;
-inline constexpr size_t kMaxDocumentTextBytes = 16 << 20;  // of YAML, aliases written out
+inline constexpr int kMaxDocumentDepth = formats::kMaxDepth;
+inline constexpr size_t kMaxDocumentValues = formats::kMaxValues;
+inline constexpr size_t kMaxDocumentTextBytes = formats::kMaxTextBytes;  // of YAML, aliases written out
 
 // TEXT: a string; PROPERTIES: an object of strings; the others: what they say. TOML's dates are strings.
 // INVALID_ARGUMENT: it is not well formed (where), nests too deep or has too many values.
 absl::StatusOr<nlohmann::json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text);
+
+// Like ParseDocument, for an item or a schema that is already stored. It also reads what earlier builds
+// accepted by mistake, such as one key twice (formats::Source::kStoredItem).
+absl::StatusOr<nlohmann::json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text);
 
 }  // namespace cairn::server
 

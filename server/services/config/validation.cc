@@ -158,8 +158,9 @@ absl::Status CheckCost(const SchemaCost& cost, const Extent& extent) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<json> ParseSchema(std::string_view text, SchemaCost* cost) {
-  absl::StatusOr<json> schema = ParseDocument(cairn::v1::CONFIG_FORMAT_JSON, text);
+absl::StatusOr<json> ParseSchema(std::string_view text, SchemaCost* cost, bool is_new = false) {
+  absl::StatusOr<json> schema =
+      (is_new ? ParseDocument : ParseStoredDocument)(cairn::v1::CONFIG_FORMAT_JSON, text);
   if (!schema.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("the schema ", std::string(schema.status().message())));
   }
@@ -208,7 +209,7 @@ absl::Status CheckWellFormed(const ConfigItem& item) {
 
 absl::Status CheckSchema(std::string_view schema) {
   SchemaCost cost;
-  const absl::StatusOr<json> parsed = ParseSchema(schema, &cost);
+  const absl::StatusOr<json> parsed = ParseSchema(schema, &cost, /*is_new=*/true);
   if (!parsed.ok()) return parsed.status();
   uint64_t steps = 0;
   valijson::Schema compiled;
@@ -235,7 +236,8 @@ absl::Status CheckAgainstSchema(std::string_view schema, const std::vector<const
   json document = json::object();
   for (const ConfigItem* item : items) {
     if (item->hidden()) continue;
-    absl::StatusOr<json> value = ParseDocument(item->format(), item->value());
+    // New items have passed CheckDocuments.
+    absl::StatusOr<json> value = ParseStoredDocument(item->format(), item->value());
     if (!value.ok()) {
       return absl::Status(value.status().code(),
                           absl::StrCat("item ", item->key(), " ", std::string(value.status().message())));

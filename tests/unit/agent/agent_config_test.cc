@@ -98,7 +98,7 @@ TEST(AgentConfigTest, LittleIsNeeded) {
   EXPECT_EQ(config->services[0].instance.namespace_(), "default");
   EXPECT_EQ(config->services[0].instance.ttl_s(), 15);
   EXPECT_EQ(config->services[0].on_stop, ServiceConfig::OnStop::kDeregister);
-  EXPECT_TRUE(ParseAgentConfig("", "f").ok()) << "nothing to do is no mistake";
+  EXPECT_TRUE(ParseAgentConfig("services: []", "f").ok()) << "nothing to do is no mistake";
 }
 
 std::string ErrorOf(const std::string& text) {
@@ -130,6 +130,26 @@ TEST(AgentConfigTest, WhatIsWrongIsSaidWithItsLine) {
   EXPECT_THAT(ErrorOf("watch: [a, a]\n"), HasSubstr("twice"));
   EXPECT_THAT(ErrorOf("watch: [../../etc/passwd]\n"), HasSubstr("not allowed"));
   EXPECT_THAT(ErrorOf("watch: [a/b]\n"), HasSubstr("not allowed"));
+}
+
+TEST(AgentConfigTest, AFileThatIsEmptyOrCutOffIsRefused) {
+  for (const char* text : {"", "\n", "# nothing\n", "---\n"})
+    EXPECT_THAT(ErrorOf(text), HasSubstr("is empty"));
+  EXPECT_THAT(ErrorOf("services:\n- service: a\n  version: '1.4\n- service: b\n"),
+              AllOf(StartsWith("agent.yaml:3: "), HasSubstr("not closed"), HasSubstr("version")));
+  EXPECT_THAT(ErrorOf("watch: [a]\n---\nwatch: [b]\n"), StartsWith("agent.yaml:2: "));
+  EXPECT_THAT(ErrorOf("services:\n- {service: s, address: h, metadata: {a: 1, a: 2}}\n"),
+              HasSubstr("a is there twice"));
+}
+
+TEST(AgentConfigTest, ServicesMayShareSettingsThroughMergeKeys) {
+  const absl::StatusOr<AgentConfig> config = ParseAgentConfig(
+      "services:\n- &first {service: a, address: h, version: 1.10, weight: 0x10}\n- {<<: *first, service: "
+      "b}\n",
+      "f");
+  ASSERT_TRUE(config.ok()) << config.status();
+  EXPECT_EQ(config->services.at(1).instance.version(), "1.10");
+  EXPECT_EQ(config->services.at(1).instance.weight(), 16u);
 }
 
 // By a reload it would cost the instance that is registered.

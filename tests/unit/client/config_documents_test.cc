@@ -12,7 +12,6 @@
 #include "client/cli/config_text.h"
 #include "client/cli/line_files.h"
 #include "client/cli/rollout_syntax.h"
-#include "common/properties.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -83,9 +82,24 @@ TEST(ConfigDocumentsTest, ListsAndEmptyObjectsAreOneItem) {
 TEST(ConfigDocumentsTest, NumbersAreKeptAsTheyAreWritten) {
   EXPECT_THAT(
       Read("a: 1.10\nb: 0x1f\nc: 010\nd: 1e3\ne: .5\nf: '7'\ng: !!str 8\nh: yes\n", FileFormat::kYaml),
-      ElementsAre(Pair("a", "json:1.10"), Pair("b", "text:0x1f"), Pair("c", "text:010"),
-                  Pair("d", "json:1e3"), Pair("e", "text:.5"), Pair("f", "text:7"), Pair("g", "text:8"),
+      ElementsAre(Pair("a", "json:1.10"), Pair("b", "yaml:0x1f"), Pair("c", "yaml:010"),
+                  Pair("d", "json:1e3"), Pair("e", "yaml:.5"), Pair("f", "text:7"), Pair("g", "text:8"),
                   Pair("h", "text:yes")));
+}
+
+TEST(ConfigDocumentsTest, NumbersKeepTheirTextInJsonAndInLists) {
+  EXPECT_THAT(
+      Read(R"({"a": 1.10, "b": 1e3, "c": 12345678901234567890123, "d": [{"e": 2.50}]})", FileFormat::kJson),
+      ElementsAre(Pair("a", "json:1.10"), Pair("b", "json:1e3"), Pair("c", "json:12345678901234567890123"),
+                  Pair("d", R"(json:[{"e":2.50}])")));
+  EXPECT_THAT(
+      Read("a: [3.9, 3.10, True]\nb: [0x1F, .inf]\nc: FALSE\n", FileFormat::kYaml),
+      ElementsAre(Pair("a", "json:[3.9,3.10,true]"), Pair("b", "yaml:[0x1F,.inf]"), Pair("c", "json:false")));
+}
+
+TEST(ConfigDocumentsTest, MergeKeysAreWrittenOut) {
+  EXPECT_THAT(Read("base: &b {x: 1}\na:\n  <<: *b\n", FileFormat::kYaml),
+              ElementsAre(Pair("a.x", "json:1"), Pair("base.x", "json:1")));
 }
 
 TEST(ConfigDocumentsTest, AnEmptyDocumentHasNoItems) {
@@ -98,7 +112,7 @@ TEST(ConfigDocumentsTest, AnEmptyDocumentHasNoItems) {
 
 TEST(ConfigDocumentsTest, WhatIsNotWellFormedIsRefusedWithAPlace) {
   EXPECT_THAT(ErrorOf("a: [1", FileFormat::kYaml), HasSubstr("line 1"));
-  EXPECT_THAT(ErrorOf("{\"a\": }", FileFormat::kJson), HasSubstr("byte"));
+  EXPECT_THAT(ErrorOf("{\"a\": }", FileFormat::kJson), HasSubstr("line 1, column 7"));
   EXPECT_THAT(ErrorOf("{\"a\": 1e999}", FileFormat::kJson), HasSubstr("too large"));
   EXPECT_THAT(ErrorOf("a = 1\nb = \\u12", FileFormat::kProperties), HasSubstr("line 2"));
   EXPECT_THAT(ErrorOf("A=1\nB='x", FileFormat::kEnv), HasSubstr("line 2"));
@@ -107,7 +121,6 @@ TEST(ConfigDocumentsTest, WhatIsNotWellFormedIsRefusedWithAPlace) {
   EXPECT_THAT(ErrorOf("- 1", FileFormat::kYaml), HasSubstr("mapping"));
   EXPECT_THAT(ErrorOf("[]", FileFormat::kJson), HasSubstr("object"));
   EXPECT_THAT(ErrorOf("a: 1\n---\nb: 1\n", FileFormat::kYaml), HasSubstr("several documents"));
-  EXPECT_THAT(ErrorOf("base: &b {x: 1}\na:\n  <<: *b\n", FileFormat::kYaml), HasSubstr("merge keys"));
   EXPECT_THAT(ErrorOf("a: !secret x", FileFormat::kYaml), HasSubstr("!secret"));
 }
 
@@ -168,33 +181,19 @@ TEST(ConfigDocumentsTest, ValuesHaveTheirTypesWhereTheyComeBackTheSame) {
   items["h"].set_key("h");
   items["h"].set_hidden(true);
   EXPECT_EQ(WriteDocument(items, FileFormat::kYaml),
-            "b: true\ne: {}\nf: \"1.10\"\nh: ~\nl:\n  - 1\n  - 2\nm: 8080\no: \"{\\\"x\\\":1}\"\n"
+            "b: true\ne: {}\nf: 1.10\nh: ~\nl:\n  - 1\n  - 2\nm: 8080\no: \"{\\\"x\\\":1}\"\n"
             "pretty: \"[1, 2]\"\nt: \"8080\"\n");  // clang-format on
   EXPECT_THAT(WriteDocument(items, FileFormat::kJson), HasSubstr("\"m\": 8080"));
 }
 
-// --- Lines ---
-
-TEST(PropertiesTest, FilesAreReadAsJavaReadsThem) {
-  const auto pairs = ReadProperties(
-      "# a comment\r\n! another\n  a = 1\nb:2\nc 3\nd\\ e=x\\\n   y\nempty\ntail = x  "
-      "\nu=\\u00e4\\ud83d\\ude00\\t\\q\n"
-      "path = C:\\\\x\\\\\nlast=z");
-  ASSERT_TRUE(pairs.ok()) << pairs.status();
-  EXPECT_THAT(*pairs, ElementsAre(Pair("a", "1"), Pair("b", "2"), Pair("c", "3"), Pair("d e", "xy"),
-                                  Pair("empty", ""), Pair("tail", "x  "), Pair("u", "ä😀\tq"),
-                                  Pair("path", "C:\\x\\"), Pair("last", "z")));
+TEST(ConfigDocumentsTest, PropertiesAreWrittenInAscii) {
+  EXPECT_EQ(WriteDocument(Items({{"größe", "café 😀"}}), FileFormat::kProperties),
+            "gr\\u00f6\\u00dfe = caf\\u00e9 \\ud83d\\ude00\n");
 }
 
-TEST(LineFilesTest, EnvFilesAreReadAsShellsReadThem) {
-  const auto pairs = ReadEnv(
-      "# a comment\nA=1\nexport B = two words # said\nC='$x \\n'\nD=\"a\\n\\\"b\\\" \\$x \\d\" # "
-      "said\nE=\nF=#none\n"
-      "G=a#b\r\nexported=1\n");
-  ASSERT_TRUE(pairs.ok()) << pairs.status();
-  EXPECT_THAT(*pairs, ElementsAre(Pair("A", "1"), Pair("B", "two words"), Pair("C", "$x \\n"),
-                                  Pair("D", "a\n\"b\" $x \\d"), Pair("E", ""), Pair("F", ""),
-                                  Pair("G", "a#b"), Pair("exported", "1")));
+TEST(ConfigDocumentsTest, SomeKeysDoNotFitIntoAnEnvFile) {
+  for (const char* key : {"a b", "a=b", "#a", "a\"b"}) EXPECT_FALSE(IsEnvKey(key)) << key;
+  for (const char* key : {"_A", "db.host", "größe", "a[0]"}) EXPECT_TRUE(IsEnvKey(key)) << key;
 }
 
 // --- There and back ---
@@ -228,6 +227,43 @@ TEST(ConfigDocumentsTest, AnyItemsComeBackAsTheyWere) {
   }
 }
 
+TEST(ConfigDocumentsTest, AFileIsExportedAsItWasImported) {
+  const std::pair<std::string, FileFormat> files[] = {
+      {"\"$schema\": x\n\"/**\": closed\nflat.key: 1.10\nhosts:\n  a.example:\n    port: 0x1F\n"
+       "  b:\n    example: .inf\nlist:\n  - a.b: 0644\n    c:\n      - - 1\n        - {}\n\"slow größe\": "
+       "1e3\n",
+       FileFormat::kYaml},
+      {"? " + std::string(1'100, 'k') + "\n: 1\n", FileFormat::kYaml},
+      {"{\n  \"Level\": {\n    \"Microsoft\": {\n      \"a\": [\n        1.10,\n        []\n      ]\n    },\n"
+       "    \"Microsoft.Hosting\": 12345678901234567890123\n  }\n}\n",
+       FileFormat::kJson},
+      {"%dev.port = 1\nlog.\"org.hibernate\".level = x\nservers[0].url = y\n", FileFormat::kProperties},
+      {"CERTIFICATE=\"a\\nb\"\n_JAVA_OPTIONS=-Xmx1g\n", FileFormat::kEnv}};
+  for (const auto& [text, format] : files) {
+    const ConfigItems items = ReadDocument(text, format).value();
+    EXPECT_EQ(WriteDocument(items, format), text);
+    for (const FileFormat other : {format, FileFormat::kYaml, FileFormat::kJson, FileFormat::kProperties}) {
+      const std::string exported = WriteDocument(items, other);
+      EXPECT_TRUE(ChangedItems(items, ReadDocument(exported, other).value(), other).empty()) << exported;
+    }
+  }
+}
+
+TEST(ConfigDocumentsTest, ADotWithinANameIsAChangeOnlyIfTheExportDiffers) {
+  const auto changes = [](const ConfigItems& stored, const std::string& yaml) {
+    return ChangedItems(stored, ReadDocument(yaml, FileFormat::kYaml).value(), FileFormat::kYaml).size();
+  };
+  EXPECT_EQ(changes(Items({{"a.b", "x"}}), "a: {b: x}"), 0u);
+  EXPECT_EQ(changes(Items({{"a.b", "x"}}), "a.b: x"), 1u);
+  EXPECT_EQ(changes(Items({{"a", "x"}, {"a.b", "x"}}), "a: x\na.b: x"), 0u);
+}
+
+TEST(ConfigDocumentsTest, JsonGetsTheValuesOfNumbersThatOnlyYamlCanSpell) {
+  const ConfigItems items = ReadDocument("a: 0x1F\nb: 0644\nc: .inf\n", FileFormat::kYaml).value();
+  EXPECT_EQ(WriteDocument(items, FileFormat::kJson),
+            "{\n  \"a\": 31,\n  \"b\": \"0644\",\n  \"c\": \".inf\"\n}\n");
+}
+
 TEST(ConfigDocumentsTest, NoTextHarmsTheReaders) {
   std::mt19937_64 random(4712);
   for (int round = 0; round < 5'000; ++round) {
@@ -244,6 +280,11 @@ TEST(ConfigDocumentsTest, TheFormatIsThatOfTheEnding) {
   EXPECT_EQ(FileFormatOf("prod.env"), FileFormat::kEnv);
   EXPECT_EQ(FileFormatOf("x.properties"), FileFormat::kProperties);
   EXPECT_EQ(FileFormatOf("x.json"), FileFormat::kJson);
+  EXPECT_EQ(FileFormatOf("SHOP.YML"), FileFormat::kYaml);
+  EXPECT_EQ(FileFormatOf("app/.env.production"), FileFormat::kEnv);
+  EXPECT_EQ(FileFormatOf(".env.json"), FileFormat::kJson);
+  EXPECT_EQ(FileFormatOf(".env.d/notes"), std::nullopt);
+  EXPECT_EQ(FormatOfFile("X.JSON"), v1::CONFIG_FORMAT_JSON);
   EXPECT_EQ(FileFormatOf("x.txt"), std::nullopt);
   EXPECT_EQ(FileFormatOf("-"), std::nullopt);
   EXPECT_EQ(FormatOfFile("x.yml"), v1::CONFIG_FORMAT_YAML);

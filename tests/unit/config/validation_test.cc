@@ -62,6 +62,24 @@ TEST(ValidationTest, QuotedScalarsOfYamlAreStrings) {
             nlohmann::json::parse(R"({"a": "1", "b": "true", "c": 1.5, "d": null, "e": "no"})"));
 }
 
+TEST(ValidationTest, SchemasSeeTheValuesOfYamlsSpellingsTagsAndMerges) {
+  EXPECT_EQ(
+      Parsed(cairn::v1::CONFIG_FORMAT_YAML, "a: &a {n: 0x1F}\nb: {<<: *a, s: !!str 123, t: TRUE, o: 0o17}\n"),
+      nlohmann::json::parse(R"({"a": {"n": 31}, "b": {"n": 31, "s": "123", "t": true, "o": 15}})"));
+  EXPECT_LT(Parsed(cairn::v1::CONFIG_FORMAT_YAML, "-.inf").get<double>(), -1e308);
+}
+
+TEST(ValidationTest, OneKeyTwiceIsRefusedButAStoredItemStaysReadable) {
+  for (const auto format : {cairn::v1::CONFIG_FORMAT_JSON, cairn::v1::CONFIG_FORMAT_YAML}) {
+    const ConfigItem item = Item(format, "{\"port\": 1,\n\"port\": 2}");
+    EXPECT_THAT(Refusal(CheckWellFormed(item)),
+                testing::AllOf(HasSubstr("line 2"), HasSubstr("port is there twice")));
+    EXPECT_EQ(ParseStoredDocument(format, item.value()).value(), nlohmann::json({{"port", 2}}));
+    EXPECT_TRUE(CheckAgainstSchema(R"({"type": "object", "type": "object"})", {&item}).ok());
+  }
+  EXPECT_THAT(Refusal(CheckSchema(R"({"type": "object", "type": "object"})")), HasSubstr("twice"));
+}
+
 TEST(ValidationTest, PropertiesAreReadAsJavaDoes) {
   EXPECT_EQ(
       Parsed(cairn::v1::CONFIG_FORMAT_PROPERTIES,

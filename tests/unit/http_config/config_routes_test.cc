@@ -1,7 +1,5 @@
 #include "server/api/config/config_routes.h"
 
-#include <yaml-cpp/yaml.h>
-
 #include <cctype>
 #include <memory>
 #include <set>
@@ -12,6 +10,7 @@
 #include "gmock/gmock.h"
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
+#include "tests/unit/formats/yaml_file.h"
 #include "tests/unit/http/fake_responder.h"
 #include "tests/unit/http_config/fake_config.h"
 
@@ -191,15 +190,15 @@ TEST_F(ConfigRoutesTest, WhatCannotBeReadAgainIsAnErrorOfTheWatch) {
 // --- The description ---
 
 TEST_F(ConfigRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
-  const YAML::Node description = YAML::LoadFile(CAIRN_OPENAPI_FILE);
+  const formats::Node description = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
   std::set<std::pair<std::string, std::string>> described;
-  for (const auto& path : description["paths"]) {
-    for (const auto& method : path.second) {
-      std::string name = method.first.as<std::string>();
+  for (const auto& path : NodeAt(description, {"paths"}).children) {
+    for (const auto& method : path.children) {
+      std::string name = method.key;
       for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-      described.emplace(name, path.first.as<std::string>());
-      EXPECT_TRUE(method.second["summary"]) << path.first;
-      EXPECT_TRUE(method.second["responses"]["200"]) << path.first;
+      described.emplace(name, path.key);
+      EXPECT_NE(method.Find("summary"), nullptr) << path.key;
+      EXPECT_TRUE(NodeAt(method, {"responses", "200"}).IsMap()) << path.key;
     }
   }
   const auto routes = router_.Routes();
@@ -207,22 +206,22 @@ TEST_F(ConfigRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
 }
 
 TEST_F(ConfigRoutesTest, TheDescriptionsSchemasAreTheMessages) {
-  const YAML::Node schemas = YAML::LoadFile(CAIRN_OPENAPI_FILE)["components"]["schemas"];
+  const formats::Node schemas = NodeAt(formats::LoadYamlFile(CAIRN_OPENAPI_FILE), {"components", "schemas"});
   const google::protobuf::FileDescriptor* file = cairn::v1::ConfigItem::descriptor()->file();
   for (int i = 0; i < file->message_type_count(); ++i) {
     const google::protobuf::Descriptor* type = file->message_type(i);
-    const YAML::Node properties = schemas[type->name()]["properties"];
-    ASSERT_TRUE(properties) << type->name() << " is missing";
+    const formats::Node properties = NodeAt(schemas, {type->name(), "properties"});
+    ASSERT_TRUE(properties.IsMap()) << type->name() << " is missing";
     std::set<std::string> names;
-    for (const auto& property : properties) names.insert(property.first.as<std::string>());
+    for (const auto& property : properties.children) names.insert(property.key);
     std::set<std::string> fields;
     for (int f = 0; f < type->field_count(); ++f) fields.insert(type->field(f)->json_name());
     EXPECT_EQ(names, fields) << type->name();
   }
   for (int i = 0; i < file->enum_type_count(); ++i) {
     std::set<std::string> described;
-    for (const auto& value : schemas[file->enum_type(i)->name()]["enum"])
-      described.insert(value.as<std::string>());
+    for (const auto& value : NodeAt(schemas, {file->enum_type(i)->name(), "enum"}).children)
+      described.insert(value.text);
     std::set<std::string> names;
     for (int v = 0; v < file->enum_type(i)->value_count(); ++v)
       names.insert(file->enum_type(i)->value(v)->name());

@@ -1,7 +1,5 @@
 #include "server/api/keys/kv_request.h"
 
-#include <yaml-cpp/yaml.h>
-
 #include <memory>
 #include <set>
 #include <string>
@@ -10,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "server/api/keys/kv_door.h"
+#include "tests/unit/formats/yaml_file.h"
 
 namespace cairn::server {
 namespace {
@@ -83,13 +82,13 @@ TEST(KvRequestTest, TheDescriptionHasTheRoutesThereAre) {
   std::set<std::string> routes;
   for (const auto& [method, path] : router.Routes()) routes.insert(method + " " + path);
   std::set<std::string> described;
-  const YAML::Node document = YAML::LoadFile(CAIRN_OPENAPI_FILE);
-  for (const auto& path : document["paths"]) {
-    for (const auto& operation : path.second) {
-      std::string method = operation.first.as<std::string>();
+  const formats::Node document = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
+  for (const auto& path : NodeAt(document, {"paths"}).children) {
+    for (const auto& operation : path.children) {
+      std::string method = operation.key;
       if (method == "parameters") continue;
       for (char& c : method) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-      EXPECT_EQ(path.first.as<std::string>(), "/kv/{key}");
+      EXPECT_EQ(path.key, "/kv/{key}");
       described.insert(method + " /kv/*");
     }
   }

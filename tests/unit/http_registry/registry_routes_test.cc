@@ -1,7 +1,5 @@
 #include "server/api/registry/registry_routes.h"
 
-#include <yaml-cpp/yaml.h>
-
 #include <memory>
 #include <set>
 #include <string>
@@ -10,6 +8,7 @@
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
 #include "server/api/registry/plain_registry.h"
+#include "tests/unit/formats/yaml_file.h"
 #include "tests/unit/http/fake_responder.h"
 #include "tests/unit/http_registry/fake_registry.h"
 
@@ -204,15 +203,15 @@ std::string Pattern(const std::string& path) {
 
 TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
   RegisterPlainRegistry(router_, registry_, [] { return false; }, [] { return false; });
-  const YAML::Node description = YAML::LoadFile(CAIRN_OPENAPI_FILE);
+  const formats::Node description = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
   std::set<std::pair<std::string, std::string>> described;
-  for (const auto& path : description["paths"]) {
-    for (const auto& method : path.second) {
-      std::string name = method.first.as<std::string>();
+  for (const auto& path : NodeAt(description, {"paths"}).children) {
+    for (const auto& method : path.children) {
+      std::string name = method.key;
       for (char& c : name) c = static_cast<char>(std::toupper(c));
-      described.emplace(name, Pattern(path.first.as<std::string>()));
-      EXPECT_TRUE(method.second["summary"]) << path.first;
-      EXPECT_TRUE(method.second["responses"]["200"]) << path.first;
+      described.emplace(name, Pattern(path.key));
+      EXPECT_NE(method.Find("summary"), nullptr) << path.key;
+      EXPECT_TRUE(NodeAt(method, {"responses", "200"}).IsMap()) << path.key;
     }
   }
   const auto routes = router_.Routes();
@@ -220,14 +219,14 @@ TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
 }
 
 TEST_F(RegistryRoutesTest, TheDescriptionsSchemasAreTheMessages) {
-  const YAML::Node schemas = YAML::LoadFile(CAIRN_OPENAPI_FILE)["components"]["schemas"];
+  const formats::Node schemas = NodeAt(formats::LoadYamlFile(CAIRN_OPENAPI_FILE), {"components", "schemas"});
   const google::protobuf::FileDescriptor* file = cairn::v1::Instance::descriptor()->file();
   for (int i = 0; i < file->message_type_count(); ++i) {
     const google::protobuf::Descriptor* type = file->message_type(i);
-    const YAML::Node properties = schemas[type->name()]["properties"];
-    ASSERT_TRUE(properties) << type->name() << " is missing";
+    const formats::Node properties = NodeAt(schemas, {type->name(), "properties"});
+    ASSERT_TRUE(properties.IsMap()) << type->name() << " is missing";
     std::set<std::string> names;
-    for (const auto& property : properties) names.insert(property.first.as<std::string>());
+    for (const auto& property : properties.children) names.insert(property.key);
     std::set<std::string> fields;
     for (int f = 0; f < type->field_count(); ++f) fields.insert(type->field(f)->json_name());
     EXPECT_EQ(names, fields) << type->name();
@@ -235,7 +234,7 @@ TEST_F(RegistryRoutesTest, TheDescriptionsSchemasAreTheMessages) {
   for (int i = 0; i < file->enum_type_count(); ++i) {
     const google::protobuf::EnumDescriptor* type = file->enum_type(i);
     std::set<std::string> described, values;
-    for (const auto& value : schemas[type->name()]["enum"]) described.insert(value.as<std::string>());
+    for (const auto& value : NodeAt(schemas, {type->name(), "enum"}).children) described.insert(value.text);
     for (int v = 0; v < type->value_count(); ++v) values.insert(type->value(v)->name());
     EXPECT_EQ(described, values) << type->name();
   }

@@ -144,6 +144,15 @@ TEST(OptionsTest, TakesAnEmptyKeyOfAFileAsNotSet) {
   EXPECT_EQ(world.MustParse().name, "default");
 }
 
+TEST(OptionsTest, ReadsEverySpellingOfANumberButKeepsNamesAsWritten) {
+  World world;
+  world.arguments = {"--config-file=/c.yaml"};
+  world.files["/c.yaml"] = "\xef\xbb\xbfname: 0x10\r\nmax-txn-ops: 0x10\r\ninsecure-listen: TRUE\r\n";
+  EXPECT_EQ(world.MustParse().name, "0x10");
+  EXPECT_EQ(world.MustParse().max_txn_ops, 16);
+  EXPECT_TRUE(world.MustParse().insecure_listen);
+}
+
 TEST(OptionsTest, TakesAnEmptyVariableAsNotSet) {
   World world;
   world.environment = {{"ETCD_CERT_FILE", ""}, {"CAIRN_NAME", ""}, {"ETCD_INITIAL_CLUSTER", ""}};
@@ -236,6 +245,8 @@ TEST(OptionsTest, RefusesFilesThatMakeNoSense) {
       {"name: {a: b}\n", "one value"},
       {"config-file: /c.yaml\n", "unknown setting"},
       {"name: [a\n", "not YAML"},
+      {"name: 'a\nmax-txn-ops: 7\n", "not closed"},
+      {"name: a\n---\nmax-txn-ops: 7\n", "line 2"},
       {"insecure-listen: perhaps\n", "neither true nor false"},
       {"client-transport-security: {cert-file: x}\n", "TLS does not work yet"},
   };

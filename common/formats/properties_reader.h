@@ -1,0 +1,26 @@
+// Reads Java's properties files.
+//
+// Thread safety: a pure function.
+#ifndef CAIRN_COMMON_FORMATS_PROPERTIES_READER_H_
+#define CAIRN_COMMON_FORMATS_PROPERTIES_READER_H_
+
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "common/formats/document.h"
+#include "common/formats/problem.h"
+
+namespace cairn::formats {
+
+// Returns a map of strings. The syntax is that of java.util.Properties: `key = value`, `key: value` or
+// `key value`; comments after # or !; continued lines; the escapes \t \n \r \f \uXXXX.
+//
+// A file is read as ISO 8859-1 if it is not UTF-8. It must not have one key twice, nor several of Spring
+// Boot's documents (#---). In an item the last value of a key counts, and only the first document is
+// returned.
+absl::StatusOr<Node> ReadProperties(std::string_view bytes, Source source = Source::kFile,
+                                    Problem* problem = nullptr);
+
+}  // namespace cairn::formats
+
+#endif  // CAIRN_COMMON_FORMATS_PROPERTIES_READER_H_

@@ -1,0 +1,1 @@
+cairn_test(formats_test SOURCES fuzz_test.cc readers_test.cc LINK cairn_formats LABELS unit sanitized)
