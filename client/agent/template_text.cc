@@ -5,6 +5,7 @@
 #include <ctemplate/template_emitter.h>
 
 #include <map>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/agent/template_keys.h"
 
 namespace cairn::agent {
 namespace {
@@ -28,9 +30,11 @@ constexpr char kRelease[] = "CAIRN_RELEASE";
 constexpr char kNo[] = "CAIRN_NO_";
 
 std::string MarkerOf(const std::string& key) {
-  std::string marker = key;
-  for (char& c : marker) {
-    if (!absl::ascii_isalnum(static_cast<unsigned char>(c))) c = '_';
+  std::string marker;
+  for (const char c : key) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool continues_character = (byte & 0xc0) == 0x80;
+    if (!continues_character) marker += absl::ascii_isalnum(byte) ? c : '_';
   }
   return marker;
 }
@@ -53,6 +57,11 @@ class Values : public TemplateDictionaryInterface {
   TemplateString GetValue(const TemplateString& variable) const override {
     const std::string name(variable.data(), variable.size());
     if (const auto own = cairns_.find(name); own != cairns_.end()) return Borrow(own->second);
+    if (const std::optional<std::string> key = QuotedKeyOf(name)) {
+      if (const std::string* value = configuration_.Find(*key)) return Borrow(*value);
+      Problem(absl::StrCat("there is no item for {{\"", *key, "\"}}"));
+      return {"", 0};
+    }
     const auto found = keys_.find(name);
     if (found == keys_.end()) {
       Problem(absl::StrCat("there is no item for {{", name, "}}"));
@@ -69,8 +78,7 @@ class Values : public TemplateDictionaryInterface {
 
   bool IsUnhiddenSection(const TemplateString& name) const override {
     const std::string text(name.data(), name.size());
-    if (absl::StartsWith(text, kNo)) return keys_.count(text.substr(sizeof kNo - 1)) == 0;
-    return keys_.count(text) > 0;
+    return absl::StartsWith(text, kNo) ? !HasItem(text.substr(sizeof kNo - 1)) : HasItem(text);
   }
   bool IsHiddenSection(const TemplateString& name) const override {
     return name == TemplateString(kItems) ? configuration_.items.empty() : !IsUnhiddenSection(name);
@@ -153,6 +161,11 @@ class Values : public TemplateDictionaryInterface {
     OneItem item_;
   };
 
+  bool HasItem(const std::string& name) const {
+    const std::optional<std::string> key = QuotedKeyOf(name);
+    return key.has_value() ? configuration_.Find(*key) != nullptr : keys_.contains(name);
+  }
+
   void Problem(std::string what) const {
     if (problem_.empty()) problem_ = std::move(what);
   }
@@ -196,10 +209,13 @@ TemplateText::~TemplateText() = default;
 
 absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
   auto parsed = std::make_unique<Parsed>();
-  if (!parsed->cache.StringToTemplateCache(kName, Borrow(text), ctemplate::DO_NOT_STRIP)) {
+  const std::string encoded = EncodeQuotedKeys(text);
+  if (!parsed->cache.StringToTemplateCache(kName, Borrow(encoded), ctemplate::DO_NOT_STRIP)) {
     return absl::InvalidArgumentError(
         "it is no template: each {{#NAME}} needs its {{/NAME}}, each {{ its }}; for a text that has these "
-        "itself begin with {{=<% %>=}} and write <%NAME%>");
+        "itself begin with {{=<% %>=}} and write <%NAME%>. Put a key with other characters than ASCII "
+        "letters, "
+        "digits and _ in double quotes: {{\"db.url\"}}");
   }
   parsed->cache.Freeze();
   return TemplateText(std::move(parsed));

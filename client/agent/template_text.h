@@ -7,6 +7,7 @@
 //
 // {{NAME}} is the value of the item whose key is NAME, every character of the key but letters, digits and `_`
 // written as `_`. {{#NAME}}…{{/NAME}} is there when the item is, {{#CAIRN_NO_NAME}}… when it is not.
+// A key in double quotes, such as {{"servers[0].url"}}, can replace NAME and means exactly that key.
 // CAIRN_NAMESPACE, CAIRN_RELEASE and, for each item, CAIRN_ITEMS with CAIRN_KEY and CAIRN_VALUE are cairn's.
 //
 // Thread safety: const methods from any thread.

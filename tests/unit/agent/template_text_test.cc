@@ -43,6 +43,17 @@ TEST(TemplateTextTest, SectionsAreThereWhenTheItemIsAndWhenItIsNot) {
   EXPECT_EQ(*Render(text, Release({{"tls", ""}})), "tls=") << "an empty value is one";
 }
 
+TEST(TemplateTextTest, AQuotedKeyMeansExactlyThatKey) {
+  const client::Configuration items =
+      Release({{"größe", "5"}, {"a.b", "dot"}, {"a b", "<blank>"}, {"x\"}}\\", "odd"}, {"%>", "end"}});
+  EXPECT_EQ(*Render(R"({{"größe"}} {{gr__e}} {{"a.b"}} {{"a b":html_escape}} {{"x\"}}\\"}})", items),
+            "5 5 dot &lt;blank&gt; odd");
+  EXPECT_EQ(*Render(R"({{#"a b"}}yes{{/"a b"}}{{#CAIRN_NO_"a-b"}} no{{/CAIRN_NO_"a-b"}})", items), "yes no");
+  EXPECT_EQ(*Render(R"({{{"größe"}}} {{=<% %>=}}{{"a.b"}} <%"%>"%>)", items), R"({5} {{"a.b"}} end)");
+  EXPECT_THAT(std::string(Render(R"({{"höhe"}})", items).status().message()), HasSubstr(R"({{"höhe"}})"));
+  EXPECT_THAT(std::string(Render("{{größe}}", items).status().message()), HasSubstr("double quotes"));
+}
+
 TEST(TemplateTextTest, AllItemsInTheOrderOfTheirKeys) {
   const std::string text =
       "# {{CAIRN_NAMESPACE}} {{CAIRN_RELEASE}}\n"
