@@ -152,7 +152,7 @@ void AddRemove(CLI::App& config, Action* action) {
       "  cairn config remove acme/prod/shop debug\n"
       "  cairn config remove acme/prod/shop debug trace --draft next");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
-  command->add_option("key", arguments->keys, "Keys of items")->required();
+  AddItemKeys(*command, &arguments->keys, "Keys of items")->required();
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, RemoveItems);
 }
@@ -278,7 +278,8 @@ void AddSchema(CLI::App& config, Action* action) {
   CLI::App* schema =
       config.add_subcommand("schema", "The JSON Schema that the items of a namespace have to match");
   schema->footer(
-      "It sees an object: under each key the parsed document, for text a string.\n\n"
+      "It sees an object: under each key the parsed document, for text a string. A key such as db.port is\n"
+      "nested where the schema describes db, so the schema of an imported file checks that file.\n\n"
       "Examples:\n"
       "  cairn config schema set acme/prod/shop schema.json --dry-run\n"
       "  cairn config schema show acme/prod/shop");

@@ -128,7 +128,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
       "client\n"
       "  cairn config get acme/prod/shop --release 3                        one release, with what it hides");
   AddConfigNamespace(*command, &arguments->name_space);
-  command->add_option("key", arguments->keys, "Only these keys");
+  AddItemKeys(*command, &arguments->keys, "Only these keys");
   command->add_option("--prefix", arguments->prefix, "Only keys with this prefix");
   arguments->client.AddTo(*command);
   CLI::Option* release =

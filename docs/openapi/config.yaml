@@ -713,7 +713,7 @@ components:
         set: {type: array, items: {$ref: '#/components/schemas/ConfigItem'}, description: "Adds or replaces."}
         remove: {type: array, items: {type: string}, description: "Keys; those that are not there are passed over."}
         parents: {description: "Set: the parents from now on.", allOf: [{$ref: '#/components/schemas/ConfigParents'}]}
-        schema: {type: string, description: "Set: the JSON Schema from now on, empty = none. Up to 256 KiB. It sees an object of the release's own items: by key the parsed document (JSON, YAML, TOML), an object of strings (PROPERTIES) or a string (TEXT). What parents give is not in it: neither can `required` ask for that, nor is a parent's release held to the schemas of its children. Drafts 4 to 7 of JSON Schema, `$ref` within the schema and without cycles, patterns as RE2 has them."}
+        schema: {type: string, description: "Set: the JSON Schema from now on, empty = none. Up to 256 KiB. It sees an object of the release's own items: by key the parsed document (JSON, YAML, TOML), an object of strings (PROPERTIES) or a string (TEXT). What parents give is not in it: neither can `required` ask for that, nor is a parent's release held to the schemas of its children. Drafts 4 to 2020-12 of JSON Schema, `$ref` within the schema, patterns as RE2 has them. A key such as `db.port` is nested where the schema describes `db`. A schema that is set below feature level 3 sees whole keys only and ends at draft 7."}
     ConfigRelease:
       type: object
       properties:
@@ -861,6 +861,7 @@ components:
         rollout: {description: "With a rollout.", allOf: [{$ref: '#/components/schemas/Rollout'}]}
         diff: {description: "From the base; with dry_run only.", allOf: [{$ref: '#/components/schemas/ConfigDiff'}]}
         unchanged: {type: boolean, description: "It was already so: nothing was published, and `release` is the current one."}
+        warnings: {type: array, items: {type: string}, description: "Sentences for a person, for example that the new schema matches no item."}
     ListConfigsRequest:
       type: object
       properties:

@@ -226,6 +226,46 @@ def test_a_schema_is_kept_to(config, tmp_path):
     config("schema", "set", name, "-", code=USAGE)
 
 
+def test_the_schema_of_an_imported_file_checks_that_file(config):
+    name = "cli/test/nested-schema"
+    window = {"type": "array", "prefixItems": [{"type": "integer"}, {"type": "integer"}]}
+    database = {"type": "object", "properties": {"port": {"type": "integer"}}, "required": ["port"]}
+    schema = {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "$defs": {"Window": window, "Database": database},
+        "properties": {"db": {"$ref": "#/$defs/Database"}, "window": {"$ref": "#/$defs/Window"}},
+    }
+
+    def load(text, code=OK):
+        return config("import", name, "-", "--format", "yaml", stdin=text, code=code).stderr
+
+    load("db: {host: x, port: 5432}\nwindow: [1, 5]\n")
+    misspelled = config("schema", "set", name, "-", stdin='{"properties": {"bd": {"type": "object"}}}')
+    assert "warning: the schema matches no item" in misspelled.stderr
+    assert config("schema", "set", name, "-", stdin=json.dumps(schema)).stderr == ""
+    load("db: {port: 5433.0}\n")
+    assert "[db][port]" in load("db: {port: banana}\n", code=FAILED)
+    assert "[window][1]" in load("window: [1, x]\n", code=FAILED)
+    assert config.values(name, "db.port") == {"db.port": "5433.0"}
+
+
+def test_keys_are_any_text(config):
+    name = "cli/test/any-keys"
+    keys = ["servers[0].url", "%dev.http.port", "/**", "$schema", "_JAVA_OPTIONS", "slow queries", "größe", "[a,b]"]
+    config("import", name, "-", "--format", "json", stdin=json.dumps(dict.fromkeys(keys, "1")))
+    assert set(config.values(name)) == set(keys)
+    assert config.values(name, "[a,b]", "größe") == {"[a,b]": "1", "größe": "1"}
+    for form in ("yaml", "json", "properties"):
+        exported = config("export", name, "--format", form).stdout
+        assert "nothing to import" in config("import", name, "-", "--format", form, stdin=exported).stdout
+    config("set", name, "--", "-größe", "2")
+    config("remove", name, "[a,b]", "/**")
+    changes = config("diff", name, "1", "3").stdout
+    assert all(line in changes for line in ("added    -größe", "removed  [a,b]", "removed  /**")), changes
+    assert 'key "größe<U+0009>"' in config("set", name, "größe\t", "1", code=FAILED).stderr
+    assert '"größe"' in config("set", "cli/test/größe", "a", "1", code=FAILED).stderr
+
+
 def test_list_describe_retention_and_delete(config):
     name = "cli/gone/shop"
     config("set", name, "a", "1")

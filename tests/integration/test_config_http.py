@@ -234,3 +234,14 @@ def test_a_watch_goes_on_at_another_member_behind_its_last_event(shared_cluster)
         assert sorted(data["removed"]) == ["a", "b"]
         assert revision(data) == revision(deleted)
     assert ask(first, "GET", "/v1/config/watch?namespace=wrong")[0] == 400
+
+
+def test_keys_are_any_text(shared_cluster):
+    member, name = shared_cluster.members[0], "acme/prod/any-keys"
+    keys = ["%dev.port", "a&b=c, d+e#f", "größe/名前", "ü" * 512]
+    post(member, "publish", namespace=name, edit=edit("other", **dict.fromkeys(keys, "1")))
+    for key in keys:
+        assert [item["key"] for item in get(member, "get", namespace=name, keys=key)["items"]] == [key]
+    assert [item["key"] for item in get(member, "get", namespace=name, prefix="größe/")["items"]] == ["größe/名前"]
+    status, _, message = refusal(member, "publish", namespace=name, edit=edit("ü" * 513))
+    assert status == 400 and "üü…" in message and "use 1 to 1024" in message

@@ -41,7 +41,10 @@ Candidate CandidateOf(const ReleaseContent* content) {
   if (content == nullptr) return candidate;
   content->ForEachItem([&](const ConfigItem& item) { candidate.items.emplace(item.key(), &item); });
   candidate.parents.assign(content->record->parents().begin(), content->record->parents().end());
-  if (content->schema != nullptr) candidate.schema = content->schema->schema();
+  if (content->schema != nullptr) {
+    candidate.schema = content->schema->schema();
+    candidate.nested_schema = content->schema->nested_schema();
+  }
   return candidate;
 }
 
@@ -53,12 +56,15 @@ Candidate Edited(const Candidate& before, const cairn::v1::ConfigEdit& edit) {
   if (edit.has_parents()) {
     after.parents.assign(edit.parents().parents().begin(), edit.parents().parents().end());
   }
-  if (edit.has_schema()) after.schema = edit.schema();
+  if (edit.has_schema()) {
+    after.schema = edit.schema();
+    after.nested_schema = false;
+  }
   return after;
 }
 
 void AddDifference(const Candidate& before, const Candidate& after, cairn::v1::ConfigDiff* diff) {
-  diff->set_schema_changed(before.schema != after.schema);
+  diff->set_schema_changed(before.schema != after.schema || before.nested_schema != after.nested_schema);
   diff->set_parents_changed(!SameParents(before.parents, after.parents));
   size_t bytes = 0;
   const auto add = [&](const ConfigItem* from, const ConfigItem* to) {

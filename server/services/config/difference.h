@@ -19,6 +19,7 @@ struct Candidate {
   std::map<std::string_view, const cairn::v1::ConfigItem*> items;
   std::vector<cairn::v1::ConfigParent> parents;
   std::string schema;
+  bool nested_schema = false;  // see release_check.h
 
   std::vector<const cairn::v1::ConfigItem*> Items() const;
   size_t bytes() const;
@@ -26,6 +27,7 @@ struct Candidate {
 
 // With its schema. Null: nothing.
 Candidate CandidateOf(const ReleaseContent* content);
+// A schema that the edit sets is flat until the caller changes `nested_schema`.
 Candidate Edited(const Candidate& before, const cairn::v1::ConfigEdit& edit);
 
 // Fills in what differs, up to config_limits::kDiffBytes of items.

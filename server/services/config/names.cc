@@ -4,11 +4,12 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/utf8.h"
+#include "server/services/config/level_refusal.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/shown_name.h"
 #include "storage/tables/config/limits.h"
 
 namespace cairn::server {
@@ -17,8 +18,7 @@ namespace {
 constexpr size_t kQuotedBytes = 80;  // of a value within an error text
 
 std::string Quoted(std::string_view value) {
-  const absl::string_view shown(value.data(), std::min(value.size(), kQuotedBytes));
-  return absl::StrCat("\"", absl::CHexEscape(shown), value.size() > kQuotedBytes ? "…\"" : "\"");
+  return absl::StrCat("\"", ShownConfigName(value, kQuotedBytes), "\"");
 }
 
 template <typename... Parts>
@@ -75,7 +75,26 @@ absl::Status CheckDraftName(std::string_view draft) {
 }
 
 absl::Status CheckConfigKey(std::string_view key) {
-  return CheckName("key", key, config_limits::kKeyBytes, "._-/:@+~");
+  if (key.empty() || key.size() > config_limits::kKeyBytes) {
+    return Invalid("key ", Quoted(key), " has ", key.size(), " bytes: use 1 to ", config_limits::kKeyBytes);
+  }
+  if (const size_t at = FindUnprintable(key); at != std::string_view::npos) {
+    return Invalid("key ", Quoted(key), " has a character at ", at,
+                   " that is not allowed: use UTF-8 text without control characters");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckKeysAtLevel(const cairn::v1::ConfigEdit& edit, storage::Level level) {
+  if (level >= storage::Level::kClientHabits) return absl::OkStatus();
+  absl::Status status;
+  const auto check = [&status](const std::string& key) {
+    if (status.ok()) status = CheckName("key", key, config_limits::kPlainKeyBytes, "._-/:@+~");
+  };
+  for (const cairn::v1::ConfigItem& item : edit.set()) check(item.key());
+  for (const std::string& key : edit.remove()) check(key);
+  if (status.ok()) return status;
+  return RefuseBelowLevel3(absl::StrCat("this key needs feature level 3. Below it, ", status.message()));
 }
 
 absl::Status CheckConfigText(std::string_view what, std::string_view text, size_t max_bytes) {

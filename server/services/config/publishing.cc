@@ -3,7 +3,9 @@
 // its namespace, and is tried again on top of what was published by way of other members meanwhile.
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "server/core/kernel/client_status.h"
@@ -12,6 +14,7 @@
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
+#include "server/services/config/release_check.h"
 #include "server/services/config/validation.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
@@ -73,6 +76,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
  private:
   void Answer(absl::StatusOr<PublishResponse> response) {
     if (has_turn_ && *alive_) service_.EndTurn(name_);
+    if (response.ok()) response->mutable_warnings()->Assign(warnings_.begin(), warnings_.end());
     done_(std::move(response));
   }
 
@@ -103,6 +107,11 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   }
 
   void Attempt() {
+    const storage::Level level = service_.kernel_.store().level();
+    const absl::Status keys = CheckKeysAtLevel(*edit, level);
+    // The level may have risen without this member knowing it yet.
+    if (!fresh_ && (!keys.ok() || (!edit->schema().empty() && !NewSchemasAreNested(level)))) return Refresh();
+    if (!keys.ok()) return Fail(keys);
     const ConfigNamespace* name_space = service_.catalog_.Find(name_);
     const internal::ConfigHead head = service_.catalog_.HeadOf(name_);
     const uint64_t current = head.current();
@@ -122,6 +131,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     }
     const auto trial = std::make_shared<Trial>();
     trial->head = head;
+    trial->level = level;
     trial->content = content;
     trial->before = CandidateOf(content.get());
     if (restore != 0) {
@@ -132,6 +142,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       trial->edit = edit;
       trial->checks_documents = !checked_documents_;
       trial->after = Edited(trial->before, *edit);
+      if (!edit->schema().empty()) trial->after.nested_schema = NewSchemasAreNested(level);
     }
     if (absl::Status status = CheckSize(trial->after); !status.ok()) return Fail(status);
     Check(trial);
@@ -148,19 +159,41 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     bool checks_documents = false;                      // of the edit, which an attempt before has not
     Candidate before;
     Candidate after;
+    storage::Level level = storage::Level::kFirstRelease;
+    // Written by Check.
+    bool may_be_forced = false;
+    std::vector<std::string> warnings;
 
     // What was released once is tried on today's schema too.
-    const std::string& schema() const { return restored != nullptr ? before.schema : after.schema; }
-    bool takes_time() const { return (checks_documents && HasDocuments(*edit)) || !schema().empty(); }
-    absl::Status Check() const {
+    const Candidate& with_schema() const { return restored != nullptr ? before : after; }
+    bool sets_schema() const { return edit != nullptr && edit->has_schema(); }
+    bool takes_time() const {
+      return (checks_documents && HasDocuments(*edit)) || !with_schema().schema.empty();
+    }
+    // Returns the items of the release that this one starts from, if they passed the same schema.
+    std::vector<const cairn::v1::ConfigItem*> AcceptedItems() const {
+      const ReleaseContent* origin = restored != nullptr ? restored.get() : content.get();
+      if (origin == nullptr || origin->record->forced() || before.schema != after.schema) return {};
+      return (restored != nullptr ? after : before).Items();
+    }
+    absl::Status Check() {
       if (checks_documents) {
-        if (absl::Status status = CheckDocuments(*edit); !status.ok()) return status;
+        if (absl::Status status = CheckEditedDocuments(*edit, level); !status.ok()) return status;
       }
-      return schema().empty() ? absl::OkStatus() : CheckAgainstSchema(schema(), after.Items());
+      if (with_schema().schema.empty()) return absl::OkStatus();
+      absl::Status status = CheckRelease({.level = level,
+                                          .schema = with_schema().schema,
+                                          .schema_is_nested = with_schema().nested_schema,
+                                          .schema_is_new = sets_schema(),
+                                          .items = after.Items(),
+                                          .accepted = AcceptedItems()},
+                                         &warnings);
+      may_be_forced = absl::IsFailedPrecondition(status);
+      return status;
     }
   };
 
-  void Check(std::shared_ptr<const Trial> trial) {
+  void Check(std::shared_ptr<Trial> trial) {
     if (!trial->takes_time()) return OnChecked(*trial, trial->Check());
     service_.checks_.Run(
         [trial] { return trial->Check(); },
@@ -168,8 +201,11 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   }
 
   void OnChecked(const Trial& trial, const absl::Status& status) {
-    const bool forced = force && status.code() == absl::StatusCode::kFailedPrecondition;
+    // After any other error, the check may still be running.
+    const bool forced = force && absl::IsFailedPrecondition(status) && trial.may_be_forced;
     if (!status.ok() && !forced) return Fail(status);
+    warnings_ = trial.warnings;
+    command.set_nested_schema(trial.sets_schema() && trial.after.nested_schema);
     checked_documents_ = true;
     command.set_forced(forced);
     if (dry_run) return AnswerDryRun(trial);
@@ -326,6 +362,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   uint64_t draft_base_ = 0;
   bool fresh_ = false;  // the catalog shows what was committed when the attempt began
   bool checked_documents_ = false;
+  std::vector<std::string> warnings_;  // of the last check
 };
 
 // --- Turns ---

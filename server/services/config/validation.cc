@@ -220,7 +220,7 @@ absl::Status CheckDocuments(const cairn::v1::ConfigEdit& edit) {
   for (const ConfigItem& item : edit.set()) {
     if (absl::Status status = CheckWellFormed(item); !status.ok()) return status;
   }
-  return edit.schema().empty() ? absl::OkStatus() : CheckSchema(edit.schema());
+  return absl::OkStatus();
 }
 
 bool HasDocuments(const cairn::v1::ConfigEdit& edit) {

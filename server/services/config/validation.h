@@ -1,5 +1,5 @@
-// Whether a release may be published: its documents are well formed, and what they say agrees with its
-// schema.
+// Checks that documents are well formed, and checks releases against flat schemas, which were set below
+// feature level 3 (release_check.h). The rules for flat schemas must stay those of the first release.
 //
 // Hostile input costs bounded time: documents nest at most 100 deep and have at most 200,000 values once
 // aliases are followed; patterns are RE2's, and take 100,000,000 steps in all; a schema without cycles is
@@ -23,9 +23,9 @@ absl::Status CheckWellFormed(const cairn::v1::ConfigItem& item);
 // INVALID_ARGUMENT: why it is no schema that is taken.
 absl::Status CheckSchema(std::string_view schema);
 
-// Both, of all that an edit sets.
+// CheckWellFormed for every item that an edit sets.
 absl::Status CheckDocuments(const cairn::v1::ConfigEdit& edit);
-// Whether that takes more than a look at plain texts.
+// Returns whether the edit sets a schema or an item that must be parsed.
 bool HasDocuments(const cairn::v1::ConfigEdit& edit);
 
 // FAILED_PRECONDITION: where the items, together as one document, break the schema (which is not empty);

@@ -10,6 +10,7 @@
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
+#include "server/services/config/release_check.h"
 #include "server/services/config/validation.h"
 #include "storage/tables/config/config_keys.h"
 
@@ -78,12 +79,14 @@ void ConfigService::EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v
   if (status.ok()) status = CheckDraftName(request.draft());
   if (status.ok()) status = CheckConfigEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  const storage::Level level = kernel_.store().level();
+  if (status.ok()) status = CheckKeysAtLevel(request.edit(), level);
   const bool has_documents = HasDocuments(request.edit());
   if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
   if (!status.ok()) return done(status);
   if (!has_documents) return ProposeEdit(std::move(request), std::move(done));
   const auto checked = std::make_shared<cairn::v1::EditDraftRequest>(std::move(request));
-  checks_.Run([checked] { return CheckDocuments(checked->edit()); },
+  checks_.Run([checked, level] { return CheckEditedDocuments(checked->edit(), level); },
               [this, checked, done = std::move(done)](const absl::Status& status) mutable {
                 if (!status.ok()) return done(status);
                 ProposeEdit(std::move(*checked), std::move(done));

@@ -203,11 +203,14 @@ class Publisher {
     parts_changed_ = parts.changed;
     release_.set_schema_part(base_.schema_part());
     if (schema == nullptr) return;
-    const std::string former = base_.schema_part() == 0 ? "" : tables_->Part(base_.schema_part()).schema();
-    if (*schema == former) return;
+    const ConfigPart former = base_.schema_part() == 0 ? ConfigPart() : tables_->Part(base_.schema_part());
+    // Commands below level 3 never have nested_schema.
+    const bool nested = publication_.nested_schema() && !schema->empty();
+    if (*schema == former.schema() && nested == former.nested_schema()) return;
     parts_changed_ = true;
     ConfigPart part;
     part.set_schema(*schema);
+    part.set_nested_schema(nested);
     release_.set_schema_part(schema->empty() ? 0 : AddPart(part));
   }
 

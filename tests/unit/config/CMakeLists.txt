@@ -5,9 +5,16 @@ cairn_test(config_rules_test
     rollout_rules_test.cc
   LINK cairn_config_rules
   LABELS unit sanitized)
-cairn_test(config_validation_test SOURCES validation_test.cc LINK cairn_config_validation LABELS unit sanitized)
+cairn_test(config_validation_test
+  SOURCES
+    json_schema_test.cc
+    release_check_test.cc
+    validation_test.cc
+  LINK cairn_config_validation
+  LABELS unit sanitized)
 cairn_test(config_service_test
   SOURCES
+    config_levels_test.cc
     config_service_test.cc
     config_watches_test.cc
     rollout_guards_test.cc

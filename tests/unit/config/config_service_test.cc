@@ -289,7 +289,7 @@ TEST_F(ConfigServiceTest, HistorySurvivesCompactionOfTheStore) {
 TEST_F(ConfigServiceTest, NamesKeysAndSizesAreChecked) {
   EXPECT_THAT(std::string(Publish(Set({{"a", "1"}}), "acme/shop").status().message()),
               HasSubstr("tenant/environment/application"));
-  EXPECT_EQ(Publish(Set({{"a b", "1"}})).status().code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_EQ(Publish(Set({{"a\tb", "1"}})).status().code(), absl::StatusCode::kInvalidArgument);
   EXPECT_EQ(Publish(Set({{"a", std::string((1 << 20) + 1, 'x')}})).status().code(),
             absl::StatusCode::kInvalidArgument);
   ConfigEdit twice = Set({{"a", "1"}});

@@ -1,0 +1,169 @@
+#include "server/services/config/release_check.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "nlohmann/json.hpp"
+#include "server/services/config/documents.h"
+#include "server/services/config/exact_number.h"
+#include "server/services/config/json_schema.h"
+#include "server/services/config/level_refusal.h"
+#include "server/services/config/schema_check.h"
+#include "server/services/config/schema_view.h"
+#include "server/services/config/shown_name.h"
+#include "server/services/config/validation.h"
+
+namespace cairn::server {
+
+using cairn::v1::ConfigItem;
+using nlohmann::json;
+
+namespace {
+
+using ItemList = std::vector<const ConfigItem*>;
+using SchemaOrStatus = absl::StatusOr<std::unique_ptr<const JsonSchema>>;
+
+absl::StatusOr<json> ReadExactly(cairn::v1::ConfigFormat format, std::string_view text, bool is_stored) {
+  const bool is_json = format == cairn::v1::CONFIG_FORMAT_JSON;
+  // Stored JSON has passed the limits already.
+  if (is_json && is_stored) {
+    if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
+  }
+  absl::StatusOr<json> document = ParseDocument(format, text);
+  if (is_json && document.ok()) {
+    if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
+  }
+  return document;
+}
+
+SchemaOrStatus ReadSchemaText(std::string_view text, bool is_stored, bool as_draft_7 = false) {
+  absl::StatusOr<json> document = ReadExactly(cairn::v1::CONFIG_FORMAT_JSON, text, is_stored);
+  if (!document.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat("the schema ", document.status().message()));
+  }
+  if (as_draft_7 && document->is_object()) (*document)["$schema"] = "http://json-schema.org/draft-07/schema#";
+  return JsonSchema::Read(*document);
+}
+
+// Stored items that are unreadable or `excused` get a value that satisfies every schema.
+absl::StatusOr<SchemaView> ViewRelease(const JsonSchema& schema, const ItemList& items, bool nests,
+                                       const std::set<std::string>& excused = {}) {
+  std::vector<ViewedItem> viewed;
+  viewed.reserve(items.size());
+  for (const ConfigItem* item : items) {
+    ViewedItem& added = viewed.emplace_back();
+    added.key = item->key();
+    added.literal_dots.assign(item->literal_dots().begin(), item->literal_dots().end());
+    added.hidden = item->hidden();
+    if (item->hidden()) continue;
+    const bool is_stored = item->release() != 0;
+    absl::StatusOr<json> value = ReadExactly(item->format(), item->value(), is_stored);
+    if (!value.ok() && !is_stored) return CheckWellFormed(*item);
+    const bool counts = value.ok() && !(is_stored && excused.contains(item->key()));
+    added.value = counts ? *std::move(value) : json(json::value_t::discarded);
+  }
+  return ViewItems(schema, std::move(viewed), nests);
+}
+
+void WarnIfUnmatched(const SchemaView& view, const ItemList& items, std::vector<std::string>* warnings) {
+  if (view.matched > 0) return;
+  const auto example =
+      std::find_if(items.begin(), items.end(), [](const ConfigItem* item) { return !item->hidden(); });
+  warnings->push_back(
+      example == items.end()
+          ? "the schema matches no item, because the namespace has no items of its own"
+          : absl::StrCat("the schema matches no item: compare its properties with keys such as ",
+                         ShownConfigName((*example)->key())));
+}
+
+absl::Status CheckNested(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
+  const SchemaOrStatus schema = ReadSchemaText(release.schema, !release.schema_is_new);
+  if (!schema.ok()) return schema.status();
+  const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/true);
+  if (!view.ok()) return view.status();
+  if (release.schema_is_new) WarnIfUnmatched(*view, release.items, warnings);
+  return CheckDocument(**schema, view->document);
+}
+
+// --- Flat schemas ---
+
+void WarnAboutFlatSchema(const JsonSchema& schema, const ReleaseToCheck& release,
+                         std::vector<std::string>* warnings) {
+  if (release.schema_is_new) {
+    const absl::StatusOr<SchemaView> flat = ViewRelease(schema, release.items, /*nests=*/false);
+    if (flat.ok()) WarnIfUnmatched(*flat, release.items, warnings);
+  }
+  const bool can_nest = NewSchemasAreNested(release.level);
+  const auto has_parts = [](const ConfigItem* item) {
+    return item->key().find_first_of(".[") != std::string::npos;
+  };
+  if ((!can_nest && !release.schema_is_new) ||
+      std::none_of(release.items.begin(), release.items.end(), has_parts)) {
+    return;
+  }
+  const absl::StatusOr<SchemaView> nested = ViewRelease(schema, release.items, /*nests=*/true);
+  if (!nested.ok() || nested->nested_key.empty()) return;
+  warnings->push_back(
+      absl::StrCat("the schema does not check ", ShownConfigName(nested->nested_key),
+                   " as a nested value, because it was set below feature level 3: ",
+                   can_nest ? "set the schema again" : "finish the upgrade, then set the schema again"));
+}
+
+// valijson recurses without end if the target of a $ref has a schema under `dependencies`.
+bool HasReferredDependentSchema(const JsonSchema& schema) {
+  return std::any_of(schema.nodes().begin(), schema.nodes().end(), [](const SchemaNode& node) {
+    return node.reference != nullptr && !node.reference->dependent_schemas.empty();
+  });
+}
+
+// Returns the keys of the YAML items that break the schema today although they passed it when they were
+// stored.
+std::set<std::string> ItemsReadDifferently(const JsonSchema& schema, const ItemList& accepted) {
+  std::set<std::string> faulty;
+  if (const absl::StatusOr<SchemaView> view = ViewRelease(schema, accepted, /*nests=*/false); view.ok()) {
+    CheckDocument(schema, view->document, &faulty).IgnoreError();
+  }
+  std::set<std::string> keys;
+  for (const ConfigItem* item : accepted) {
+    if (item->format() == cairn::v1::CONFIG_FORMAT_YAML && faulty.contains(item->key()))
+      keys.insert(item->key());
+  }
+  return keys;
+}
+
+// Uses the first release's check wherever that check can give an answer.
+absl::Status CheckFlat(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
+  const SchemaOrStatus schema = ReadSchemaText(release.schema, !release.schema_is_new, /*as_draft_7=*/true);
+  if (!schema.ok()) return CheckAgainstSchema(release.schema, release.items);
+  WarnAboutFlatSchema(**schema, release, warnings);
+  std::optional<absl::Status> answer;
+  if (!HasReferredDependentSchema(**schema)) answer = CheckAgainstSchema(release.schema, release.items);
+  if (answer.has_value() && answer->ok()) return *answer;
+  const std::set<std::string> excused = ItemsReadDifferently(**schema, release.accepted);
+  // INVALID_ARGUMENT means that today's readers refuse an item or the schema.
+  if (answer.has_value() && !absl::IsInvalidArgument(*answer) && excused.empty()) return *answer;
+  const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/false, excused);
+  return view.ok() ? CheckDocument(**schema, view->document) : view.status();
+}
+
+}  // namespace
+
+absl::Status CheckEditedDocuments(const cairn::v1::ConfigEdit& edit, storage::Level level) {
+  if (absl::Status status = CheckDocuments(edit); !status.ok() || edit.schema().empty()) return status;
+  absl::Status nested = ReadSchemaText(edit.schema(), /*is_stored=*/false).status();
+  if (NewSchemasAreNested(level)) return nested;
+  absl::Status flat = CheckSchema(edit.schema());
+  if (flat.ok() || !nested.ok()) return flat;
+  return RefuseBelowLevel3(absl::StrCat("this schema needs feature level 3. Below it, ", flat.message()));
+}
+
+absl::Status CheckRelease(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
+  return release.schema_is_nested ? CheckNested(release, warnings) : CheckFlat(release, warnings);
+}
+
+}  // namespace cairn::server

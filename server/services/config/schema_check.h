@@ -1,0 +1,25 @@
+// Checks a document against a JsonSchema within a SchemaBudget.
+//
+// Thread safety: pure functions.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_CHECK_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_CHECK_H_
+
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "nlohmann/json.hpp"
+#include "server/services/config/json_schema.h"
+
+namespace cairn::server {
+
+// FAILED_PRECONDITION: the document breaks the schema, or the check costs too much. The text lists the first
+// problems with their paths. A discarded value in the document satisfies every schema.
+//
+// If `faulty` is not null, it receives the top-level names whose values break a subschema.
+absl::Status CheckDocument(const JsonSchema& schema, const nlohmann::json& document,
+                           std::set<std::string>* faulty = nullptr);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_SCHEMA_CHECK_H_
