@@ -48,6 +48,8 @@ auto-compaction-mode: periodic
 auto-compaction-retention: 0
 
 # --- DNS ---
+# The datacenter's name in DNS and in Consul's API. The same on every member. The first release refuses this setting.
+# datacenter: dc1
 # Where queries about services are answered, for example dns://127.0.0.1:8600. Nothing: not served.
 listen-dns-urls:
 # Names are NAME.service.DOMAIN.

@@ -205,6 +205,19 @@ void ReadAddresses(Converter* in, Options* options) {
   if (!reachable.ok()) in->Fail(kAdvertise, std::string(reachable.message()));
 }
 
+// The name is a label in DNS names, where some words already have a meaning.
+void ReadDatacenter(Converter* in, Options* options) {
+  const std::string name = absl::AsciiStrToLower(in->Text("datacenter"));
+  const bool is_label = !name.empty() && name.size() <= 63 &&
+                        name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") == std::string::npos;
+  if (!is_label) in->Fail("datacenter", "use 1 to 63 letters, digits, hyphens and underscores");
+  for (const char* word : {"service", "node", "addr", "ns", "zone"}) {
+    if (name == word)
+      in->Fail("datacenter", absl::StrCat("DNS names reserve \"", name, "\": choose another"));
+  }
+  options->datacenter = name;
+}
+
 void ReadDns(Converter* in, Options* options) {
   constexpr std::string_view kListen = "listen-dns-urls";
   if (!in->Text(kListen).empty()) options->listen_dns_urls = in->Urls(kListen, "dns");
@@ -332,6 +345,7 @@ absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
   ReadCluster(&in, &options);
   options.initial_cluster_token = in.Text("initial-cluster-token");
   options.join_existing = in.Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
+  ReadDatacenter(&in, &options);
   ReadDns(&in, &options);
   ReadHealth(&in, &options);
   ReadLimits(&in, &options);

@@ -38,6 +38,8 @@ struct Options {
   std::vector<Url> initial_advertise_peer_urls;
   bool insecure_listen = false;
 
+  std::string datacenter;  // one DNS label in lower case
+
   std::vector<Url> listen_dns_urls;  // empty: DNS is not served
   DnsLabels dns_domain;
   absl::Duration dns_ttl;

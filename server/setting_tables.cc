@@ -34,6 +34,7 @@ constexpr SettingInfo kSettings[] = {
      "runs, to which this member was added (cairn member add). Of no effect once there is data"},
     {"initial-cluster-token", kCluster, "TOKEN", "cairn-cluster",
      "Tells apart clusters that were set up with the same addresses"},
+    {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "
      "only by cairn upgrade finish. The leader's value counts"},

@@ -21,7 +21,6 @@ using cairn::v1::Instance;
 constexpr std::string_view kReserved = "consul-";
 constexpr char kTagOverride[] = "consul-enable-tag-override";
 constexpr char kWarningWeight[] = "consul-warning-weight";
-constexpr char kNodeAddress[] = "consul-node-address";
 constexpr char kMaintenance[] = "consul-maintenance";
 
 bool SameName(std::string_view a, std::string_view b) { return absl::EqualsIgnoreCase(ToAbsl(a), ToAbsl(b)); }
@@ -217,7 +216,7 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
   instance.set_id(InstanceIdOf(node.node, id.empty() ? instance.service() : id));
   instance.set_address(address.empty() ? node.address : address);
   if (node.node != NodeAt(node.address).node) {
-    (*instance.mutable_metadata())[kNodeAddress] = node.address;
+    (*instance.mutable_metadata())[kNodeAddressKey] = node.address;
   }
   std::optional<uint32_t> port;
   if (auto status = ReadNumber(service, "Port", 65'535, &port); !status.ok()) return status;
@@ -262,15 +261,6 @@ Instance OwnFieldsOf(const Instance& instance) {
 }
 
 std::string NodeOf(const Instance& instance) { return std::string(NodeNameOf(instance)); }
-
-std::string NodeAddressOf(const Instance& instance) {
-  std::string address = MetaOf(instance, kNodeAddress);
-  if (!address.empty()) return address;
-  const std::string node = NodeOf(instance);
-  boost::system::error_code error;
-  const boost::asio::ip::address ip = boost::asio::ip::make_address(node, error);
-  return error ? node : ip.to_string();
-}
 
 std::string ServiceIdOf(const Instance& instance) {
   return std::string(storage::ConsulServiceIdOf(instance.id()));

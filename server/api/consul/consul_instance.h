@@ -26,6 +26,7 @@
 #include "common/url.h"
 #include "nlohmann/json.hpp"
 #include "proto/cairn/v1/registry.pb.h"
+#include "server/services/registry/nodes.h"
 
 namespace cairn::server {
 
@@ -43,8 +44,6 @@ ConsulJson ConsulObjectOf(const Fields& fields) {
 
 // The only one there is.
 inline constexpr std::string_view kConsulDatacenter = "dc1";
-// Where nodes with checks of their own are: the service is the node's name, the id that and a "/".
-inline constexpr char kConsulNodes[] = "consul-nodes";
 
 // --- Requests ---
 
@@ -85,7 +84,6 @@ std::string InstanceIdOf(std::string_view node, std::string_view service_id);
 // --- Answers ---
 
 std::string NodeOf(const cairn::v1::Instance& instance);
-std::string NodeAddressOf(const cairn::v1::Instance& instance);
 std::string ServiceIdOf(const cairn::v1::Instance& instance);
 // Of the check that stands for the TTL that the instance has as a whole; empty: it has none.
 std::string CheckIdOf(const cairn::v1::Instance& instance);

@@ -49,6 +49,13 @@ struct World {
   }
 };
 
+TEST(OptionsTest, TheDatacenterIsOneDnsLabel) {
+  EXPECT_EQ(World{}.MustParse().datacenter, "dc1");
+  EXPECT_EQ(World{{"--datacenter=EU-west_1"}}.MustParse().datacenter, "eu-west_1");
+  EXPECT_THAT(World{{"--datacenter=eu.west"}}.Refusal(), HasSubstr("1 to 63 letters"));
+  EXPECT_THAT(World{{"--datacenter=service"}}.Refusal(), HasSubstr("DNS names reserve"));
+}
+
 TEST(OptionsTest, StartsOneMemberOnLoopbackWithoutAnySetting) {
   const Options options = World{}.MustParse();
   EXPECT_EQ(options.name, "default");
