@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string_view>
 
 #include "absl/time/time.h"
 
@@ -21,11 +22,19 @@ inline constexpr size_t kZoneBytes = 128;
 inline constexpr uint32_t kMaxWeight = 65'535;
 inline constexpr uint32_t kMaxPriority = 65'535;
 inline constexpr size_t kVersionBytes = 128;
-inline constexpr int kTags = 64;
-inline constexpr size_t kTagBytes = 128;
-inline constexpr size_t kMetadataPairs = 64;
+inline constexpr int kTags = 256;
+inline constexpr size_t kTagBytes = 1024;
+inline constexpr size_t kAllTagsBytes = 64 << 10;
+inline constexpr size_t kMetadataPairs = 64;  // without the reserved ones
 inline constexpr size_t kMetadataKeyBytes = 128;
 inline constexpr size_t kMetadataValueBytes = 1024;
+// Consul's API keeps its own fields in metadata, under keys with this prefix. They have separate limits.
+inline constexpr std::string_view kReservedKeyPrefix = "consul-";
+inline constexpr size_t kReservedPairs = 1024;
+inline constexpr size_t kReservedKeyBytes = 256;
+inline constexpr size_t kReservedValueBytes = 64 << 10;
+// The encoded registration. With the results of its checks, it must fit into one part of a watch.
+inline constexpr size_t kInstanceBytes = 512 << 10;
 inline constexpr size_t kNoteBytes = 1024;
 inline constexpr uint32_t kMinTtlS = 2;
 inline constexpr uint32_t kMaxTtlS = 86'400;

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "common/message_text.h"
 #include "common/names/checks.h"
 #include "common/names/limits.h"
 #include "common/utf8.h"
@@ -16,59 +16,75 @@ namespace {
 using cairn::v1::Instance;
 using cairn::v1::InstanceState;
 
-constexpr size_t kQuotedBytes = 80;  // of a value within an error text
-
-std::string Quoted(std::string_view value) {
-  const absl::string_view shown(value.data(), std::min(value.size(), kQuotedBytes));
-  return absl::StrCat("\"", absl::CHexEscape(shown), value.size() > kQuotedBytes ? "…\"" : "\"");
-}
-
 template <typename... Parts>
 absl::Status Invalid(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
-bool IsMark(char c) { return std::string_view("._-:@+~").find(c) != std::string_view::npos; }
+// The position of the first byte that a plain name cannot have, or npos.
+size_t FirstNotPlain(std::string_view name, bool slashes) {
+  const std::string_view marks = slashes ? "._-:@+~/" : "._-:@+~";
+  for (size_t i = 0; i < name.size(); ++i) {
+    if (absl::ascii_isalnum(static_cast<unsigned char>(name[i]))) continue;
+    if (i == 0 || marks.find(name[i]) == std::string_view::npos) return i;
+  }
+  return std::string_view::npos;
+}
 
 absl::Status CheckLength(std::string_view what, std::string_view value, size_t max_bytes) {
   if (value.size() <= max_bytes) return absl::OkStatus();
-  return Invalid(ToAbsl(what), " ", Quoted(value), " has ", value.size(), " bytes: at most ", max_bytes,
-                 " are allowed");
+  return Invalid(ToAbsl(what), " ", QuotedInMessage(value), " has ", value.size(), " bytes: at most ",
+                 max_bytes, " are allowed");
 }
 
 // gRPC has seen to it for its requests; what stood percent-encoded in a URL may be anything.
 absl::Status CheckUtf8(std::string_view what, std::string_view value) {
   if (IsUtf8(value)) return absl::OkStatus();
-  return Invalid(ToAbsl(what), " ", Quoted(value), " is not UTF-8: send it as such");
+  return Invalid(ToAbsl(what), " ", QuotedInMessage(value), " is not UTF-8: send it as such");
 }
 
-absl::Status CheckName(std::string_view what, std::string_view value, size_t max_bytes, bool slashes) {
-  const std::string_view allowed = slashes ? ". _ - : @ + ~ /" : ". _ - : @ + ~";
-  if (value.empty()) {
-    return Invalid(ToAbsl(what), " is empty: use 1 to ", max_bytes, " letters, digits and ", ToAbsl(allowed));
-  }
+absl::Status CheckPlainName(std::string_view what, std::string_view value, size_t max_bytes) {
+  constexpr absl::string_view kAllowed = "letters, digits and . _ - : @ + ~";
+  if (value.empty()) return Invalid(ToAbsl(what), " is empty: use 1 to ", max_bytes, " ", kAllowed);
   if (absl::Status status = CheckLength(what, value, max_bytes); !status.ok()) return status;
-  if (!absl::ascii_isalnum(static_cast<unsigned char>(value[0]))) {
-    return Invalid(ToAbsl(what), " ", Quoted(value),
-                   " begins with a character that is not allowed there: ", "begin with a letter or digit");
+  const size_t at = FirstNotPlain(value, /*slashes=*/false);
+  if (at == std::string_view::npos) return absl::OkStatus();
+  if (at == 0) {
+    return Invalid(ToAbsl(what), " ", QuotedInMessage(value),
+                   " begins with a character that is not allowed there: begin with a letter or digit");
   }
-  for (size_t i = 1; i < value.size(); ++i) {
-    const char c = value[i];
-    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || IsMark(c) || (slashes && c == '/')) continue;
-    return Invalid(ToAbsl(what), " ", Quoted(value), " has a character at ", i,
-                   " that is not allowed: use letters, digits and ", ToAbsl(allowed));
+  return Invalid(ToAbsl(what), " ", QuotedInMessage(value), " has a character at ", at,
+                 " that is not allowed: use ", kAllowed);
+}
+
+absl::Status ControlCharacterAt(std::string_view what, std::string_view value, size_t at) {
+  return Invalid(ToAbsl(what), " ", QuotedInMessage(value), " has a control character at ", at,
+                 ": leave it out");
+}
+
+// Unlike CheckText, this also refuses U+0080 to U+009F. The first release accepted those in other texts.
+absl::Status CheckName(std::string_view what, std::string_view value, size_t max_bytes) {
+  if (value.empty()) return Invalid(ToAbsl(what), " is empty: use 1 to ", max_bytes, " bytes of text");
+  if (absl::Status status = CheckText(what, value, max_bytes); !status.ok()) return status;
+  for (size_t at = 0; at < value.size();) {
+    const std::string_view character = value.substr(at, Utf8Length(value.substr(at)));
+    if (IsControlCharacter(character)) return ControlCharacterAt(what, value, at);
+    at += character.size();
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
+bool IsPlainName(std::string_view name, bool slashes) {
+  return !name.empty() && FirstNotPlain(name, slashes) == std::string_view::npos;
+}
+
 // Free text: any UTF-8 but control characters, which would tear tables and logs.
 absl::Status CheckText(std::string_view what, std::string_view value, size_t max_bytes) {
   if (absl::Status status = CheckLength(what, value, max_bytes); !status.ok()) return status;
   for (size_t i = 0; i < value.size(); ++i) {
-    if (!absl::ascii_iscntrl(static_cast<unsigned char>(value[i]))) continue;
-    return Invalid(ToAbsl(what), " ", Quoted(value), " has a control character at ", i, ": leave it out");
+    if (absl::ascii_iscntrl(static_cast<unsigned char>(value[i]))) return ControlCharacterAt(what, value, i);
   }
   return CheckUtf8(what, value);
 }
@@ -88,13 +104,13 @@ absl::Status CheckAddress(std::string_view address) {
   for (size_t i = 0; i < address.size(); ++i) {
     const char c = address[i];
     if (c != ' ' && c != '/' && c != '[' && c != ']') continue;
-    return Invalid("address ", Quoted(address), " has a character at ", i,
+    return Invalid("address ", QuotedInMessage(address), " has a character at ", i,
                    " that is not allowed: give a host name or IP address alone, without scheme, brackets or "
                    "path");
   }
   const size_t colons = std::count(address.begin(), address.end(), ':');
   if (colons == 1) {
-    return Invalid("address ", Quoted(address),
+    return Invalid("address ", QuotedInMessage(address),
                    " has a port: give it in `ports`, and the host name or IP address alone here");
   }
   return absl::OkStatus();
@@ -114,7 +130,7 @@ absl::Status CheckPorts(const Instance& instance) {
     if (!status.ok()) return status;
     for (int before = 0; before < i; ++before) {
       if (instance.ports(before).name() != port.name()) continue;
-      return Invalid(what, ".name ", Quoted(port.name()), " is that of ports[", before,
+      return Invalid(what, ".name ", QuotedInMessage(port.name()), " is that of ports[", before,
                      "] too: give each port a name of its own");
     }
   }
@@ -126,29 +142,54 @@ absl::Status CheckTags(const Strings& tags) {
   if (tags.size() > registry_limits::kTags) {
     return Invalid("at most ", registry_limits::kTags, " tags are allowed, not ", tags.size());
   }
+  size_t bytes = 0;
   for (const std::string& tag : tags) {
     if (tag.empty()) return Invalid("a tag is empty: leave it out");
     if (absl::Status status = CheckText("tag", tag, registry_limits::kTagBytes); !status.ok()) return status;
+    bytes += tag.size();
   }
-  return absl::OkStatus();
+  if (bytes <= registry_limits::kAllTagsBytes) return absl::OkStatus();
+  return Invalid("the tags have ", bytes, " bytes together: at most ", registry_limits::kAllTagsBytes,
+                 " are allowed");
+}
+
+absl::Status CheckPair(const std::string& key, const std::string& value) {
+  if (key.empty()) return Invalid("a key of metadata is empty: name it");
+  const bool reserved = key.starts_with(registry_limits::kReservedKeyPrefix);
+  const size_t key_bytes = reserved ? registry_limits::kReservedKeyBytes : registry_limits::kMetadataKeyBytes;
+  if (absl::Status status = CheckText("metadata key", key, key_bytes); !status.ok()) return status;
+  // Values may be of several lines: they are nobody's names.
+  const size_t value_bytes =
+      reserved ? registry_limits::kReservedValueBytes : registry_limits::kMetadataValueBytes;
+  if (value.size() <= value_bytes) return absl::OkStatus();
+  return CheckLength(absl::StrCat("metadata value of ", QuotedInMessage(key)), value, value_bytes);
 }
 
 template <typename Map>
 absl::Status CheckMetadata(const Map& metadata) {
-  if (metadata.size() > registry_limits::kMetadataPairs) {
+  size_t reserved = 0;
+  for (const auto& pair : metadata) {
+    if (pair.first.starts_with(registry_limits::kReservedKeyPrefix)) ++reserved;
+  }
+  if (metadata.size() - reserved > registry_limits::kMetadataPairs) {
     return Invalid("at most ", registry_limits::kMetadataPairs, " pairs of metadata are allowed, not ",
-                   metadata.size());
+                   metadata.size() - reserved);
+  }
+  if (reserved > registry_limits::kReservedPairs) {
+    return Invalid("at most ", registry_limits::kReservedPairs, " keys of metadata may begin with ",
+                   QuotedInMessage(registry_limits::kReservedKeyPrefix), ", not ", reserved);
   }
   for (const auto& [key, value] : metadata) {
-    if (key.empty()) return Invalid("a key of metadata is empty: name it");
-    absl::Status status = CheckText("metadata key", key, registry_limits::kMetadataKeyBytes);
-    // Values may be of several lines: they are nobody's names.
-    if (status.ok())
-      status = CheckLength(absl::StrCat("metadata value of ", Quoted(key)), value,
-                           registry_limits::kMetadataValueBytes);
-    if (!status.ok()) return status;
+    if (absl::Status status = CheckPair(key, value); !status.ok()) return status;
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckInstanceSize(const Instance& instance) {
+  const size_t bytes = instance.ByteSizeLong();
+  if (bytes <= registry_limits::kInstanceBytes) return absl::OkStatus();
+  return Invalid("the instance has ", bytes, " bytes with its metadata and checks: at most ",
+                 registry_limits::kInstanceBytes, " are allowed");
 }
 
 absl::Status CheckTtl(const Instance& instance) {
@@ -171,19 +212,19 @@ absl::Status CheckTtl(const Instance& instance) {
 
 absl::Status CheckNamespace(std::string_view name_space) {
   if (name_space.empty()) return absl::OkStatus();
-  return CheckName("namespace", name_space, registry_limits::kNameBytes, /*slashes=*/false);
+  return CheckPlainName("namespace", name_space, registry_limits::kNameBytes);
 }
 
 absl::Status CheckServiceName(std::string_view service) {
-  return CheckName("service name", service, registry_limits::kNameBytes, /*slashes=*/false);
+  return CheckName("service name", service, registry_limits::kNameBytes);
 }
 
 absl::Status CheckInstanceId(std::string_view id) {
-  return CheckName("instance id", id, registry_limits::kIdBytes, /*slashes=*/true);
+  return CheckName("instance id", id, registry_limits::kIdBytes);
 }
 
 absl::Status CheckIdOfCheck(std::string_view id) {
-  return CheckName("check id", id, registry_limits::kCheckIdBytes, /*slashes=*/false);
+  return CheckPlainName("check id", id, registry_limits::kCheckIdBytes);
 }
 
 absl::Status CheckNames(std::string_view name_space, std::string_view service) {
@@ -279,6 +320,7 @@ absl::Status CheckRegistration(const Instance& instance) {
   if (status.ok()) status = CheckTtl(instance);
   if (status.ok()) status = CheckState("state", instance.state());
   if (status.ok()) status = CheckChecks(instance);
+  if (status.ok()) status = CheckInstanceSize(instance);
   return status;
 }
 

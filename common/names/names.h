@@ -20,6 +20,10 @@ inline std::string_view NamespaceOrDefault(std::string_view name_space) {
   return name_space.empty() ? kDefaultNamespace : name_space;
 }
 
+// True if the name is a letter or digit followed by letters, digits and . _ - : @ + ~, or also by slashes.
+// Namespaces and the ids of checks are such names. Services and instances may have any text as their name.
+bool IsPlainName(std::string_view name, bool slashes);
+
 // All INVALID_ARGUMENT if not OK. An empty namespace is OK: the default one.
 absl::Status CheckNamespace(std::string_view name_space);
 absl::Status CheckServiceName(std::string_view service);

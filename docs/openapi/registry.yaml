@@ -541,11 +541,11 @@ components:
           description: "Of the program, for selectors. Up to 128 bytes."
           type: string
         tags:
-          description: "Up to 64 of up to 128 bytes each; order and repetition mean nothing."
+          description: "Up to 256 of up to 1024 bytes each, 64 KiB together; order and repetition mean nothing."
           type: array
           items: {type: string}
         metadata:
-          description: "Up to 64 pairs; keys up to 128, values up to 1024 bytes."
+          description: "Up to 64 pairs; keys up to 128, values up to 1024 bytes. Keys that begin with `consul-` do not count."
           type: object
           additionalProperties: {type: string}
         ttlS:

@@ -201,7 +201,7 @@ def test_doors_agree_while_the_service_changes(doors, registry):
 
 # --- Bad input ---
 
-BAD_NAMES = ["", " ", "a b", "-a", ".", "..", "a" * 129, "ä", "a\0b", "a\nb", "%", "a?b", "a#b", "<script>", "'; --"]
+BAD_NAMES = ["", "a" * 129, "a\0b", "a\nb", "\t", "a\x1b[31m", "a\x7f", "a\u009b"]
 BAD_BODIES = [
     b"", b"{", b"[]", b"null", b"0", b'"text"', b"\xff\xfe", b"{" * 5000, b"[" * 5000, b'{"a":' * 2000,
     b'{"service": 1}', b'{"service": {"a": 1}}', b'{"instances": 5}', b'{"unknown": 1}', b'{"name": [], "address": 5}',

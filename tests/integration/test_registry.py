@@ -230,7 +230,7 @@ def test_bad_input_is_refused_with_what_to_do(shared_cluster, registry):
         results = calls.Register(
             registry.RegisterRequest(
                 instances=[
-                    instance(registry, "a b", "x"),
+                    instance(registry, "a\tb", "x"),
                     instance(registry, "fine", "x", address=""),
                     instance(registry, "fine", "y"),
                 ]
@@ -238,13 +238,11 @@ def test_bad_input_is_refused_with_what_to_do(shared_cluster, registry):
             timeout=10,
         ).results
         assert [result.code for result in results] == [3, 3, 0]
-        assert results[0].error == (
-            'service name "a b" has a character at 1 that is not allowed: use letters, digits and . _ - : @ + ~'
-        )
+        assert results[0].error == 'service name "a\\tb" has a control character at 1: leave it out'
         for call, request in [
             (calls.Register, registry.RegisterRequest()),
             (calls.Discover, registry.DiscoverRequest()),
-            (calls.Discover, registry.DiscoverRequest(service="x/y")),
+            (calls.Discover, registry.DiscoverRequest(service="x\ny")),
             (calls.Deregister, registry.DeregisterRequest(instances=[registry.InstanceId(service="s")])),
             (calls.ListServices, registry.ListServicesRequest(namespace="-")),
             (calls.Subscribers, registry.SubscribersRequest(limit=10001)),
@@ -253,7 +251,7 @@ def test_bad_input_is_refused_with_what_to_do(shared_cluster, registry):
                 call(request, timeout=10)
             assert failed.value.code() == grpc.StatusCode.INVALID_ARGUMENT and failed.value.details()
         with pytest.raises(grpc.RpcError) as failed:
-            next(calls.Watch(registry.WatchRequest(service="x/y"), timeout=10))
+            next(calls.Watch(registry.WatchRequest(service="x\ny"), timeout=10))
         assert failed.value.code() == grpc.StatusCode.INVALID_ARGUMENT
 
 

@@ -34,7 +34,8 @@ struct RegistryScope {
 inline std::string_view NodeNameOf(const cairn::v1::Instance& instance) {
   const std::string_view id = instance.id();
   const size_t slash = id.find('/');
-  return slash == std::string_view::npos ? std::string_view(instance.address()) : id.substr(0, slash);
+  const bool names_node = slash != std::string_view::npos && slash != 0;
+  return names_node ? id.substr(0, slash) : std::string_view(instance.address());
 }
 
 class Registry {

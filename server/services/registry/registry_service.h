@@ -134,6 +134,7 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   void ProposeAll(std::vector<internal::RegistryCommand> commands, absl::AnyInvocable<void(Results)> done);
   void ProposeOne(const cairn::v1::InstanceId& instance, internal::RegistryCommand command,
                   Done<std::pair<cairn::v1::RegistryHeader, cairn::v1::Instance>> done);
+  void RegisterAtKnownLevel(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done);
   internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
 
   // --- Reads (reads.cc) ---

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 
 namespace cairn::server {
 namespace {
@@ -28,7 +29,7 @@ InstanceSelector::InstanceSelector(const cairn::v1::Selector& selector)
   key_.push_back(only_healthy_ ? '1' : '0');
   AppendPart(version_, &key_);
   AppendPart(zone_, &key_);
-  key_.push_back(static_cast<char>(tags_.size()));
+  AppendPart(std::to_string(tags_.size()), &key_);
   for (const std::string& tag : tags_) AppendPart(tag, &key_);
   for (const auto& [name, value] : metadata_) {
     AppendPart(name, &key_);

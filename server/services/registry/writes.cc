@@ -4,10 +4,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/names/checks.h"
+#include "common/names/first_release.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "server/core/kernel/serving.h"
 #include "server/services/registry/registry_service.h"
+#include "storage/ports/level.h"
 
 namespace cairn::server {
 
@@ -46,6 +48,14 @@ absl::Status StatusFor(const InstanceId& instance, ClientError error) {
   return absl::Status(status.code(),
                       absl::StrCat(NamespaceOrDefault(instance.namespace_()).data(), "/", instance.service(),
                                    "/", instance.id(), ": ", std::string(status.message())));
+}
+
+absl::Status CheckLevelOf(const Instance& instance, storage::Level level) {
+  if (level >= storage::Level::kClientHabits) return absl::OkStatus();
+  const std::string cause = BeyondFirstRelease(instance);
+  if (cause.empty()) return absl::OkStatus();
+  const absl::Status refused = StatusOf(ClientError::kLevelTooLow);
+  return absl::Status(refused.code(), absl::StrCat(refused.message(), " (", cause, ")"));
 }
 
 internal::RegistryResult ParseResult(const Result& result) {
@@ -123,12 +133,29 @@ void RegistryService::Register(cairn::v1::RegisterRequest request, Done<cairn::v
   if (status.ok())
     status = CheckCount("instances", request.instances_size(), registry_limits::kRegistrations);
   if (!status.ok()) return done(status);
+  const storage::Level level = kernel_.store().level();
+  const auto needs_higher_level = [level](const Instance& one) { return !CheckLevelOf(one, level).ok(); };
+  if (std::none_of(request.instances().begin(), request.instances().end(), needs_higher_level)) {
+    return RegisterAtKnownLevel(std::move(request), std::move(done));
+  }
+  // Clients do not retry after a refusal, and this member may not have applied a raise of the level yet.
+  kernel_.LinearizableBarrier([this, alive = alive_, request = std::move(request),
+                               done = std::move(done)](ClientError error) mutable {
+    if (!*alive) return done(Serving::Stopping());
+    if (error != ClientError::kOk) return done(StatusOf(error));
+    RegisterAtKnownLevel(std::move(request), std::move(done));
+  });
+}
+
+void RegistryService::RegisterAtKnownLevel(cairn::v1::RegisterRequest request,
+                                           Done<cairn::v1::RegisterResponse> done) {
   cairn::v1::RegisterResponse response;
   std::vector<RegistryCommand> commands;
   std::vector<int> places;  // of the commands' results
   for (Instance& instance : *request.mutable_instances()) {
     cairn::v1::RegisterResult* result = response.add_results();
     absl::Status taken = CheckRegistration(instance);
+    if (taken.ok()) taken = CheckLevelOf(instance, kernel_.store().level());
     if (taken.ok() && allow_checks_ != nullptr) taken = allow_checks_(instance);
     if (!taken.ok()) {
       result->set_code(static_cast<int>(taken.code()));

@@ -62,7 +62,8 @@ std::string ConsulRunCheckId(std::string_view id) {
 
 std::string_view ConsulServiceIdOf(std::string_view instance_id) {
   const size_t slash = instance_id.find('/');
-  return slash == std::string_view::npos ? instance_id : instance_id.substr(slash + 1);
+  // An id that begins with a slash names no node. Such ids exist only from feature level 3 on.
+  return slash == std::string_view::npos || slash == 0 ? instance_id : instance_id.substr(slash + 1);
 }
 
 std::string ConsulMarkKey(std::string_view key) { return KeyIn(kMarks, key); }

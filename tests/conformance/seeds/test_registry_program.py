@@ -50,7 +50,7 @@ def test_several_addresses_of_one_name_are_balanced(url):
 def test_errors_say_what_to_do(url):
     for answer in (requests.get(url + "/discover/nobody"), requests.post(url + "/register", data="x"),
                    requests.delete(url + "/unregister/nobody"), requests.get(url + "/nowhere"),
-                   requests.post(url + "/register", json={"name": "a b", "address": "10.0.0.1"}),
+                   requests.post(url + "/register", json={"name": "a\tb", "address": "10.0.0.1"}),
                    requests.put(url + "/register")):
         assert 400 <= answer.status_code < 500
         assert set(answer.json()) == {"code", "message", "hint"}

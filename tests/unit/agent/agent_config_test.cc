@@ -128,8 +128,8 @@ TEST(AgentConfigTest, WhatIsWrongIsSaidWithItsLine) {
   EXPECT_THAT(ErrorOf("services:\n- {service: s, address: h, tags: [gr\xf6n]}\n"),
               AllOf(StartsWith("agent.yaml:2: "), HasSubstr("no UTF-8")));
   EXPECT_THAT(ErrorOf("watch: [a, a]\n"), HasSubstr("twice"));
-  EXPECT_THAT(ErrorOf("watch: [../../etc/passwd]\n"), HasSubstr("not allowed"));
-  EXPECT_THAT(ErrorOf("watch: [a/b]\n"), HasSubstr("not allowed"));
+  EXPECT_THAT(ErrorOf("watch: [{namespace: ../../etc, service: passwd}]\n"), HasSubstr("not allowed"));
+  EXPECT_THAT(ErrorOf("watch: [\"a\\tb\"]\n"), HasSubstr("control character"));
 }
 
 TEST(AgentConfigTest, AFileThatIsEmptyOrCutOffIsRefused) {
@@ -154,11 +154,11 @@ TEST(AgentConfigTest, ServicesMayShareSettingsThroughMergeKeys) {
 
 // By a reload it would cost the instance that is registered.
 TEST(AgentConfigTest, WhatTheRegistryWouldRefuseIsRefused) {
-  for (const std::string wrong : {"id: 'pay 1'", "tags: [blue, '']", "ports: [a=1, a=2]"}) {
+  for (const std::string wrong : {"id: \"pay\\t1\"", "tags: [blue, '']", "ports: [a=1, a=2]"}) {
     EXPECT_THAT(ErrorOf("services:\n- {service: s, address: h, " + wrong + "}\n"),
                 StartsWith("agent.yaml:2: "));
   }
-  EXPECT_THAT(ErrorOf("services:\n- {service: 'pay ment', address: h}\n"), HasSubstr("pay ment"));
+  EXPECT_THAT(ErrorOf("services:\n- {service: \"größe\\t\", address: h}\n"), HasSubstr("größe\\t"));
 }
 
 class AgentFilesTest : public ::testing::Test {

@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "common/message_text.h"
+#include "common/names/first_release.h"
 #include "common/names/limits.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -31,26 +33,58 @@ TEST(NamesTest, TakesEveryCharacterThatIsAllowed) {
   EXPECT_EQ(CheckInstanceId("host/a/b:8080"), absl::OkStatus());
   EXPECT_EQ(CheckInstanceId(std::string(registry_limits::kIdBytes, 'a')), absl::OkStatus());
   EXPECT_EQ(CheckNamespace(""), absl::OkStatus());
+  for (const char* name : {"my service", "_web", "team/web", "app[1]", "größe", "/", " "}) {
+    EXPECT_EQ(CheckServiceName(name), absl::OkStatus());
+    EXPECT_EQ(CheckInstanceId(name), absl::OkStatus());
+  }
 }
 
 TEST(NamesTest, RefusalNamesTheValueThePlaceAndWhatIsAllowed) {
+  EXPECT_EQ(Message(CheckServiceName("")), "service name is empty: use 1 to 128 bytes of text");
+  EXPECT_EQ(Message(CheckServiceName("a\xc2\x9b")),
+            "service name \"a\\xc2\\x9b\" has a control character at 1: leave it out");
+  EXPECT_EQ(Message(CheckServiceName("gr\xf6n")), "service name \"gr\\xf6n\" is not UTF-8: send it as such");
+  EXPECT_EQ(Message(CheckInstanceId("größe\n")),
+            "instance id \"größe\\n\" has a control character at 7: leave it out");
   EXPECT_EQ(
-      Message(CheckServiceName("a b")),
-      "service name \"a b\" has a character at 1 that is not allowed: use letters, digits and . _ - : @ + ~");
-  EXPECT_EQ(Message(CheckServiceName("")),
-            "service name is empty: use 1 to 128 letters, digits and . _ - : @ + ~");
-  EXPECT_EQ(Message(CheckServiceName("-web")),
-            "service name \"-web\" begins with a character that is not allowed there: begin with a letter or "
-            "digit");
+      Message(CheckNamespace("-web")),
+      "namespace \"-web\" begins with a character that is not allowed there: begin with a letter or digit");
   EXPECT_EQ(
       Message(CheckNamespace("a/b")),
       "namespace \"a/b\" has a character at 1 that is not allowed: use letters, digits and . _ - : @ + ~");
-  EXPECT_EQ(
-      Message(CheckInstanceId("a\n")),
-      "instance id \"a\\n\" has a character at 1 that is not allowed: use letters, digits and . _ - : @ + ~ "
-      "/");
   EXPECT_THAT(Message(CheckInstanceId(std::string(257, 'a'))),
               testing::EndsWith(" has 257 bytes: at most 256 are allowed"));
+}
+
+TEST(NamesTest, MessagesEscapeOnceAndCutBetweenCharacters) {
+  const std::string text = MessageText("größe \\ \"\x1b\xff");
+  EXPECT_EQ(text, "größe \\ \"\\x1b\\xff");
+  EXPECT_EQ(MessageText(text), text);
+  EXPECT_EQ(QuotedInMessage(std::string(79, 'a') + "ü"), "\"" + std::string(79, 'a') + "…\"");
+}
+
+TEST(NamesTest, TheFirstReleaseHasNarrowerLimits) {
+  Instance largest = Valid();
+  largest.set_id("host/web:1");
+  for (int i = 0; i < 64; ++i) {
+    largest.add_tags(std::string(128, 't'));
+    (*largest.mutable_metadata())["größe " + std::to_string(i)] = std::string(1024, 'v');
+  }
+  EXPECT_EQ(BeyondFirstRelease(largest), "");
+  using Change = std::function<void(Instance&)>;
+  for (const Change& widen : std::vector<Change>{
+           [](Instance& i) { i.set_service("team/web"); }, [](Instance& i) { i.set_id("_1"); },
+           [](Instance& i) { i.add_tags("t"); }, [](Instance& i) { i.mutable_tags(0)->push_back('t'); },
+           [](Instance& i) { (*i.mutable_metadata())["consul-a"] = "v"; },
+           [](Instance& i) {
+             i.clear_metadata();
+             (*i.mutable_metadata())["consul-a"] = std::string(1025, 'v');
+           }}) {
+    Instance instance = largest;
+    widen(instance);
+    EXPECT_EQ(CheckRegistration(instance), absl::OkStatus());
+    EXPECT_NE(BeyondFirstRelease(instance), "");
+  }
 }
 
 TEST(NamesTest, WholeRegistrationsWithinTheLimitsAreTaken) {
@@ -62,10 +96,13 @@ TEST(NamesTest, WholeRegistrationsWithinTheLimitsAreTaken) {
     port->set_number(i == 0 ? 1 : 65'535);
   }
   for (int i = 0; i < registry_limits::kTags; ++i)
-    instance.add_tags(std::string(registry_limits::kTagBytes, 't'));
+    instance.add_tags(std::string(registry_limits::kAllTagsBytes / registry_limits::kTags, 't'));
   for (size_t i = 0; i < registry_limits::kMetadataPairs; ++i) {
     (*instance.mutable_metadata())["k" + std::to_string(i)] =
         std::string(registry_limits::kMetadataValueBytes, '\n');
+  }
+  for (size_t i = 0; i < registry_limits::kReservedPairs; ++i) {
+    (*instance.mutable_metadata())["consul-" + std::to_string(i)] = "v";
   }
   instance.set_weight(registry_limits::kMaxWeight);
   instance.set_ttl_s(registry_limits::kMaxTtlS);
@@ -82,10 +119,8 @@ TEST(NamesTest, EveryFieldThatIsWrongIsRefusedWithWhatToDo) {
     std::string message;
   };
   const std::vector<Case> cases = {
-      {[](Instance& i) { i.clear_service(); },
-       "service name is empty: use 1 to 128 letters, digits and . _ - : @ + ~"},
-      {[](Instance& i) { i.clear_id(); },
-       "instance id is empty: use 1 to 256 letters, digits and . _ - : @ + ~ /"},
+      {[](Instance& i) { i.clear_service(); }, "service name is empty: use 1 to 128 bytes of text"},
+      {[](Instance& i) { i.clear_id(); }, "instance id is empty: use 1 to 256 bytes of text"},
       {[](Instance& i) { i.clear_address(); },
        "address is empty: give the host name or IP address of the instance"},
       {[](Instance& i) { i.set_address("10.0.0.1:80"); },
@@ -111,9 +146,25 @@ TEST(NamesTest, EveryFieldThatIsWrongIsRefusedWithWhatToDo) {
       {[](Instance& i) { i.set_priority(70'000); }, "priority 70000 is out of range: use 0 to 65535"},
       {[](Instance& i) { i.add_tags(""); }, "a tag is empty: leave it out"},
       {[](Instance& i) {
-         for (int n = 0; n < 65; ++n) i.add_tags("t");
+         for (int n = 0; n < 257; ++n) i.add_tags("t");
        },
-       "at most 64 tags are allowed, not 65"},
+       "at most 256 tags are allowed, not 257"},
+      {[](Instance& i) { i.add_tags(std::string(1025, 't')); },
+       "tag \"" + std::string(80, 't') + "…\" has 1025 bytes: at most 1024 are allowed"},
+      {[](Instance& i) {
+         for (int n = 0; n < 64; ++n) i.add_tags(std::string(1024, 't'));
+         i.add_tags("t");
+       },
+       "the tags have 65537 bytes together: at most 65536 are allowed"},
+      {[](Instance& i) {
+         for (int n = 0; n < 1025; ++n) (*i.mutable_metadata())["consul-" + std::to_string(n)] = "v";
+       },
+       "at most 1024 keys of metadata may begin with \"consul-\", not 1025"},
+      {[](Instance& i) {
+         for (int n = 0; n < 8; ++n)
+           (*i.mutable_metadata())["consul-" + std::to_string(n)].resize(65'536, 'v');
+       },
+       "the instance has 524454 bytes with its metadata and checks: at most 524288 are allowed"},
       {[](Instance& i) { (*i.mutable_metadata())[""] = "v"; }, "a key of metadata is empty: name it"},
       {[](Instance& i) { (*i.mutable_metadata())["k"] = std::string(1025, 'v'); },
        "metadata value of \"k\" \"" + std::string(80, 'v') + "…\" has 1025 bytes: at most 1024 are allowed"},

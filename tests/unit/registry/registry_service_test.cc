@@ -623,10 +623,35 @@ TEST_F(RegistryServiceTest, StopEndsWatchesAndAnswersWhatWaits) {
   EXPECT_TRUE(absl::IsUnavailable(Discover().status()));
 }
 
+TEST_F(RegistryServiceTest, WideNamesNeedFeatureLevelThree) {
+  cairn::v1::RegisterRequest request;
+  *request.add_instances() = Instance("größe");
+  *request.add_instances() = Instance("plain");
+  const auto response = Call(&Registry::Register, request);
+  ASSERT_TRUE(response.ok()) << response.status();
+  EXPECT_EQ(response->results(0).code(), static_cast<int>(absl::StatusCode::kFailedPrecondition));
+  EXPECT_THAT(response->results(0).error(), HasSubstr("cairn upgrade finish"));
+  EXPECT_THAT(response->results(0).error(), HasSubstr("instance id \"größe\""));
+  EXPECT_THAT(Ids(), ElementsAre("plain"));
+
+  internal::Command raise;
+  raise.mutable_raise_level()->set_level(NumberOf(storage::Level::kClientHabits));
+  kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {raise});
+  EXPECT_EQ(Register(Instance("größe")).code(), 0);
+  EXPECT_THAT(Ids(), ElementsAre("größe", "plain"));
+}
+
+TEST_F(RegistryServiceTest, AMemberThatMayBeBehindDoesNotRefuseWideNames) {
+  kernel_.set_failure(ClientError::kNoLeader);
+  cairn::v1::RegisterRequest request;
+  *request.add_instances() = Instance("größe");
+  EXPECT_TRUE(absl::IsUnavailable(Call(&Registry::Register, request).status()));
+}
+
 TEST_F(RegistryServiceTest, WatchRefusesWhatNoServiceCanBeCalled) {
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
-  request.set_service("a b");
+  request.set_service("a\tb");
   EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(request, "peer", &sink).status()));
   request.set_service("web");
   request.set_after_revision(-1);
