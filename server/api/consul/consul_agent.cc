@@ -19,6 +19,8 @@ using cairn::v1::Instance;
 using cairn::v1::InstanceState;
 
 constexpr size_t kMaxCheckHints = 100'000;
+// Room for the largest tags and metadata, even if JSON escapes every character.
+constexpr size_t kMaxRegistrationBytes = 1 << 20;
 
 // Consul takes any output of a check, and what is said of a check must not cost its service the TTL: what the
 // registry has no notes of, control characters and bytes that are no text, is replaced, the rest cut off.
@@ -148,15 +150,21 @@ void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::stri
 
 void ConsulDoor::AddAgent(HttpRouter& router) {
   const auto self = shared_from_this();
-  router.Add("PUT", "/v1/agent/service/register", [self](const HttpRequest& request, HttpReply reply) {
-    self->RegisterService(request, std::move(reply));
-  });
+  router.Add(
+      "PUT", "/v1/agent/service/register",
+      [self](const HttpRequest& request, HttpReply reply) {
+        self->RegisterService(request, std::move(reply));
+      },
+      kMaxRegistrationBytes);
   router.Add("PUT", "/v1/agent/check/register", [self](const HttpRequest& request, HttpReply reply) {
     self->RegisterCheck(request, std::move(reply));
   });
-  router.Add("PUT", "/v1/catalog/register", [self](const HttpRequest& request, HttpReply reply) {
-    self->RegisterCatalog(request, std::move(reply));
-  });
+  router.Add(
+      "PUT", "/v1/catalog/register",
+      [self](const HttpRequest& request, HttpReply reply) {
+        self->RegisterCatalog(request, std::move(reply));
+      },
+      kMaxRegistrationBytes);
   router.Add("PUT", "/v1/catalog/deregister", [self](const HttpRequest& request, HttpReply reply) {
     self->DeregisterCatalog(request, std::move(reply));
   });

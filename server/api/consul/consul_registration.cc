@@ -7,6 +7,7 @@
 
 #include "common/names/limits.h"
 #include "google/protobuf/util/message_differencer.h"
+#include "proto/errors.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_door.h"
 
@@ -15,6 +16,7 @@ namespace {
 
 // Somebody else has registered or removed the instance meanwhile.
 bool IsChanged(const cairn::v1::RegisterResult& result) {
+  if (result.error().starts_with(InfoOf(ClientError::kLevelTooLow).text)) return false;
   const auto code = static_cast<absl::StatusCode>(result.code());
   return code == absl::StatusCode::kNotFound || code == absl::StatusCode::kFailedPrecondition;
 }
