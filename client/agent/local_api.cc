@@ -91,7 +91,7 @@ LocalAnswer LocalApi::Answer(const std::string& target) const {
   if (parts.first == "/v1/registry/discover") return Discover(parts.second);
   return Refuse(
       absl::NotFoundError(absl::StrCat(
-          "there is no ", client::Json(parts.first).dump(-1, ' ', true, Json::error_handler_t::replace))),
+          "there is no ", client::Json(parts.first).dump(-1, ' ', false, Json::error_handler_t::replace))),
       "the agent has /health and /v1/registry/discover; for all else ask a member");
 }
 

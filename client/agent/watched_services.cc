@@ -1,10 +1,15 @@
 #include "client/agent/watched_services.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "client/registry_client.h"
 
 namespace cairn::agent {
@@ -40,16 +45,35 @@ const char* SourceName(ServiceState::Source source) {
   return "";
 }
 
+// Returns NAMESPACE,SERVICE.snapshot. Bytes of the service's name that a plain name cannot have are written
+// as %XX. If the result is too long for a file system, a hash replaces its end.
+std::string SnapshotFileName(const WatchConfig& watch) {
+  constexpr size_t kLongestStem = 242;  // 255 bytes with ".snapshot" and the ".new" of the temporary file
+  std::string stem = watch.name_space + ",";
+  for (const char c : watch.service) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (absl::ascii_isalnum(byte) || absl::StrContains("._-:@+~", c)) {
+      stem.push_back(c);
+    } else {
+      absl::StrAppendFormat(&stem, "%%%02X", byte);
+    }
+  }
+  if (stem.size() > kLongestStem) {
+    const XXH128_hash_t hash = XXH3_128bits(stem.data(), stem.size());
+    const std::string end = absl::StrFormat(",%016x%016x", hash.high64, hash.low64);
+    stem.resize(kLongestStem - end.size());
+    stem += end;
+  }
+  return stem + ".snapshot";
+}
+
 }  // namespace
 
 WatchedServices::WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir)
     : client_(client), log_(log), snapshot_dir_(std::move(snapshot_dir)) {}
 
-// No name has a comma in it.
 std::string WatchedServices::FileOf(const WatchConfig& watch) const {
-  return snapshot_dir_.empty()
-             ? ""
-             : absl::StrCat(snapshot_dir_, "/", watch.name_space, ",", watch.service, ".snapshot");
+  return snapshot_dir_.empty() ? "" : absl::StrCat(snapshot_dir_, "/", SnapshotFileName(watch));
 }
 
 void WatchedServices::Set(const std::vector<WatchConfig>& watches) {

@@ -6,6 +6,7 @@
 #include "client/endpoint.h"
 #include "client/error.h"
 #include "client/terminal/text.h"
+#include "common/message_text.h"
 
 namespace cairn::client {
 
@@ -37,7 +38,7 @@ std::unique_ptr<Client> Session::ClientOf(const std::string& endpoint, Absent ab
 std::unique_ptr<Client> Session::WatchingClient() {
   ClientOptions options = client_->options();
   options.on_trouble = [this](const absl::Status& why) {
-    Note(absl::StrCat("no answer for now, going on: ", Printable(std::string(why.message()))));
+    Note(absl::StrCat("no answer for now, going on: ", MessageText(std::string(why.message()))));
   };
   return *Client::Create(options);
 }
@@ -77,7 +78,7 @@ int Session::FailUsage(const absl::Status& status) {
 void PrintError(std::ostream& err, Format format, const absl::Status& status, std::string_view next_step) {
   const std::string message(status.message());
   if (format == Format::kTable) {
-    err << "cairn: " << Printable(message) << '\n';
+    err << "cairn: " << MessageText(message) << '\n';
     if (!next_step.empty()) err << "  next: " << next_step << '\n';
     return;
   }
