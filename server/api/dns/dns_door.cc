@@ -25,6 +25,7 @@ std::vector<boost::asio::ip::address> AddressesOfMembers(const Kernel& kernel) {
 DnsResponderOptions ResponderOptions(const DnsDoor::Options& options, const Kernel& kernel) {
   DnsResponderOptions responder;
   responder.domain = options.domain;
+  responder.datacenter = options.datacenter;
   responder.ttl = options.ttl;
   responder.name_servers = [&kernel] { return AddressesOfMembers(kernel); };
   responder.serving = [&kernel] {

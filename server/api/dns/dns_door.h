@@ -6,6 +6,7 @@
 #define CAIRN_SERVER_API_DNS_DNS_DOOR_H_
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -28,6 +29,7 @@ class DnsDoor {
     DnsLabels domain;
     absl::Duration ttl;
     int64_t rate_limit = 0;  // UDP answers per second for each source network. 0 means no limit.
+    std::string datacenter;
   };
 
   DnsDoor(const Options& options, boost::asio::io_context& io, const Kernel& kernel, const Registry& registry,

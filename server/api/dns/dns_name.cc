@@ -18,6 +18,7 @@ namespace cairn::server {
 namespace {
 
 constexpr size_t kMaxLabelBytes = 63;
+constexpr size_t kMaxHostBytes = 253;
 constexpr size_t kMaxDomainBytes = 128;  // what stands before it needs room: a name has 255 at most
 
 using Labels = std::span<const std::string>;
@@ -25,6 +26,9 @@ using Labels = std::span<const std::string>;
 bool Is(const std::string& label, absl::string_view word) { return absl::EqualsIgnoreCase(label, word); }
 
 bool IsUnderscored(const std::string& label) { return label.size() > 1 && label.front() == '_'; }
+
+// Any other label with an underscore can be the name of a service.
+bool IsTransport(const std::string& label) { return Is(label, "_tcp") || Is(label, "_udp"); }
 
 std::optional<boost::asio::ip::address> ParseAddressLabel(const std::string& label) {
   if (!std::all_of(label.begin(), label.end(), [](unsigned char c) { return absl::ascii_isxdigit(c); })) {
@@ -44,9 +48,6 @@ std::optional<boost::asio::ip::address> ParseAddressLabel(const std::string& lab
   return std::nullopt;
 }
 
-// Consul's API has the same (server/api/consul/consul_instance.h).
-constexpr absl::string_view kDatacenter = "dc1";
-
 DnsSubject Of(DnsSubject::Kind kind) {
   DnsSubject subject;
   subject.kind = kind;
@@ -62,12 +63,27 @@ bool TakeQualifier(Labels* rest, absl::string_view word, std::string* value) {
   return true;
 }
 
+Labels WithoutDatacenter(Labels rest, const std::string& datacenter) {
+  return Is(rest.back(), datacenter) ? rest.first(rest.size() - 1) : rest;
+}
+
+DnsSubject ParseAddr(Labels before) {
+  if (before.empty()) return Of(DnsSubject::Kind::kEmpty);
+  const auto address = before.size() == 1 ? ParseAddressLabel(before[0]) : std::nullopt;
+  if (!address) return Of(DnsSubject::Kind::kUnknown);
+  DnsSubject subject = Of(DnsSubject::Kind::kAddress);
+  subject.address = *address;
+  return subject;
+}
+
 DnsSubject ParseNode(Labels before) {
   if (before.empty()) return Of(DnsSubject::Kind::kEmpty);
+  DnsSubject subject;
+  subject.node = absl::StrJoin(before, ".");
   boost::system::error_code is_name;
-  DnsSubject subject = Of(DnsSubject::Kind::kAddress);
-  subject.address = boost::asio::ip::make_address(absl::StrJoin(before, "."), is_name);
-  return is_name ? Of(DnsSubject::Kind::kUnknown) : subject;
+  subject.address = boost::asio::ip::make_address(subject.node, is_name);
+  subject.kind = is_name ? DnsSubject::Kind::kNode : DnsSubject::Kind::kAddress;
+  return subject;
 }
 
 DnsSubject ParseService(Labels before, DnsSubject subject) {
@@ -75,14 +91,15 @@ DnsSubject ParseService(Labels before, DnsSubject subject) {
     case 0:
       return Of(DnsSubject::Kind::kEmpty);
     case 1:
-      if (IsUnderscored(before[0])) return Of(DnsSubject::Kind::kEmpty);
+      if (IsTransport(before[0])) return Of(DnsSubject::Kind::kEmpty);
       subject.service = before[0];
       break;
     case 2:
-      if (IsUnderscored(before[0]) != IsUnderscored(before[1])) return Of(DnsSubject::Kind::kUnknown);
-      if (IsUnderscored(before[0])) {
+      if (IsUnderscored(before[0]) && IsUnderscored(before[1])) {
         subject.service = before[0].substr(1);
         subject.protocol = before[1].substr(1);
+      } else if (IsUnderscored(before[0]) || IsTransport(before[1])) {
+        return Of(DnsSubject::Kind::kUnknown);
       } else {
         subject.tag = before[0];
         subject.service = before[1];
@@ -119,7 +136,7 @@ absl::StatusOr<DnsLabels> ParseDnsDomain(std::string_view text) {
   return labels;
 }
 
-DnsSubject ParseDnsName(const DnsLabels& name, const DnsLabels& domain) {
+DnsSubject ParseDnsName(const DnsLabels& name, const DnsLabels& domain, const std::string& datacenter) {
   if (name.size() < domain.size() ||
       !std::equal(domain.rbegin(), domain.rend(), name.rbegin(),
                   [](const std::string& a, const std::string& b) { return Is(a, b); })) {
@@ -127,24 +144,45 @@ DnsSubject ParseDnsName(const DnsLabels& name, const DnsLabels& domain) {
   }
   Labels rest = Labels(name).first(name.size() - domain.size());
   if (rest.empty()) return Of(DnsSubject::Kind::kApex);
-  if (Is(rest.back(), "addr")) {
-    if (rest.size() == 1) return Of(DnsSubject::Kind::kEmpty);
-    const auto address = rest.size() == 2 ? ParseAddressLabel(rest[0]) : std::nullopt;
-    if (!address) return Of(DnsSubject::Kind::kUnknown);
-    DnsSubject subject = Of(DnsSubject::Kind::kAddress);
-    subject.address = *address;
-    return subject;
+  if (rest.size() == 1 && Is(rest.back(), "ns")) return Of(DnsSubject::Kind::kNameServers);
+  if (const Labels before = WithoutDatacenter(rest, datacenter);
+      !before.empty() && Is(before.back(), "addr")) {
+    return ParseAddr(before.first(before.size() - 1));
   }
   DnsSubject subject;
   if (!TakeQualifier(&rest, "ns", &subject.name_space) || rest.empty() ||
       !TakeQualifier(&rest, "zone", &subject.zone) || rest.empty()) {
     return Of(DnsSubject::Kind::kEmpty);
   }
-  if (Is(rest.back(), kDatacenter)) rest = rest.first(rest.size() - 1);
+  rest = WithoutDatacenter(rest, datacenter);
   if (rest.empty()) return Of(DnsSubject::Kind::kEmpty);
   if (Is(rest.back(), "node")) return ParseNode(rest.first(rest.size() - 1));
   if (!Is(rest.back(), "service")) return Of(DnsSubject::Kind::kUnknown);
   return ParseService(rest.first(rest.size() - 1), std::move(subject));
+}
+
+std::optional<boost::asio::ip::address> ParseReverseName(const DnsLabels& name) {
+  if (name.size() < 2 || !Is(name.back(), "arpa")) return std::nullopt;
+  const std::string& family = name[name.size() - 2];
+  const DnsLabels parts(name.rbegin() + 2, name.rend());
+  if (Is(family, "ip6") && parts.size() == 32) return ParseAddressLabel(absl::StrJoin(parts, ""));
+  if (!Is(family, "in-addr") || parts.size() != 4) return std::nullopt;
+  boost::system::error_code error;
+  const boost::asio::ip::address_v4 address =
+      boost::asio::ip::make_address_v4(absl::StrJoin(parts, "."), error);
+  if (error) return std::nullopt;
+  return address;
+}
+
+std::optional<DnsLabels> LabelsOfHost(const std::string& host) {
+  if (host.size() > kMaxHostBytes) return std::nullopt;
+  absl::string_view name = host;
+  if (absl::EndsWith(name, ".")) name.remove_suffix(1);
+  DnsLabels labels = absl::StrSplit(name, '.');
+  for (const std::string& label : labels) {
+    if (label.empty() || label.size() > kMaxLabelBytes) return std::nullopt;
+  }
+  return labels;
 }
 
 std::string AddressLabel(const boost::asio::ip::address& address) {

@@ -6,19 +6,22 @@
 //                                           name, or a tag
 //   ….service.ZONE.zone.DOMAIN              those of a zone
 //   ….service[.ZONE.zone].NAMESPACE.ns.DOMAIN
-//   ….service.dc1.DOMAIN                    as Consul's clients write it; dc1 is the one datacenter there is
-//   ADDRESS.node[.dc1].DOMAIN               the address itself, after which Consul's nodes are named here
-//   HEX.addr.DOMAIN                         an address: 8 hexadecimal digits of IPv4, 32 of IPv6
+//   ….service.DATACENTER.DOMAIN             as Consul's clients write it; there is one datacenter
+//   NAME.node[.DATACENTER].DOMAIN           a node of Consul's catalog; NAME may contain dots
+//   ADDRESS.node[.DATACENTER].DOMAIN        the address itself, after which Consul's nodes are named here
+//   HEX.addr[.DATACENTER].DOMAIN            an address: 8 hexadecimal digits of IPv4, 32 of IPv6
+//   ns.DOMAIN                               the members, as the SOA record names them
 //   DOMAIN                                  the zone itself
 //
 // The fixed words and DOMAIN match in any case. What ends in one of them and has nothing before it
-// (service.DOMAIN, ns.DOMAIN, …) exists and is empty, so that a resolver that asks step by step goes on (RFC
-// 8020).
+// (service.DOMAIN, node.DOMAIN, …) exists and is empty, so that a resolver that asks step by step goes on
+// (RFC 8020).
 //
 // Thread safety: value types and free functions.
 #ifndef CAIRN_SERVER_API_DNS_DNS_NAME_H_
 #define CAIRN_SERVER_API_DNS_DNS_NAME_H_
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +46,8 @@ struct DnsSubject {
     kApex,
     kService,
     kAddress,
+    kNode,
+    kNameServers,
   };
   Kind kind = Kind::kOutside;
 
@@ -54,9 +59,16 @@ struct DnsSubject {
   std::string protocol;
 
   boost::asio::ip::address address;  // kAddress
+  std::string node;                  // kNode; as spelled in the question
 };
 
-DnsSubject ParseDnsName(const DnsLabels& name, const DnsLabels& domain);
+DnsSubject ParseDnsName(const DnsLabels& name, const DnsLabels& domain, const std::string& datacenter);
+
+// Returns the address that a name below in-addr.arpa or ip6.arpa stands for, or nullopt.
+std::optional<boost::asio::ip::address> ParseReverseName(const DnsLabels& name);
+
+// Splits a host name at its dots. Returns nullopt if a label or the whole name does not fit into a record.
+std::optional<DnsLabels> LabelsOfHost(const std::string& host);
 
 // The label before "addr" that stands for the address.
 std::string AddressLabel(const boost::asio::ip::address& address);

@@ -90,12 +90,13 @@ std::string Render(const DnsQuery& query, const DnsAnswer& answer, const Cut& cu
   ldns_pkt_set_qr(packet.get(), true);
   ldns_pkt_set_opcode(packet.get(), static_cast<ldns_pkt_opcode>(query.opcode));
   ldns_pkt_set_aa(packet.get(), answer.authoritative);
-  ldns_pkt_set_tc(packet.get(), truncated);
+  ldns_pkt_set_tc(packet.get(), truncated || answer.truncated);
   ldns_pkt_set_rd(packet.get(), query.recursion_desired);
   const auto code = static_cast<uint8_t>(answer.code);
   ldns_pkt_set_rcode(packet.get(), code & 0x0f);
   if (query.edns) {
     ldns_pkt_set_edns_udp_size(packet.get(), kDnsEdnsUdpBytes);
+    ldns_pkt_set_edns_do(packet.get(), query.dnssec_ok);
     ldns_pkt_set_edns_extended_rcode(packet.get(), static_cast<uint8_t>(code >> 4));
     if (answer.degraded) {
       ldns_pkt_set_edns_data(packet.get(), Made(ldns_rdf_new_frm_data(LDNS_RDF_TYPE_UNKNOWN, kDegraded.size(),
@@ -165,6 +166,7 @@ DnsQuery ParseDnsQuery(std::string_view message) {
   query.edns = ldns_pkt_edns(packet.get());
   query.edns_version = ldns_pkt_edns_version(packet.get());
   query.udp_bytes = ldns_pkt_edns_udp_size(packet.get());
+  query.dnssec_ok = ldns_pkt_edns_do(packet.get());
   if (ldns_rr_list_rr_count(questions) != 1) return query;
   const ldns_rr* question = ldns_rr_list_rr(questions, 0);
   const ldns_rdf* name = ldns_rr_owner(question);
@@ -211,7 +213,9 @@ std::string RenderDnsAnswer(const DnsQuery& query, const DnsAnswer& answer, size
   if (cut.answers == answer.answers.size()) {
     std::string wire = Render(query, answer, cut, /*truncated=*/false);
     if (wire.size() <= limit) return wire;
-    if (fits({cut.answers, 0}, false)) {
+    const size_t bytes = Render(query, answer, {cut.answers, 0}, /*truncated=*/false).size();
+    if (bytes <= limit) {
+      cut.additional = MostThatMayFit(answer.additional, limit - bytes);
       cut.additional = Largest(cut.additional, [&](size_t n) { return fits({cut.answers, n}, false); });
       return Render(query, answer, cut, /*truncated=*/false);
     }

@@ -16,9 +16,10 @@
 namespace cairn::server {
 
 inline constexpr size_t kDnsHeaderBytes = 12;
-// Without EDNS an answer over UDP has 512 bytes at most. With it, whatever the client could take: so much
-// that nothing on the way cuts it into fragments.
+// An answer over UDP has up to 512 bytes, or as many as the query's EDNS record allows and a datagram holds.
 inline constexpr size_t kDnsPlainUdpBytes = 512;
+inline constexpr size_t kDnsLargestUdpBytes = 65507;
+// The size that the member's own EDNS record names. No common network splits such a datagram into fragments.
 inline constexpr size_t kDnsEdnsUdpBytes = 1232;
 inline constexpr size_t kDnsTcpBytes = 65535;
 
@@ -29,6 +30,7 @@ enum class DnsType : uint16_t {
   kNs = 2,
   kCname = 5,
   kSoa = 6,
+  kPtr = 12,
   kAaaa = 28,
   kSrv = 33,
   kIxfr = 251,
@@ -67,6 +69,7 @@ struct DnsQuery {
   bool edns = false;
   uint8_t edns_version = 0;
   uint16_t udp_bytes = 0;  // what the client can take, as it says
+  bool dnssec_ok = false;  // the answer repeats this bit (RFC 3225)
 };
 
 DnsQuery ParseDnsQuery(std::string_view message);
@@ -90,11 +93,15 @@ struct DnsAnswer {
   std::vector<DnsRecord> additional;
   // Says to clients that know EDNS that it may not be as things are (RFC 8914, code 3 "Stale Answer").
   bool degraded = false;
+  bool truncated = false;  // records have been left out already
 };
 
 // At most `limit` bytes: additional records are left out first, silently; when answers have to be, the
 // message says that it is truncated, and the client asks again over TCP.
 std::string RenderDnsAnswer(const DnsQuery& query, const DnsAnswer& answer, size_t limit);
+
+// The size of an answer's record that has the question's name as its owner and `data_bytes` of data.
+constexpr size_t DnsAnswerRecordBytes(size_t data_bytes) { return 12 + data_bytes; }
 
 // An answer without records that says it is truncated.
 std::string RenderTruncated(const DnsQuery& query);

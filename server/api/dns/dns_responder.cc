@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 
 namespace cairn::server {
 namespace {
 
 constexpr uint8_t kQueryOpcode = 0;
-constexpr size_t kMaxAnswers =
-    1000;  // of one service, over TCP; what is left out is as likely to be in the next answer
 constexpr size_t kEndpointBytes = 160;  // in memory, with its names
 constexpr size_t kVariants = 4;
 constexpr uint32_t kUsesOfVariant = 8;
@@ -28,10 +28,26 @@ void AppendBig32(std::string* out, uint32_t value) {
 
 size_t LimitOf(const DnsQuery& query, DnsTransport transport) {
   if (transport == DnsTransport::kTcp) return kDnsTcpBytes;
-  return query.edns && query.udp_bytes >= kDnsEdnsUdpBytes ? kDnsEdnsUdpBytes : kDnsPlainUdpBytes;
+  if (!query.edns) return kDnsPlainUdpBytes;
+  return std::clamp<size_t>(query.udp_bytes, kDnsPlainUdpBytes, kDnsLargestUdpBytes);
 }
 
 bool IsAddressType(DnsType type) { return type == DnsType::kA || type == DnsType::kAaaa; }
+
+bool AsksForSrv(DnsType type) { return type == DnsType::kSrv || type == DnsType::kAny; }
+
+// Addresses have no priority: those of a worse one are for when the better are gone. Nor have they a weight:
+// of an instance of weight 0 none is shown while there are others. So what is shown is what Pick chooses from
+// (common/balance/candidate.h).
+const DnsEndpoint& BestOf(const std::vector<DnsEndpoint>& ordered) {
+  const auto weighted = std::find_if(ordered.begin(), ordered.end(),
+                                     [](const DnsEndpoint& endpoint) { return endpoint.weight > 0; });
+  return weighted != ordered.end() ? *weighted : ordered.front();
+}
+
+bool IsAsGood(const DnsEndpoint& endpoint, const DnsEndpoint& best) {
+  return endpoint.priority == best.priority && (endpoint.weight > 0) == (best.weight > 0);
+}
 
 bool Fits(DnsType type, const boost::asio::ip::address& ip) {
   return type == DnsType::kAny || (type == DnsType::kA ? ip.is_v4() : type == DnsType::kAaaa && ip.is_v6());
@@ -43,7 +59,8 @@ DnsResponder::DnsResponder(DnsResponderOptions options, const Registry& registry
     : options_(std::move(options)),
       registry_(registry),
       random_(random),
-      ttl_s_(static_cast<uint32_t>(absl::ToInt64Seconds(options_.ttl))) {}
+      ttl_s_(static_cast<uint32_t>(absl::ToInt64Seconds(options_.ttl))),
+      nodes_(registry) {}
 
 std::string_view DnsResponder::Respond(std::string_view message, DnsTransport transport) {
   const DnsQuery query = ParseDnsQuery(message);
@@ -57,14 +74,16 @@ std::string_view DnsResponder::Respond(std::string_view message, DnsTransport tr
       answer.code = query.opcode == kQueryOpcode ? DnsCode::kFormatError : DnsCode::kNotImplemented;
       break;
     case DnsQuery::Verdict::kQuery: {
-      const DnsSubject subject = ParseDnsName(query.name, options_.domain);
+      const DnsSubject subject = ParseDnsName(query.name, options_.domain, options_.datacenter);
       if (query.opcode != kQueryOpcode) {
         answer.code = DnsCode::kNotImplemented;
       } else if (query.edns && query.edns_version != 0) {
         answer.code = DnsCode::kBadVersion;
-      } else if (query.cls != kDnsInternet || subject.kind == DnsSubject::Kind::kOutside ||
-                 query.type == DnsType::kAxfr || query.type == DnsType::kIxfr) {
+      } else if (query.cls != kDnsInternet || query.type == DnsType::kAxfr || query.type == DnsType::kIxfr) {
         answer.code = DnsCode::kRefused;
+      } else if (subject.kind == DnsSubject::Kind::kOutside) {
+        answer.code = DnsCode::kRefused;
+        if (std::optional<DnsAnswer> reverse = ReverseAnswer(query)) answer = *std::move(reverse);
       } else if (!options_.serving() || !registry_.ready()) {
         answer.code = DnsCode::kServerFailure;
       } else if (subject.kind == DnsSubject::Kind::kService) {
@@ -99,7 +118,8 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
   // The spelling counts only where no service in lower case is found; those are looked up each time.
   key_.assign({static_cast<char>(static_cast<uint16_t>(query.type) >> 8),
                static_cast<char>(static_cast<uint16_t>(query.type) & 0xff), static_cast<char>(query.edns),
-               static_cast<char>(limit >> 8), static_cast<char>(limit & 0xff)});
+               static_cast<char>(query.dnssec_ok), static_cast<char>(limit >> 8),
+               static_cast<char>(limit & 0xff)});
   const std::string_view name = message.substr(kDnsHeaderBytes, query.name_bytes);
   for (char c : name) key_.push_back(absl::ascii_tolower(static_cast<unsigned char>(c)));
 
@@ -109,11 +129,16 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
   if (kept == kept_.end() || kept->second->changed_at != changed_at || kept->second->rebuilds != rebuilds) {
     if (kept != kept_.end()) Forget(kept->second);
     DnsService found = FindDnsService(registry_, subject);
+    CutToFit(query, limit, &found);
     // That none of a service fits is kept, too: of a large one that has failed each question would look at
     // all.
     if (!found.exists || !found.lower_case) {
       ++stats_.rendered;
-      const DnsAnswer answer = found.exists ? ServiceAnswer(query, &found) : NoRecords(DnsCode::kNameError);
+      // _PROTO.service has the names of RFC 2782 below it, so it exists even if no service is called so.
+      const bool may_be_protocol =
+          subject.service.starts_with('_') && subject.tag.empty() && subject.protocol.empty();
+      const DnsAnswer answer = found.exists || may_be_protocol ? ServiceAnswer(query, found, limit)
+                                                               : NoRecords(DnsCode::kNameError);
       return Send(answer.code, RenderDnsAnswer(query, answer, limit));
     }
     const size_t bytes = 2 * key_.size() + found.endpoints.size() * kEndpointBytes;
@@ -133,7 +158,7 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
   if (variant.uses++ % kUsesOfVariant == 0) {
     ++stats_.rendered;
     const size_t before = variant.wire.size();
-    variant.wire = RenderDnsAnswer(query, ServiceAnswer(query, &entry.service), limit);
+    variant.wire = RenderDnsAnswer(query, ServiceAnswer(query, entry.service, limit), limit);
     entry.bytes += variant.wire.size() - before;
     stats_.kept_bytes += variant.wire.size() - before;
     while (stats_.kept_bytes > options_.kept_bytes && by_use_.size() > 1) Forget(std::prev(by_use_.end()));
@@ -155,61 +180,109 @@ void DnsResponder::Forget(std::list<Kept>::iterator entry) {
   by_use_.erase(entry);
 }
 
-DnsAnswer DnsResponder::ServiceAnswer(const DnsQuery& query, DnsService* service) {
-  if (service->endpoints.empty()) return NoRecords(DnsCode::kNoError);
-  ShuffleByWeight(&service->endpoints, random_);
+void DnsResponder::CutToFit(const DnsQuery& query, size_t limit, DnsService* service) const {
+  std::vector<DnsEndpoint>& endpoints = service->endpoints;
+  if (endpoints.empty()) return;
+  RankByWeight(&endpoints);
+  const DnsEndpoint& best = BestOf(endpoints);
+  DnsAnswer without_records;
+  without_records.degraded = service->degraded;
+  size_t bytes = RenderDnsAnswer(query, without_records, limit).size();
+  std::set<std::string> addresses;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    const DnsEndpoint& endpoint = endpoints[i];
+    if (AsksForSrv(query.type) && endpoint.port != 0) {
+      bytes += DnsAnswerRecordBytes(SrvRecord(query, endpoint).data.size());
+    }
+    if (endpoint.ip && Fits(query.type, *endpoint.ip) && IsAsGood(endpoint, best)) {
+      const auto [address, is_new] = addresses.insert(DnsAddressData(*endpoint.ip));
+      if (is_new) bytes += DnsAnswerRecordBytes(address->size());
+    }
+    if (bytes > limit) {
+      endpoints.resize(i);
+      endpoints.shrink_to_fit();
+      service->cut = true;
+      return;
+    }
+  }
+}
+
+DnsAnswer DnsResponder::ServiceAnswer(const DnsQuery& query, const DnsService& service, size_t limit) {
+  std::vector<DnsEndpoint> shuffled = service.endpoints;
+  ShuffleByWeight(&shuffled, random_);
   DnsAnswer answer;
-  answer.degraded = service->degraded;
-  if (query.type == DnsType::kSrv || query.type == DnsType::kAny) {
-    AddSrv(query, service->endpoints, &answer);
-  } else if (IsAddressType(query.type)) {
-    AddAddresses(query, service->endpoints, &answer);
+  answer.degraded = service.degraded;
+  // Over TCP the client cannot get more, and some resolvers discard an answer that says it is truncated.
+  answer.truncated = service.cut && limit != kDnsTcpBytes;
+  if (AsksForSrv(query.type)) {
+    for (const DnsEndpoint& endpoint : shuffled) {
+      if (endpoint.port != 0) answer.answers.push_back(SrvRecord(query, endpoint));
+    }
+    // In the order of rank, so that the same addresses remain if not all of them fit.
+    AddSrvTargets(service.endpoints, &answer);
+  }
+  if (!shuffled.empty()) AddAddresses(query, shuffled, &answer);
+  return answer.answers.empty() && !answer.truncated ? NoRecords(DnsCode::kNoError) : answer;
+}
+
+DnsRecord DnsResponder::SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const {
+  const DnsLabels target = endpoint.ip ? AddressName(*endpoint.ip) : endpoint.host;
+  return {query.name, DnsType::kSrv, ttl_s_,
+          DnsSrvData(endpoint.priority, endpoint.weight, endpoint.port, target)};
+}
+
+void DnsResponder::AddSrvTargets(const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const {
+  std::set<std::string> known;
+  for (const DnsEndpoint& endpoint : endpoints) {
+    if (endpoint.port != 0 && endpoint.ip && known.insert(DnsAddressData(*endpoint.ip)).second) {
+      answer->additional.push_back(AddressRecord(AddressName(*endpoint.ip), *endpoint.ip));
+    }
+  }
+}
+
+void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
+                                DnsAnswer* answer) const {
+  const DnsEndpoint& best = BestOf(endpoints);
+  bool any_ip = false;
+  std::set<std::string> known;
+  for (const DnsEndpoint& endpoint : endpoints) {
+    if (!endpoint.ip || !IsAsGood(endpoint, best)) continue;
+    any_ip = true;
+    if (!Fits(query.type, *endpoint.ip)) continue;
+    DnsRecord record = AddressRecord(query.name, *endpoint.ip);
+    if (known.insert(record.data).second) answer->answers.push_back(std::move(record));
+  }
+  if (any_ip || !IsAddressType(query.type)) return;
+  // Only names: the first by weight is what this name stands for. There can be but one such record.
+  answer->answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(best.host)});
+}
+
+DnsAnswer DnsResponder::NodeAnswer(const DnsQuery& query, const std::string& node) {
+  const std::optional<std::string> address = nodes_.AddressOf(node);
+  if (!address) return NoRecords(nodes_.HasNodeBelow(node) ? DnsCode::kNoError : DnsCode::kNameError);
+  DnsEndpoint endpoint;
+  if (!SetDnsAddress(*address, &endpoint)) return NoRecords(DnsCode::kNoError);
+  DnsAnswer answer;
+  if (!endpoint.ip) {
+    answer.answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(endpoint.host)});
+  } else if (Fits(query.type, *endpoint.ip)) {
+    answer.answers.push_back(AddressRecord(query.name, *endpoint.ip));
   }
   return answer.answers.empty() ? NoRecords(DnsCode::kNoError) : answer;
 }
 
-void DnsResponder::AddSrv(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
-                          DnsAnswer* answer) const {
-  std::set<std::string> known;  // addresses
-  for (const DnsEndpoint& endpoint : endpoints) {
-    if (endpoint.port == 0) continue;
-    if (answer->answers.size() == kMaxAnswers) break;
-    DnsRecord record{query.name, DnsType::kSrv, ttl_s_, {}};
-    const DnsLabels target = endpoint.ip ? AddressName(*endpoint.ip) : endpoint.host;
-    record.data = DnsSrvData(endpoint.priority, endpoint.weight, endpoint.port, target);
-    answer->answers.push_back(std::move(record));
-    if (endpoint.ip && known.insert(DnsAddressData(*endpoint.ip)).second) {
-      answer->additional.push_back(AddressRecord(target, *endpoint.ip));
-    }
-  }
-}
-
-// Addresses have no priority: those of a worse one are for when the better are gone. Nor have they a weight:
-// of an instance of weight 0 none is shown while there are others. So what is shown is what Pick chooses from
-// (common/balance/candidate.h).
-void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
-                                DnsAnswer* answer) const {
-  const auto weighted = std::find_if(endpoints.begin(), endpoints.end(),
-                                     [](const DnsEndpoint& endpoint) { return endpoint.weight > 0; });
-  const DnsEndpoint& best = weighted != endpoints.end() ? *weighted : endpoints.front();
-  std::vector<const DnsEndpoint*> shown;
-  for (const DnsEndpoint& endpoint : endpoints) {
-    if (endpoint.priority == best.priority && (endpoint.weight > 0) == (best.weight > 0)) {
-      shown.push_back(&endpoint);
-    }
-  }
-  std::set<std::string> known;
-  for (const DnsEndpoint* endpoint : shown) {
-    if (!endpoint->ip || !Fits(query.type, *endpoint->ip)) continue;
-    if (answer->answers.size() == kMaxAnswers) break;
-    DnsRecord record = AddressRecord(query.name, *endpoint->ip);
-    if (known.insert(record.data).second) answer->answers.push_back(std::move(record));
-  }
-  const bool any_ip =
-      std::any_of(shown.begin(), shown.end(), [](const DnsEndpoint* one) { return one->ip.has_value(); });
-  if (any_ip) return;
-  // Only names: the first by weight is what this name stands for. There can be but one such record.
-  answer->answers.push_back({query.name, DnsType::kCname, ttl_s_, DnsNameData(best.host)});
+std::optional<DnsAnswer> DnsResponder::ReverseAnswer(const DnsQuery& query) {
+  if (query.type != DnsType::kPtr || !options_.serving() || !registry_.ready()) return std::nullopt;
+  const std::optional<boost::asio::ip::address> address = ParseReverseName(query.name);
+  if (!address) return std::nullopt;
+  const std::optional<std::string> node = nodes_.NodeAt(*address);
+  if (!node) return std::nullopt;
+  const std::optional<DnsLabels> name = LabelsOfHost(
+      absl::StrCat(*node, ".node.", options_.datacenter, ".", absl::StrJoin(options_.domain, ".")));
+  if (!name) return std::nullopt;
+  DnsAnswer answer;
+  answer.answers.push_back({query.name, DnsType::kPtr, ttl_s_, DnsNameData(*name)});
+  return answer;
 }
 
 DnsAnswer DnsResponder::Answer(const DnsQuery& query, const DnsSubject& subject) {
@@ -222,6 +295,15 @@ DnsAnswer DnsResponder::Answer(const DnsQuery& query, const DnsSubject& subject)
         answer.answers.push_back(AddressRecord(query.name, subject.address));
       }
       break;
+    case DnsSubject::Kind::kNode:
+      return NodeAnswer(query, subject.node);
+    case DnsSubject::Kind::kNameServers: {
+      const std::vector<boost::asio::ip::address> servers = options_.name_servers();
+      for (const boost::asio::ip::address& server : std::set(servers.begin(), servers.end())) {
+        if (Fits(query.type, server)) answer.answers.push_back(AddressRecord(query.name, server));
+      }
+      break;
+    }
     case DnsSubject::Kind::kApex:
       if (query.type == DnsType::kSoa || query.type == DnsType::kAny) answer.answers.push_back(Soa());
       if (query.type == DnsType::kNs) {
@@ -249,9 +331,8 @@ DnsAnswer DnsResponder::NoRecords(DnsCode code) const {
 }
 
 DnsRecord DnsResponder::Soa() const {
-  DnsLabels mailbox = options_.domain;
-  mailbox.insert(mailbox.begin(), "hostmaster");
-  DnsRecord soa{options_.domain, DnsType::kSoa, ttl_s_, DnsNameData(options_.domain) + DnsNameData(mailbox)};
+  DnsRecord soa{options_.domain, DnsType::kSoa, ttl_s_,
+                DnsNameData(InDomain({"ns"})) + DnsNameData(InDomain({"hostmaster"}))};
   AppendBig32(&soa.data, static_cast<uint32_t>(registry_.ChangedAt({}).value()));
   AppendBig32(&soa.data, kSoaRefreshS);
   AppendBig32(&soa.data, kSoaRetryS);
@@ -261,7 +342,10 @@ DnsRecord DnsResponder::Soa() const {
 }
 
 DnsLabels DnsResponder::AddressName(const boost::asio::ip::address& address) const {
-  DnsLabels name = {AddressLabel(address), "addr"};
+  return InDomain({AddressLabel(address), "addr"});
+}
+
+DnsLabels DnsResponder::InDomain(DnsLabels name) const {
   name.insert(name.end(), options_.domain.begin(), options_.domain.end());
   return name;
 }

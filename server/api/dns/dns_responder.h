@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -22,6 +23,7 @@
 #include "boost/asio/ip/address.hpp"
 #include "server/api/dns/dns_name.h"
 #include "server/api/dns/dns_packet.h"
+#include "server/api/dns/node_records.h"
 #include "server/api/dns/service_records.h"
 #include "server/loop/ports.h"
 #include "server/services/registry/registry.h"
@@ -30,6 +32,7 @@ namespace cairn::server {
 
 struct DnsResponderOptions {
   DnsLabels domain;
+  std::string datacenter = "dc1";
   absl::Duration ttl;  // of records, and of the word that there are none; whole seconds
   // Where the members serve DNS, for NS records.
   std::function<std::vector<boost::asio::ip::address>()> name_servers;
@@ -77,12 +80,19 @@ class DnsResponder {
   };
 
   DnsAnswer Answer(const DnsQuery& query, const DnsSubject& subject);
-  DnsAnswer ServiceAnswer(const DnsQuery& query, DnsService* service);
+  DnsAnswer NodeAnswer(const DnsQuery& query, const std::string& node);
+  // Returns nullopt unless the query is a reverse lookup of a node's address.
+  std::optional<DnsAnswer> ReverseAnswer(const DnsQuery& query);
+  // Ranks the endpoints, and removes those whose records do not fit into `limit` bytes.
+  void CutToFit(const DnsQuery& query, size_t limit, DnsService* service) const;
+  DnsAnswer ServiceAnswer(const DnsQuery& query, const DnsService& service, size_t limit);
   DnsAnswer NoRecords(DnsCode code) const;
   DnsRecord Soa() const;
-  void AddSrv(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const;
+  DnsRecord SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const;
+  void AddSrvTargets(const std::vector<DnsEndpoint>& endpoints, DnsAnswer* answer) const;
   void AddAddresses(const DnsQuery& query, const std::vector<DnsEndpoint>& endpoints,
                     DnsAnswer* answer) const;
+  DnsLabels InDomain(DnsLabels name) const;
   DnsLabels AddressName(const boost::asio::ip::address& address) const;
   DnsRecord AddressRecord(DnsLabels owner, const boost::asio::ip::address& address) const;
   std::string_view KeptAnswer(std::string_view message, const DnsQuery& query, const DnsSubject& subject,
@@ -94,6 +104,7 @@ class DnsResponder {
   const Registry& registry_;
   Random& random_;
   const uint32_t ttl_s_;
+  DnsNodes nodes_;
 
   std::list<Kept> by_use_;  // the one asked for last first
   std::unordered_map<std::string, std::list<Kept>::iterator> kept_;

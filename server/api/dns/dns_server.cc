@@ -171,8 +171,11 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
   std::string_view AnswerTo(size_t i, absl::Duration now) {
     const std::string_view message(received_[i].data(), received_headers_[i].msg_len);
     switch (core_->limit.Judge(sources_[i].address(), now)) {
-      case DnsRateLimit::Verdict::kAnswer:
-        return core_->responder.Respond(message, DnsTransport::kUdp);
+      case DnsRateLimit::Verdict::kAnswer: {
+        const std::string_view answer = core_->responder.Respond(message, DnsTransport::kUdp);
+        core_->limit.ChargeLastAnswer(answer.size());
+        return answer;
+      }
       case DnsRateLimit::Verdict::kTruncate:
         ++core_->stats.udp_truncated;
         return core_->responder.RespondTruncated(message);

@@ -6,6 +6,7 @@ namespace cairn::server {
 namespace {
 
 constexpr double kBurstSeconds = 2;
+constexpr size_t kBytesPerToken = 1232;
 constexpr uint64_t kV6Mark = uint64_t{1} << 63;  // tells the two families' prefixes apart
 
 uint64_t PrefixOf(const boost::asio::ip::address& address) {
@@ -19,6 +20,7 @@ uint64_t PrefixOf(const boost::asio::ip::address& address) {
 }  // namespace
 
 DnsRateLimit::Verdict DnsRateLimit::Judge(const boost::asio::ip::address& source, absl::Duration now) {
+  last_answered_ = nullptr;
   if (rate_ <= 0) return Verdict::kAnswer;
   const bool mapped = source.is_v6() && source.to_v6().is_v4_mapped();
   const boost::asio::ip::address address =
@@ -42,10 +44,17 @@ DnsRateLimit::Verdict DnsRateLimit::Judge(const boost::asio::ip::address& source
   network.filled_at = now;
   if (network.tokens >= 1) {
     network.tokens -= 1;
+    last_answered_ = &network;
     return Verdict::kAnswer;
   }
   network.truncated_last = !network.truncated_last;
   return network.truncated_last ? Verdict::kTruncate : Verdict::kDrop;
+}
+
+void DnsRateLimit::ChargeLastAnswer(size_t bytes) {
+  if (last_answered_ == nullptr || bytes == 0) return;
+  const size_t more_tokens = (bytes - 1) / kBytesPerToken;
+  last_answered_->tokens -= static_cast<double>(more_tokens);
 }
 
 }  // namespace cairn::server

@@ -5,6 +5,9 @@
 // limit every second query is answered "truncated", so that an honest client behind the address asks again
 // over TCP, which nobody can forge; the rest is dropped. The machine itself (loopback) is not limited.
 //
+// An answer costs one token for every 1,232 bytes or part of them. A query that allows a larger answer
+// therefore does not raise the bytes per second that a network gets.
+//
 // Thread safety: none. Bounded: the networks heard of longest ago are forgotten.
 #ifndef CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
 #define CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
@@ -30,6 +33,10 @@ class DnsRateLimit {
   // `now` never goes back.
   Verdict Judge(const boost::asio::ip::address& source, absl::Duration now);
 
+  // Takes the remaining tokens for the answer that the last call of Judge allowed. The bucket may go into
+  // debt.
+  void ChargeLastAnswer(size_t bytes);
+
   size_t networks() const { return networks_.size(); }
 
  private:
@@ -44,6 +51,7 @@ class DnsRateLimit {
   const size_t max_networks_;
   std::list<Network> networks_;  // heard of longest ago first
   std::unordered_map<uint64_t, std::list<Network>::iterator> by_prefix_;
+  Network* last_answered_ = nullptr;  // nullptr if the last query took no token
 };
 
 }  // namespace cairn::server

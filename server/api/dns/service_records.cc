@@ -1,5 +1,7 @@
 #include "server/api/dns/service_records.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <cmath>
 #include <limits>
@@ -8,7 +10,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
 #include "server/services/registry/selector.h"
 
 namespace cairn::server {
@@ -18,8 +19,6 @@ using cairn::v1::Instance;
 using cairn::v1::Port;
 
 constexpr uint32_t kMax16 = std::numeric_limits<uint16_t>::max();
-constexpr size_t kMaxRecordLabelBytes = 63;
-constexpr size_t kMaxNameBytes = 253;
 
 bool HasTag(const Instance& instance, const std::string& tag) {
   return std::any_of(instance.tags().begin(), instance.tags().end(),
@@ -40,23 +39,6 @@ uint16_t PortFor(const Instance& instance, const std::string& protocol) {
   return !protocol.empty() && HasTag(instance, protocol) ? PortFor(instance, "") : uint16_t{0};
 }
 
-// False: its address can stand in no DNS record.
-bool SetAddress(const std::string& address, DnsEndpoint* endpoint) {
-  boost::system::error_code error;
-  const auto ip = boost::asio::ip::make_address(address, error);
-  if (!error) {
-    endpoint->ip = ip;
-    return true;
-  }
-  if (address.empty() || address.size() > kMaxNameBytes) return false;
-  absl::string_view name = address;
-  if (absl::EndsWith(name, ".")) name.remove_suffix(1);
-  endpoint->host = absl::StrSplit(name, '.');
-  return std::all_of(endpoint->host.begin(), endpoint->host.end(), [](const std::string& label) {
-    return !label.empty() && label.size() <= kMaxRecordLabelBytes;
-  });
-}
-
 DnsService Find(const Registry& registry, const std::string& name_space, const std::string& service,
                 const DnsSubject& subject) {
   DnsService found;
@@ -71,10 +53,39 @@ DnsService Find(const Registry& registry, const std::string& name_space, const s
     endpoint.priority = static_cast<uint16_t>(std::min(instance.priority(), kMax16));
     endpoint.weight =
         instance.has_weight() ? static_cast<uint16_t>(std::min(instance.weight(), kMax16)) : uint16_t{1};
-    if (SetAddress(instance.address(), &endpoint)) found.endpoints.push_back(std::move(endpoint));
+    endpoint.id_hash = XXH3_64bits(instance.id().data(), instance.id().size());
+    if (SetDnsAddress(instance.address(), &endpoint)) found.endpoints.push_back(std::move(endpoint));
     return true;
   });
   return found;
+}
+
+// `draw` gives 64 uniform bits for an endpoint.
+template <typename Draw>
+void OrderByWeight(std::vector<DnsEndpoint>* endpoints, const Draw& draw) {
+  // The order of exponential variates with the weights as rates is the order of drawing without replacement
+  // (Efraimidis and Spirakis, 2006).
+  struct Place {
+    uint16_t priority;
+    bool last;
+    double at;
+    size_t index;
+  };
+  std::vector<Place> places;
+  places.reserve(endpoints->size());
+  for (size_t i = 0; i < endpoints->size(); ++i) {
+    const DnsEndpoint& endpoint = (*endpoints)[i];
+    const double uniform = (static_cast<double>(draw(endpoint) >> 11) + 1) * 0x1p-53;  // in (0, 1]
+    const double weight = endpoint.weight == 0 ? 1 : endpoint.weight;
+    places.push_back({endpoint.priority, endpoint.weight == 0, -std::log(uniform) / weight, i});
+  }
+  std::sort(places.begin(), places.end(), [](const Place& a, const Place& b) {
+    return std::tie(a.priority, a.last, a.at, a.index) < std::tie(b.priority, b.last, b.at, b.index);
+  });
+  std::vector<DnsEndpoint> ordered;
+  ordered.reserve(endpoints->size());
+  for (const Place& place : places) ordered.push_back(std::move((*endpoints)[place.index]));
+  *endpoints = std::move(ordered);
 }
 
 }  // namespace
@@ -90,29 +101,23 @@ DnsService FindDnsService(const Registry& registry, const DnsSubject& subject) {
 }
 
 void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random) {
-  // The order of exponential variates with the weights as rates is the order of drawing without replacement
-  // (Efraimidis and Spirakis, 2006).
-  struct Place {
-    uint16_t priority;
-    bool last;
-    double at;
-    size_t index;
-  };
-  std::vector<Place> places;
-  places.reserve(endpoints->size());
-  for (size_t i = 0; i < endpoints->size(); ++i) {
-    const DnsEndpoint& endpoint = (*endpoints)[i];
-    const double uniform = (static_cast<double>(random.Next() >> 11) + 1) * 0x1p-53;  // in (0, 1]
-    const double weight = endpoint.weight == 0 ? 1 : endpoint.weight;
-    places.push_back({endpoint.priority, endpoint.weight == 0, -std::log(uniform) / weight, i});
+  OrderByWeight(endpoints, [&random](const DnsEndpoint&) { return random.Next(); });
+}
+
+void RankByWeight(std::vector<DnsEndpoint>* endpoints) {
+  OrderByWeight(endpoints, [](const DnsEndpoint& endpoint) { return endpoint.id_hash; });
+}
+
+bool SetDnsAddress(const std::string& address, DnsEndpoint* endpoint) {
+  boost::system::error_code error;
+  const auto ip = boost::asio::ip::make_address(address, error);
+  if (!error) {
+    endpoint->ip = ip;
+    return true;
   }
-  std::sort(places.begin(), places.end(), [](const Place& a, const Place& b) {
-    return std::tie(a.priority, a.last, a.at, a.index) < std::tie(b.priority, b.last, b.at, b.index);
-  });
-  std::vector<DnsEndpoint> ordered;
-  ordered.reserve(endpoints->size());
-  for (const Place& place : places) ordered.push_back(std::move((*endpoints)[place.index]));
-  *endpoints = std::move(ordered);
+  std::optional<DnsLabels> host = LabelsOfHost(address);
+  if (host) endpoint->host = *std::move(host);
+  return !endpoint->host.empty();
 }
 
 }  // namespace cairn::server

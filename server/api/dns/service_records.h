@@ -23,12 +23,14 @@ struct DnsEndpoint {
   uint16_t port = 0;  // 0 = none that fits the question
   uint16_t priority = 0;
   uint16_t weight = 1;
+  uint64_t id_hash = 0;
 };
 
 struct DnsService {
   bool exists = false;     // there is an instance of it, healthy or not
   bool degraded = false;   // instances of it are held: what is shown as healthy may not be
   bool lower_case = true;  // found under the name in lower case, not under the question's own spelling
+  bool cut = false;        // endpoints that do not fit into the answer have been removed
   std::vector<DnsEndpoint> endpoints;
 };
 
@@ -39,6 +41,13 @@ DnsService FindDnsService(const Registry& registry, const DnsSubject& subject);
 // By priority; those of the same priority at random, so that each stands first as often as its weight says
 // (RFC 2782). Those of weight 0 come last in their priority.
 void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random);
+
+// Like ShuffleByWeight, but the hashes of the ids replace the random numbers. Two instances therefore have
+// the same order in every answer of every member, whichever other instances there are.
+void RankByWeight(std::vector<DnsEndpoint>* endpoints);
+
+// Sets `ip` or `host`. Returns false if no DNS record can hold the address.
+bool SetDnsAddress(const std::string& address, DnsEndpoint* endpoint);
 
 }  // namespace cairn::server
 

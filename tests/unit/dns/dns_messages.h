@@ -27,6 +27,7 @@ struct QueryParts {
   uint8_t edns_version = 0;
   uint8_t opcode = 0;
   uint16_t cls = 1;
+  bool dnssec_ok = false;
 };
 
 inline std::string MakeQuery(absl::string_view name, DnsType type, const QueryParts& parts = {}) {
@@ -37,7 +38,8 @@ inline std::string MakeQuery(absl::string_view name, DnsType type, const QueryPa
   query += Wire(name) + Big16(static_cast<uint16_t>(type)) + Big16(parts.cls);
   if (parts.udp_bytes != 0) {
     query += std::string(1, '\0') + Big16(41) + Big16(parts.udp_bytes);
-    query += std::string(1, '\0') + static_cast<char>(parts.edns_version) + Big16(0) + Big16(0);
+    query += std::string(1, '\0') + static_cast<char>(parts.edns_version);
+    query += Big16(parts.dnssec_ok ? 0x8000 : 0) + Big16(0);
   }
   return query;
 }
@@ -57,6 +59,7 @@ struct ReadAnswer {
   std::vector<ReadRecord> answers, authority, additional;
   bool edns = false;
   int extended_code = 0;
+  bool dnssec_ok = false;
 };
 
 // For messages that are well formed.
@@ -95,6 +98,7 @@ class AnswerReader {
         if (record.type == 41) {
           answer.edns = true;
           answer.extended_code = static_cast<int>(record.ttl >> 24);
+          answer.dnssec_ok = (record.ttl & 0x8000) != 0;
         } else {
           sections[s]->push_back(record);
         }

@@ -13,8 +13,9 @@ using Kind = DnsSubject::Kind;
 
 const DnsLabels kDomain = {"cairn"};
 
-DnsSubject Parse(absl::string_view name, const DnsLabels& domain = kDomain) {
-  return ParseDnsName(absl::StrSplit(name, '.'), domain);
+DnsSubject Parse(absl::string_view name, const DnsLabels& domain = kDomain,
+                 const std::string& datacenter = "dc1") {
+  return ParseDnsName(absl::StrSplit(name, '.'), domain, datacenter);
 }
 
 TEST(DnsNameTest, AServiceByItsName) {
@@ -63,7 +64,15 @@ TEST(DnsNameTest, ConsulsNodesAreNamedAfterTheirAddress) {
     EXPECT_EQ(Parse(name).address.to_string(), "10.1.2.3");
   }
   EXPECT_EQ(Parse("node.cairn").kind, Kind::kEmpty);
-  EXPECT_EQ(Parse("n1.node.cairn").kind, Kind::kUnknown);
+  EXPECT_EQ(Parse("n1.node.cairn").kind, Kind::kNode);
+  EXPECT_EQ(Parse("n1.example.com.node.dc1.cairn").node, "n1.example.com");
+}
+
+TEST(DnsNameTest, TheDatacenterHasTheConfiguredName) {
+  EXPECT_EQ(Parse("web.service.North.cairn", kDomain, "north").service, "web");
+  EXPECT_EQ(Parse("web.service.north.shop.ns.cairn", kDomain, "north").service, "web");
+  EXPECT_EQ(Parse("7f000001.addr.north.cairn", kDomain, "north").kind, Kind::kAddress);
+  EXPECT_EQ(Parse("web.service.dc1.cairn", kDomain, "north").kind, Kind::kUnknown);
 }
 
 TEST(DnsNameTest, FixedWordsAndDomainMatchInAnyCase) {
@@ -75,7 +84,7 @@ TEST(DnsNameTest, FixedWordsAndDomainMatchInAnyCase) {
 
 TEST(DnsNameTest, WhatHasNamesBelowItExists) {
   for (const char* name :
-       {"service.cairn", "addr.cairn", "ns.cairn", "zone.cairn", "shop.ns.cairn", "eu.zone.cairn",
+       {"service.cairn", "addr.cairn", "zone.cairn", "shop.ns.cairn", "eu.zone.cairn",
         "eu.zone.shop.ns.cairn", "zone.shop.ns.cairn", "service.eu.zone.cairn", "_tcp.service.cairn"}) {
     EXPECT_EQ(Parse(name).kind, Kind::kEmpty) << name;
   }
@@ -94,13 +103,13 @@ TEST(DnsNameTest, OtherDomainsAreOutside) {
   EXPECT_EQ(Parse("web.service.cairn", {"services", "cairn"}).kind, Kind::kOutside);
   EXPECT_EQ(Parse("web.service.services.cairn", {"services", "cairn"}).kind, Kind::kService);
   EXPECT_EQ(Parse("cairn").kind, Kind::kApex);
-  EXPECT_EQ(ParseDnsName({}, kDomain).kind, Kind::kOutside);
+  EXPECT_EQ(ParseDnsName({}, kDomain, "dc1").kind, Kind::kOutside);
 }
 
 TEST(DnsNameTest, AnAddressIsThereAndBack) {
   for (const char* text : {"127.0.0.1", "10.200.3.4", "::1", "2001:db8::17"}) {
     const auto address = boost::asio::ip::make_address(text);
-    const DnsSubject subject = ParseDnsName({AddressLabel(address), "addr", "cairn"}, kDomain);
+    const DnsSubject subject = ParseDnsName({AddressLabel(address), "addr", "cairn"}, kDomain, "dc1");
     ASSERT_EQ(subject.kind, Kind::kAddress) << text;
     EXPECT_EQ(subject.address, address);
   }

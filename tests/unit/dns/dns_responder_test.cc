@@ -1,9 +1,11 @@
 #include "server/api/dns/dns_responder.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 
 #include "gmock/gmock.h"
+#include "server/services/registry/nodes.h"
 #include "tests/unit/dns/dns_messages.h"
 #include "tests/unit/dns/fixed_registry.h"
 
@@ -43,6 +45,20 @@ class DnsResponderTest : public ::testing::Test {
     for (int i = 1; i <= count; ++i) {
       registry_.Set(MakeInstance("web", "w" + std::to_string(i), "10.0.0." + std::to_string(i), 8000 + i));
     }
+  }
+
+  // The data of the records, in any order.
+  static std::set<std::string> DataOf(const std::vector<ReadRecord>& records) {
+    std::set<std::string> data;
+    for (const ReadRecord& record : records) data.insert(record.data);
+    return data;
+  }
+
+  void AddNode(const std::string& name, const std::string& address) {
+    cairn::v1::Instance node = MakeInstance(name, name + "/", address, 0);
+    node.set_namespace_(kConsulNodes);
+    (*node.mutable_metadata())[kNodeAddressKey] = address;
+    registry_.Set(node);
   }
 
   bool serving_ = true;
@@ -180,6 +196,131 @@ TEST_F(DnsResponderTest, ManyInstancesAreCutOverUdpAndWholeOverTcp) {
   const ReadAnswer whole = Ask("web.service.cairn", DnsType::kA, {}, DnsTransport::kTcp);
   EXPECT_FALSE(whole.truncated);
   EXPECT_THAT(whole.answers, SizeIs(200));
+}
+
+TEST_F(DnsResponderTest, AnAnswerThatFitsTheClientsSizeComesWhole) {
+  AddWeb(60);
+  const ReadAnswer answer = Ask("_web._tcp.service.cairn", DnsType::kSrv, {.udp_bytes = 8192});
+  EXPECT_FALSE(answer.truncated);
+  EXPECT_THAT(answer.answers, SizeIs(60));
+  EXPECT_THAT(answer.additional, SizeIs(60));
+  constexpr uint16_t kExactBytes = 12 + 23 + 60 * 16 + 11;  // header, question, addresses, EDNS
+  EXPECT_FALSE(Ask("web.service.cairn", DnsType::kA, {.udp_bytes = kExactBytes}).truncated);
+  const ReadAnswer cut = Ask("web.service.cairn", DnsType::kA, {.udp_bytes = kExactBytes - 1});
+  EXPECT_TRUE(cut.truncated);
+  EXPECT_THAT(cut.answers, SizeIs(59));
+  EXPECT_THAT(Ask("web.service.cairn", DnsType::kA, {.udp_bytes = 1}).answers, SizeIs(29)) << "512 bytes";
+}
+
+TEST_F(DnsResponderTest, OnlyTheSizeOfAMessageLimitsAnAnswer) {
+  for (int i = 0; i < 2000; ++i) {
+    const std::string address = "10.0." + std::to_string(i / 256) + "." + std::to_string(i % 256);
+    registry_.Set(MakeInstance("web", address, address, 80));
+  }
+  EXPECT_THAT(Ask("web.service.cairn", DnsType::kA, {.udp_bytes = 65535}).answers, SizeIs(2000));
+  const std::string query = MakeQuery("web.service.cairn", DnsType::kSrv, {.udp_bytes = 65535});
+  EXPECT_LE(responder_.Respond(query, DnsTransport::kUdp).size(), kDnsLargestUdpBytes);
+  const ReadAnswer over_tcp = Ask("web.service.cairn", DnsType::kSrv, {}, DnsTransport::kTcp);
+  EXPECT_FALSE(over_tcp.truncated);
+  EXPECT_THAT(over_tcp.answers, SizeIs((65535 - 12 - 23) / 39));
+}
+
+TEST_F(DnsResponderTest, ACutAnswerKeepsItsInstancesInChangingOrder) {
+  AddWeb(100);
+  for (const DnsType type : {DnsType::kSrv, DnsType::kA, DnsType::kAny}) {
+    const std::set<std::string> shown = DataOf(Ask("web.service.cairn", type, {.udp_bytes = 1232}).answers);
+    std::set<std::string> first;
+    for (int i = 0; i < 20; ++i) {
+      registry_.Set(MakeInstance("web", "w1", "10.0.0.1", 8001));  // discards the cached answer
+      const ReadAnswer answer = Ask("web.service.cairn", type, {.udp_bytes = 1232});
+      EXPECT_TRUE(answer.truncated);
+      EXPECT_EQ(DataOf(answer.answers), shown);
+      first.insert(answer.answers.at(0).data);
+    }
+    EXPECT_GT(first.size(), 1U);
+  }
+}
+
+TEST_F(DnsResponderTest, AFurtherInstanceDisplacesOneAtMost) {
+  AddWeb(50);
+  for (int count = 51; count < 70; ++count) {
+    const std::set<std::string> before = DataOf(Ask("web.service.cairn", DnsType::kSrv).answers);
+    AddWeb(count);
+    const std::set<std::string> after = DataOf(Ask("web.service.cairn", DnsType::kSrv).answers);
+    EXPECT_LE(std::ranges::count_if(before, [&](const std::string& one) { return !after.contains(one); }), 1);
+  }
+}
+
+TEST_F(DnsResponderTest, TheSameAdditionalRecordsRemain) {
+  AddWeb(25);
+  const ReadAnswer first = Ask("web.service.cairn", DnsType::kSrv, {.udp_bytes = 1232});
+  ASSERT_THAT(first.answers, SizeIs(25));
+  ASSERT_LT(first.additional.size(), 25U);
+  for (int i = 0; i < 8; ++i) {
+    EXPECT_EQ(DataOf(Ask("web.service.cairn", DnsType::kSrv, {.udp_bytes = 1232}).additional),
+              DataOf(first.additional));
+  }
+}
+
+TEST_F(DnsResponderTest, AServiceMayBeginWithAnUnderscore) {
+  registry_.Set(MakeInstance("_web", "a", "10.0.0.1", 80));
+  EXPECT_THAT(Ask("_web.service.cairn", DnsType::kA).answers, SizeIs(1));
+  EXPECT_THAT(Ask("__web._tcp.service.cairn", DnsType::kSrv).answers, SizeIs(1));
+  EXPECT_EQ(Ask("_http.service.cairn", DnsType::kA).code, 0) << "_NAME._http.service is below it";
+}
+
+TEST_F(DnsResponderTest, NodesResolveByName) {
+  cairn::v1::Instance service = MakeInstance("web", "app1/web", "10.0.0.9", 80);
+  (*service.mutable_metadata())[kNodeAddressKey] = "10.0.0.1";
+  registry_.Set(service);
+  AddNode("DB1.example", "10.0.0.2");
+  AddNode("far", "db.example.com");
+  EXPECT_EQ(Ask("App1.node.cairn", DnsType::kA).answers.at(0).data.back(), 1);
+  EXPECT_EQ(Ask("db1.Example.node.dc1.cairn", DnsType::kA).answers.at(0).data.back(), 2);
+  EXPECT_EQ(Ask("far.node.cairn", DnsType::kA).answers.at(0).data, Wire("db.example.com"));
+  for (const char* name : {"app1.node.cairn", "example.node.cairn"}) {
+    const ReadAnswer answer = Ask(name, DnsType::kAaaa);
+    EXPECT_EQ(answer.code, 0) << name;
+    EXPECT_THAT(answer.answers, IsEmpty());
+  }
+  EXPECT_EQ(Ask("other.node.cairn", DnsType::kA).code, 3);
+  AddNode("DB1.example", "10.0.0.3");
+  EXPECT_EQ(Ask("db1.example.node.cairn", DnsType::kA).answers.at(0).data.back(), 3);
+}
+
+TEST_F(DnsResponderTest, TheAddressOfANodeResolvesToItsName) {
+  AddNode("db1", "10.0.0.2");
+  AddNode("db2", "::2");
+  EXPECT_EQ(Ask("2.0.0.10.in-addr.arpa", DnsType::kPtr).answers.at(0).data, Wire("db1.node.dc1.cairn"));
+  std::string v6 = "2.";
+  for (int i = 1; i < 32; ++i) v6 += "0.";
+  EXPECT_EQ(Ask(v6 + "ip6.arpa", DnsType::kPtr).answers.at(0).data, Wire("db2.node.dc1.cairn"));
+  for (const char* name : {"3.0.0.10.in-addr.arpa", "0.10.in-addr.arpa", "x.0.0.10.in-addr.arpa", "arpa"}) {
+    EXPECT_EQ(Ask(name, DnsType::kPtr).code, 5) << name;
+  }
+}
+
+TEST_F(DnsResponderTest, ThePrimaryServerOfTheZoneHasAddresses) {
+  EXPECT_TRUE(Ask("cairn", DnsType::kSoa).answers.at(0).data.starts_with(Wire("ns.cairn")));
+  EXPECT_THAT(Ask("ns.cairn", DnsType::kA).answers, SizeIs(1));
+  EXPECT_THAT(Ask("ns.cairn", DnsType::kAaaa).answers, SizeIs(1));
+}
+
+TEST_F(DnsResponderTest, AnyAnswersWithSrvRecordsAndAddresses) {
+  AddWeb(1);
+  const ReadAnswer answer = Ask("web.service.cairn", DnsType::kAny);
+  ASSERT_THAT(answer.answers, SizeIs(2));
+  EXPECT_EQ(answer.answers[0].type, 33);
+  EXPECT_EQ(answer.answers[1].type, 1);
+}
+
+TEST_F(DnsResponderTest, TheAnswerRepeatsTheDnssecBit) {
+  AddWeb(1);
+  for (int i = 0; i < 12; ++i) {
+    const bool asked = i % 3 == 0;
+    EXPECT_EQ(Ask("web.service.cairn", DnsType::kA, {.udp_bytes = 1232, .dnssec_ok = asked}).dnssec_ok,
+              asked);
+  }
 }
 
 TEST_F(DnsResponderTest, AChangeIsInTheNextAnswer) {

@@ -54,8 +54,12 @@ class FixedRegistry final : public Registry {
       if (!visit(instance)) return;
     }
   }
-  void VisitNode(const std::string&, const std::string&,
-                 const std::function<bool(const cairn::v1::Instance& instance)>&) const override {}
+  void VisitNode(const std::string& name_space, const std::string& node,
+                 const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
+    Visit({name_space, ""}, [&](const cairn::v1::Instance& instance) {
+      return NodeNameOf(instance) != node || visit(instance);
+    });
+  }
   storage::Revision ChangedAt(const RegistryScope& scope) const override {
     if (scope.service.empty()) return storage::Revision(revision_);
     const auto at = changed_.find({scope.name_space, scope.service});

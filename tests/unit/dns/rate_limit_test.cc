@@ -22,6 +22,16 @@ TEST(DnsRateLimitTest, LetsTwoSecondsWorthThroughAtOnceThenTheRate) {
   EXPECT_EQ(Answered(limit, "192.0.2.1", 1000, absl::Seconds(100)), 200);
 }
 
+TEST(DnsRateLimitTest, ALargeAnswerCountsAsSeveral) {
+  DnsRateLimit limit(10, 10);
+  ASSERT_EQ(limit.Judge(Ip("192.0.2.1"), absl::ZeroDuration()), kAnswer);
+  limit.ChargeLastAnswer(size_t{30} * 1232);
+  ASSERT_EQ(limit.Judge(Ip("127.0.0.1"), absl::ZeroDuration()), kAnswer);
+  limit.ChargeLastAnswer(60'000);
+  EXPECT_EQ(Answered(limit, "192.0.2.1", 100, absl::Seconds(1)), 0);
+  EXPECT_EQ(Answered(limit, "192.0.2.1", 100, absl::Seconds(2)), 10);
+}
+
 TEST(DnsRateLimitTest, OneNetworkIsOneSource) {
   DnsRateLimit limit(10, 10);
   EXPECT_EQ(Answered(limit, "192.0.2.1", 100, absl::ZeroDuration()), 20);
