@@ -76,6 +76,7 @@ integration_test(registry_page test_registry_page.py)
 integration_test(agent test_agent.py)
 integration_test(agent_files test_agent_files.py)
 integration_test(dns test_dns.py)
+integration_test(names test_names.py)
 integration_test(doors test_doors.py)
 integration_test(silent_clients test_silent_clients.py)
 # These tests wait for about a minute each, so they start early.
