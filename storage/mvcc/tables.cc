@@ -160,6 +160,7 @@ void StoreImpl::ExpireRecords(const std::vector<std::string>& keys, WriteTxn* tx
   switch (keys.front()[0]) {
     case kInstanceTable:
     case kQuietTable:
+    case kFlapTable:
     case kCriticalTable:
     case kTtlCheckTable:
       ExpireInstances(keys, &tables);

@@ -219,10 +219,10 @@ def test_a_ttl_that_runs_out_again_and_again_is_shown_once_a_minute(shared_clust
             return shown if shown.expired else None
 
         assert wait_until(expired, 30, "the TTL to run out").state == CRITICAL
-        for _ in range(2):
+        for state in (CRITICAL, PASSING):  # the third expiry is the fifth change
             assert heartbeat(registry, members[2], "flaps", ("a", 0)) == []
             assert discover(registry, members[1], "flaps").instances[0].state == PASSING
-            assert wait_until(expired, 30, "the TTL to run out once more").state == PASSING
+            assert wait_until(expired, 30, "the TTL to run out once more").state == state
 
 
 def test_bad_input_is_refused_with_what_to_do(shared_cluster, registry):

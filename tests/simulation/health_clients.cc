@@ -104,6 +104,7 @@ HealthClients::~HealthClients() = default;
 void HealthClients::Start() {
   Tend();
   ChangeTargets();
+  Flap();
 }
 
 void HealthClients::Finish() {
@@ -146,8 +147,17 @@ void HealthClients::OnApplied(const storage::RevisionEvents& revision) {
       auto& check = changes.kept_back[std::string(name.id)];
       if (!event.is_delete)
         check = CheckedStateOf(TableListener::RecordOf<internal::QuietRecord>(event).pending());
+    } else if (event.key.starts_with(storage::kFlapTable)) {
+      const std::string key = storage::InstanceKeyOfCheck(event.key);
+      storage::ParseInstanceKey(key, &name);
+      auto& check = changes.kept_back[std::string(name.id)];
+      if (event.is_delete) continue;
+      const auto flaps = TableListener::RecordOf<internal::FlapRecord>(event);
+      if (flaps.held_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED)
+        check = CheckState{HealthOf(flaps.held_state()), flaps.held_note()};
     }
   }
+  if (highest_level() >= storage::Level::kClientHabits) history_.OnFlapsAreCounted(scheduler_.now());
   history_.OnApplied(revision.revision.value(), changes, scheduler_.now());
 }
 
@@ -204,6 +214,14 @@ void HealthClients::ChangeTargets() {
   } else {
     blind_ = raft::NodeId(dice_.Below(4));  // 0: nobody
   }
+}
+
+// The last target changes often enough to be damped within one run.
+void HealthClients::Flap() {
+  if (finished_) return;
+  bool& good = targets_.rbegin()->second.good;
+  good = !good;
+  scheduler_.After(absl::Milliseconds(good ? 1500 : 2500), [this] { Flap(); });
 }
 
 // --- The end ---

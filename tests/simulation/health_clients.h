@@ -70,6 +70,7 @@ class HealthClients final : public ServiceClients {
   void Deregister(const std::string& id);
   void Tend();
   void ChangeTargets();
+  void Flap();
 
   Scheduler& scheduler_;
   Dice dice_;

@@ -8,6 +8,7 @@ namespace cairn::sim {
 namespace {
 
 constexpr absl::Duration kQuietTime = absl::Minutes(1);
+constexpr size_t kShownInAWindow = 4;
 // Of one or two instances any failure would be a mass failure.
 constexpr size_t kFewestInstances = 3;
 
@@ -42,6 +43,7 @@ void HealthHistory::OnApplied(int64_t revision, const HealthChanges& changes, ab
     if (!check.has_value()) continue;
     kept_back_[id] = *check;
     OnResult(id, *check);
+    OnKeptBack(id, *check);
   }
   for (const auto& [id, instance] : instances_) {
     const auto former = before.find(id);
@@ -78,15 +80,36 @@ void HealthHistory::OnInstance(const std::string& id, const std::optional<Checke
   OnResult(id, instance->check);
   if (goes_on && before->second.check.health != instance->check.health &&
       before->second.check.health != Health::kStarting) {
-    const auto [changed, first] = changed_at_.try_emplace(id, now);
-    if (!first && now - changed->second < kQuietTime / (1 + terms_.clock_error)) {
-      Violate(absl::StrCat("the check of instance ", id, " is shown to change at ", absl::FormatDuration(now),
-                           ", and did so at ", absl::FormatDuration(changed->second)));
-    }
-    changed->second = now;
+    OnShownChange(id, now);
   }
   if (instance->held && !(goes_on && before->second.held)) ++held_;
   instances_[id] = *instance;
+}
+
+void HealthHistory::OnShownChange(const std::string& id, absl::Duration now) {
+  std::vector<absl::Duration>& earlier = changed_at_[id];
+  const size_t count = earlier.size();
+  const auto keep_apart = [&](size_t from, size_t minutes) {
+    if (now - earlier[from] >= kQuietTime * static_cast<double>(minutes) / (1 + terms_.clock_error)) return;
+    Violate(absl::StrCat("the check of instance ", id, " is shown to change at ", absl::FormatDuration(now),
+                         ", and did so at ", absl::FormatDuration(earlier[from]), " with ", count - from - 1,
+                         " changes in between"));
+  };
+  if (count > 0 && now < counted_since_) keep_apart(count - 1, 1);
+  if (count > 0) keep_apart(0, count / kShownInAWindow);
+  // A minute can cover all of one window and all but the first change of the window before.
+  constexpr size_t kMostInAMinute = 2 * kShownInAWindow - 1;
+  if (count >= kMostInAMinute) keep_apart(count - kMostInAMinute, 1);
+  earlier.push_back(now);
+}
+
+void HealthHistory::OnKeptBack(const std::string& id, const CheckState& check) {
+  const auto shown = instances_.find(id);
+  if (shown == instances_.end() || shown->second.check.health == check.health) return;
+  const std::vector<absl::Duration>& changes = changed_at_[id];
+  const bool may_be_quiet = !changes.empty() && changes.front() <= counted_since_;
+  if (may_be_quiet || changes.size() >= kShownInAWindow) return;
+  Violate(absl::StrCat("a change of instance ", id, " is held after only ", changes.size(), " changes"));
 }
 
 void HealthHistory::Answers(const std::string& note, const std::string& instance, uint64_t member,

@@ -6,7 +6,9 @@
 //   - all members apply the same at the same revision, and plans follow each other;
 //   - a result counts only if the member that asked has had the instance since before it asked, by the plans;
 //     and it is recorded as the target answered;
-//   - what a check has come to changes at most once a minute for those who look, but for its first result;
+//   - below feature level 3, a check is shown to change at most once a minute, apart from its first result;
+//   - from level 3 on, it is shown to change at most four times in each of a series of minutes, and its
+//     first four changes are never held;
 //   - no instance comes to be shown as failed while too few of the service would be left;
 //   - once all faults have stopped, each target is asked by its owner, and what is known of it is right.
 //
@@ -14,6 +16,7 @@
 #ifndef CAIRN_TESTS_SIMULATION_HEALTH_HISTORY_H_
 #define CAIRN_TESTS_SIMULATION_HEALTH_HISTORY_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -70,6 +73,8 @@ class HealthHistory {
   void OnMemberStart(int64_t revision);
   // A member has applied a revision; `changes` may be empty.
   void OnApplied(int64_t revision, const HealthChanges& changes, absl::Duration now);
+  // A member has reached feature level 3. Revisions that are reported at this instant may be of either level.
+  void OnFlapsAreCounted(absl::Duration now) { counted_since_ = std::min(counted_since_, now); }
   // A target answers; the note is unique.
   void Answers(const std::string& note, const std::string& instance, uint64_t member, Health health,
                absl::Duration asked);
@@ -98,6 +103,8 @@ class HealthHistory {
   void OnPlan(const HealthPlanState& plan, absl::Duration now);
   void OnResult(const std::string& id, const CheckState& result);
   void OnInstance(const std::string& id, const std::optional<CheckedInstance>& instance, absl::Duration now);
+  void OnShownChange(const std::string& id, absl::Duration now);
+  void OnKeptBack(const std::string& id, const CheckState& check);
   // Healthy instances would be too few if those that are held were shown as they are.
   bool IsBelowTheFloor() const;
 
@@ -110,9 +117,10 @@ class HealthHistory {
   std::map<std::string, CheckedInstance> instances_;
   std::map<std::string, CheckState> kept_back_;
   std::map<std::string, absl::Duration> owned_since_;
-  std::map<std::string, Answer> answers_;             // by note
-  std::set<std::string> recorded_;                    // notes
-  std::map<std::string, absl::Duration> changed_at_;  // for those who look, after the first result
+  std::map<std::string, Answer> answers_;                          // by note
+  std::set<std::string> recorded_;                                 // notes
+  std::map<std::string, std::vector<absl::Duration>> changed_at_;  // as shown, after the first result
+  absl::Duration counted_since_ = absl::InfiniteDuration();
   uint64_t results_ = 0;
   uint64_t held_ = 0;
 };

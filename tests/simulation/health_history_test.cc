@@ -99,6 +99,54 @@ TEST_F(HealthHistoryTest, AFlappingInstanceChangesOnceAMinute) {
   EXPECT_THAT(history_.violation(), HasSubstr("is shown to change at 1m4s, and did so at 5s"));
 }
 
+class CountedFlapsHistoryTest : public HealthHistoryTest {
+ protected:
+  CountedFlapsHistoryTest() { history_.OnFlapsAreCounted(absl::Seconds(3)); }
+
+  CheckState Opposite(int second) {
+    const Health health = history_.Known("i0") == Health::kGood ? Health::kBad : Health::kGood;
+    return Answer("i0", 1, health, absl::Seconds(second));
+  }
+  void Show(int second) { Record("i0", Opposite(second), absl::Seconds(second)); }
+  void Hold(int second) {
+    HealthChanges changes;
+    changes.kept_back["i0"] = Opposite(second);
+    Apply(changes, absl::Seconds(second));
+  }
+};
+
+TEST_F(CountedFlapsHistoryTest, TheFifthChangeWithinAMinuteMustNotBeShown) {
+  for (const int second : {4, 5, 6, 7}) Show(second);
+  EXPECT_EQ(history_.violation(), "");
+  Show(63);
+  EXPECT_THAT(history_.violation(), HasSubstr("at 1m3s, and did so at 4s with 3 changes in between"));
+}
+
+TEST_F(CountedFlapsHistoryTest, ALaterMinuteShowsSevenChangesAtMost) {
+  for (const int second : {4, 500, 557, 558, 559, 560, 561, 562, 563}) Show(second);
+  EXPECT_EQ(history_.violation(), "");
+  Show(564);
+  EXPECT_THAT(history_.violation(), HasSubstr("with 6 changes in between"));
+}
+
+TEST_F(CountedFlapsHistoryTest, TheFifthChangeMayBeHeld) {
+  for (const int second : {4, 5, 6, 7}) Show(second);
+  Hold(8);
+  EXPECT_EQ(history_.violation(), "");
+}
+
+TEST_F(CountedFlapsHistoryTest, ARecoveryMustNotBeHeld) {
+  Show(4);
+  Hold(7);
+  EXPECT_THAT(history_.violation(), HasSubstr("is held after only 1 changes"));
+}
+
+TEST_F(CountedFlapsHistoryTest, AQuietTimeFromBeforeTheRiseMayHoldARecovery) {
+  Show(3);
+  Hold(7);
+  EXPECT_EQ(history_.violation(), "");
+}
+
 TEST_F(HealthHistoryTest, FailuresAreHeldBackWhenTooFewWouldBeLeft) {
   Record("i0", Answer("i0", 1, Health::kBad, absl::Seconds(4)));
   Record("i1", Answer("i1", 1, Health::kBad, absl::Seconds(4)));

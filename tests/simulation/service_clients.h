@@ -5,6 +5,7 @@
 #ifndef CAIRN_TESTS_SIMULATION_SERVICE_CLIENTS_H_
 #define CAIRN_TESTS_SIMULATION_SERVICE_CLIENTS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "storage/ports/level.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/table_listener.h"
@@ -57,7 +59,11 @@ class ServiceClients {
   void OnOpen(Member& member) {
     OnState(member.store().revision().value());
     listeners_[member.id()] = std::make_unique<TableListener>(
-        member, keys_, [this](const storage::RevisionEvents& revision) { OnApplied(revision); },
+        member, keys_,
+        [this, &member](const storage::RevisionEvents& revision) {
+          highest_level_ = std::max(highest_level_, member.store().level());
+          OnApplied(revision);
+        },
         [this](int64_t revision) { OnState(revision); });
   }
   // … has begun; is about to end.
@@ -77,6 +83,10 @@ class ServiceClients {
 
   virtual ServiceCounts counts() const = 0;
 
+ protected:
+  // The highest feature level of any member so far. Within OnApplied, the revision's own level may be lower.
+  storage::Level highest_level() const { return highest_level_; }
+
  private:
   // What a member applies.
   virtual void OnApplied(const storage::RevisionEvents& revision) = 0;
@@ -85,6 +95,7 @@ class ServiceClients {
   virtual void OnStop(Member& member) = 0;
 
   History& keys_;
+  storage::Level highest_level_ = storage::Level::kFirstRelease;
   std::map<raft::NodeId, std::unique_ptr<TableListener>> listeners_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/check.h"
+#include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/instance_record.h"
 #include "storage/tables/registry/service_floor.h"
 #include "storage/tables/registry/ttl_checks.h"
@@ -47,7 +48,9 @@ void BeginQuietTime(const std::string& quiet_key, const InstanceRecord& record, 
 // The checks that members run as they are, and not as they are shown.
 auto ChecksOf(const InstanceChange& change, TableTxn* txn) {
   const std::optional<TableValue> quiet = txn->Get(Space::kSystem, QuietKeyOfInstance(change.key()));
-  return quiet.has_value() ? ParseQuiet(*quiet).pending() : change.record().checks();
+  auto checks = quiet.has_value() ? ParseQuiet(*quiet).pending() : change.record().checks();
+  for (CheckRecord& check : checks) check.set_state(LatestResult(change, check, txn));
+  return checks;
 }
 
 }  // namespace
@@ -81,6 +84,10 @@ ClientError ApplyCheckResult(const CheckResult& result, TableTxn* txn) {
 
   CheckRecord* check = FindCheck(change.record().mutable_checks(), result.check());
   if (check == nullptr || check->ttl_s() != 0) return ClientError::kInstanceNotFound;
+  if (CountsFlaps(change, txn)) {
+    ShowOrHoldResult(result, check, &change, txn);
+    return ClientError::kOk;
+  }
   const std::string quiet_key = QuietKeyOf(name);
   const std::optional<TableValue> quiet_time = txn->Get(Space::kSystem, quiet_key);
   QuietRecord quiet;
@@ -140,6 +147,7 @@ bool ReplaceChecks(const cairn::internal::InstanceRegistration& registration, In
     const CheckRecord* check = FindCheck(checks, former.id());
     if (check == nullptr || check->remove_after_s() == 0) change->CountCriticalTime(former, kNoState);
     if (check == nullptr || check->ttl_s() == 0) change->EndTtl(former);
+    if (check == nullptr || check->fingerprint() != former.fingerprint()) change->ForgetFlaps(former.id());
   }
   const bool any_removes = std::any_of(checks->begin(), checks->end(),
                                        [](const CheckRecord& check) { return check.remove_after_s() != 0; });
@@ -204,6 +212,11 @@ void EndQuietTime(const std::string& quiet_key, TableTxn* txn) {
     check->set_state(pending.state());
     check->set_note(pending.note());
     changed = true;
+  }
+  if (txn->level() >= Level::kClientHabits) {
+    if (changed) change.Put();
+    txn->Delete(Space::kSystem, quiet_key);
+    return;
   }
   // A TTL that ran out and was renewed is no quiet one, though there is nothing to show.
   if (!changed && !quiet.expiry_changed()) {

@@ -1,6 +1,9 @@
 // What the results of checks do to an instance, and who may report them.
 //
-// Flap damping. A change of what a check has come to is shown at once, and begins a quiet time of a minute:
+// From feature level 3 on, flap_damping.h decides which changes are shown. The quiet times below are the rule
+// of levels 1 and 2. A quiet time that runs when the level rises still applies, but none follows it.
+//
+// A change of what a check has come to is shown at once, and begins a quiet time of a minute:
 // a record of its own, attached to a lease. What the instance's checks come to meanwhile is kept there and
 // shown when the lease expires, if it still differs: one change a minute at most, and no rule reads a clock.
 // The first result of a new check is no flap: it is shown at once and begins none.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/check.h"
+#include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/instance_record.h"
 #include "storage/tables/registry/service_floor.h"
 
@@ -67,9 +68,11 @@ void InstanceChange::DeleteAfterExpiry() { Remove(); }
 
 void InstanceChange::Remove() {
   EndQuiet();
+  ForgetFlaps(kInstanceTtl);
   for (const cairn::internal::CheckRecord& check : before_.checks()) {
     CountCriticalTime(check, cairn::v1::INSTANCE_STATE_UNSPECIFIED);
     EndTtl(check);
+    ForgetFlaps(check.id());
   }
   ServiceFloor floor(key_, txn_);
   floor.Replace(&before_, nullptr);
@@ -83,6 +86,14 @@ void InstanceChange::EndQuiet() {
   if (!quiet.has_value()) return;
   txn_->Delete(Space::kSystem, quiet_key);
   txn_->EndLease(quiet->lease);
+}
+
+void InstanceChange::ForgetFlaps(std::string_view check) {
+  const std::string flap_key = FlapKeyOf(key_, check);
+  const std::optional<TableValue> window = txn_->Get(Space::kSystem, flap_key);
+  if (!window.has_value()) return;
+  txn_->Delete(Space::kSystem, flap_key);
+  txn_->EndLease(window->lease);
 }
 
 void InstanceChange::CountCriticalTime(const cairn::internal::CheckRecord& check,

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "proto/errors.h"
 #include "proto/internal/registry.pb.h"
@@ -43,6 +44,8 @@ class InstanceChange {
   void DeleteAfterExpiry();
   // What its checks have come to in their quiet time is forgotten.
   void EndQuiet();
+  // Drops a check's count of changes, and the result that it holds (flap_damping.h).
+  void ForgetFlaps(std::string_view check);
   // `state` is what the check has come to, shown or not: while it is critical the time runs after which the
   // instance is removed, if the check has one. `anew`: from its beginning.
   void CountCriticalTime(const cairn::internal::CheckRecord& check, cairn::v1::InstanceState state,

@@ -84,6 +84,10 @@ std::string TtlCheckKeyOf(std::string_view instance_key, std::string_view check)
   return KeyOfCheck(kTtlCheckTable, instance_key, check);
 }
 
+std::string FlapKeyOf(std::string_view instance_key, std::string_view check) {
+  return KeyOfCheck(kFlapTable, instance_key, check);
+}
+
 std::string InstanceKeyOfCheck(std::string_view check_key) {
   std::string key(check_key.substr(0, check_key.rfind(kSeparator)));
   key[0] = kInstanceTable;

@@ -18,6 +18,7 @@ inline constexpr char kInstanceTable = 'i';
 inline constexpr char kHealthPlanTable = 'H';  // one record, with no more to its key
 inline constexpr char kServiceCountTable = 'N';
 inline constexpr char kQuietTable = 'Q';
+inline constexpr char kFlapTable = 'F';
 inline constexpr char kCriticalTable = 'X';
 inline constexpr char kTtlCheckTable = 'T';
 
@@ -43,7 +44,9 @@ std::string InstanceKeyOfCount(std::string_view count_key);
 std::string CriticalKeyOf(std::string_view instance_key, std::string_view check);
 // Of the time to live of a check that its owner reports.
 std::string TtlCheckKeyOf(std::string_view instance_key, std::string_view check);
-// The instance's key, and the check's id, of a key that one of the two made.
+// The key of a check's count of changes (flap_damping.h).
+std::string FlapKeyOf(std::string_view instance_key, std::string_view check);
+// The instance's key, and the check's id, of a key that one of the three made.
 std::string InstanceKeyOfCheck(std::string_view check_key);
 std::string_view CheckIdOfKey(std::string_view check_key);
 // The parts point into `key`. False: it is no key of this table.

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "common/check.h"
+#include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/health_rules.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
@@ -49,6 +50,17 @@ std::string RecordKey(const InstanceKey& key) {
   return InstanceKeyOf({key.namespace_(), key.service(), key.id()});
 }
 
+// Counts each TTL that had run out in `before` and that a registration has started again.
+void CountReturns(const InstanceRecord& before, const InstanceChange& change, TableTxn* txn) {
+  if (before.expired() && change.record().ttl_s() != 0) CountTtlChange(change, kInstanceTtl, txn);
+  for (const cairn::internal::CheckRecord& former : before.checks()) {
+    if (!HasRunOut(former)) continue;
+    for (const cairn::internal::CheckRecord& check : change.record().checks()) {
+      if (check.id() == former.id() && check.lease() != 0) CountTtlChange(change, check.id(), txn);
+    }
+  }
+}
+
 ClientError Register(const cairn::internal::InstanceRegistration& command, TableTxn* txn,
                      RegistryResult* result) {
   if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
@@ -69,6 +81,7 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, Table
                           ? cairn::v1::INSTANCE_STATE_PASSING
                           : command.state());
   const bool had_run_out = HasRunOut(record);
+  const InstanceRecord before = had_run_out ? record : InstanceRecord();
   record.set_expired(false);
   record.set_expiry_kept_back(false);
   // It was the former life that was to end, unless this is a change of it, which names it. What was set by
@@ -80,7 +93,11 @@ ClientError Register(const cairn::internal::InstanceRegistration& command, Table
   const bool same_checks = ReplaceChecks(command, &change, txn);
   change.PutWithLease(command.ttl_s());
   const bool has_ttl = command.ttl_s() > 0 || HasTtlChecks(record);
-  if (had_run_out && !HasRunOut(record) && same_checks && has_ttl) BeginQuietTimeOfExpiry(change, txn);
+  if (had_run_out && CountsFlaps(change, txn)) {
+    CountReturns(before, change, txn);
+  } else if (had_run_out && !HasRunOut(record) && same_checks && has_ttl) {
+    BeginQuietTimeOfExpiry(change, txn);
+  }
   change.Describe(result);
   return ClientError::kOk;
 }
@@ -143,9 +160,11 @@ ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn
   if (record.expired()) {
     record.set_expired(false);
     record.set_put_off_s(0);
-    const bool is_kept_back = KeepExpiryBack(&change, txn);
+    const bool counts_flaps = CountsFlaps(change, txn);
+    if (counts_flaps) CountInstanceTtlChange(&change, txn);
+    const bool begins_quiet_time = !counts_flaps && !KeepExpiryBack(&change, txn);
     change.PutWithLease(record.ttl_s());
-    if (!is_kept_back) BeginQuietTimeOfExpiry(change, txn);
+    if (begins_quiet_time) BeginQuietTimeOfExpiry(change, txn);
   } else if (other_state) {
     change.Put();
   }
@@ -239,6 +258,10 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
       EndQuietTime(key, txn);
       continue;
     }
+    if (key[0] == kFlapTable) {
+      EndFlapWindow(key, txn);
+      continue;
+    }
     if (key[0] == kCriticalTable) {
       EndCriticalTime(key, txn);
       continue;
@@ -252,7 +275,11 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
     InstanceRecord& record = change.record();
     if (!record.expired()) {
       record.set_expired(true);
-      KeepExpiryBack(&change, txn);
+      if (CountsFlaps(change, txn)) {
+        CountInstanceTtlChange(&change, txn);
+      } else {
+        KeepExpiryBack(&change, txn);
+      }
       change.PutAfterExpiry(record.remove_after_s());
       continue;
     }

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "common/check.h"
+#include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/health_rules.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -68,7 +69,11 @@ ClientError ReportTtlCheck(const cairn::internal::InstanceReport& report, Instan
     change->CountCriticalTime(*check, report.state());
     if (is_back) change->BeginTtl(check);
     change->Put();
-    if (is_back && !KeepsExpiry(*change, txn)) BeginQuietTimeOfExpiry(*change, txn);
+    if (is_back && CountsFlaps(*change, txn)) {
+      CountTtlChange(*change, report.check(), txn);
+    } else if (is_back && !KeepsExpiry(*change, txn)) {
+      BeginQuietTimeOfExpiry(*change, txn);
+    }
   }
   change->Describe(result);
   return ClientError::kOk;
@@ -81,7 +86,9 @@ void ExpireTtlCheck(const std::string& ttl_key, TableTxn* txn) {
   CAIRN_CHECK(check != nullptr) << "a lease holds the TTL of a check that is not there";
   txn->Delete(Space::kSystem, ttl_key);
   check->clear_lease();
-  if (!KeepsExpiry(change, txn)) ShowTtlCheck(check);
+  const bool is_held =
+      CountsFlaps(change, txn) ? CountTtlChange(change, check->id(), txn) : KeepsExpiry(change, txn);
+  if (!is_held) ShowTtlCheck(check);
   change.CountCriticalTime(*check, cairn::v1::INSTANCE_STATE_CRITICAL);
   change.Put();
 }

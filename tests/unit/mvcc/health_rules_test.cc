@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "storage/tables/registry/flap_damping.h"
 #include "storage/tables/registry/instance_record.h"
 #include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/mvcc/fake_tables.h"
@@ -79,6 +81,14 @@ class HealthRulesTest : public testing::Test {
     const auto value = tables_.Get(Space::kSystem, QuietKeyOf({"default", "web", id}));
     return value.has_value() ? value->lease : 0;
   }
+  int64_t FlapLease(const std::string& id, std::string_view check = "c") {
+    const auto value = tables_.Get(Space::kSystem, FlapKeyOf(KeyOfInstance(id), check));
+    return value.has_value() ? value->lease : 0;
+  }
+  // Reports `count` changes of check "c" of instance "1", the first of them a failure.
+  void Flap(int count) {
+    for (int i = 0; i < count; ++i) Result("1", i % 2 == 0 ? kCritical : kPassing);
+  }
   int64_t CriticalLease(const std::string& id) {
     const auto value = tables_.Get(Space::kSystem, CriticalKeyOf(KeyOfInstance(id), "c"));
     return value.has_value() ? value->lease : 0;
@@ -111,6 +121,12 @@ class HealthRulesTest : public testing::Test {
 
   FakeTables tables_;
   internal::RegistryResult result_;
+};
+
+// Levels 1 and 2 damp with quiet times.
+class QuietTimeTest : public HealthRulesTest {
+ protected:
+  QuietTimeTest() { tables_.feature_level = Level::kPromptRemoval; }
 };
 
 // --- Results ---
@@ -219,14 +235,14 @@ TEST_F(HealthRulesTest, ACheckThatStaysCriticalTakesItsInstanceAlong) {
   EXPECT_EQ(CriticalLease("1"), 0);
   Result("1", kCritical);
   EXPECT_EQ(tables_.leases[CriticalLease("1")], 70);
-  Expire(QuietLease("1"));
+  Expire(FlapLease("1"));
   Expire(CriticalLease("1"));
   EXPECT_FALSE(Has("1"));
   EXPECT_THAT(tables_.leases, IsEmpty());
   EXPECT_EQ(tables_.size(), 1u) << "only the plan is left";
 }
 
-TEST_F(HealthRulesTest, OneThatRecoversStaysAlsoWhenThatIsNotShownYet) {
+TEST_F(QuietTimeTest, OneThatRecoversStaysAlsoWhenThatIsNotShownYet) {
   Plan(1);
   RegisterRemovable("1", 30);
   Result("1", kPassing);
@@ -267,7 +283,130 @@ TEST_F(HealthRulesTest, WhileFailuresAreHeldBackNoCheckRemovesAnInstance) {
 
 // --- Flapping ---
 
-TEST_F(HealthRulesTest, AFlappingInstanceShowsOneChangeAMinute) {
+TEST_F(HealthRulesTest, FourChangesWithinAMinuteAreShownAtOnce) {
+  Plan(1);
+  Register("1", {{"c", 1}});
+  Result("1", kPassing);
+  EXPECT_THAT(tables_.leases, IsEmpty()) << "a first result is not a change";
+  for (int minute = 0; minute < 3; ++minute) {
+    for (const State state : {kCritical, kPassing, kWarning, kPassing}) {
+      Result("1", state);
+      EXPECT_EQ(Shown("1").state(), state);
+    }
+    EXPECT_THAT(tables_.leases, ElementsAre(testing::Pair(FlapLease("1"), kFlapWindowSeconds)));
+    Expire(FlapLease("1"));
+    EXPECT_THAT(tables_.leases, IsEmpty());
+  }
+}
+
+TEST_F(HealthRulesTest, FromTheFifthChangeOnACheckShowsOneChangeAMinute) {
+  Plan(1);
+  Register("1", {{"c", 1}});
+  Result("1", kPassing);
+  Flap(4);
+  const int64_t shown_at = Shown("1").mod_revision();
+  Flap(7);
+  EXPECT_EQ(Shown("1").mod_revision(), shown_at) << "a held change wakes no watch";
+  Result("1", kCritical);
+  EXPECT_EQ(tables_.changes, 0) << "the held result is known";
+  Expire(FlapLease("1"));
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  EXPECT_EQ(Shown("1").check_status(0).note(), "because");
+  Flap(6);
+  EXPECT_EQ(Shown("1").state(), kCritical) << "it still flaps";
+  Expire(FlapLease("1"));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  Result("1", kWarning);
+  Expire(FlapLease("1"));
+  EXPECT_EQ(Shown("1").state(), kWarning);
+  EXPECT_THAT(tables_.leases, IsEmpty()) << "a calm minute ends the damping";
+  Result("1", kPassing);
+  EXPECT_EQ(Shown("1").state(), kPassing);
+}
+
+TEST_F(HealthRulesTest, EachCheckCountsItsOwnChanges) {
+  Plan(1);
+  const int64_t generation = Register("1", {{"a", 1}, {"b", 2}, {"c", 3}});
+  for (const State state : {kPassing, kCritical, kPassing}) {
+    for (const char* check : {"a", "b", "c"}) Result("1", check, state, generation);
+    EXPECT_EQ(Shown("1").state(), state) << "a restart is not flapping";
+  }
+  Flap(10);
+  Result("1", "a", kCritical, generation);
+  EXPECT_EQ(Shown("1").state(), kCritical) << "a flapping check does not hide another's failure";
+}
+
+TEST_F(HealthRulesTest, AnInstanceTtlIsDampedFromItsFifthChangeOn) {
+  Register("1", {}, /*ttl_s=*/10);
+  for (int round = 0; round < 2; ++round) {
+    Expire(Record("1").lease());
+    EXPECT_EQ(Shown("1").state(), kCritical);
+    if (round == 0) Do(ReportCommand("1", kNone));
+    if (round == 1) Register("1", {}, /*ttl_s=*/10);
+    EXPECT_EQ(Shown("1").state(), kPassing);
+  }
+  Expire(Record("1").lease());
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  EXPECT_TRUE(Shown("1").expired());
+  Expire(FlapLease("1", kInstanceTtl));
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  Do(ReportCommand("1", kNone));
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  Expire(FlapLease("1", kInstanceTtl));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  EXPECT_EQ(FlapLease("1", kInstanceTtl), 0);
+}
+
+TEST_F(HealthRulesTest, AHeldResultDecidesAboutTheRemoval) {
+  Plan(1);
+  RegisterRemovable("1", 30, kPassing);
+  Flap(5);
+  EXPECT_NE(CriticalLease("1"), 0);
+  RegisterRemovable("1", 30);
+  EXPECT_EQ(Shown("1").state(), kPassing) << "registering the same check does not end the damping";
+  EXPECT_NE(CriticalLease("1"), 0);
+  Result("1", kPassing);
+  EXPECT_EQ(CriticalLease("1"), 0);
+}
+
+TEST_F(HealthRulesTest, CountsOfChangesAreRemovedWithTheirCheckOrInstance) {
+  Plan(1);
+  Register("1", {{"c", 1}});
+  Result("1", kPassing);
+  Flap(5);
+  Register("1", {{"c", 2}});
+  EXPECT_THAT(tables_.leases, IsEmpty());
+  Register("1", {{"c", 2}}, /*ttl_s=*/10);
+  Result("1", kPassing);
+  Flap(1);
+  Expire(Record("1").lease());
+  Expire(Record("1").lease());
+  EXPECT_THAT(tables_.leases, IsEmpty());
+  EXPECT_EQ(tables_.size(), 1u) << "only the plan is left";
+}
+
+TEST_F(QuietTimeTest, AQuietTimeFromBeforeTheRiseIsTheLastOne) {
+  Plan(1);
+  Register("1", {{"c", 1}}, /*ttl_s=*/10);
+  Result("1", kPassing);
+  Result("1", kCritical);
+  Expire(Record("1").lease());
+  Do(ReportCommand("1", kNone));
+  Expire(Record("1").lease());
+  tables_.feature_level = Level::kClientHabits;
+  Result("1", kPassing);
+  Do(ReportCommand("1", kNone));
+  EXPECT_EQ(Shown("1").state(), kCritical);
+  Expire(QuietLease("1"));
+  EXPECT_EQ(Shown("1").state(), kPassing);
+  EXPECT_EQ(QuietLease("1"), 0);
+  for (const State state : {kCritical, kPassing}) {
+    Result("1", state);
+    EXPECT_EQ(Shown("1").state(), state);
+  }
+}
+
+TEST_F(QuietTimeTest, AFlappingInstanceShowsOneChangeAMinute) {
   Plan(1);
   Register("1", {{"c", 1}});
   Result("1", kPassing);
@@ -296,7 +435,7 @@ TEST_F(HealthRulesTest, AFlappingInstanceShowsOneChangeAMinute) {
   EXPECT_EQ(Shown("1").state(), kCritical) << "after a minute without a difference it is shown at once again";
 }
 
-TEST_F(HealthRulesTest, TheFirstResultOfACheckIsShownInAQuietTimeToo) {
+TEST_F(QuietTimeTest, TheFirstResultOfACheckIsShownInAQuietTimeToo) {
   Plan(1);
   Register("1", {{"a", 1}, {"b", 2}});
   const int64_t generation = Record("1").generation();
@@ -312,7 +451,7 @@ TEST_F(HealthRulesTest, TheFirstResultOfACheckIsShownInAQuietTimeToo) {
   EXPECT_EQ(Shown("1").state(), kCritical);
 }
 
-TEST_F(HealthRulesTest, ATtlThatRunsOutTimeAndAgainShowsOneChangeAMinute) {
+TEST_F(QuietTimeTest, ATtlThatRunsOutTimeAndAgainShowsOneChangeAMinute) {
   Register("1", {}, /*ttl_s=*/10);
   const auto expire = [this] { Expire(Record("1").lease()); };
   const auto beat = [this] { Do(ReportCommand("1", kNone)); };
@@ -345,7 +484,7 @@ TEST_F(HealthRulesTest, ATtlThatRunsOutTimeAndAgainShowsOneChangeAMinute) {
   EXPECT_EQ(Shown("1").state(), kCritical) << "after a quiet minute it is shown at once again";
 }
 
-TEST_F(HealthRulesTest, AfterAReturnTheFirstFailureOfACheckIsShownAtOnce) {
+TEST_F(QuietTimeTest, AfterAReturnTheFirstFailureOfACheckIsShownAtOnce) {
   Plan(1);
   Register("1", {{"c", 1}}, /*ttl_s=*/10);
   Result("1", kPassing);
@@ -364,7 +503,7 @@ TEST_F(HealthRulesTest, AfterAReturnTheFirstFailureOfACheckIsShownAtOnce) {
   EXPECT_EQ(Shown("1").state(), kCritical) << "the check passes, but now the TTL has run out";
 }
 
-TEST_F(HealthRulesTest, RegisteringAgainAfterAnExpiryIsAReturnToo) {
+TEST_F(QuietTimeTest, RegisteringAgainAfterAnExpiryIsAReturnToo) {
   Register("1", {}, /*ttl_s=*/10);
   Expire(Record("1").lease());
   Register("1", {}, /*ttl_s=*/10);
@@ -379,7 +518,7 @@ TEST_F(HealthRulesTest, RegisteringAgainAfterAnExpiryIsAReturnToo) {
   EXPECT_THAT(tables_.leases, IsEmpty());
 }
 
-TEST_F(HealthRulesTest, RegisteringAgainDoesNotEndTheQuietTimeOfTheSameChecks) {
+TEST_F(QuietTimeTest, RegisteringAgainDoesNotEndTheQuietTimeOfTheSameChecks) {
   Plan(1);
   Register("1", {{"c", 1}});
   Result("1", kPassing);
@@ -394,7 +533,7 @@ TEST_F(HealthRulesTest, RegisteringAgainDoesNotEndTheQuietTimeOfTheSameChecks) {
   EXPECT_THAT(tables_.leases, IsEmpty());
 }
 
-TEST_F(HealthRulesTest, ARemovedInstanceLeavesNoQuietTimeBehind) {
+TEST_F(QuietTimeTest, ARemovedInstanceLeavesNoQuietTimeBehind) {
   Plan(1);
   Register("1", {{"c", 1}}, /*ttl_s=*/10);
   Result("1", kPassing);
@@ -586,6 +725,7 @@ TEST_F(HealthRulesTest, CountsAgreeWithTheRecordsWhateverHappens) {
     return (random >> 33) % below;
   };
   for (int step = 0; step < 5'000; ++step) {
+    tables_.feature_level = step < 2'500 ? Level::kPromptRemoval : kNewestLevel;
     const std::string id = std::to_string(next(8));
     const bool there = tables_.Get(Space::kSystem, KeyOfInstance(id)).has_value();
     switch (next(9)) {
@@ -609,6 +749,7 @@ TEST_F(HealthRulesTest, CountsAgreeWithTheRecordsWhateverHappens) {
         break;
       case 6:
         if (QuietLease(id) != 0) Expire(QuietLease(id));
+        if (FlapLease(id) != 0) Expire(FlapLease(id));
         break;
       default:
         if (there) Result(id, next(2) == 0 ? kPassing : kCritical);

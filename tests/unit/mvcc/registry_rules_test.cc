@@ -167,7 +167,9 @@ TEST_F(RegistryRulesTest, ExpiryTurnsItCriticalFirstAndRemovesItLater) {
   EXPECT_EQ(Shown("1").state(), kCritical);
   EXPECT_TRUE(Shown("1").expired());
   EXPECT_EQ(Shown("1").generation(), generation);
-  EXPECT_THAT(tables_.leases, ElementsAre(testing::Pair(Lease("1"), 30)));
+  EXPECT_THAT(tables_.leases,
+              testing::UnorderedElementsAre(testing::Pair(Lease("1"), 30), testing::Pair(testing::_, 60)))
+      << "the time until its removal, and the minute in which its changes are counted";
   Expire(Lease("1"));
   EXPECT_FALSE(Has("1"));
   EXPECT_TRUE(tables_.leases.empty());

@@ -55,6 +55,7 @@ class TtlChecksTest : public testing::Test {
   }
   int64_t TtlOf(const std::string& check) { return LeaseOf(TtlCheckKeyOf(KeyOfInstance("1"), check)); }
   int64_t QuietTime() { return LeaseOf(QuietKeyOfInstance(KeyOfInstance("1"))); }
+  int64_t FlapWindow(const std::string& check) { return LeaseOf(FlapKeyOf(KeyOfInstance("1"), check)); }
   void Expire(int64_t lease) {
     ASSERT_NE(lease, 0);
     tables_.Begin();
@@ -164,7 +165,27 @@ TEST_F(TtlChecksTest, OneThatStaysCriticalTakesItsInstanceAlong) {
   EXPECT_EQ(TtlOf("a"), 0);
 }
 
+TEST_F(TtlChecksTest, TheThirdExpiryWithinAMinuteIsHeld) {
+  Register("1", {{"a", kPassing}});
+  for (int round = 0; round < 2; ++round) {
+    Expire(TtlOf("a"));
+    EXPECT_EQ(States(), (std::vector{kCritical, kCritical}));
+    if (round == 0) Report("a", kPassing);
+    if (round == 1) Register("1", {{"a", kPassing}});
+    EXPECT_EQ(States(), (std::vector{kPassing, kPassing}));
+  }
+  Expire(TtlOf("a"));
+  EXPECT_EQ(States(), (std::vector{kPassing, kPassing}));
+  Expire(FlapWindow("a"));
+  EXPECT_EQ(States(), (std::vector{kCritical, kCritical}));
+  ASSERT_EQ(Report("a", kPassing), ClientError::kOk);
+  EXPECT_EQ(States(), (std::vector{kPassing, kPassing})) << "the owner's report is never held";
+  Expire(FlapWindow("a"));
+  EXPECT_EQ(FlapWindow("a"), 0);
+}
+
 TEST_F(TtlChecksTest, OneThatRunsOutAgainAndAgainIsShownOnceAMinute) {
+  tables_.feature_level = Level::kPromptRemoval;
   Register("1", {{"a", kPassing}});
   Expire(TtlOf("a"));
   EXPECT_EQ(QuietTime(), 0);
@@ -183,6 +204,7 @@ TEST_F(TtlChecksTest, OneThatRunsOutAgainAndAgainIsShownOnceAMinute) {
 }
 
 TEST_F(TtlChecksTest, WhatIsKeptBackIsShownWhenTheChecksAreOthers) {
+  tables_.feature_level = Level::kPromptRemoval;
   Register("1", {{"a", kPassing}});
   Expire(TtlOf("a"));
   ASSERT_EQ(Report("a", kPassing), ClientError::kOk);
@@ -261,7 +283,7 @@ class TtlChecksByChanceTest : public TtlChecksTest {
       ASSERT_TRUE(quiet.ParseFromString(*found->bytes));
       ASSERT_EQ(quiet.pending_size(), record.checks_size());
     }
-    ASSERT_TRUE(!record.expiry_kept_back() || quiet.expiry_changed());
+    ASSERT_TRUE(!record.expiry_kept_back() || quiet.expiry_changed() || FlapWindow("") != 0);
     for (const internal::CheckRecord& check : record.checks()) {
       ASSERT_EQ(TtlOf(check.id()), check.lease()) << check.id();
       if (check.ttl_s() == 0) continue;
@@ -269,7 +291,8 @@ class TtlChecksByChanceTest : public TtlChecksTest {
       const bool counts = LeaseOf(CriticalKeyOf(KeyOfInstance("1"), check.id())) != 0;
       ASSERT_EQ(counts, check.remove_after_s() != 0 && state == kCritical) << check.id();
       if (check.state() != state) {
-        ASSERT_TRUE(quiet.expiry_changed()) << check.id() << " would never be shown as it is";
+        ASSERT_TRUE(quiet.expiry_changed() || FlapWindow(check.id()) != 0)
+            << check.id() << " would never be shown as it is";
       }
     }
   }
@@ -281,8 +304,12 @@ TEST_F(TtlChecksByChanceTest, NothingIsLeftBehindOrKeptBackForEver) {
   ASSERT_EQ(Do(PlanCommand(1)), ClientError::kOk);
   for (uint32_t seed = 0; seed < 300 && !HasFatalFailure(); ++seed) {
     random_.seed(seed);
+    Do(DeregisterCommand("1"));  // The level never falls during the life of an instance.
     for (int step = 0; step < 100; ++step) {
       SCOPED_TRACE("seed " + std::to_string(seed) + ", step " + std::to_string(step));
+      // The seeds take turns: the old rule, a rise in the middle, the new rule.
+      const bool has_risen = step >= 100 - 50 * static_cast<int>(seed % 3);
+      tables_.feature_level = has_risen ? Level::kClientHabits : Level::kPromptRemoval;
       DoSomething();
       CheckAll();
       if (HasFatalFailure()) return;

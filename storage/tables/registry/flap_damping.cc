@@ -1,0 +1,126 @@
+#include "storage/tables/registry/flap_damping.h"
+
+#include <optional>
+#include <utility>
+
+#include "common/check.h"
+#include "storage/ports/level.h"
+#include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/ttl_checks.h"
+
+namespace cairn::storage {
+
+using cairn::internal::CheckRecord;
+using cairn::internal::FlapRecord;
+
+namespace {
+
+struct FlapWindow {
+  std::string key;
+  FlapRecord record;
+  int64_t lease = 0;  // 0: no window is open
+};
+
+FlapWindow ReadWindow(std::string key, TableTxn* txn) {
+  FlapWindow window;
+  window.key = std::move(key);
+  if (const std::optional<TableValue> value = txn->Get(Space::kSystem, window.key)) {
+    CAIRN_CHECK(window.record.ParseFromString(*value->bytes)) << "a stored count of changes does not parse";
+    window.lease = value->lease;
+  }
+  return window;
+}
+
+void WriteWindow(const FlapWindow& window, TableTxn* txn) {
+  const int64_t lease = window.lease != 0 ? window.lease : txn->GrantLease(kFlapWindowSeconds);
+  txn->Put(Space::kSystem, window.key, window.record.SerializeAsString(), lease);
+}
+
+// Returns true if the change is to be held.
+bool CountFlap(FlapRecord* record) {
+  record->set_changes(record->changes() + 1);
+  return record->follows_flapping() || record->changes() >= kFlappingChanges;
+}
+
+cairn::v1::InstanceState LatestIn(const FlapRecord& record, const CheckRecord& check) {
+  return record.held_state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED ? check.state() : record.held_state();
+}
+
+// Returns true if that changes the instance's record.
+bool ShowHeldChange(const FlapWindow& window, cairn::internal::InstanceRecord* instance) {
+  const std::string_view id = CheckIdOfKey(window.key);
+  if (id == kInstanceTtl) {
+    const bool was_held = instance->expiry_kept_back();
+    instance->set_expiry_kept_back(false);
+    return was_held;
+  }
+  for (CheckRecord& check : *instance->mutable_checks()) {
+    if (check.id() != id) continue;
+    if (check.ttl_s() != 0) return ShowTtlCheck(&check);
+    if (LatestIn(window.record, check) == check.state()) return false;
+    check.set_state(window.record.held_state());
+    check.set_note(window.record.held_note());
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+bool CountsFlaps(const InstanceChange& change, TableTxn* txn) {
+  return txn->level() >= Level::kClientHabits &&
+         !txn->Get(Space::kSystem, QuietKeyOfInstance(change.key())).has_value();
+}
+
+bool CountTtlChange(const InstanceChange& change, std::string_view check, TableTxn* txn) {
+  FlapWindow window = ReadWindow(FlapKeyOf(change.key(), check), txn);
+  const bool flaps = CountFlap(&window.record);
+  WriteWindow(window, txn);
+  return flaps;
+}
+
+void CountInstanceTtlChange(InstanceChange* change, TableTxn* txn) {
+  if (!CountTtlChange(*change, kInstanceTtl, txn)) return;
+  change->record().set_expiry_kept_back(!change->record().expiry_kept_back());
+}
+
+void ShowOrHoldResult(const cairn::internal::CheckResult& result, CheckRecord* check, InstanceChange* change,
+                      TableTxn* txn) {
+  FlapWindow window = ReadWindow(FlapKeyOf(change->key(), check->id()), txn);
+  if (LatestIn(window.record, *check) == result.state()) return;
+  change->CountCriticalTime(*check, result.state());
+  if (check->state() != cairn::v1::INSTANCE_STATE_STARTING) {
+    const bool is_held = CountFlap(&window.record);
+    if (is_held) {
+      window.record.set_held_state(result.state());
+      window.record.set_held_note(result.note());
+    }
+    WriteWindow(window, txn);
+    if (is_held) return;
+  }
+  check->set_state(result.state());
+  check->set_note(result.note());
+  change->Put();
+}
+
+cairn::v1::InstanceState LatestResult(const InstanceChange& change, const CheckRecord& check, TableTxn* txn) {
+  return LatestIn(ReadWindow(FlapKeyOf(change.key(), check.id()), txn).record, check);
+}
+
+void EndFlapWindow(const std::string& flap_key, TableTxn* txn) {
+  const FlapWindow ended = ReadWindow(flap_key, txn);
+  CAIRN_CHECK(ended.lease != 0) << "a lease holds a count of changes that is not there";
+  InstanceChange change(InstanceKeyOfCheck(flap_key), txn);
+  CAIRN_CHECK(change.found()) << "an instance left a count of changes behind";
+  if (ShowHeldChange(ended, &change.record())) change.Put();
+  if (ended.record.changes() < kFlappingChanges) {
+    txn->Delete(Space::kSystem, flap_key);
+    return;
+  }
+  FlapWindow next;
+  next.key = flap_key;
+  next.record.set_follows_flapping(true);
+  WriteWindow(next, txn);
+}
+
+}  // namespace cairn::storage
