@@ -126,6 +126,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   http_->SetOnLimit(
       [on_limit = dependencies.on_http_limit](std::string_view what) { on_limit("client", what); });
   http_doors_.SetOnLimit(dependencies.on_http_limit);
+  http_doors_.SetLog(dependencies.log);
   metrics->http = {{"client", http_.get()},
                    {"registry", &http_doors_.registry_server()},
                    {"consul", &http_doors_.consul_server()}};

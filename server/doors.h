@@ -30,6 +30,7 @@
 #include "server/services/health/health_service.h"
 #include "server/services/registry/registry_service.h"
 #include "server/telemetry/families.h"
+#include "server/telemetry/log.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/rpc/health.h"
@@ -46,6 +47,7 @@ class Doors {
     MemberQueries& queries;
     Upgrades& upgrades;
     const SyncStats& syncs;
+    Logger& log;
     std::function<void(const SlowRequest&)> on_slow_request;
     std::function<void(const ConfigDeleted&)> on_config_deleted;
     TellHttpLimit on_http_limit;

@@ -58,6 +58,7 @@ std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, Kernel& kerne
   consul.self = kernel.self();
   consul.name = options.name;
   consul.address = MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls);
+  consul.level = [&kernel] { return kernel.store().level(); };
   consul.members = [&kernel] { return kernel.Members(); };
   consul.leader = [&kernel] { return kernel.leader(); };
   consul.leader_is_lost = LeaderIsLostAt(options, kernel);

@@ -28,6 +28,7 @@
 #include "server/services/config/config.h"
 #include "server/services/registry/registry.h"
 #include "server/telemetry/families.h"
+#include "server/telemetry/log.h"
 #include "server/wire/http/http_router.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/rpc/tcp_listener.h"
@@ -48,6 +49,7 @@ class HttpDoors {
   const HttpServer& registry_server() const { return registry_server_; }
   const HttpServer& consul_server() const { return consul_server_; }
   void SetOnLimit(const TellHttpLimit& on_limit);
+  void SetLog(Logger& log) { consul_->SetLog(log); }
   // On all of the options' URLs.
   absl::Status Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away);
   // As HttpServer::Stop; `one_done` is called for each of the two servers.

@@ -351,6 +351,7 @@ absl::Status Server::OpenDoors() {
                           node_->queries(),
                           *node_,
                           syncs_,
+                          log_,
                           [this](const SlowRequest& request) { OnSlowRequest(request); },
                           [this](const ConfigDeleted& deleted) { OnConfigDeleted(deleted); },
                           [this](std::string_view port, std::string_view what) { OnHttpLimit(port, what); },

@@ -21,6 +21,7 @@
 #include "client/terminal/service_text.h"
 #include "common/formats/problem.h"
 #include "common/formats/yaml_reader.h"
+#include "common/names/check_request.h"
 #include "common/names/names.h"
 #include "google/protobuf/util/message_differencer.h"
 
@@ -61,6 +62,11 @@ void ReadHttpTarget(YamlSection& section, CheckConfig* check) {
   for (const unsigned char c : check->path) {
     if (c <= ' ' || c >= 0x7f) return section.Fail("http", "blanks and what is not ASCII must be %-escaped");
   }
+  check->method = section.Text("method");
+  check->headers = section.Pairs("headers");
+  check->body = section.Text("body");
+  if (const absl::Status sendable = server::CheckRequestParts(HttpCheckOf(*check)); !sendable.ok())
+    section.Fail(std::string(sendable.message()));
 }
 
 CheckConfig ReadCheck(YamlFile& file, const formats::Node& node, const std::string& service) {
@@ -318,6 +324,19 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
 }
 
 }  // namespace
+
+v1::HttpCheck HttpCheckOf(const CheckConfig& check) {
+  v1::HttpCheck http;
+  http.set_path(check.path);
+  http.set_method(check.method);
+  http.set_body(check.body);
+  for (const auto& [name, value] : check.headers) {
+    v1::HttpHeader* header = http.add_headers();
+    header->set_name(name);
+    header->set_value(value);
+  }
+  return http;
+}
 
 bool ServiceConfig::operator==(const ServiceConfig& other) const {
   return on_stop == other.on_stop && checks == other.checks &&

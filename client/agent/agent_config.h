@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -36,6 +37,11 @@ struct CheckConfig {
   uint16_t port = 0;                 // of all but kCommand
   std::string path;                  // kHttp: from the slash on; kGrpc: the service asked for, may be empty
   std::vector<std::string> command;  // kCommand: program and arguments; no shell
+  // Of kHttp. An empty method is GET.
+  std::string method;
+  std::vector<std::pair<std::string, std::string>> headers;
+  std::string body;
+
   absl::Duration interval = absl::Seconds(10);
   absl::Duration timeout = absl::Seconds(5);
   int passing_after = 1;  // results in a row
@@ -43,6 +49,9 @@ struct CheckConfig {
 
   bool operator==(const CheckConfig&) const = default;
 };
+
+// The request of a check of kind kHttp.
+v1::HttpCheck HttpCheckOf(const CheckConfig& check);
 
 struct ServiceConfig {
   // When the agent ends.

@@ -1,21 +1,26 @@
 // The probes that connect to a port themselves: TCP and HTTP.
 #include <atomic>
 #include <mutex>
+#include <optional>
+#include <string>
 #include <system_error>
 #include <thread>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "boost/asio/connect.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/post.hpp"
 #include "boost/asio/steady_timer.hpp"
+#include "boost/asio/write.hpp"
 #include "boost/beast/core/flat_buffer.hpp"
 #include "boost/beast/http/empty_body.hpp"
 #include "boost/beast/http/parser.hpp"
 #include "boost/beast/http/read.hpp"
-#include "boost/beast/http/write.hpp"
 #include "client/agent/probe.h"
+#include "common/names/check_request.h"
 
 namespace cairn::agent {
 namespace {
@@ -26,11 +31,6 @@ using boost::system::error_code;
 using Outcome = CheckResult::Outcome;
 
 constexpr uint32_t kMostHeaderBytes = 16 << 10;
-
-std::string HostHeader(const CheckConfig& check) {
-  const bool v6 = check.host.find(':') != std::string::npos;
-  return absl::StrCat(v6 ? absl::StrCat("[", check.host, "]") : check.host, ":", check.port);
-}
 
 // One lookup of a name, on a thread of its own: the system's call for it can neither be called off nor be
 // waited for on a loop, and a name whose servers say nothing holds it up for many seconds. (Asio's resolver
@@ -50,16 +50,15 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
         resolve_(std::move(resolve)),
         socket_(io),
         timer_(io),
-        done_(std::move(done)) {
-    parser_.header_limit(kMostHeaderBytes);
-  }
+        done_(std::move(done)),
+        request_(check.host, check.port, HttpCheckOf(check)) {}
 
   void Start() {
     timer_.expires_after(absl::ToChronoNanoseconds(check_.timeout));
     timer_.async_wait([self = shared_from_this()](const error_code& error) {
       if (!error) {
-        self->Finish(Outcome::kFailing, absl::StrCat("no answer from ", HostHeader(self->check_), " within ",
-                                                     absl::FormatDuration(self->check_.timeout)));
+        self->Finish(Outcome::kFailing, absl::StrCat("no answer from ", self->request_.url().Authority(),
+                                                     " within ", absl::FormatDuration(self->check_.timeout)));
       }
     });
     error_code is_name;
@@ -101,38 +100,61 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
  private:
   void Connect(const std::vector<tcp::endpoint>& found) {
     if (!done_) return;
+    endpoints_ = found;
     boost::asio::async_connect(
         socket_, found, [self = shared_from_this()](const error_code& error, const auto&) {
           if (error) return self->Fail("no connection", error);
           if (self->check_.kind == CheckConfig::Kind::kHttp) return self->Ask();
-          self->Finish(Outcome::kPassing, absl::StrCat(HostHeader(self->check_), " takes connections"));
+          self->Finish(Outcome::kPassing,
+                       absl::StrCat(self->request_.url().Authority(), " takes connections"));
         });
   }
 
   void Ask() {
-    request_ = http::request<http::empty_body>(http::verb::get, check_.path, 11);
-    request_.set(http::field::host, HostHeader(check_));
-    request_.set(http::field::user_agent, "cairn agent");
-    request_.set(http::field::connection, "close");
-    http::async_write(socket_, request_, [self = shared_from_this()](const error_code& error, size_t) {
-      if (error) return self->Fail("no answer", error);
-      http::async_read_header(self->socket_, self->buffer_, self->parser_,
-                              [self](const error_code& read_error, size_t) {
-                                if (read_error) return self->Fail("no answer", read_error);
-                                self->Judge(self->parser_.get().result_int());
-                              });
-    });
+    if (!done_) return;
+    request_text_ = request_.Serialize("cairn agent");
+    buffer_.clear();
+    parser_.emplace().header_limit(kMostHeaderBytes);
+    boost::asio::async_write(socket_, boost::asio::buffer(request_text_),
+                             [self = shared_from_this()](const error_code& error, size_t) {
+                               if (error) return self->Fail("no answer", error);
+                               http::async_read_header(self->socket_, self->buffer_, *self->parser_,
+                                                       [self](const error_code& read_error, size_t) {
+                                                         if (read_error)
+                                                           return self->Fail("no answer", read_error);
+                                                         self->Judge(self->parser_->get().result_int());
+                                                       });
+                             });
   }
 
   void Judge(unsigned status) {
+    const std::string text =
+        absl::StrCat(check_.method.empty() ? "GET" : check_.method, " ", check_.path, " answered ", status);
+    const std::string location(parser_->get()[http::field::location]);
+    if (request_.Follows(status, location)) {
+      const absl::Status followed = Follow(status, location);
+      if (!followed.ok()) Finish(Outcome::kFailing, absl::StrCat(text, ": ", followed.message()));
+      return;
+    }
     const bool well = status >= 200 && status < 300;
-    Finish(well ? Outcome::kPassing : (status == 429 ? Outcome::kWarning : Outcome::kFailing),
-           absl::StrCat("GET ", check_.path, " answered ", status));
+    Finish(well ? Outcome::kPassing : (status == 429 ? Outcome::kWarning : Outcome::kFailing), text);
+  }
+
+  // The agent has no rules for targets, so a service can redirect it only within the host that the file
+  // names.
+  absl::Status Follow(unsigned status, const std::string& location) {
+    if (absl::Status followed = request_.Follow(status, location); !followed.ok()) return followed;
+    if (request_.url().tls || !absl::EqualsIgnoreCase(request_.url().host, check_.host))
+      return absl::FailedPreconditionError("the agent follows no redirect to another host or to https");
+    std::vector<tcp::endpoint> next = endpoints_;
+    for (tcp::endpoint& endpoint : next) endpoint.port(request_.url().port);
+    Connect(next);
+    return absl::OkStatus();
   }
 
   void Fail(const std::string& what, const error_code& error) {
     if (error == boost::asio::error::operation_aborted) return;
-    Finish(Outcome::kFailing, absl::StrCat(what, " (", HostHeader(check_), "): ", error.message()));
+    Finish(Outcome::kFailing, absl::StrCat(what, " (", request_.url().Authority(), "): ", error.message()));
   }
 
   void Finish(Outcome outcome, std::string text) {
@@ -156,9 +178,11 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   tcp::socket socket_;
   boost::asio::steady_timer timer_;
   Probe::Done done_;
-  http::request<http::empty_body> request_;
+  server::HttpCheckRequest request_;  // a TCP check uses only its host and port
+  std::string request_text_;
+  std::vector<tcp::endpoint> endpoints_;
   boost::beast::flat_buffer buffer_{kMostHeaderBytes};
-  http::response_parser<http::empty_body> parser_;
+  std::optional<http::response_parser<http::empty_body>> parser_;  // one for each answer
 };
 
 class ConnectProbe final : public Probe {

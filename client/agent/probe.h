@@ -1,7 +1,7 @@
 // One attempt at finding out whether a local service is well: over HTTP, TCP, gRPC, or by a command.
 //
 //   tcp      passing when it takes a connection
-//   http     passing when it answers GET with 2xx, warning with 429; redirects are not followed
+//   http     passing when it answers with 2xx, warning with 429; redirects within its host are followed
 //   grpc     passing when grpc.health.v1.Health/Check says SERVING
 //   command  passing when it ends with 0, warning with 1; its first line of output is the text
 //

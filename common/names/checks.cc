@@ -6,6 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "common/names/check_request.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 
@@ -21,6 +22,10 @@ constexpr uint32_t kDefaultPassingAfter = 1;
 constexpr uint32_t kDefaultFailingAfter = 3;
 
 uint32_t Or(uint32_t value, uint32_t otherwise) { return value == 0 ? otherwise : value; }
+
+bool HoldsSecrets(const Check& check) {
+  return !check.http().headers().empty() || !check.http().body().empty();
+}
 
 // What goes into a request's head as it is.
 absl::Status CheckHeadText(std::string_view what, std::string_view value, size_t max_bytes) {
@@ -41,11 +46,25 @@ absl::Status CheckHttp(const cairn::v1::HttpCheck& http) {
         "http.path does not begin with \"/\": a check goes to the instance's own address, so give only the "
         "path of the URL, and the port in `port`");
   }
-  if (status.ok() && http.tls_skip_verify() && !http.tls()) {
+  if (status.ok() && http.tls_skip_verify() && !http.tls() && http.disable_redirects()) {
     status =
         absl::InvalidArgumentError("http.tls_skip_verify without http.tls means nothing: set both or none");
   }
-  return status;
+  if (status.ok() && http.redacted()) {
+    status = absl::InvalidArgumentError(
+        "http.redacted is set, so the check was copied from a response: give its headers and body again, and "
+        "clear http.redacted");
+  }
+  return status.ok() ? CheckRequestParts(http) : status;
+}
+
+absl::Status CheckHostOfCheck(const std::string& what, const std::string& host) {
+  if (absl::Status status = CheckText(what, host, registry_limits::kCheckHostBytes); !status.ok())
+    return status;
+  if (host.find_first_of(" /[]") == std::string::npos && std::count(host.begin(), host.end(), ':') != 1)
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      what, " \"", host, "\": give a host name or IP address alone, without scheme, brackets, port or path"));
 }
 
 absl::Status CheckKind(const Check& check) {
@@ -53,6 +72,10 @@ absl::Status CheckKind(const Check& check) {
     case Check::kHttp:
       return CheckHttp(check.http());
     case Check::kTcp:
+      if (check.tcp().tls_skip_verify() && !check.tcp().tls()) {
+        return absl::InvalidArgumentError(
+            "tcp.tls_skip_verify without tcp.tls means nothing: set both or none");
+      }
       return absl::OkStatus();
     case Check::kGrpc:
       if (check.grpc().tls_skip_verify() && !check.grpc().tls()) {
@@ -98,6 +121,8 @@ absl::Status CheckTimes(const Check& check) {
 absl::Status CheckOne(const Check& check, const Instance& instance) {
   absl::Status status = CheckIdOfCheck(check.id());
   if (status.ok()) status = CheckKind(check);
+  if (status.ok()) status = CheckHostOfCheck("address", check.address());
+  if (status.ok()) status = CheckHostOfCheck("tls_server_name", check.tls_server_name());
   if (status.ok()) status = CheckTimes(check);
   if (status.ok()) status = CheckState("begin_state", check.begin_state());
   if (status.ok() && !check.has_ttl() && check.port() == 0 && instance.ports().empty()) {
@@ -127,6 +152,23 @@ absl::Status CheckChecks(const Instance& instance) {
     }
   }
   return absl::OkStatus();
+}
+
+bool HasSecrets(const Instance& instance) {
+  return std::any_of(instance.checks().begin(), instance.checks().end(), HoldsSecrets);
+}
+
+void RedactSecrets(Instance* instance) {
+  for (Check& check : *instance->mutable_checks()) {
+    if (!HoldsSecrets(check)) continue;
+    check.mutable_http()->clear_headers();
+    check.mutable_http()->clear_body();
+    check.mutable_http()->set_redacted(true);
+  }
+}
+
+const std::string& AddressOf(const Check& check, const Instance& instance) {
+  return check.address().empty() ? instance.address() : check.address();
 }
 
 uint32_t PortOf(const Check& check, const Instance& instance) {

@@ -5,6 +5,7 @@
 #define CAIRN_COMMON_NAMES_CHECKS_H_
 
 #include <cstdint>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -15,6 +16,11 @@ namespace cairn::server {
 // INVALID_ARGUMENT: what is wrong with the checks of a registration, whatever their targets.
 absl::Status CheckChecks(const cairn::v1::Instance& instance);
 
+// The headers and bodies of checks often hold passwords. No response shows them.
+bool HasSecrets(const cairn::v1::Instance& instance);
+void RedactSecrets(cairn::v1::Instance* instance);
+
+const std::string& AddressOf(const cairn::v1::Check& check, const cairn::v1::Instance& instance);
 uint32_t PortOf(const cairn::v1::Check& check, const cairn::v1::Instance& instance);
 absl::Duration IntervalOf(const cairn::v1::Check& check);
 absl::Duration TimeoutOf(const cairn::v1::Check& check);

@@ -41,10 +41,15 @@ inline constexpr uint32_t kMaxTtlS = 86'400;
 inline constexpr uint32_t kMaxRemoveAfterS = 30 * 86'400;
 
 // --- Checks of one instance ---
-inline constexpr int kChecks = 16;
+inline constexpr int kChecks = 64;
 inline constexpr size_t kCheckIdBytes = 64;
 inline constexpr size_t kCheckPathBytes = 1024;
 inline constexpr size_t kCheckHostBytes = 255;
+inline constexpr size_t kCheckMethodBytes = 32;
+inline constexpr size_t kCheckHeaders = 64;
+inline constexpr size_t kCheckHeadersBytes = 16 << 10;  // names and values together
+inline constexpr size_t kCheckBodyBytes = 16 << 10;
+inline constexpr int kCheckRedirects = 10;
 inline constexpr size_t kCheckServiceBytes = 128;
 inline constexpr uint32_t kMinCheckIntervalMs = 1'000;
 inline constexpr uint32_t kMaxCheckIntervalMs = 3'600'000;

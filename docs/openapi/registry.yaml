@@ -557,7 +557,7 @@ components:
           type: integer
           minimum: 0
         checks:
-          description: "Up to 16."
+          description: "Up to 64; 16 below feature level 3."
           type: array
           items: {$ref: '#/components/schemas/Check'}
         state:
@@ -579,13 +579,13 @@ components:
         draining:
           type: boolean
         expired:
-          description: "Its TTL ran out: no heartbeat came in time. Of one that ran out just before, too, the state changes only when a minute is over."
+          description: "Its TTL ran out: no heartbeat came in time. If the TTL flaps, the state follows up to a minute later."
           type: boolean
         note:
           description: "What the last heartbeat with a note, or SetStatus, gave as the reason. Up to 1024 bytes."
           type: string
         checkStatus:
-          description: "In the order of `checks`. Of a check that changes again within a minute nothing is shown before the minute is over."
+          description: "In the order of `checks`. From the fifth change of a check within a minute on, changes show up to a minute later."
           type: array
           items: {$ref: '#/components/schemas/CheckStatus'}
         held:
@@ -593,7 +593,7 @@ components:
           type: boolean
     Check:
       type: object
-      description: "How it is found out whether an instance works: by its owner's word (ttl), or by the members at its own address. One of http, tcp, grpc and ttl."
+      description: "How it is found out whether an instance works: by its owner's word (ttl), or by the members. One of http, tcp, grpc and ttl."
       properties:
         id:
           description: "Unique among the instance's checks: 1 to 64 letters, digits and `. _ - : @ + ~`."
@@ -633,9 +633,15 @@ components:
           description: "Seconds that it stays critical before the instance is removed; 0 = it never is. Up to 2592000 (30 days)."
           type: integer
           minimum: 0
+        address:
+          description: "The host name or IP address to connect to; empty = the instance's address. Needs feature level 3."
+          type: string
+        tlsServerName:
+          description: "The server's name in TLS; empty = HttpCheck.host, or else the address. Needs feature level 3."
+          type: string
     HttpCheck:
       type: object
-      description: "GET: status 200 to 299 is good, 429 a warning, all else bad, redirects too. The body is not read."
+      description: "Status 200 to 299 is good, 429 a warning, all else bad. The answer's body is not read. From feature level 3 on, up to 10 redirects are followed, and the fields from method on are accepted."
       properties:
         path:
           description: "With its query; empty = \"/\". Up to 1024 bytes."
@@ -648,10 +654,41 @@ components:
         host:
           description: "Sent as Host, and as the server's name in TLS; empty = the instance's address. Up to 255 bytes."
           type: string
+        method:
+          description: "Empty = GET."
+          type: string
+        headers:
+          description: "Up to 64, with 16 KiB together. Never in a response."
+          type: array
+          items: {$ref: '#/components/schemas/HttpHeader'}
+        body:
+          description: "Up to 16 KiB. Never in a response."
+          type: string
+        disableRedirects:
+          description: "A redirect is a failure."
+          type: boolean
+        redacted:
+          description: "Set in responses if headers or a body were left out. A registration that sets it is refused."
+          type: boolean
+    HttpHeader:
+      type: object
+      description: "One header of a check's request."
+      properties:
+        name:
+          type: string
+        value:
+          description: "Without line breaks or other control characters, except tabs."
+          type: string
     TcpCheck:
       type: object
       description: "A connection that is taken is good."
-      properties: {}
+      properties:
+        tls:
+          description: "A TLS handshake must succeed, too. Needs feature level 3."
+          type: boolean
+        tlsSkipVerify:
+          description: "As in HttpCheck."
+          type: boolean
     GrpcCheck:
       type: object
       description: "grpc.health.v1.Health/Check: SERVING is good, all else bad."

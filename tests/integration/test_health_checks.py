@@ -32,16 +32,22 @@ class HttpBackend:
 
     def __init__(self, tls=None):
         self.statuses, self.asked = {}, []
+        self.requests = {}  # the last method, headers and body, by path
         self.default_status = 200
+        self.location = "/elsewhere"
         backend = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                backend.requests[self.path] = (self.command, self.headers, body)
                 backend.asked.append(self.path)
                 self.send_response(backend.statuses.get(self.path, backend.default_status))
-                self.send_header("Location", "/elsewhere")
+                self.send_header("Location", backend.location)
                 self.send_header("Content-Length", "0")
                 self.end_headers()
+
+            do_HEAD = do_POST = do_GET
 
             def log_message(self, *_):
                 pass
@@ -165,13 +171,90 @@ def test_http_tcp_and_grpc_checks_decide(shared_cluster, registry):
         assert notes["tcp"].startswith("connecting: ")
 
 
-def test_redirects_are_failures_and_not_followed(shared_cluster, registry):
+def ask(member, method, path, body=None):
+    """Returns the status and the text of an HTTP request to the client port."""
+    with contextlib.closing(http.client.HTTPConnection(member.endpoint, timeout=30)) as connection:
+        connection.request(method, path, None if body is None else json.dumps(body))
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+
+def register_with_consul(member, service):
+    wait_until(lambda: ask(member, "PUT", "/v1/agent/service/register", service) == (200, ""), 30, "the registration")
+
+
+def test_redirects_are_followed_where_checks_may_go(shared_cluster, registry):
+    with HttpBackend() as web, HttpBackend() as sly, connect(registry, shared_cluster.members[0]) as calls:
+        web.statuses["/here"] = sly.default_status = 302
+        sly.location = f"http://{shared_cluster.members[1].endpoint}/health"
+        register(
+            registry,
+            calls,
+            an_instance(registry, "moved", "1", web.port, http_check(registry, "/here")),
+            an_instance(registry, "fixed", "1", web.port, http_check(registry, "/here", disable_redirects=True)),
+            an_instance(registry, "sly", "1", sly.port, http_check(registry)),
+        )
+        wait_for_state(registry, calls, "moved", PASSING)
+        fixed, refused = (wait_for_state(registry, calls, name, CRITICAL)[0] for name in ("fixed", "sly"))
+        assert fixed.check_status[0].note == "HTTP 302 Found: redirects are not followed"
+        assert "is the cluster's own" in refused.check_status[0].note
+
+
+def test_consuls_checks_send_what_they_were_given_and_no_reader_sees_it(shared_cluster, registry):
+    member = shared_cluster.members[0]
+    with HttpBackend() as web, HttpBackend() as other, connect(registry, member) as calls:
+        web.statuses["/away"] = 307
+        web.location = f"http://127.0.0.1:{other.port}/there"
+        login = {"Header": {"Authorization": ["Bearer secret"]}}
+        parts = {
+            "/host": {"Header": {"Host": ["shop.example"]}},
+            "/login": login,
+            "/head": {"Method": "HEAD"},
+            "/away": {"Method": "POST", "Body": "secret", **login},
+        }
+        url = f"http://127.0.0.1:{web.port}"
+        checks = [{"HTTP": url + path, "Interval": 2 * 10**9, **more} for path, more in parts.items()]
+        register_with_consul(member, {"Name": "shop", "Checks": checks})
+        register_with_consul(member, {"Name": "shop", "Port": web.port})  # keeps the checks with their headers
+        web.requests.clear()
+        wait_until(lambda: web.requests.keys() == parts.keys(), 30, "a run of each check")
+        shown = wait_for_state(registry, calls, "shop", PASSING)[0]
+        assert web.requests["/host"][1].get_all("Host") == ["shop.example"]
+        assert web.requests["/login"][1]["Authorization"] == "Bearer secret"
+        assert web.requests["/head"][0] == "HEAD"
+        assert web.requests["/away"][::2] == ("POST", b"secret")
+        assert "secret" not in "".join(map(str, other.requests["/there"]))
+
+        assert [check.http.redacted for check in shown.checks] == [True, True, False, True]
+        drain = registry.DrainRequest(instance=registry.InstanceId(service="shop", id=shown.id), cancel=True)
+        watch = calls.Watch(registry.WatchRequest(service="shop"), timeout=30)
+        answers = [shown, next(watch), despite_elections(lambda: calls.Drain(drain, timeout=10))]
+        watch.cancel()
+        for path in ("health/service/shop", "agent/checks", "registry/pick?service=shop"):
+            answers.append(ask(member, "GET", f"/v1/{path}")[1])
+        for answer in map(str, answers):
+            assert "shop" in answer
+            assert "secret" not in answer
+
+        torn = {"Name": "torn", "Check": {"HTTP": url, "Interval": "2s", "Header": {"A": ["b\r\nC: d"]}}}
+        status, text = ask(member, "PUT", "/v1/agent/service/register", torn)
+        assert (status, "has a line break" in text) == (400, True)
+
+
+def test_a_check_goes_to_its_own_address(shared_cluster, registry):
     with HttpBackend() as web, connect(registry, shared_cluster.members[0]) as calls:
-        web.default_status = 302
-        register(registry, calls, an_instance(registry, "moved", "1", web.port, http_check(registry, "/here")))
-        shown = wait_for_state(registry, calls, "moved", CRITICAL)[0]
-        assert shown.check_status[0].note == "HTTP 302 Found: redirects are not followed"
-        assert set(web.asked) == {"/here"}
+        check = http_check(registry)
+        check.address = "127.0.0.1"
+        register(registry, calls, an_instance(registry, "proxied", "1", web.port, check, address="127.0.0.2"))
+        wait_for_state(registry, calls, "proxied", PASSING)
+
+
+def test_unknown_fields_are_logged_once(shared_cluster):
+    member = shared_cluster.members[0]
+    for field in ("Owner", "Owner", "Owner", "line\nbreak"):
+        register_with_consul(member, {"Name": "wordy", field: "ann"})
+    wait_until(lambda: r"line\nbreak" in member.log(), 30, "the second warning")
+    assert member.log().count("fields=Owner") == 1
 
 
 def test_https_wants_a_certificate_unless_told_otherwise(shared_cluster, registry, tmp_path):
@@ -183,14 +266,21 @@ def test_https_wants_a_certificate_unless_told_otherwise(shared_cluster, registr
     )  # fmt: skip
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
+    server_names = set()
+    tls.sni_callback = lambda _socket, name, _context: server_names.add(name)
+    named = http_check(registry, tls=True, tls_skip_verify=True)
+    named.tls_server_name = "shop.example"
     with HttpBackend(tls) as web, connect(registry, shared_cluster.members[0]) as calls:
         register(
             registry,
             calls,
             an_instance(registry, "trusting", "1", web.port, http_check(registry, tls=True, tls_skip_verify=True)),
             an_instance(registry, "strict", "1", web.port, http_check(registry, tls=True)),
+            an_instance(registry, "named", "1", web.port, named),
         )
         wait_for_state(registry, calls, "trusting", PASSING)
+        wait_for_state(registry, calls, "named", PASSING)
+        assert "shop.example" in server_names
         assert wait_for_state(registry, calls, "strict", CRITICAL)[0].check_status[0].note.startswith("TLS: ")
 
 
@@ -275,13 +365,15 @@ def test_when_members_die_or_stand_still_others_take_over(server, registry):
             assert held.id not in [each.id for each in discover(registry, calls, "many").instances]
 
 
-def test_a_flapping_instance_is_not_shown_over_and_over(shared_cluster, registry):
+def test_recovery_is_shown_at_once_and_only_flapping_is_damped(shared_cluster, registry):
     with HttpBackend() as web, connect(registry, shared_cluster.members[0]) as calls:
-        register(registry, calls, an_instance(registry, "flaps", "1", web.port, http_check(registry)))
+        check = registry.Check(id="alive", interval_ms=1000, failing_after=2, http=registry.HttpCheck())
+        register(registry, calls, an_instance(registry, "flaps", "1", web.port, check))
         wait_for_state(registry, calls, "flaps", PASSING)
-        web.default_status = 500
-        shown = wait_for_state(registry, calls, "flaps", CRITICAL)[0]
-        for status in (200, 500) * 2:
+        for status, state in ((500, CRITICAL), (200, PASSING)) * 2:
+            web.default_status = status
+            shown = wait_for_state(registry, calls, "flaps", state, timeout=30)[0]  # a held change takes a minute
+        for status in (500, 200, 500):
             web.default_status = status
             before = len(web.asked)
             # The first may have begun before; two decide.

@@ -3,5 +3,5 @@ cairn_library(cairn_consul
   SOURCES answer_cache.cc consul_agent.cc consul_filter.cc consul_instance.cc consul_kv.cc consul_query.cc
           consul_reads.cc consul_registration.cc consul_sessions.cc consul_status.cc consul_store.cc key_json.cc
           node_checks.cc scope_waits.cc store_reads.cc
-          consul_checks.cc consul_txn.cc session_request.cc
+          check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc
   LINK cairn_http cairn_registry PkgConfig::RE2)

@@ -1,9 +1,6 @@
 // Consul's checks as checks of the registry's instances: those with a TTL are reported by their owner, HTTP,
 // TCP and gRPC checks are run by the members.
 //
-// A check that is run goes to the service's own address. Consul's agent stands on the service's machine, so a
-// check of its clients that names loopback means the service as well.
-//
 // Consul takes any text as a check's id. Where the registry does not, the check has another there, and its
 // own stands in the instance's metadata.
 //

@@ -24,10 +24,14 @@
 #include "server/api/consul/consul_filter.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/known_fields.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "server/services/registry/registry.h"
+#include "server/telemetry/log.h"
+#include "server/telemetry/log_limiter.h"
 #include "server/wire/http/http_router.h"
+#include "storage/ports/level.h"
 
 namespace cairn::server {
 
@@ -39,6 +43,7 @@ struct ConsulDoorOptions {
   std::string name;     // of this member
   std::string address;  // MemberAddress
   // Kernel's.
+  std::function<storage::Level()> level;
   std::function<std::vector<MemberInfo>()> members;
   std::function<raft::NodeId()> leader;
   // None has been known for so long that a linearizable read would only run out of time.
@@ -53,6 +58,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
 
   // May be called for several ports.
   void AddTo(HttpRouter& router);
+  // Where ignored fields are reported. The log outlives the router.
+  void SetLog(Logger& log) { log_ = &log; }
 
  private:
   using Instance = cairn::v1::Instance;
@@ -113,6 +120,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);
 
   // --- What is registered (consul_registration.cc) ---
+  // Refuses misspelt fields, and logs those that are ignored.
+  absl::Status ReviewFields(const HttpRequest& request, const Json& body, ConsulBody kind);
   void RegisterService(const HttpRequest& request, HttpReply reply);
   void RegisterCheck(const HttpRequest& request, HttpReply reply);
   void RegisterCatalog(const HttpRequest& request, HttpReply reply);
@@ -164,6 +173,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   Json MemberJson(const MemberInfo& member) const;
 
   const ConsulDoorOptions options_;
+  Logger* log_ = nullptr;
+  LogLimiter ignored_fields_;
   size_t blocking_ = 0;
   AnswerCache answers_;
   std::deque<Due> due_;

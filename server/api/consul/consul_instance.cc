@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/address.hpp"
 #include "common/absl_view.h"
 #include "server/api/consul/consul_checks.h"
+#include "server/api/consul/consul_query.h"
+#include "server/api/consul/known_fields.h"
+#include "server/services/registry/check_levels.h"
 #include "server/services/registry/registry.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/registry/instance_record.h"
@@ -20,10 +22,9 @@ using cairn::v1::Instance;
 
 constexpr std::string_view kReserved = "consul-";
 constexpr char kTagOverride[] = "consul-enable-tag-override";
+constexpr char kDescription[] = "consul-service";  // DescriptiveFieldsOf, as JSON
 constexpr char kWarningWeight[] = "consul-warning-weight";
 constexpr char kMaintenance[] = "consul-maintenance";
-
-bool SameName(std::string_view a, std::string_view b) { return absl::EqualsIgnoreCase(ToAbsl(a), ToAbsl(b)); }
 
 absl::Status Wrong(std::string_view name, std::string_view wanted) {
   return absl::InvalidArgumentError(absl::StrCat(ToAbsl(name), " is not ", ToAbsl(wanted)));
@@ -90,7 +91,8 @@ absl::Status ReadWeights(const ConsulJson& service, Instance* instance) {
 
 absl::Status ReadChecks(const ConsulJson& service, Instance* instance) {
   std::vector<const ConsulJson*> checks;
-  if (const ConsulJson* one = FindField(service, "Check"); one != nullptr && !one->empty())
+  const ConsulJson* one = FindField(service, "Check");
+  if (one != nullptr && !(one->is_structured() && std::all_of(one->begin(), one->end(), IsZeroValue)))
     checks.push_back(one);
   if (const ConsulJson* several = FindField(service, "Checks")) {
     if (!several->is_array()) return Wrong("Checks", "a list of checks");
@@ -103,6 +105,23 @@ absl::Status ReadChecks(const ConsulJson& service, Instance* instance) {
     if (absl::Status added = AddCheck(*checks[i], id, instance); !added.ok()) return added;
   }
   return absl::OkStatus();
+}
+
+absl::Status ReadDescription(const ConsulJson& service, Instance* instance) {
+  const absl::StatusOr<ConsulJson> fields = DescriptiveFieldsOf(service);
+  if (fields.ok() && !fields->empty()) (*instance->mutable_metadata())[kDescription] = fields->dump();
+  return fields.status();
+}
+
+// Adds what ReadDescription stored to a service's JSON, with `prefix` before each name.
+ConsulJson WithDescription(const Instance& instance, const std::string& prefix, ConsulJson service) {
+  const auto stored = instance.metadata().find(kDescription);
+  if (stored == instance.metadata().end()) return service;
+  // It is validated again, because the other APIs can write any text there.
+  const absl::StatusOr<ConsulJson> fields = DescriptiveFieldsOf(ParseConsulJson(stored->second));
+  if (!fields.ok()) return service;
+  for (const auto& field : fields->items()) service[prefix + field.key()] = field.value();
+  return service;
 }
 
 std::string MetaOf(const Instance& instance, const char* key) {
@@ -173,10 +192,19 @@ std::string MemberAddress(const std::vector<Url>& client_urls, const std::vector
 
 const ConsulJson* FindField(const ConsulJson& object, std::string_view name) {
   if (!object.is_object()) return nullptr;
+  const ConsulJson* zero = nullptr;
   for (auto field = object.begin(); field != object.end(); ++field) {
-    if (SameName(field.key(), name)) return field->is_null() ? nullptr : &*field;
+    if (field->is_null() || !IsSameFieldName(field.key(), name)) continue;
+    if (!IsZeroValue(*field)) return &*field;
+    if (zero == nullptr) zero = &*field;
   }
-  return nullptr;
+  return zero;
+}
+
+absl::StatusOr<std::string> TextField(const ConsulJson& object, std::string_view name) {
+  std::string text;
+  if (absl::Status status = ReadText(object, name, &text); !status.ok()) return status;
+  return text;
 }
 
 absl::StatusOr<absl::Duration> ParseConsulDuration(std::string_view text) {
@@ -201,6 +229,7 @@ std::string InstanceIdOf(std::string_view node, std::string_view service_id) {
 
 absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node) {
   if (!service.is_object()) return absl::InvalidArgumentError("the service is no JSON object");
+  if (auto status = CheckFieldNames(service, ConsulBody::kService); !status.ok()) return status;
   Instance instance;
   std::string id;
   std::string address;
@@ -225,10 +254,26 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
     if (!allowed->is_boolean()) return Wrong("EnableTagOverride", "true or false");
     if (allowed->get<bool>()) (*instance.mutable_metadata())[kTagOverride] = "true";
   }
-  for (const auto read : {ReadTags, ReadMeta, ReadWeights, ReadChecks}) {
+  for (const auto read : {ReadTags, ReadMeta, ReadWeights, ReadDescription, ReadChecks}) {
     if (auto status = read(service, &instance); !status.ok()) return status;
   }
   return instance;
+}
+
+absl::Status FitToLevel(storage::Level level, Instance* instance) {
+  if (level >= storage::Level::kClientHabits) return absl::OkStatus();
+  instance->mutable_metadata()->erase(kDescription);
+  for (cairn::v1::Check& check : *instance->mutable_checks()) {
+    if (check.has_tcp()) check.mutable_tcp()->Clear();
+    if (!check.has_http()) {
+      check.clear_tls_server_name();
+      continue;
+    }
+    check.mutable_http()->clear_disable_redirects();
+    if (!check.http().tls()) check.mutable_http()->clear_tls_skip_verify();
+  }
+  const absl::Status status = CheckLevelOfChecks(*instance, level);
+  return status.ok() ? status : absl::InvalidArgumentError(status.message());
 }
 
 Instance InstanceOfNode(const ConsulCaller& node) {
@@ -330,20 +375,21 @@ ConsulJson NodeJson(const Instance& instance) {
 }
 
 ConsulJson AgentServiceJson(const Instance& instance) {
-  return {{"ID", ServiceIdOf(instance)},
-          {"Service", instance.service()},
-          {"Tags", TagsJson(instance)},
-          {"Meta", MetaJson(instance)},
-          {"Port", PortOf(instance)},
-          {"Address", instance.address()},
-          {"Weights", WeightsJson(instance)},
-          {"EnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
-          {"Datacenter", kConsulDatacenter},
-          {"CreateIndex", instance.create_revision()},
-          {"ModifyIndex", instance.mod_revision()}};
+  ConsulJson service = {{"ID", ServiceIdOf(instance)},
+                        {"Service", instance.service()},
+                        {"Tags", TagsJson(instance)},
+                        {"Meta", MetaJson(instance)},
+                        {"Port", PortOf(instance)},
+                        {"Address", instance.address()},
+                        {"Weights", WeightsJson(instance)},
+                        {"EnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
+                        {"Datacenter", kConsulDatacenter},
+                        {"CreateIndex", instance.create_revision()},
+                        {"ModifyIndex", instance.mod_revision()}};
+  return WithDescription(instance, "", std::move(service));
 }
 
-ConsulJson CatalogServiceJson(const Instance& instance) {
+static ConsulJson PlainCatalogServiceJson(const Instance& instance) {
   const std::string address = NodeAddressOf(instance);
   return {{"ID", ""},
           {"Node", NodeOf(instance)},
@@ -362,6 +408,10 @@ ConsulJson CatalogServiceJson(const Instance& instance) {
           {"ServiceEnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
           {"CreateIndex", instance.create_revision()},
           {"ModifyIndex", instance.mod_revision()}};
+}
+
+ConsulJson CatalogServiceJson(const Instance& instance) {
+  return WithDescription(instance, "Service", PlainCatalogServiceJson(instance));
 }
 
 }  // namespace cairn::server

@@ -27,6 +27,7 @@
 #include "nlohmann/json.hpp"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/services/registry/nodes.h"
+#include "storage/ports/level.h"
 
 namespace cairn::server {
 
@@ -58,8 +59,11 @@ ConsulCaller CallerOf(std::string_view peer, std::string_view member_address);
 // The first that is not loopback; empty: all are.
 std::string MemberAddress(const std::vector<Url>& client_urls, const std::vector<Url>& peer_urls);
 
-// A field of an object, whatever the case of its name; nullptr: it is not there, or null.
+// A field of an object, whatever the case and the underscores of its name; nullptr: it is not there, or null.
+// Of several spellings, the first with a value counts.
 const ConsulJson* FindField(const ConsulJson& object, std::string_view name);
+// Empty if the field is not there. INVALID_ARGUMENT if it is not a text.
+absl::StatusOr<std::string> TextField(const ConsulJson& object, std::string_view name);
 
 // "10s", "5m", "1h30m".
 absl::StatusOr<absl::Duration> ParseConsulDuration(std::string_view text);
@@ -70,6 +74,10 @@ std::optional<cairn::v1::InstanceState> ParseConsulStatus(std::string_view text)
 // The body of PUT agent/service/register, or `Service` of PUT catalog/register, as an instance of `node`.
 // INVALID_ARGUMENT: what cannot be, with what to do.
 absl::StatusOr<cairn::v1::Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node);
+
+// Prepares a registration for a cluster at `level`. Below level 3, it drops the fields that the first release
+// accepted and ignored, and returns INVALID_ARGUMENT for the checks that the first release refused.
+absl::Status FitToLevel(storage::Level level, cairn::v1::Instance* instance);
 
 cairn::v1::Instance InstanceOfNode(const ConsulCaller& node);
 inline bool IsConsulNode(const cairn::v1::Instance& instance) {

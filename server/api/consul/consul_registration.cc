@@ -5,7 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_join.h"
 #include "common/names/limits.h"
+#include "common/utf8.h"
 #include "google/protobuf/util/message_differencer.h"
 #include "proto/errors.h"
 #include "server/api/consul/consul_checks.h"
@@ -111,6 +113,7 @@ void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tr
     });
     absl::StatusOr<Instance> changed = change(known);
     if (!changed.ok()) return done(changed.status());
+    if (status = FitToLevel(self->options_.level(), &*changed); !status.ok()) return done(status);
     if (self->IsRegistered(*changed, known)) return done(known[0]);
     changed->clear_generation();
     for (const Instance& one : known) {
@@ -255,9 +258,27 @@ void ConsulDoor::RemoveIfBare(const Instance& instance, Finished done) {
 
 // --- The agent's registrations ---
 
+absl::Status ConsulDoor::ReviewFields(const HttpRequest& request, const Json& body, ConsulBody kind) {
+  constexpr size_t kLoggedBytes = 300;
+  std::vector<std::string> ignored;
+  absl::Status status = CheckFieldNames(body, kind, &ignored);
+  if (!status.ok() || ignored.empty() || log_ == nullptr) return status;
+  std::string names = absl::StrJoin(ignored, ", ").substr(0, kLoggedBytes);
+  while (!IsUtf8(names)) names.pop_back();
+  if (ignored_fields_.Allow(options_.loop->Now(), names)) {
+    log_->Warn("ignored fields of a Consul request", {{"fields", names},
+                                                      {"path", request.path},
+                                                      {"client", request.peer},
+                                                      {"suppressed", ignored_fields_.TakeSuppressed()}});
+  }
+  return status;
+}
+
 void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
+  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kService); !status.ok())
+    return reply(ConsulError(status));
   absl::StatusOr<Instance> instance = InstanceOfService(*body, CallerOf(request));
   if (!instance.ok()) return reply(ConsulError(instance.status()));
   const std::string* replace = request.Query("replace-existing-checks");
@@ -268,6 +289,8 @@ void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
 void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
+  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCheck); !status.ok())
+    return reply(ConsulError(status));
   const ConsulCaller node = CallerOf(request);
   const std::string service_id = ConsulTextOf(*body, "ServiceID");
   const bool of_node = service_id.empty();
@@ -299,6 +322,8 @@ void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
+  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRegistration); !status.ok())
+    return reply(ConsulError(status));
   ConsulCaller node;
   node.node = ConsulTextOf(*body, "Node");
   node.address = ConsulTextOf(*body, "Address");
@@ -323,6 +348,8 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
   if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
+  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRemoval); !status.ok())
+    return reply(ConsulError(status));
   const std::string node = ConsulTextOf(*body, "Node");
   const std::string service_id = ConsulTextOf(*body, "ServiceID");
   const std::string check = ConsulTextOf(*body, "CheckID");

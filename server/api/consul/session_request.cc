@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/known_fields.h"
 
 namespace cairn::server {
 namespace {
@@ -103,6 +104,7 @@ absl::StatusOr<ConsulSession> ParseSession(const std::string& body) {
   ConsulJson json = ConsulJson::object();
   if (!body.empty()) json = ParseConsulJson(body);
   if (!json.is_object()) return WrongSession("a JSON object is wanted");
+  if (absl::Status status = CheckFieldNames(json, ConsulBody::kSession); !status.ok()) return status;
   ConsulSession session;
   std::string behavior;
   for (const auto& [name, text] :

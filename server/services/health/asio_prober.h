@@ -2,9 +2,9 @@
 // (OpenSSL) where it is asked for. Names are looked up on further threads, for that blocks. Nothing of it
 // runs on the core loop but the hand-over of results.
 //
-// Of what a server sends at most a head of 16 KiB is read (HTTP; never a body, and redirects are not
-// followed), or 64 KiB (gRPC). Names are resolved each time, and judged by CheckTargets before the connection
-// is opened. More than so many at once wait for their turn, and those that got no answer the last time wait
+// Of what a server sends at most a head of 16 KiB is read (HTTP; never a body), or 64 KiB (gRPC). Names are
+// resolved each time, also those of redirects, and judged by CheckTargets before the connection is opened.
+// More than so many at once wait for their turn, and those that got no answer the last time wait
 // apart: hundreds of machines that are gone hold up nobody else.
 //
 // Thread safety: the core loop's thread. Destroyed after the loop has stopped, or on its thread.

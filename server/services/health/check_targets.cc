@@ -136,12 +136,12 @@ bool CheckTargets::IsOfMembers(const address& target, uint16_t port) const {
 }
 
 absl::Status CheckTargets::Check(const cairn::v1::Instance& instance) const {
-  boost::system::error_code is_name;
-  const std::string host = instance.address() == "localhost" ? "127.0.0.1" : instance.address();
-  const address target = boost::asio::ip::make_address(host, is_name);
-  if (is_name) return absl::OkStatus();
   for (int i = 0; i < instance.checks_size(); ++i) {
     if (instance.checks(i).has_ttl()) continue;
+    boost::system::error_code is_name;
+    const std::string& host = AddressOf(instance.checks(i), instance);
+    const address target = boost::asio::ip::make_address(host == "localhost" ? "127.0.0.1" : host, is_name);
+    if (is_name) continue;
     absl::Status status = Check(target, static_cast<uint16_t>(PortOf(instance.checks(i), instance)));
     if (!status.ok()) {
       return absl::InvalidArgumentError(absl::StrCat("checks[", i, "]: ", std::string(status.message())));

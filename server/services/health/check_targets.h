@@ -1,5 +1,5 @@
-// Where checks may go. A check is a request that a stranger has the members send, so it goes only to the
-// instance's own address, and never to
+// Where checks may go. A check is a request that a stranger has the members send, so neither a check nor a
+// redirect of it goes to
 //   - link-local, multicast, broadcast and unspecified addresses (metadata services of clouds are
 //   link-local);
 //   - loopback, unless this member listens on loopback only: then everybody is on this machine;

@@ -177,7 +177,7 @@ void HealthService::Reconcile(const ServiceName& service, const std::string& id,
   watched.service = service.service;
   watched.id = id;
   watched.generation = instance->shown.generation();
-  StartChecks(instance->shown, &watched);
+  StartChecks(instance->whole(), &watched);
 }
 
 void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* watched) {
@@ -193,7 +193,7 @@ void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* wa
     running = goes_on ? same->second : std::make_shared<Running>();
     auto target = std::make_shared<ProbeTarget>();
     target->is_silent = goes_on && running->target->is_silent;
-    target->host = instance.address();
+    target->host = AddressOf(check, instance);
     target->port = static_cast<uint16_t>(PortOf(check, instance));
     target->check = check;
     target->timeout = TimeoutOf(check);
@@ -228,6 +228,13 @@ void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& 
   const absl::Duration now = kernel_.loop().Now();
   ++counted_.under_way;
   running->under_way = true;
+  // Older builds follow no redirects. The result must not depend on which member runs the check.
+  const bool may_redirect = kernel_.store().level() >= storage::Level::kClientHabits;
+  if (running->target->may_redirect != may_redirect) {
+    auto target = std::make_shared<ProbeTarget>(*running->target);
+    target->may_redirect = may_redirect;
+    running->target = std::move(target);
+  }
   prober_.Probe(running->target, [this, alive = alive_, key, weak = std::weak_ptr(running), now,
                                   late = now - running->due](ProbeResult result) {
     if (!*alive) return;
@@ -264,6 +271,13 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
 }
 
 InstanceState HealthService::RecordedState(const Watched& watched, const std::string& check) {
+  const std::string key = KeyOf({watched.name_space, watched.service}, watched.id);
+  const auto window = kernel_.store().FindSystem(storage::FlapKeyOf(key, check));
+  internal::FlapRecord flaps;
+  if (window.ok() && window->has_value() && flaps.ParseFromString(*(*window)->bytes) &&
+      flaps.held_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED) {
+    return flaps.held_state();
+  }
   const auto quiet =
       kernel_.store().FindSystem(storage::QuietKeyOf({watched.name_space, watched.service, watched.id}));
   internal::QuietRecord record;

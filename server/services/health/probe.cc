@@ -4,6 +4,7 @@
 
 #include <array>
 #include <chrono>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,8 +22,9 @@
 #include "boost/beast/http/empty_body.hpp"
 #include "boost/beast/http/parser.hpp"
 #include "boost/beast/http/read.hpp"
-#include "boost/beast/http/write.hpp"
 #include "boost/beast/ssl/ssl_stream.hpp"
+#include "common/names/check_request.h"
+#include "common/names/check_url.h"
 #include "server/services/health/grpc_exchange.h"
 
 namespace cairn::server {
@@ -60,34 +62,24 @@ ProbeResult BadFor(const std::string& doing, const error_code& failed, const Pro
   return Bad(absl::StrCat(doing, ": ", failed.message()));
 }
 
-bool UsesTls(const cairn::v1::Check& check) {
-  return check.has_http() ? check.http().tls() : check.has_grpc() && check.grpc().tls();
-}
+// One connection of a run. An HTTP check makes one more for each redirect.
+struct Hop {
+  CheckUrl url;
+  std::string tls_server_name;
+  std::string request;  // of an HTTP check
+  std::chrono::steady_clock::time_point deadline;
+  // Filled in from the answer to `request`.
+  unsigned status = 0;
+  std::string location;
+};
+
 bool Trusts(const cairn::v1::Check& check) {
-  return check.has_http() ? check.http().tls_skip_verify() : check.grpc().tls_skip_verify();
-}
-
-std::string Authority(const ProbeTarget& target) {
-  const bool is_v6 = target.host.find(':') != std::string::npos;
-  return is_v6 ? absl::StrCat("[", target.host, "]:", target.port)
-               : absl::StrCat(target.host, ":", target.port);
-}
-
-// What the server calls itself.
-std::string ServerName(const ProbeTarget& target) {
-  if (target.check.has_http() && !target.check.http().host().empty()) return target.check.http().host();
-  return target.host;
+  return check.http().tls_skip_verify() || check.tcp().tls_skip_verify() || check.grpc().tls_skip_verify();
 }
 
 template <typename Stream>
-awaitable<ProbeResult> AskHttp(Stream& stream, const ProbeTarget& target) {
-  const cairn::v1::HttpCheck& check = target.check.http();
-  http::request<http::empty_body> request(http::verb::get, check.path().empty() ? "/" : check.path(), 11);
-  request.set(http::field::host, check.host().empty() ? Authority(target) : check.host());
-  request.set(http::field::user_agent, "cairn-check");
-  request.set(http::field::accept, "*/*");
-  request.keep_alive(false);
-  const auto [not_written, written] = co_await http::async_write(stream, request, kAsync);
+awaitable<ProbeResult> AskHttp(Stream& stream, const ProbeTarget& target, Hop& hop) {
+  const auto [not_written, written] = co_await asio::async_write(stream, asio::buffer(hop.request), kAsync);
   if (not_written) co_return BadFor("writing the request", not_written, target);
   beast::flat_buffer buffer(kHeadBytes);
   http::response_parser<http::empty_body> parser;
@@ -95,17 +87,18 @@ awaitable<ProbeResult> AskHttp(Stream& stream, const ProbeTarget& target) {
   parser.body_limit(boost::none);  // it is not read, however long it is said to be
   const auto [not_read, read] = co_await http::async_read_header(stream, buffer, parser, kAsync);
   if (not_read) co_return BadFor("reading the answer", not_read, target);
-  const unsigned status = parser.get().result_int();
-  const std::string_view reason(parser.get().reason().data(), parser.get().reason().size());
-  const std::string note = absl::StrCat("HTTP ", status, " ", std::string(reason));
-  if (status >= 200 && status < 300) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, note);
-  if (status == 429) co_return Result(cairn::v1::INSTANCE_STATE_WARNING, note);
-  co_return Bad(status >= 300 && status < 400 ? note + ": redirects are not followed" : note);
+  hop.status = parser.get().result_int();
+  hop.location = std::string(parser.get()[http::field::location]);
+  const std::string note = absl::StrCat("HTTP ", hop.status, " ", std::string(parser.get().reason()));
+  if (hop.status >= 200 && hop.status < 300) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, note);
+  if (hop.status == 429) co_return Result(cairn::v1::INSTANCE_STATE_WARNING, note);
+  const bool is_barred = !target.may_redirect || target.check.http().disable_redirects();
+  co_return Bad(hop.status / 100 == 3 && is_barred ? note + ": redirects are not followed" : note);
 }
 
 template <typename Stream>
-awaitable<ProbeResult> AskGrpc(Stream& stream, const ProbeTarget& target) {
-  GrpcExchange exchange(target.check.grpc().service(), Authority(target), target.check.grpc().tls());
+awaitable<ProbeResult> AskGrpc(Stream& stream, const ProbeTarget& target, const Hop& hop) {
+  GrpcExchange exchange(target.check.grpc().service(), hop.url.Authority(), hop.url.tls);
   std::array<char, 4096> buffer;
   while (!exchange.result().has_value()) {
     const std::string output = exchange.TakeOutput();
@@ -121,16 +114,17 @@ awaitable<ProbeResult> AskGrpc(Stream& stream, const ProbeTarget& target) {
 }
 
 template <typename Stream>
-awaitable<ProbeResult> Ask(Stream& stream, const ProbeTarget& target) {
-  if (target.check.has_http()) co_return co_await AskHttp(stream, target);
-  co_return co_await AskGrpc(stream, target);
+awaitable<ProbeResult> Ask(Stream& stream, const ProbeTarget& target, Hop& hop) {
+  if (target.check.has_tcp()) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, "connected");
+  if (target.check.has_http()) co_return co_await AskHttp(stream, target, hop);
+  co_return co_await AskGrpc(stream, target, hop);
 }
 
 awaitable<ProbeResult> AskTls(const ProbeContext& context, beast::tcp_stream stream,
-                              const ProbeTarget& target) {
+                              const ProbeTarget& target, Hop& hop) {
   const bool trusts = Trusts(target.check);
   TlsStream tls(std::move(stream), trusts ? *context.trusting : *context.verifying);
-  const std::string name = ServerName(target);
+  const std::string& name = hop.tls_server_name;
   error_code is_name;
   asio::ip::make_address(name, is_name);
   if (is_name) SSL_set_tlsext_host_name(tls.native_handle(), name.c_str());
@@ -141,7 +135,7 @@ awaitable<ProbeResult> AskTls(const ProbeContext& context, beast::tcp_stream str
   }
   const auto [failed] = co_await tls.async_handshake(asio::ssl::stream_base::client, kAsync);
   if (failed) co_return BadFor("TLS", failed, target);
-  co_return co_await Ask(tls, target);
+  co_return co_await Ask(tls, target, hop);
 }
 
 // Where the name leads, as far as checks may go there.
@@ -153,19 +147,19 @@ struct Resolved {
 
 // A name that is being looked up.
 struct Question {
-  Question(const asio::any_io_executor& executor, absl::Duration timeout)
-      : over(executor, absl::ToChronoNanoseconds(timeout)) {}
+  Question(const asio::any_io_executor& executor, std::chrono::steady_clock::time_point deadline)
+      : over(executor, deadline) {}
   asio::steady_timer over;
   error_code failed = beast::error::timeout;
   NameLookups::Found found;
 };
 
 // Whoever asked goes on without the answer when the time is over.
-awaitable<Resolved> LookUp(const ProbeContext& context, const ProbeTarget& target) {
+awaitable<Resolved> LookUp(const ProbeContext& context, const ProbeTarget& target, const Hop& hop) {
   const auto executor = co_await asio::this_coro::executor;
-  const auto question = std::make_shared<Question>(executor, target.timeout);
+  const auto question = std::make_shared<Question>(executor, hop.deadline);
   const auto lookup =
-      context.names->Begin(target.host, std::to_string(target.port),
+      context.names->Begin(hop.url.host, std::to_string(hop.url.port),
                            [weak = std::weak_ptr(question)](error_code failed, NameLookups::Found found) {
                              const auto waiting = weak.lock();
                              if (waiting == nullptr) return;
@@ -178,20 +172,20 @@ awaitable<Resolved> LookUp(const ProbeContext& context, const ProbeTarget& targe
   Resolved resolved;
   resolved.asked = lookup->begun;
   if (question->failed) {
-    resolved.problem = BadFor(absl::StrCat("resolving ", target.host), question->failed, target).note;
+    resolved.problem = BadFor(absl::StrCat("resolving ", hop.url.host), question->failed, target).note;
   }
   for (const auto& each : question->found) resolved.endpoints.push_back(each.endpoint());
   co_return resolved;
 }
 
-awaitable<Resolved> Resolve(const ProbeContext& context, const ProbeTarget& target) {
+awaitable<Resolved> Resolve(const ProbeContext& context, const ProbeTarget& target, const Hop& hop) {
   Resolved resolved;
   error_code is_name;
-  const asio::ip::address literal = asio::ip::make_address(target.host, is_name);
+  const asio::ip::address literal = asio::ip::make_address(hop.url.host, is_name);
   if (!is_name) {
-    resolved.endpoints.emplace_back(literal, target.port);
+    resolved.endpoints.emplace_back(literal, hop.url.port);
   } else {
-    resolved = co_await LookUp(context, target);
+    resolved = co_await LookUp(context, target, hop);
   }
   std::erase_if(resolved.endpoints, [&](const tcp::endpoint& endpoint) {
     const absl::Status allowed = context.targets->Check(endpoint.address(), endpoint.port());
@@ -201,27 +195,56 @@ awaitable<Resolved> Resolve(const ProbeContext& context, const ProbeTarget& targ
   co_return resolved;
 }
 
-}  // namespace
-
-awaitable<ProbeResult> RunProbe(ProbeContext context, std::shared_ptr<const ProbeTarget> target) {
+awaitable<ProbeResult> RunHop(const ProbeContext& context, const ProbeTarget& target, Hop& hop) {
   const auto executor = co_await asio::this_coro::executor;
-  const auto began = std::chrono::steady_clock::now();
-  const Resolved resolved = co_await Resolve(context, *target);
+  const Resolved resolved = co_await Resolve(context, target, hop);
   if (!resolved.asked) {
     ProbeResult nothing =
-        Bad(absl::StrCat("too many names are looked up at once: ", target->host, " had to wait"));
+        Bad(absl::StrCat("too many names are looked up at once: ", hop.url.host, " had to wait"));
     nothing.ran = false;
     co_return nothing;
   }
   if (resolved.endpoints.empty()) co_return Bad(resolved.problem);
   beast::tcp_stream stream(executor);
   // For all that follows: each operation looks at the same moment.
-  stream.expires_at(began + absl::ToChronoNanoseconds(target->timeout));
+  stream.expires_at(hop.deadline);
   const auto [not_connected, endpoint] = co_await stream.async_connect(resolved.endpoints, kAsync);
-  if (not_connected) co_return BadFor("connecting", not_connected, *target);
-  if (target->check.has_tcp()) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, "connected");
-  if (UsesTls(target->check)) co_return co_await AskTls(context, std::move(stream), *target);
-  co_return co_await Ask(stream, *target);
+  if (not_connected) co_return BadFor("connecting", not_connected, target);
+  if (hop.url.tls) co_return co_await AskTls(context, std::move(stream), target, hop);
+  co_return co_await Ask(stream, target, hop);
+}
+
+awaitable<ProbeResult> RunHttp(const ProbeContext& context, const ProbeTarget& target, Hop& hop) {
+  HttpCheckRequest request(target.host, target.port, target.check.http(), target.check.tls_server_name());
+  while (true) {
+    hop.url = request.url();
+    hop.tls_server_name = request.tls_server_name();
+    hop.request = request.Serialize("cairn-check");
+    hop.status = 0;
+    ProbeResult result = co_await RunHop(context, target, hop);
+    if (target.may_redirect && request.Follows(hop.status, hop.location)) {
+      const absl::Status followed = request.Follow(hop.status, hop.location);
+      if (followed.ok()) continue;
+      co_return Bad(absl::StrCat(result.note, ": ", followed.message()));
+    }
+    if (request.redirects() == 0 || !result.ran || result.state != cairn::v1::INSTANCE_STATE_CRITICAL)
+      co_return result;
+    co_return Bad(absl::StrCat("redirected to ", hop.url.Authority(), ": ", result.note));
+  }
+}
+
+}  // namespace
+
+awaitable<ProbeResult> RunProbe(ProbeContext context, std::shared_ptr<const ProbeTarget> target) {
+  const cairn::v1::Check& check = target->check;
+  Hop hop;
+  hop.deadline = std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(target->timeout);
+  if (check.has_http()) co_return co_await RunHttp(context, *target, hop);
+  hop.url.host = target->host;
+  hop.url.port = target->port;
+  hop.url.tls = check.tcp().tls() || check.grpc().tls();
+  hop.tls_server_name = check.tls_server_name().empty() ? target->host : check.tls_server_name();
+  co_return co_await RunHop(context, *target, hop);
 }
 
 }  // namespace cairn::server

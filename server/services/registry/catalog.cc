@@ -6,6 +6,7 @@
 
 #include "common/absl_view.h"
 #include "common/check.h"
+#include "common/names/checks.h"
 #include "proto/internal/registry.pb.h"
 #include "server/services/registry/registry.h"
 #include "storage/tables/registry/instance_record.h"
@@ -53,6 +54,11 @@ CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision)
   auto instance = std::make_shared<CatalogInstance>();
   instance->encoded = storage::EncodeInstance(record, mod_revision);
   if (!instance->shown.ParseFromString(instance->encoded)) return nullptr;
+  if (HasSecrets(instance->shown)) {
+    instance->with_secrets = std::make_unique<const cairn::v1::Instance>(instance->shown);
+    RedactSecrets(&instance->shown);
+    instance->encoded = instance->shown.SerializeAsString();
+  }
   instance->lease = record.lease();
   instance->reported = record.reported();
   for (const internal::CheckRecord& check : record.checks()) {
@@ -155,7 +161,7 @@ void Catalog::VisitNode(std::string_view name_space, std::string_view node,
   for (auto at = nodes_.lower_bound(prefix); at != nodes_.end() && at->starts_with(prefix); ++at) {
     const std::string_view rest = std::string_view(*at).substr(prefix.size());
     const size_t end = rest.find('\0');
-    if (!visit(FindInstance(name_space, rest.substr(0, end), rest.substr(end + 1))->shown)) return;
+    if (!visit(FindInstance(name_space, rest.substr(0, end), rest.substr(end + 1))->whole())) return;
   }
 }
 

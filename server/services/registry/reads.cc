@@ -141,7 +141,7 @@ void RegistryService::Visit(const RegistryScope& scope,
           return false;
         }
         for (const auto& [id, instance] : service.instances) {
-          if (!visit(instance->shown)) return false;
+          if (!visit(instance->whole())) return false;
         }
         return true;
       });

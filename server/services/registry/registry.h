@@ -75,7 +75,8 @@ class Registry {
   // also where ChangedAt is the same: a state is replaced because it was damaged, too.
   virtual uint64_t rebuilds() const = 0;
   // The instances that the catalog has, by namespace, service and id, until `visit` answers false: for
-  // answers that are put together of many services (Consul's nodes, agents and checks).
+  // answers that are put together of many services (Consul's nodes, agents and checks). Unlike in responses,
+  // their checks have headers and bodies, so that they can be registered again. Never show those to a client.
   virtual void Visit(const RegistryScope& scope,
                      const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
   // Those of a namespace that are on one node, by service and id, without a look at the others.

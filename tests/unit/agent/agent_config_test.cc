@@ -228,6 +228,8 @@ TEST(AgentConfigTest, WrongChecksAreRefused) {
   EXPECT_THAT(CheckError("tcp: h"), HasSubstr("HOST:PORT"));
   EXPECT_THAT(CheckError("http: 'https://h/'"), HasSubstr("for https use a command"));
   EXPECT_THAT(CheckError(R"(http: "http://h/a\r\nX: y")"), HasSubstr("%-escaped"));
+  EXPECT_THAT(CheckError(R"(http: "http://h/", headers: {A: "b\r\nX: y"})"), HasSubstr("has a line break"));
+  EXPECT_THAT(CheckError(R"(http: "http://h/", method: "A B")"), HasSubstr("use one word"));
   EXPECT_THAT(CheckError("command: rm"), HasSubstr("a list is wanted"));
   EXPECT_THAT(CheckError("tcp: 'h:1', interval: 1s, timeout: 2s"), HasSubstr("longer than the interval"));
   EXPECT_THAT(CheckError("tcp: 'h:1', interval: 1ms"), HasSubstr("100ms"));

@@ -121,8 +121,23 @@ TEST_F(ProbeTest, HttpGoesByTheStatus) {
   EXPECT_EQ(Http("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n").outcome, Outcome::kPassing);
   EXPECT_EQ(Http("HTTP/1.1 204 No Content\r\n\r\n").outcome, Outcome::kPassing);
   EXPECT_EQ(Http("HTTP/1.1 429 Too Many Requests\r\n\r\n").outcome, Outcome::kWarning);
-  EXPECT_EQ(Http("HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\n\r\n").outcome, Outcome::kFailing);
+  EXPECT_EQ(Http("HTTP/1.1 302 Found\r\n\r\n").outcome, Outcome::kFailing);
   EXPECT_THAT(Http("HTTP/1.1 500 No\r\n\r\n").text, HasSubstr("answered 500"));
+}
+
+TEST_F(ProbeTest, HttpSendsItsRequestAndFollowsRedirectsWithinItsHost) {
+  OneAnswer moved(io_, "HTTP/1.1 200 OK\r\n\r\n");
+  const std::string place = std::to_string(moved.port()) + "/moved\r\n\r\n";
+  EXPECT_THAT(Http("HTTP/1.1 302 Found\r\nLocation: http://localhost:" + place).text,
+              HasSubstr("follows no redirect to another host"));
+  OneAnswer first(io_, "HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:" + place);
+  CheckConfig check = Check(CheckConfig::Kind::kHttp, first.port());
+  check.method = "HEAD";
+  check.headers = {{"X-Token", "sesame"}};
+  EXPECT_EQ(Run(check).outcome, Outcome::kPassing);
+  EXPECT_THAT(first.request(), HasSubstr("\r\nX-Token: sesame\r\n"));
+  EXPECT_THAT(moved.request(), HasSubstr("HEAD /moved HTTP/1.1"));
+  EXPECT_THAT(moved.request(), ::testing::Not(HasSubstr("sesame")));
 }
 
 TEST_F(ProbeTest, HttpIsNotImpressedByNonsense) {

@@ -4,6 +4,7 @@ cairn_test(consul_test
     consul_filter_test.cc
     consul_store_test.cc
     consul_test.cc
+    definitions_test.cc
     scope_waits_test.cc
   LINK cairn_consul cairn_registry cairn_watch mvcc_store_disk
   LABELS unit sanitized)

@@ -70,6 +70,7 @@ class ConsulTest : public ::testing::Test {
     };
     options.leader = [this] { return leader_; };
     options.leader_is_lost = [this] { return leader_is_lost_; };
+    options.level = [this] { return cluster_level_; };
     options.max_blocking = 2;
     router_ = HttpRouter();
     std::make_shared<ConsulDoor>(options)->AddTo(router_);
@@ -109,6 +110,7 @@ class ConsulTest : public ::testing::Test {
   WorkingLoop loop_;
   raft::NodeId leader_{1};
   bool leader_is_lost_ = false;
+  storage::Level cluster_level_ = storage::kNewestLevel;
   HttpRouter router_;
 };
 

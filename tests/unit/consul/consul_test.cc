@@ -102,13 +102,11 @@ TEST_F(ConsulTest, DeregistrationTakesTheCallersServiceAlone) {
 
 TEST_F(ConsulTest, WhatCannotBeRunIsRefusedAndSaysSo) {
   for (const auto& [check, text] :
-       {std::pair(R"({"HTTP":"http://x/","Interval":"10s"})",
-                  "HTTP check of x, but the service's address is"),
+       {std::pair(R"({"HTTP":"http://x y/","Interval":"10s"})", "has no valid host"),
         std::pair(R"({"HTTP":"ftp://127.0.0.1/","Interval":"10s"})", "does not begin with http://"),
         std::pair(R"({"HTTP":"http://127.0.0.1/"})", "the check has no Interval"),
-        std::pair(R"({"HTTP":"http://127.0.0.1/","Interval":"10s","Method":"POST"})", "checks are GET"),
-        std::pair(R"({"HTTP":"http://127.0.0.1/","Interval":"10s","Header":{"a":["b"]}})",
-                  "Header is not sent"),
+        std::pair(R"({"HTTP":"http://127.0.0.1/","Interval":"10s","Header":{"a":[1]}})",
+                  "Header is not an object of lists"),
         std::pair(R"({"HTTP":"http://127.0.0.1/","TTL":"10s"})", "one of TTL, HTTP, TCP and GRPC"),
         std::pair(R"({"tcp":"127.0.0.1","interval":"10s"})", "has no port"),
         std::pair(R"({"tcp":"127.0.0.1:1","interval":"10s","DeregisterCriticalServiceAfter":"soon"})",

@@ -1,5 +1,5 @@
 cairn_test(health_test
-  SOURCES check_targets_test.cc checks_test.cc health_plan_test.cc health_service_test.cc
+  SOURCES check_request_test.cc check_targets_test.cc checks_test.cc health_plan_test.cc health_service_test.cc
   LINK mvcc_store_disk cairn_health cairn_watch cairn_mvcc cairn_storage
   LABELS unit sanitized)
 cairn_test(prober_test

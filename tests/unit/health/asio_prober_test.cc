@@ -119,14 +119,43 @@ TEST_F(AsioProberTest, TheStatusDecides) {
   }
 }
 
-TEST_F(AsioProberTest, RedirectsAreNotFollowed) {
+TestServer::Serve RedirectingTo(uint16_t port) {
+  return Answering("HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:" + std::to_string(port) + "/\r\n\r\n");
+}
+
+TEST_F(AsioProberTest, RedirectsAreFollowedUnlessTheCheckOrTheLevelForbidsIt) {
   TestServer elsewhere(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
-  TestServer server(Answering("HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:" +
-                              std::to_string(elsewhere.port()) + "/\r\nContent-Length: 0\r\n\r\n"));
+  TestServer server(RedirectingTo(elsewhere.port()));
+  const auto disabled = Target(server.port());
+  disabled->check.mutable_http()->set_disable_redirects(true);
+  const auto too_early = Target(server.port());
+  too_early->may_redirect = false;
+  for (const auto& target : {disabled, too_early}) {
+    const ProbeResult result = Probe(target);
+    EXPECT_EQ(result.state, INSTANCE_STATE_CRITICAL);
+    EXPECT_EQ(result.note, "HTTP 302 Found: redirects are not followed");
+  }
+  EXPECT_EQ(elsewhere.connections(), 0);
+  EXPECT_EQ(Probe(Target(server.port())).state, INSTANCE_STATE_PASSING);
+}
+
+TEST_F(AsioProberTest, TheTargetOfARedirectIsJudgedAgain) {
+  TestServer member(Answering("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"));
+  TestServer server(RedirectingTo(member.port()));
+  targets_.SetMembers({Url{"127.0.0.1", member.port()}});
   const ProbeResult result = Probe(Target(server.port()));
   EXPECT_EQ(result.state, INSTANCE_STATE_CRITICAL);
-  EXPECT_THAT(result.note, HasSubstr("redirects are not followed"));
-  EXPECT_EQ(elsewhere.connections(), 0);
+  EXPECT_THAT(result.note, HasSubstr("redirected to 127.0.0.1:"));
+  EXPECT_THAT(result.note, HasSubstr("is the cluster's own"));
+  EXPECT_EQ(member.connections(), 0);
+}
+
+TEST_F(AsioProberTest, TenRedirectsAreFollowedAtMost) {
+  TestServer server(Answering("HTTP/1.1 301 Moved\r\nLocation: again/\r\n\r\n"));
+  const ProbeResult result = Probe(Target(server.port()));
+  EXPECT_EQ(result.state, INSTANCE_STATE_CRITICAL);
+  EXPECT_EQ(result.note, "HTTP 301 Moved: stopped after 10 redirects");
+  EXPECT_EQ(server.connections(), 11);
 }
 
 TEST_F(AsioProberTest, ABodyWithoutEndIsNotRead) {

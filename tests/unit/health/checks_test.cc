@@ -83,17 +83,40 @@ TEST(ChecksTest, APathCannotNameAnotherHostOrAddHeaders) {
   EXPECT_THAT(Refusal(check), HasSubstr("http.host"));
 }
 
+TEST(ChecksTest, AnAddressIsAHostAlone) {
+  Check check = Http();
+  for (const char* address : {"web.test", "::1"}) {
+    check.set_address(address);
+    EXPECT_EQ(Refusal(check), "");
+    EXPECT_EQ(AddressOf(check, WithCheck(check)), address);
+  }
+  for (const char* address : {"web.test:80", "http://web.test", "a\r\nb"}) {
+    check.set_address(address);
+    EXPECT_THAT(Refusal(check), HasSubstr("checks[0]: address"));
+  }
+}
+
+TEST(ChecksTest, ACheckThatWasCopiedFromAResponseIsRefused) {
+  Check check = Http();
+  check.mutable_http()->set_body("secret");
+  cairn::v1::Instance instance = WithCheck(check);
+  ASSERT_TRUE(HasSecrets(instance));
+  RedactSecrets(&instance);
+  EXPECT_FALSE(HasSecrets(instance));
+  EXPECT_THAT(Refusal(instance.checks(0)), HasSubstr("give its headers and body again"));
+}
+
 TEST(ChecksTest, IdsAreUniqueAndTheirNumberIsLimited) {
   cairn::v1::Instance instance = WithCheck(Http());
   *instance.add_checks() = Http("/other");
   EXPECT_THAT(std::string(CheckRegistration(instance).message()),
               HasSubstr("checks[1]: its id is that of checks[0]"));
   instance.clear_checks();
-  for (int i = 0; i < 17; ++i) {
+  for (int i = 0; i < 65; ++i) {
     *instance.add_checks() = Http();
     instance.mutable_checks(i)->set_id(std::to_string(i));
   }
-  EXPECT_THAT(std::string(CheckRegistration(instance).message()), HasSubstr("at most 16 checks, not 17"));
+  EXPECT_THAT(std::string(CheckRegistration(instance).message()), HasSubstr("at most 64 checks, not 65"));
 }
 
 TEST(ChecksTest, OneThatItsOwnerReportsNeedsNoPortAndStaysTheSameWhereverThatIs) {

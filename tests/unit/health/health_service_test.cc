@@ -106,6 +106,12 @@ class HealthServiceTest : public testing::Test {
     const CatalogInstance* found = registry_.catalog().FindInstance("default", "web", id);
     return found == nullptr ? kNothing : found->shown;
   }
+  void RaiseLevel() {
+    internal::Command command;
+    command.mutable_raise_level()->set_level(storage::NumberOf(storage::Level::kClientHabits));
+    kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {command});
+    ASSERT_EQ(kernel_.store().level(), storage::Level::kClientHabits);
+  }
   void TakePlan(const std::vector<uint64_t>& members) {
     internal::Command command;
     internal::HealthPlan* plan = command.mutable_registry()->mutable_health_plan();
@@ -321,6 +327,57 @@ TEST_F(HealthServiceTest, WhatIsKeptInAQuietTimeIsNotReportedAgain) {
   const int proposals = kernel_.proposals();
   Advance(absl::Seconds(20));
   EXPECT_EQ(kernel_.proposals(), proposals);
+}
+
+TEST_F(HealthServiceTest, ARecoveryIsShownAtOnceAndAHeldResultIsNotReportedAgain) {
+  RaiseLevel();
+  Advance(absl::Seconds(1));
+  Register("1", 1'000);
+  Advance(absl::Seconds(3));
+  for (const auto state :
+       {INSTANCE_STATE_CRITICAL, INSTANCE_STATE_PASSING, INSTANCE_STATE_CRITICAL, INSTANCE_STATE_PASSING}) {
+    prober_.state = state;
+    Advance(absl::Seconds(3));
+    EXPECT_EQ(Shown("1").state(), state);
+  }
+  prober_.state = INSTANCE_STATE_CRITICAL;
+  Advance(absl::Seconds(3));
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_PASSING);
+  const int proposals = kernel_.proposals();
+  Advance(absl::Seconds(20));
+  EXPECT_EQ(kernel_.proposals(), proposals);
+  for (const storage::LeaseInfo& window : kernel_.store().AllLeases()) {
+    kernel_.Propose(storage::ExpireCommand(window.id.value()), [](storage::Result&&) {});
+  }
+  kernel_.Settle();
+  EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
+}
+
+TEST_F(HealthServiceTest, HeadersOtherAddressesAndRedirectsWaitForLevelThree) {
+  Advance(absl::Seconds(1));
+  Register("1", 1'000);
+  Advance(absl::Seconds(3));
+  EXPECT_FALSE(prober_.last->may_redirect);
+  cairn::v1::RegisterRequest request;
+  *request.add_instances() = Shown("1");
+  cairn::v1::Check* check = request.mutable_instances(0)->mutable_checks(0);
+  check->set_address("proxy.test");
+  check->mutable_http()->add_headers()->set_name("Authorization");
+  const auto code = [&] {
+    int answered = -1;
+    registry_.Register(request, [&](auto response) { answered = response->results(0).code(); });
+    kernel_.Settle();
+    return static_cast<absl::StatusCode>(answered);
+  };
+  EXPECT_EQ(code(), absl::StatusCode::kFailedPrecondition);
+  RaiseLevel();
+  Advance(absl::Seconds(3));
+  EXPECT_TRUE(prober_.last->may_redirect) << "also for a check that was running already";
+  EXPECT_EQ(code(), absl::StatusCode::kOk);
+  Advance(absl::Seconds(3));
+  EXPECT_EQ(prober_.last->host, "proxy.test");
+  EXPECT_EQ(prober_.last->check.http().headers_size(), 1);
+  EXPECT_EQ(Shown("1").checks(0).http().headers_size(), 0);
 }
 
 TEST_F(HealthServiceTest, AServiceThatFailsAsAWholeIsDegradedUntilHalfOfItRecovers) {
