@@ -7,7 +7,6 @@ import subprocess
 
 import pytest
 import requests
-
 from harness import wait_until
 from harness.cluster import free_port
 
