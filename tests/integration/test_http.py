@@ -223,13 +223,13 @@ def test_hostile_requests_are_refused_and_harm_nobody(shared_cluster, member):
     dice = random.Random(SEED)
     cases = [
         b"GET /health HTTP/1.1\r\n\r\n",  # no host
-        b"GET /health HTTP/1.1\r\nHost: x\r\nX: " + b"y" * 9000 + b"\r\n\r\n",
-        b"GET /" + b"a" * 9000,
+        b"GET /health HTTP/1.1\r\nHost: x\r\nX: " + b"y" * 70_000 + b"\r\n\r\n",
+        b"GET /" + b"a" * 70_000,
         b"POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 99999999999999\r\n\r\n",
         b"POST /health HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
         b"POST /health HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\nffffffffffffffff\r\n",
         b"GET /%00 HTTP/1.1\r\nHost: x\r\n\r\n",
-        b"GET http://x/health HTTP/1.1\r\nHost: x\r\n\r\n",
+        b"GET http:///health HTTP/1.1\r\nHost: x\r\n\r\n",
         b"PRI * HTTP/1.1\r\n\r\n",
         b"GET \0 HTTP/1.1\r\n\r\n",
     ]

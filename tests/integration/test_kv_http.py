@@ -248,6 +248,11 @@ def test_events_from_what_was_compacted_end_with_the_reason(member, api):
         over = events.next()
         assert (over["event"], over["data"]["code"]) == ("error", "OUT_OF_RANGE")
         assert events.response.read() == b""
+    # A browser comes back with the id of the error.
+    with Events(member, f"/kv/compacted?watch&after={first - 1}", Last_Event_ID=over["id"]) as events:
+        assert events.next()["event"] == "progress"
+        ask(member, "PUT", "/kv/compacted", b"2")
+        assert events.next()["event"] == "put"
     # A wait is answered with what there is instead.
     assert ask(member, "GET", f"/kv/compacted?wait=5m&after={first - 1}").body == b"2"
 

@@ -63,8 +63,10 @@ class EventStream final : public std::enable_shared_from_this<EventStream> {
   bool OnResponse(const etcdserverpb::WatchResponse& response) {
     if (!stream_) return true;
     if (response.canceled()) {
+      // A browser reconnects with the last id. Without a new id it would get the same error forever.
+      const int64_t id = response.compact_revision() > 0 ? kernel_.store().revision().value() : 0;
       stream_->Send(
-          EventText(0, "error",
+          EventText(id, "error",
                     JsonOfError(StatusOfCanceled(response),
                                 "read the keys anew, then watch from the revision of that answer")));
       // The watch cannot go from within its own response.

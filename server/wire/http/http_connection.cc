@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
+#include <ctime>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/time/time.h"
 #include "boost/asio/buffer.hpp"
 #include "boost/asio/post.hpp"
 #include "boost/asio/write.hpp"
@@ -20,7 +22,7 @@ namespace {
 namespace http = boost::beast::http;
 using boost::asio::ip::tcp;
 
-// What is read ahead of the parser.
+// What is read ahead of the parser at once. Only large headers grow the buffer beyond it.
 constexpr size_t kReadBufferBytes = 16 << 10;
 // After the last answer the client may still be sending; closing at once would cost it the answer.
 constexpr absl::Duration kLinger = absl::Seconds(1);
@@ -113,6 +115,14 @@ void HttpServer::Core::CloseAll() {
   for (const std::shared_ptr<Connection>& connection : held) connection->Close();
 }
 
+const std::string& HttpServer::Core::Date() {
+  const std::time_t now = std::time(nullptr);
+  if (std::exchange(date_second_, now) != now) {
+    date_ = absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromTimeT(now), absl::UTCTimeZone());
+  }
+  return date_;
+}
+
 void HttpServer::Core::TellIfStopped() {
   if (!connections.empty() || !stopped) return;
   timers->Stop();
@@ -126,7 +136,7 @@ HttpServer::Connection::Connection(std::shared_ptr<Core> core, tcp::socket socke
       socket_(std::move(socket)),
       peer_(PeerName(socket_)),
       // All that whoever took the connection has read: it cannot be read again.
-      buffer_(std::max(kReadBufferBytes, read_so_far.size())) {
+      buffer_(std::max({kReadBufferBytes, core_->options.max_header_bytes, read_so_far.size()})) {
   const size_t bytes = read_so_far.size();
   boost::asio::buffer_copy(buffer_.prepare(bytes), boost::asio::buffer(read_so_far.data(), bytes));
   buffer_.commit(bytes);
@@ -191,6 +201,12 @@ bool HttpServer::Connection::Reserve(size_t bytes) {
 
 void HttpServer::Connection::SetLimit(absl::Duration limit) {
   core_->timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(limit));
+}
+
+void HttpServer::Connection::OnTimer() {
+  const bool is_silent_stream = streaming_ && sends_events_ && writing_.empty() && !ended_ && !cut_;
+  if (!is_silent_stream) return Close();
+  SendPart(request_, ": keep-alive\n");
 }
 
 // --- Reading ---
@@ -302,7 +318,7 @@ void HttpServer::Connection::WatchClient() {
   if (watching_ || closed_) return;
   if (buffer_.size() == buffer_.max_size()) return Close();  // nobody pipelines so much behind a held reply
   watching_ = true;
-  socket_.async_read_some(buffer_.prepare(buffer_.max_size() - buffer_.size()),
+  socket_.async_read_some(buffer_.prepare(std::min(kReadBufferBytes, buffer_.max_size() - buffer_.size())),
                           [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
                             self->watching_ = false;
                             if (!self->closed_) self->OnClientByte(error, bytes);
@@ -375,6 +391,7 @@ void HttpServer::Connection::FillHead(const HttpResponse& answer, Response* out)
   out->result(static_cast<unsigned>(answer.status));
   out->keep_alive(keep_alive_);
   if (!answer.content_type.empty()) out->set(http::field::content_type, answer.content_type);
+  out->set(http::field::date, core_->Date());
   out->set("x-content-type-options", "nosniff");
   for (const auto& [name, value] : answer.headers) out->set(name, value);
 }
@@ -431,6 +448,7 @@ void HttpServer::Connection::BeginStream(uint64_t request, HttpResponse head) {
   }
   Count(head.status);
   streaming_ = true;
+  sends_events_ = head.content_type == "text/event-stream";
   ++core_->stats.streams;
   http::response<http::empty_body> response;
   FillHead(head, &response);
@@ -516,6 +534,7 @@ void HttpServer::Connection::OnStreamWritten(const ErrorCode& error, size_t byte
   if (!waiting_.empty()) return WriteStream();
   core_->timers->Cancel(*this);
   if (ended_) return OnStreamEnded();
+  if (sends_events_) SetLimit(core_->options.event_comment_interval);
   if (std::exchange(blocked_, false) && writable_) {
     auto writable = std::exchange(writable_, nullptr);
     const std::shared_ptr<Connection> self = shared_from_this();

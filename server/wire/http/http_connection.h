@@ -6,6 +6,7 @@
 #define CAIRN_SERVER_WIRE_HTTP_HTTP_CONNECTION_H_
 
 #include <array>
+#include <ctime>
 #include <list>
 #include <memory>
 #include <optional>
@@ -39,6 +40,8 @@ class HttpServer::Core {
   void CloseAll();
   // When the last connection is gone after Stop.
   void TellIfStopped();
+  // The value of the Date header, formatted once a second.
+  const std::string& Date();
   void TellLimit(std::string_view what) const {
     if (on_limit) on_limit(what);
   }
@@ -60,6 +63,10 @@ class HttpServer::Core {
   };
   GraceTimer grace_timer{*this};
   std::array<char, 4096> scratch;  // for bytes that nobody wants
+
+ private:
+  std::time_t date_second_ = 0;
+  std::string date_;
 };
 
 class HttpServer::Connection final : public std::enable_shared_from_this<Connection>,
@@ -86,7 +93,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   using ErrorCode = boost::system::error_code;
   using Parser = boost::beast::http::request_parser<boost::beast::http::string_body>;
 
-  void OnTimer() override { Close(); }
+  void OnTimer() override;
   void SetLimit(absl::Duration limit);
 
   // --- Reading ---
@@ -144,6 +151,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
 
   // Of its stream.
   bool streaming_ = false;
+  bool sends_events_ = false;  // text/event-stream
   bool ended_ = false;
   bool blocked_ = false;  // Send has said so
   bool cut_ = false;      // there was no room for what was sent: to be closed

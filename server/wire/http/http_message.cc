@@ -1,6 +1,10 @@
 #include "server/wire/http/http_message.h"
 
+#include <algorithm>
 #include <optional>
+
+#include "absl/strings/match.h"
+#include "common/absl_view.h"
 
 namespace cairn::server {
 namespace {
@@ -45,6 +49,17 @@ std::optional<std::string> Decode(std::string_view text, TargetPart part) {
   return out;
 }
 
+// Removes "http://HOST" or "https://HOST" from the front. Returns false if the target has neither.
+bool SkipOrigin(std::string_view* target) {
+  for (const std::string_view scheme : {"http://", "https://"}) {
+    if (!absl::StartsWithIgnoreCase(ToAbsl(*target), ToAbsl(scheme))) continue;
+    const size_t end = std::min(target->find_first_of("/?#", scheme.size()), target->size());
+    target->remove_prefix(end);
+    return end > scheme.size();
+  }
+  return false;
+}
+
 }  // namespace
 
 const std::string* HttpRequest::Query(std::string_view name) const { return Find(query, name); }
@@ -58,12 +73,12 @@ bool HttpRequest::QueryHas(std::string_view name, std::string_view value) const 
 }
 
 bool ParseTarget(std::string_view target, HttpRequest* request) {
-  if (!target.starts_with('/')) return false;
+  if (!target.starts_with('/') && !SkipOrigin(&target)) return false;
   target = target.substr(0, target.find('#'));
   const size_t mark = target.find('?');
   std::optional<std::string> path = Decode(target.substr(0, mark), TargetPart::kPath);
   if (!path) return false;
-  request->path = *std::move(path);
+  request->path = path->empty() ? "/" : *std::move(path);
   return ParseQuery(mark == std::string_view::npos ? std::string_view() : target.substr(mark + 1), request);
 }
 

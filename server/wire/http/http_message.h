@@ -42,8 +42,8 @@ struct HttpResponse {
   }
 };
 
-// Splits a request target ("/health?exclude=NOSPACE") into path and query, decoding both. False: it is not
-// well formed (a bad escape, a NUL in the path, no leading slash).
+// Splits a request target ("/health?exclude=NOSPACE", or a whole URL) into path and query, decoding both.
+// False: it is not well formed (a bad escape, a NUL in the path, no leading slash).
 bool ParseTarget(std::string_view target, HttpRequest* request);
 // "name=value&…", of a target or as a form in a body, into the query. False: it is none.
 bool ParseQuery(std::string_view text, HttpRequest* request);

@@ -30,7 +30,7 @@
 namespace cairn::server {
 
 struct HttpServerOptions {
-  size_t max_header_bytes = 8 << 10;
+  size_t max_header_bytes = 64 << 10;  // Beast cannot store a longer field
   // Of bodies being read, answers and streams that clients have not taken yet, what is beyond
   // kFreeBytes for each. Above it requests and answers that need more are refused with 503, streams cut.
   size_t max_buffered_bytes = 256 << 20;
@@ -42,7 +42,10 @@ struct HttpServerOptions {
   // Requests that wait for a change, and streams: one more is answered with 503, or ends. Less than all
   // connections, or those who wait would keep out who asks whether the member is healthy.
   size_t max_waiting = 4'000;
-  absl::Duration idle_timeout = absl::Seconds(60);     // between requests
+  // Between requests. Clients must give up first (Go's do after 90 s), or a request can meet the close.
+  absl::Duration idle_timeout = absl::Minutes(5);
+  // A silent event stream gets a comment line this often, because proxies close silent connections.
+  absl::Duration event_comment_interval = absl::Seconds(15);
   absl::Duration request_timeout = absl::Seconds(10);  // from a request's first byte to its last
   // For the client to take an answer; of a stream, any part of it.
   absl::Duration answer_timeout = absl::Seconds(30);

@@ -24,9 +24,18 @@ TEST(HttpMessageTest, APlusInThePathIsAPlus) {
   EXPECT_EQ(request.path, "/a+b");
 }
 
+TEST(HttpMessageTest, ATargetMayBeAWholeUrl) {
+  HttpRequest request;
+  ASSERT_TRUE(ParseTarget("http://host:2379/a%20b?x=1", &request));
+  EXPECT_EQ(request.path, "/a b");
+  ASSERT_TRUE(ParseTarget("HTTPS://[::1]?x=/2", &request));
+  EXPECT_EQ(request.path, "/");
+  EXPECT_TRUE(request.QueryHas("x", "/2"));
+}
+
 TEST(HttpMessageTest, WhatIsNoPathIsRefused) {
-  for (const std::string& target : std::vector<std::string>{"", "*", "health", "http://host/health", "/%",
-                                                            "/%4", "/%zz", "/%00", "/?a=%f"}) {
+  for (const std::string& target : std::vector<std::string>{
+           "", "*", "health", "http:///health", "ftp://host/health", "/%", "/%4", "/%zz", "/%00", "/?a=%f"}) {
     HttpRequest request;
     EXPECT_FALSE(ParseTarget(target, &request)) << target;
   }

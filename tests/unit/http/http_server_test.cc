@@ -243,7 +243,36 @@ TEST_F(HttpServerTest, WhatIsMalformedIsRefusedAndClosed) {
   }
 }
 
+TEST_F(HttpServerTest, LongTokensAndQueriesAreAccepted) {
+  Start();
+  const std::string end = " HTTP/1.1\r\nHost: x\r\nConnection: close\r\n";
+  const std::string text(60'000, 'a');
+  EXPECT_THAT(Ask("GET /hello" + end + "Authorization: " + text + "\r\n\r\n"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(Ask("GET /hello?" + text + end + "\r\n"), StartsWith("HTTP/1.1 200 "));
+  EXPECT_THAT(Ask("GET /hello" + end + "a:" + std::string(65'534, 'a') + "\r\n\r\n"),
+              StartsWith("HTTP/1.1 431 "));
+}
+
+TEST_F(HttpServerTest, AnAnswerHasADate) {
+  Start();
+  EXPECT_THAT(Ask("GET /hello HTTP/1.0\r\n\r\n"),
+              ::testing::ContainsRegex("\r\nDate: ..., [0-9]{2} ... [0-9]{4} [0-9:]{8} GMT\r\n"));
+}
+
+TEST_F(HttpServerTest, ASilentEventStreamGetsComments) {
+  options_.event_comment_interval = absl::Milliseconds(5);
+  Start();
+  tcp::socket socket = Connect();
+  Send(socket, "GET /stream HTTP/1.0\r\n\r\n");
+  holding_.get_future().get();
+  std::string read;
+  while (!read.ends_with("\r\n\r\n")) read += ReadBytes(socket, 1);
+  const std::string comments = ": keep-alive\n: keep-alive\n";
+  EXPECT_EQ(ReadBytes(socket, comments.size()), comments);
+}
+
 TEST_F(HttpServerTest, WhatIsTooLargeIsRefused) {
+  options_.max_header_bytes = 8 << 10;
   Start();
   const std::string field = "x-flood: " + std::string(1000, 'y') + "\r\n";
   std::string headers = "GET /hello HTTP/1.1\r\nHost: x\r\n";
