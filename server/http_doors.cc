@@ -42,6 +42,7 @@ std::shared_ptr<ConsulStore> MakeConsulStore(const Options& options, Kernel& ker
                                              Random& random) {
   ConsulStoreOptions consul;
   consul.kernel = &kernel;
+  consul.datacenter = options.datacenter;
   consul.registry = &registry;
   consul.random = &random;
   consul.address = MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls);
@@ -58,6 +59,8 @@ std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, Kernel& kerne
   consul.self = kernel.self();
   consul.name = options.name;
   consul.address = MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls);
+  consul.datacenter = options.datacenter;
+  consul.dns_urls = options.listen_dns_urls;
   consul.level = [&kernel] { return kernel.store().level(); };
   consul.members = [&kernel] { return kernel.Members(); };
   consul.leader = [&kernel] { return kernel.leader(); };

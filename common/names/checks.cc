@@ -84,6 +84,7 @@ absl::Status CheckKind(const Check& check) {
       }
       return CheckText("grpc.service", check.grpc().service(), registry_limits::kCheckServiceBytes);
     case Check::kTtl:
+      if (check.ttl().ttl_s() == kEndlessTtlS) return absl::OkStatus();
       // Shorter ones are raised to the cluster's floor.
       return CheckNumber("ttl.ttl_s", check.ttl().ttl_s(), 1, registry_limits::kMaxTtlS);
     case Check::KIND_NOT_SET:

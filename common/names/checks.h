@@ -13,6 +13,9 @@
 
 namespace cairn::server {
 
+// The TTL of a check that never expires: 100 years. Consul's catalog/register creates such checks.
+inline constexpr uint32_t kEndlessTtlS = 3'153'600'000;
+
 // INVALID_ARGUMENT: what is wrong with the checks of a registration, whatever their targets.
 absl::Status CheckChecks(const cairn::v1::Instance& instance);
 

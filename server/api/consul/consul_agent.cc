@@ -1,16 +1,16 @@
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
-#include "common/names/limits.h"
-#include "common/utf8.h"
+#include "absl/strings/str_cat.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/filter_samples.h"
+#include "server/api/consul/shown_checks.h"
 
 namespace cairn::server {
 namespace {
@@ -22,20 +22,8 @@ constexpr size_t kMaxCheckHints = 100'000;
 // Room for the largest tags and metadata, even if JSON escapes every character.
 constexpr size_t kMaxRegistrationBytes = 1 << 20;
 
-// Consul takes any output of a check, and what is said of a check must not cost its service the TTL: what the
-// registry has no notes of, control characters and bytes that are no text, is replaced, the rest cut off.
-std::string NoteOf(std::string_view output) {
-  std::string note;
-  while (!output.empty()) {
-    const size_t length = Utf8Length(output);
-    std::string_view shown = length == 0 ? "?" : output.substr(0, length);
-    if (absl::ascii_iscntrl(static_cast<unsigned char>(shown[0]))) shown = " ";
-    if (note.size() + shown.size() > registry_limits::kNoteBytes) break;
-    note.append(shown);
-    output.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return note;
-}
+// Changes whenever the service is registered again.
+std::string ContentHashOf(const Instance& instance) { return absl::StrCat(absl::Hex(instance.generation())); }
 
 }  // namespace
 
@@ -175,11 +163,9 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
     return [self, act](const HttpRequest& request, HttpReply reply) {
       self->WhenCurrent([self, act, request, reply = std::move(reply)](absl::Status status) mutable {
         if (!status.ok()) return reply(ConsulError(status));
-        const std::string node = self->CallerOf(request).node;
-        Instances found = self->ServicesOf(node);
-        std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != request.below; });
-        if (found.empty()) return reply(ConsulError(UnknownConsulService(request.below)));
-        act(request, found[0], std::move(reply));
+        const std::optional<Instance> found = self->ServiceInPath(request);
+        if (!found) return reply(ConsulError(UnknownConsulService(request.below)));
+        act(request, *found, std::move(reply));
       });
     };
   };
@@ -236,26 +222,59 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
     self->Report(self->CallerOf(request).node, request.below, *state, ConsulTextOf(*body, "Output"),
                  kMostTries, std::move(reply));
   });
+}
 
-  const Instance sample = SampleOfConsul();
-  AddRead(router, "/v1/agent/services", {.of_caller = true, .sample = AgentServiceJson(sample)},
+// --- Reads ---
+
+ConsulJson ConsulDoor::ServicesJson(const std::string& node, const ConsulFilter& filter) const {
+  std::map<std::string, Json> services;
+  for (const Instance& instance : ServicesOf(node)) {
+    Json service = AgentServiceJson(instance, options_.datacenter);
+    if (filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
+  }
+  return ConsulObjectOf(services);
+}
+
+std::optional<Instance> ConsulDoor::ServiceInPath(const HttpRequest& request) const {
+  for (Instance& instance : ServicesOf(CallerOf(request).node)) {
+    if (ServiceIdOf(instance) == request.below) return std::move(instance);
+  }
+  return std::nullopt;
+}
+
+void ConsulDoor::AddAgentReads(HttpRouter& router) {
+  const auto self = shared_from_this();
+  const HttpHandler read_service = ReadHandler(
+      {.of_caller = true, .sample = Json::object()}, [self](const HttpRequest& request, const ConsulFilter&) {
+        const std::optional<Instance> found = self->ServiceInPath(request);
+        if (!found) return ConsulError(UnknownConsulService(request.below));
+        Json service = AgentServiceJson(*found, self->options_.datacenter);
+        service["ContentHash"] = ContentHashOf(*found);
+        HttpResponse response = ConsulAnswer(service);
+        response.headers.emplace_back("X-Consul-ContentHash", ContentHashOf(*found));
+        return response;
+      });
+  router.Add("GET", "/v1/agent/service/*", [self, read_service](HttpRequest request, HttpReply reply) {
+    // This route blocks by hash, not by index. With the current hash it waits for any service to change.
+    const std::optional<Instance> found = self->ServiceInPath(request);
+    if (found && request.QueryHas("hash", ContentHashOf(*found))) {
+      const storage::Revision now = self->options_.registry->ChangedAt({"default", ""});
+      request.query.emplace(request.query.begin(), "index", std::to_string(now.value()));
+    }
+    read_service(request, std::move(reply));
+  });
+  AddRead(router, "/v1/agent/services", {.of_caller = true, .sample = AgentServiceSample()},
           [self](const HttpRequest& request, const ConsulFilter& filter) {
-            std::map<std::string, Json> services;
-            for (const Instance& i : self->ServicesOf(self->CallerOf(request).node)) {
-              Json service = AgentServiceJson(i);
-              if (filter.Takes(service)) services[ServiceIdOf(i)] = std::move(service);
-            }
-            return ConsulObjectOf(services);
+            return self->ServicesJson(self->CallerOf(request).node, filter);
           });
-  AddRead(router, "/v1/agent/checks",
-          {.of_caller = true, .nodes = NodesRead::kAll, .sample = ChecksJson(sample).front()},
+  AddRead(router, "/v1/agent/checks", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
           [self](const HttpRequest& request, const ConsulFilter& filter) {
             const std::string node = self->CallerOf(request).node;
             std::map<std::string, Json> checks;
             Instances all = self->ServicesOf(node);
             for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) all.push_back(std::move(own));
             for (const Instance& i : all) {
-              for (Json& check : ChecksJson(i)) {
+              for (Json& check : ShownChecks(i)) {
                 const std::string id = check["CheckID"].get<std::string>();
                 if (filter.Takes(check)) checks[id] = std::move(check);
               }

@@ -17,9 +17,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "common/url.h"
 #include "server/api/consul/answer_cache.h"
 #include "server/api/consul/consul_filter.h"
 #include "server/api/consul/consul_instance.h"
@@ -42,6 +44,8 @@ struct ConsulDoorOptions {
   raft::NodeId self;
   std::string name;     // of this member
   std::string address;  // MemberAddress
+  std::string datacenter;
+  std::vector<Url> dns_urls;  // where this member serves DNS
   // Kernel's.
   std::function<storage::Level()> level;
   std::function<std::vector<MemberInfo>()> members;
@@ -69,11 +73,14 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   using Changed = absl::AnyInvocable<void(absl::StatusOr<Instance> registered)>;
   using Json = ConsulJson;
   using Render = std::function<Json(const HttpRequest& request, const ConsulFilter& filter)>;
+  using Compose = std::function<HttpResponse(const HttpRequest& request, const ConsulFilter& filter)>;
+  using Visitor = std::function<void(const Instance& instance)>;
   // Whose nodes' checks an answer depends on.
   enum class NodesRead { kNone, kOfService, kAll };
   struct ReadKind {
-    bool one_service = false;  // the path's rest names it; otherwise the answer depends on all
-    bool of_caller = false;    // the answer is about the caller's node
+    bool one_service = false;   // the path's rest names it; otherwise the answer depends on all
+    bool of_caller = false;     // the answer is about the caller's node
+    bool lists_caller = false;  // the answer lists all nodes, so the caller's too
     NodesRead nodes = NodesRead::kNone;
     Json sample;  // of an entry, for ConsulFilter
   };
@@ -91,6 +98,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   };
   struct Read;
   class Held;
+  class EventWait;
+  struct CatalogPlan;
   // A read whose answer may be given.
   struct Due {
     std::shared_ptr<Read> read;
@@ -104,9 +113,10 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   }
 
   // --- Reads (consul_reads.cc) ---
-  void AddReads(HttpRouter& router);
   void AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render);
-  void BeginRead(const HttpRequest& request, const ReadKind& kind, const Render& render, HttpReply reply);
+  // For answers that are not always JSON with status 200.
+  HttpHandler ReadHandler(const ReadKind& kind, Compose compose);
+  void BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose, HttpReply reply);
   void Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale);
   bool IsDegraded(const RegistryScope& scope) const;
   // Gives answers in later turns of the loop, each of which does a little of them: one change may wake
@@ -119,12 +129,33 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   storage::Revision IndexOf(const Read& read);
   storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);
 
+  // --- The catalog (catalog_reads.cc) ---
+  void AddCatalogReads(HttpRouter& router);
+  // Visits the scope's instances whose nodes match ?node-meta.
+  void VisitSelected(const RegistryScope& scope, const HttpRequest& request, const Visitor& visit) const;
+  // Visits one instance of each node that matches ?node-meta, by name. The caller's node always exists.
+  void VisitNodes(const HttpRequest& request, const Visitor& visit) const;
+  // One instance of the node that the path names. This member's name stands for the caller's node.
+  std::optional<Instance> NodeInPath(const HttpRequest& request) const;
+
+  // --- Health (health_reads.cc) ---
+  void AddHealthReads(HttpRouter& router);
+  HttpResponse ServiceHealth(const HttpRequest& request, const ConsulFilter& filter) const;
+  Json ChecksInState(std::string_view state, const HttpRequest& request, const ConsulFilter& filter) const;
+  HttpResponse AgentHealth(const HttpRequest& request, bool by_id) const;
+
+  // --- catalog/register (catalog_registration.cc) ---
+  void RegisterCatalog(const HttpRequest& request, HttpReply reply);
+  // Needs a current view. Validates the request and changes nothing.
+  absl::StatusOr<CatalogPlan> PlanCatalog(const Json& body) const;
+  // Writes one instance at a time. After a failure, repeating the request completes it.
+  void ApplyCatalog(CatalogPlan plan, Finished done);
+
   // --- What is registered (consul_registration.cc) ---
   // Refuses misspelt fields, and logs those that are ignored.
   absl::Status ReviewFields(const HttpRequest& request, const Json& body, ConsulBody kind);
   void RegisterService(const HttpRequest& request, HttpReply reply);
   void RegisterCheck(const HttpRequest& request, HttpReply reply);
-  void RegisterCatalog(const HttpRequest& request, HttpReply reply);
   void DeregisterCatalog(const HttpRequest& request, HttpReply reply);
   // Replaces what the node has under that ID, of any service.
   void RegisterInstance(Instance instance, bool keep_checks, Finished done);
@@ -152,11 +183,17 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   Instances Find(const RegistryScope& scope, const std::function<bool(const Instance&)>& wanted) const;
   // The services of the node. What acts on one node looks at no other: thousands may ask at the same time.
   Instances ServicesOf(const std::string& node) const;
+  Instances InstancesAt(const Place& place) const;
   // What of the node has the check: services, or the node itself.
   Instances WithCheck(const std::string& node, const std::string& check) const;
 
   // --- The agent (consul_agent.cc) ---
   void AddAgent(HttpRouter& router);
+  void AddAgentReads(HttpRouter& router);
+  // The node's services by ID.
+  Json ServicesJson(const std::string& node, const ConsulFilter& filter) const;
+  // The caller's service whose ID the path names.
+  std::optional<Instance> ServiceInPath(const HttpRequest& request) const;
   // Sets them by hand; UNSPECIFIED: no more.
   void SetStates(Instances instances, cairn::v1::InstanceState state, const std::string& note, Finished done);
   void MaintainService(const Instance& instance, bool on, const std::string& reason, HttpReply reply);
@@ -168,9 +205,11 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void Report(const std::string& node, const std::string& check, cairn::v1::InstanceState state,
               const std::string& note, int tries, HttpReply reply);
 
-  // --- Status, members, events (consul_status.cc) ---
+  // --- Status, members (consul_status.cc), events (consul_events.cc) ---
   void AddStatus(HttpRouter& router);
   Json MemberJson(const MemberInfo& member) const;
+  Json SelfJson(const ConsulCaller& caller) const;
+  void ListEvents(const HttpRequest& request, HttpReply reply);
 
   const ConsulDoorOptions options_;
   Logger* log_ = nullptr;

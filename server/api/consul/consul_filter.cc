@@ -23,6 +23,8 @@ struct ConsulFilter::Node {
   std::shared_ptr<const re2::RE2> pattern;
   // Of a match that is negated: below a list it asks whether any element does not match.
   bool negated = false;
+  // What the field counts as if the entry omits it. Null below a map or a list.
+  ConsulJson zero;
 };
 
 namespace {
@@ -215,17 +217,22 @@ class Parser {
   // --- Whether an entry has such a field, and the field such an operator ---
 
   // What the selector names, in the sample. nullptr: the value of a map of any keys, a text.
-  absl::StatusOr<const ConsulJson*> Resolve(const Operand& selector) const {
+  // Clears `is_fixed` if the selector leads through a list or a map.
+  absl::StatusOr<const ConsulJson*> Resolve(const Operand& selector, bool* is_fixed) const {
     const ConsulJson* place = &sample_;
     std::string above;
     for (const std::string& name : selector.path) {
-      if (place != nullptr && place->is_array() && !place->empty()) place = &place->front();
+      if (place != nullptr && place->is_array() && !place->empty()) {
+        place = &place->front();
+        *is_fixed = false;
+      }
       if (place == nullptr || !place->is_object()) {
         return Wrong(selector.begin, absl::StrCat(above, " has no fields"));
       }
       above = name;
-      if (place->empty()) {
-        place = nullptr;
+      if (place->empty() || place->contains("*")) {
+        place = place->empty() ? nullptr : &place->front();
+        *is_fixed = false;
         continue;
       }
       const auto found = place->find(name);
@@ -243,8 +250,10 @@ class Parser {
   absl::StatusOr<Node> Finish(Node match, const Operand& selector, const Operand* value) {
     if (selector.path.empty())
       return Wrong(selector.begin, "the name of a field is wanted here, without quotes");
-    const absl::StatusOr<const ConsulJson*> field = Resolve(selector);
+    bool is_fixed = true;
+    const absl::StatusOr<const ConsulJson*> field = Resolve(selector, &is_fixed);
     if (!field.ok()) return field.status();
+    if (is_fixed) match.zero = ConsulJson((*field)->type());
     match.path = selector.path;
     if (value != nullptr) match.value = value->text;
     const bool is_text = *field == nullptr || (*field)->is_string();
@@ -322,6 +331,7 @@ bool MatchesBelow(const Node& match, const ConsulJson& place, size_t next) {
   }
   const auto found = place.find(match.path[next]);
   if (found != place.end()) return MatchesBelow(match, *found, next + 1);
+  if (!match.zero.is_null()) return Matches(match, match.zero) != match.negated;
   return (match.kind == Kind::kIsEmpty) != match.negated;
 }
 
@@ -351,6 +361,10 @@ absl::StatusOr<ConsulFilter> ConsulFilter::Parse(std::string_view text, const Co
   ConsulFilter filter;
   filter.root_ = std::make_shared<const Node>(*std::move(root));
   return filter;
+}
+
+void ConsulFilter::AddIfTaken(ConsulJson entry, ConsulJson* list) const {
+  if (Takes(entry)) list->push_back(std::move(entry));
 }
 
 bool ConsulFilter::Takes(const ConsulJson& entry) const {

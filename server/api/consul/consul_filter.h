@@ -6,7 +6,8 @@
 // not empty, or VALUE in SELECTOR, not in. A selector names a field of the entry's JSON, and below it the key
 // of a map: Meta.env, Meta["with-dash"]. Below a list it means any of its elements. `in` and `contains` ask
 // for an element of a list, a key of a map or a part of a text; `matches` takes RE2's expressions. A key that
-// is not there equals, contains and matches nothing, and is empty.
+// is not there equals, contains and matches nothing, and is empty. A field that an entry omits has its zero
+// value.
 //
 // Thread safety: values that do not change.
 #ifndef CAIRN_SERVER_API_CONSUL_CONSUL_FILTER_H_
@@ -23,7 +24,7 @@ namespace cairn::server {
 
 class ConsulFilter {
  public:
-  static constexpr size_t kMaxBytes = 4'096;
+  static constexpr size_t kMaxBytes = 16'384;
   static constexpr int kMaxDepth = 32;  // of parentheses and "not"
   // Of all expressions of `matches` together, in instructions of RE2: at worst each costs a step for each
   // byte of each text that is looked at, on the core loop's thread.
@@ -32,10 +33,13 @@ class ConsulFilter {
   // Takes every entry.
   ConsulFilter() = default;
   // `sample` has all fields that an entry has, one element in each list and nothing in maps of any keys.
+  // A map whose values are objects has the one key "*".
   // INVALID_ARGUMENT: what is wrong, where, and what would be taken.
   static absl::StatusOr<ConsulFilter> Parse(std::string_view text, const ConsulJson& sample);
 
   bool Takes(const ConsulJson& entry) const;
+  // Appends the entry to the list if the filter takes it.
+  void AddIfTaken(ConsulJson entry, ConsulJson* list) const;
   // Without looking at any.
   bool IsAll() const { return root_ == nullptr; }
 

@@ -156,8 +156,6 @@ ConsulJson WeightsJson(const Instance& instance) {
   return {{"Passing", instance.has_weight() ? instance.weight() : 1}, {"Warning", warning}};
 }
 
-ConsulJson TaggedAddresses(const std::string& address) { return {{"lan", address}, {"wan", address}}; }
-
 ConsulCaller NodeAt(std::string_view host) {
   boost::system::error_code error;
   boost::asio::ip::address address = boost::asio::ip::make_address(std::string(host), error);
@@ -362,19 +360,7 @@ std::string_view StatusOf(cairn::v1::InstanceState state) {
   }
 }
 
-ConsulJson NodeJson(const Instance& instance) {
-  const std::string address = NodeAddressOf(instance);
-  return {{"ID", ""},
-          {"Node", NodeOf(instance)},
-          {"Address", address},
-          {"Datacenter", kConsulDatacenter},
-          {"TaggedAddresses", TaggedAddresses(address)},
-          {"Meta", ConsulJson::object()},
-          {"CreateIndex", instance.create_revision()},
-          {"ModifyIndex", instance.mod_revision()}};
-}
-
-ConsulJson AgentServiceJson(const Instance& instance) {
+ConsulJson AgentServiceJson(const Instance& instance, const std::string& datacenter) {
   ConsulJson service = {{"ID", ServiceIdOf(instance)},
                         {"Service", instance.service()},
                         {"Tags", TagsJson(instance)},
@@ -383,20 +369,19 @@ ConsulJson AgentServiceJson(const Instance& instance) {
                         {"Address", instance.address()},
                         {"Weights", WeightsJson(instance)},
                         {"EnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
-                        {"Datacenter", kConsulDatacenter},
+                        {"Datacenter", datacenter},
                         {"CreateIndex", instance.create_revision()},
                         {"ModifyIndex", instance.mod_revision()}};
   return WithDescription(instance, "", std::move(service));
 }
 
-static ConsulJson PlainCatalogServiceJson(const Instance& instance) {
-  const std::string address = NodeAddressOf(instance);
-  return {{"ID", ""},
-          {"Node", NodeOf(instance)},
-          {"Address", address},
-          {"Datacenter", kConsulDatacenter},
-          {"TaggedAddresses", TaggedAddresses(address)},
-          {"NodeMeta", ConsulJson::object()},
+static ConsulJson PlainCatalogServiceJson(const Instance& instance, const ConsulJson& node) {
+  return {{"ID", node["ID"]},
+          {"Node", node["Node"]},
+          {"Address", node["Address"]},
+          {"Datacenter", node["Datacenter"]},
+          {"TaggedAddresses", node["TaggedAddresses"]},
+          {"NodeMeta", node["Meta"]},
           {"ServiceKind", ""},
           {"ServiceID", ServiceIdOf(instance)},
           {"ServiceName", instance.service()},
@@ -410,8 +395,8 @@ static ConsulJson PlainCatalogServiceJson(const Instance& instance) {
           {"ModifyIndex", instance.mod_revision()}};
 }
 
-ConsulJson CatalogServiceJson(const Instance& instance) {
-  return WithDescription(instance, "Service", PlainCatalogServiceJson(instance));
+ConsulJson CatalogServiceJson(const Instance& instance, const ConsulJson& node) {
+  return WithDescription(instance, "Service", PlainCatalogServiceJson(instance, node));
 }
 
 }  // namespace cairn::server

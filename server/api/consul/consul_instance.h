@@ -43,9 +43,6 @@ ConsulJson ConsulObjectOf(const Fields& fields) {
   return ConsulJson(std::move(object));
 }
 
-// The only one there is.
-inline constexpr std::string_view kConsulDatacenter = "dc1";
-
 // --- Requests ---
 
 // The caller's address and the name of its node, from HttpRequest::peer.
@@ -108,9 +105,10 @@ bool IsInNodeMaintenance(const cairn::v1::Instance& instance);
 // passing, warning or critical, as which all other states count.
 std::string_view StatusOf(cairn::v1::InstanceState state);
 
-ConsulJson NodeJson(const cairn::v1::Instance& instance);
-ConsulJson AgentServiceJson(const cairn::v1::Instance& instance);  // of agent/services, catalog/node, health
-ConsulJson CatalogServiceJson(const cairn::v1::Instance& instance);  // of catalog/service
+// An entry of agent/services, catalog/node and health/service.
+ConsulJson AgentServiceJson(const cairn::v1::Instance& instance, const std::string& datacenter);
+// An entry of catalog/service. `node` is the instance's NodeJson.
+ConsulJson CatalogServiceJson(const cairn::v1::Instance& instance, const ConsulJson& node);
 
 }  // namespace cairn::server
 

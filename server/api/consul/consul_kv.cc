@@ -125,7 +125,7 @@ void ConsulStore::ProposeOne(internal::ConsulOp op, HttpReply reply) {
 }
 
 void ConsulStore::PutKey(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   if (request.below.empty()) return reply(MissingKey());
   if (auto refused = RefuseConflict(request, {"cas", "acquire", "release"}))
     return reply(*std::move(refused));
@@ -152,7 +152,7 @@ void ConsulStore::PutKey(const HttpRequest& request, HttpReply reply) {
 }
 
 void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   if (auto refused = RefuseConflict(request, {"recurse", "cas"})) return reply(*std::move(refused));
   const bool recurse = HasQuery(request, "recurse");
   if (request.below.empty() && !recurse) return reply(MissingKey());

@@ -4,8 +4,12 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/names/limits.h"
+#include "common/utf8.h"
 
 namespace cairn::server {
 namespace {
@@ -16,7 +20,7 @@ constexpr int64_t kJitterPart = 16;  // of the wait, so that clients do not all 
 
 // What the answer does not show is refused rather than left out in silence.
 std::optional<HttpResponse> RefuseUnknown(const HttpRequest& request) {
-  static constexpr std::string_view kNotServed[] = {"node-meta", "partition", "peer"};
+  static constexpr std::string_view kNotServed[] = {"partition", "peer"};
   for (const std::string_view name : kNotServed) {
     const std::string* value = request.Query(name);
     if (value != nullptr && !value->empty()) {
@@ -57,8 +61,31 @@ std::string ConsulTextOf(const ConsulJson& object, std::string_view name) {
   return field != nullptr && field->is_string() ? field->get<std::string>() : std::string();
 }
 
-std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, Random& random, ConsulQuery* query) {
-  if (auto refused = RefuseDatacenter(request)) return refused;
+std::string NoteOf(std::string_view output) {
+  std::string note;
+  while (!output.empty()) {
+    const size_t length = Utf8Length(output);
+    std::string_view shown = length == 0 ? "?" : output.substr(0, length);
+    if (absl::ascii_iscntrl(static_cast<unsigned char>(shown[0]))) shown = " ";
+    if (note.size() + shown.size() > registry_limits::kNoteBytes) break;
+    note.append(shown);
+    output.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return note;
+}
+
+bool HasConsulTags(const cairn::v1::Instance& instance, const HttpRequest& request) {
+  for (const auto& [name, value] : request.query) {
+    if (name != "tag" || value.empty()) continue;
+    if (std::find(instance.tags().begin(), instance.tags().end(), value) == instance.tags().end())
+      return false;
+  }
+  return true;
+}
+
+std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, const std::string& datacenter,
+                                             Random& random, ConsulQuery* query) {
+  if (auto refused = RefuseDatacenter(request, datacenter)) return refused;
   if (auto refused = RefuseUnknown(request)) return refused;
   query->stale = HasQuery(request, "stale");
   query->consistent = HasQuery(request, "consistent");
@@ -71,14 +98,19 @@ std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, Random&
     }
   }
   if (const std::string* text = request.Query("filter")) query->filter = *text;
-  query->wait = kDefaultWait;
+  return ParseConsulWait(request, random, &query->wait);
+}
+
+std::optional<HttpResponse> ParseConsulWait(const HttpRequest& request, Random& random,
+                                            absl::Duration* wait) {
+  *wait = kDefaultWait;
   if (const std::string* text = request.Query("wait"); text != nullptr && !text->empty()) {
     const absl::StatusOr<absl::Duration> given = ParseConsulDuration(*text);
     if (!given.ok()) return HttpResponse::Text(400, "Invalid wait time\n");
-    if (*given > absl::ZeroDuration()) query->wait = std::min(*given, kMaxWait);
+    if (*given > absl::ZeroDuration()) *wait = std::min(*given, kMaxWait);
   }
-  const int64_t jitter_ms = absl::ToInt64Milliseconds(query->wait) / kJitterPart;
-  query->wait += absl::Milliseconds(static_cast<int64_t>(random.Next() % (jitter_ms + 1)));
+  const int64_t jitter_ms = absl::ToInt64Milliseconds(*wait) / kJitterPart;
+  *wait += absl::Milliseconds(static_cast<int64_t>(random.Next() % (jitter_ms + 1)));
   return std::nullopt;
 }
 
@@ -99,6 +131,10 @@ HttpResponse ConsulDone() {
   HttpResponse response;
   response.content_type = "";
   return response;
+}
+
+HttpResponse TooManyBlockingQueries() {
+  return HttpResponse::Text(429, "too many blocking queries wait at this member: ask another one\n");
 }
 
 HttpResponse ConsulError(const absl::Status& status) {
@@ -137,9 +173,9 @@ absl::Status ConsulStatusOf(ClientError error) {
   return absl::Status(static_cast<absl::StatusCode>(info.code), std::string(info.text));
 }
 
-std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request) {
+std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request, const std::string& datacenter) {
   const std::string* dc = request.Query("dc");
-  if (dc == nullptr || dc->empty() || *dc == kConsulDatacenter) return std::nullopt;
+  if (dc == nullptr || dc->empty() || absl::EqualsIgnoreCase(*dc, datacenter)) return std::nullopt;
   return HttpResponse::Text(500, "No path to datacenter\n");
 }
 

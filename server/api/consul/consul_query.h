@@ -30,7 +30,13 @@ struct ConsulQuery {
 };
 
 // The answer, where the query is wrong or asks for what is not served.
-std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, Random& random, ConsulQuery* query);
+std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, const std::string& datacenter,
+                                             Random& random, ConsulQuery* query);
+// The same for ?wait alone.
+std::optional<HttpResponse> ParseConsulWait(const HttpRequest& request, Random& random, absl::Duration* wait);
+
+// True if the instance has the tag of each ?tag.
+bool HasConsulTags(const cairn::v1::Instance& instance, const HttpRequest& request);
 
 // Whether the parameter is there, whatever its value.
 bool HasQuery(const HttpRequest& request, std::string_view name);
@@ -43,6 +49,10 @@ HttpResponse ConsulNoObject();
 // Of a field, whatever the case of its name; empty: it is not there, or no text.
 std::string ConsulTextOf(const ConsulJson& object, std::string_view name);
 
+// Turns a check's output into a note that the registry accepts: it replaces control characters and invalid
+// UTF-8, and cuts the rest to length. A report must never fail because of its output.
+std::string NoteOf(std::string_view output);
+
 // X-Consul-Index, -KnownLeader, -LastContact.
 void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms, HttpResponse* response);
 
@@ -50,6 +60,7 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
 
 HttpResponse ConsulAnswer(const ConsulJson& json);
 HttpResponse ConsulDone();  // without a body
+HttpResponse TooManyBlockingQueries();
 HttpResponse ConsulError(const absl::Status& status);
 // Answers without a body, or with the error.
 absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply);
@@ -58,7 +69,7 @@ absl::Status UnknownConsulService(const std::string& id);
 // What the kernel or the store answered, for ConsulError.
 absl::Status ConsulStatusOf(ClientError error);
 // nullopt: the request's `dc` is ours.
-std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request);
+std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request, const std::string& datacenter);
 
 }  // namespace cairn::server
 

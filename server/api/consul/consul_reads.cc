@@ -1,58 +1,18 @@
 #include <algorithm>
-#include <map>
-#include <set>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/strings/str_cat.h"
-#include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_door.h"
-#include "server/api/consul/node_checks.h"
+#include "server/services/registry/nodes.h"
 
 namespace cairn::server {
 namespace {
 
 constexpr size_t kMostNodesChanged = 1'000;
 constexpr absl::Duration kAnswersSlice = absl::Milliseconds(2);
-
-bool HasTags(const cairn::v1::Instance& instance, const HttpRequest& request) {
-  for (const auto& [name, value] : request.query) {
-    if (name != "tag" || value.empty()) continue;
-    if (std::find(instance.tags().begin(), instance.tags().end(), value) == instance.tags().end())
-      return false;
-  }
-  return true;
-}
-
-// An instance that is held is given out as if it had not failed (storage/tables/registry/service_floor.h).
-// Its checks have to agree: clients that judge by them would drop it.
-void ShowAsHeld(const cairn::v1::Instance& instance, ConsulJson* check) {
-  const std::string_view shown = StatusOf(instance.state());
-  const std::string status = (*check)["Status"].get<std::string>();
-  if (status == "passing" || status == shown) return;
-  const std::string output = (*check)["Output"].get<std::string>();
-  (*check)["Output"] = absl::StrCat("held: really ", status,
-                                    ", but too many instances of the service fail at once to be believed",
-                                    output.empty() ? "" : ": ", output);
-  (*check)["Status"] = std::string(shown);
-}
-
-// With the checks of its node.
-ConsulJson HealthJson(const cairn::v1::Instance& instance, const NodeChecks::Found& node) {
-  ConsulJson checks = ConsulJson::array();
-  for (ConsulJson& check : ChecksJson(instance)) {
-    if (instance.held()) ShowAsHeld(instance, &check);
-    checks.push_back(std::move(check));
-  }
-  for (const ConsulJson& check : node.checks) checks.push_back(check);
-  return {
-      {"Node", NodeJson(instance)}, {"Service", AgentServiceJson(instance)}, {"Checks", std::move(checks)}};
-}
-
-void AddIf(const ConsulFilter& filter, ConsulJson&& entry, ConsulJson* list) {
-  if (filter.Takes(entry)) list->push_back(std::move(entry));
-}
 
 // Of how long to wait and how fresh to be: the answer shows nothing of it.
 bool IsOfWaiting(const std::pair<std::string, std::string>& parameter) {
@@ -67,9 +27,10 @@ struct ConsulDoor::Read {
   HttpRequest request;
   RegistryScope scope;
   NodesRead nodes = NodesRead::kNone;
-  Render render;
+  Compose compose;
   ConsulFilter filter;
   bool of_caller = false;
+  bool lists_caller = false;
   bool stale = false;
   bool consistent = false;
   storage::Revision after;  // 0: it does not wait
@@ -130,16 +91,26 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
 };
 
 void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render) {
-  router.Add("GET", path,
-             [door = shared_from_this(), kind, render](const HttpRequest& request, HttpReply reply) {
-               door->BeginRead(request, kind, render, std::move(reply));
-             });
+  router.Add(
+      "GET", path,
+      ReadHandler(kind, [render = std::move(render)](const HttpRequest& request, const ConsulFilter& filter) {
+        return ConsulAnswer(render(request, filter));
+      }));
 }
 
-void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, const Render& render,
+HttpHandler ConsulDoor::ReadHandler(const ReadKind& kind, Compose compose) {
+  return [door = shared_from_this(), kind, compose = std::move(compose)](const HttpRequest& request,
+                                                                         HttpReply reply) {
+    door->BeginRead(request, kind, compose, std::move(reply));
+  };
+}
+
+void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose,
                            HttpReply reply) {
   ConsulQuery query;
-  if (auto refused = ParseConsulQuery(request, *options_.random, &query)) return reply(*std::move(refused));
+  if (auto refused = ParseConsulQuery(request, options_.datacenter, *options_.random, &query)) {
+    return reply(*std::move(refused));
+  }
   // An empty name would mean all services.
   if (kind.one_service && request.below.empty())
     return reply(HttpResponse::Text(400, "Missing service name\n"));
@@ -152,15 +123,16 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
   read->request = request;
   read->scope = {"default", kind.one_service ? request.below : ""};
   read->nodes = kind.nodes;
-  read->render = render;
+  const bool may_select_nodes = !kind.of_caller && (HasQuery(request, "node-meta") || !query.filter.empty());
+  if (may_select_nodes) read->nodes = kind.one_service ? NodesRead::kOfService : NodesRead::kAll;
+  read->compose = compose;
+  read->lists_caller = kind.lists_caller;
   read->of_caller = kind.of_caller;
   read->stale = query.stale;
   read->consistent = query.consistent;
   read->after = storage::Revision(query.index);
   if (query.index == 0) return Answer(read, std::move(reply), query.stale);
-  if (blocking_ >= options_.max_blocking) {
-    return reply(HttpResponse::Text(429, "too many blocking queries wait at this member: ask another one\n"));
-  }
+  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
   std::make_shared<Held>(shared_from_this(), std::move(read), std::move(reply))->Begin(query.wait);
 }
 
@@ -250,8 +222,11 @@ bool ConsulDoor::IsDegraded(const RegistryScope& scope) const {
 
 HttpResponse ConsulDoor::Respond(const Read& read, const cairn::v1::RegistryHeader& header) {
   storage::Revision index = IndexOf(read);
+  std::string caller = read.of_caller || read.lists_caller ? CallerOf(read.request).node : std::string();
+  // Callers whose nodes are in the catalog anyway share one answer.
+  if (read.lists_caller && FindNodeAddress(*options_.registry, caller)) caller.clear();
   AnswerCache::Question question{.path = read.request.path,
-                                 .node = read.of_caller ? CallerOf(read.request).node : std::string(),
+                                 .node = std::move(caller),
                                  .query = read.request.query,
                                  .rebuilds = options_.registry->rebuilds()};
   std::erase_if(question.query, IsOfWaiting);
@@ -259,7 +234,7 @@ HttpResponse ConsulDoor::Respond(const Read& read, const cairn::v1::RegistryHead
   if (const HttpResponse* known = answers_.Find(question, index)) {
     response = *known;
   } else {
-    response = ConsulAnswer(read.render(read.request, read.filter));
+    response = read.compose(read.request, read.filter);
     if (!read.scope.service.empty() && IsDegraded(read.scope)) {
       response.headers.emplace_back("X-Cairn-Degraded", "true");
     }
@@ -270,121 +245,6 @@ HttpResponse ConsulDoor::Respond(const Read& read, const cairn::v1::RegistryHead
   if (read.after <= storage::Revision(header.revision())) index = std::max(index, read.after);
   AddConsulHeaders(index, static_cast<bool>(options_.leader()), header.age_ms(), &response);
   return response;
-}
-
-void ConsulDoor::AddReads(HttpRouter& router) {
-  Registry* const registry = options_.registry;
-  const auto all = [registry](const std::string& service, const std::function<void(const Instance&)>& visit) {
-    registry->Visit({"default", service}, [&](const Instance& instance) {
-      visit(instance);
-      return true;
-    });
-  };
-  // Those that have checks of their own.
-  const auto nodes = [registry](const std::string& node, const std::function<void(const Instance&)>& visit) {
-    registry->Visit({kConsulNodes, node}, [&](const Instance& instance) {
-      visit(instance);
-      return true;
-    });
-  };
-  const Instance sample = SampleOfConsul();
-  const Json catalog_service = CatalogServiceJson(sample);
-  const Json check = ChecksJson(sample).front();
-  const Json health = HealthJson(sample, {});
-
-  AddRead(router, "/v1/catalog/services", {.sample = catalog_service},
-          [all](const HttpRequest&, const ConsulFilter& filter) {
-            std::map<std::string, std::set<std::string>> services;
-            all("", [&](const Instance& instance) {
-              if (!filter.IsAll() && !filter.Takes(CatalogServiceJson(instance))) return;
-              services[instance.service()].insert(instance.tags().begin(), instance.tags().end());
-            });
-            return ConsulObjectOf(services);
-          });
-  AddRead(router, "/v1/catalog/service/*", {.one_service = true, .sample = catalog_service},
-          [all](const HttpRequest& request, const ConsulFilter& filter) {
-            Json json = Json::array();
-            all(request.below, [&](const Instance& instance) {
-              if (HasTags(instance, request)) AddIf(filter, CatalogServiceJson(instance), &json);
-            });
-            return json;
-          });
-  AddRead(router, "/v1/catalog/nodes", {.nodes = NodesRead::kAll, .sample = NodeJson(sample)},
-          [all, nodes](const HttpRequest&, const ConsulFilter& filter) {
-            std::map<std::string, Json> known;
-            const auto add = [&](const Instance& instance) {
-              std::string node = NodeOf(instance);
-              if (!known.contains(node)) known.emplace(std::move(node), NodeJson(instance));
-            };
-            all("", add);
-            nodes("", add);
-            Json json = Json::array();
-            for (auto& [name, node] : known) AddIf(filter, std::move(node), &json);
-            return json;
-          });
-  AddRead(router, "/v1/catalog/node/*", {.nodes = NodesRead::kAll, .sample = AgentServiceJson(sample)},
-          [self = shared_from_this(), nodes](const HttpRequest& request, const ConsulFilter& filter) {
-            Json node = nullptr;  // an unknown one
-            std::map<std::string, Json> services;
-            const auto add_node = [&](const Instance& instance) {
-              if (node.is_null()) node = NodeJson(instance);
-            };
-            for (const Instance& instance : self->ServicesOf(request.below)) {
-              add_node(instance);
-              Json service = AgentServiceJson(instance);
-              if (filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
-            }
-            if (!request.below.empty()) nodes(request.below, add_node);
-            return node.is_null() ? node : Json{{"Node", node}, {"Services", ConsulObjectOf(services)}};
-          });
-  AddRead(router, "/v1/health/service/*",
-          {.one_service = true, .nodes = NodesRead::kOfService, .sample = health},
-          [all, registry](const HttpRequest& request, const ConsulFilter& filter) {
-            const std::string* passing = request.Query("passing");
-            const bool only_passing = passing != nullptr && *passing != "false" && *passing != "0";
-            NodeChecks of_nodes(*registry);
-            Json json = Json::array();
-            all(request.below, [&](const Instance& instance) {
-              if (only_passing && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) return;
-              if (!HasTags(instance, request)) return;
-              const NodeChecks::Found& node = of_nodes.Of(NodeOf(instance));
-              if (!only_passing || node.passes) AddIf(filter, HealthJson(instance, node), &json);
-            });
-            return json;
-          });
-  const auto add_checks = [](const Instance& instance, const ConsulFilter& filter, Json* json) {
-    for (Json& one : ChecksJson(instance)) AddIf(filter, std::move(one), json);
-  };
-  AddRead(router, "/v1/health/checks/*", {.one_service = true, .sample = check},
-          [all, add_checks](const HttpRequest& request, const ConsulFilter& filter) {
-            Json json = Json::array();
-            all(request.below, [&](const Instance& instance) { add_checks(instance, filter, &json); });
-            return json;
-          });
-  AddRead(
-      router, "/v1/health/node/*", {.nodes = NodesRead::kAll, .sample = check},
-      [self = shared_from_this(), nodes, add_checks](const HttpRequest& request, const ConsulFilter& filter) {
-        Json json = Json::array();
-        if (request.below.empty()) return json;
-        nodes(request.below, [&](const Instance& instance) { add_checks(instance, filter, &json); });
-        for (const Instance& one : self->ServicesOf(request.below)) add_checks(one, filter, &json);
-        return json;
-      });
-  // No check is "unknown": Consul answers with an empty list, too.
-  for (const char* state : {"any", "passing", "warning", "critical", "unknown"}) {
-    AddRead(router, std::string("/v1/health/state/") + state, {.nodes = NodesRead::kAll, .sample = check},
-            [all, nodes, state = std::string_view(state)](const HttpRequest&, const ConsulFilter& filter) {
-              Json json = Json::array();
-              const auto add = [&](const Instance& instance) {
-                for (Json& one : ChecksJson(instance)) {
-                  if (state == "any" || one["Status"] == state) AddIf(filter, std::move(one), &json);
-                }
-              };
-              nodes("", add);
-              all("", add);
-              return json;
-            });
-  }
 }
 
 }  // namespace cairn::server

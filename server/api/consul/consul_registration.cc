@@ -12,6 +12,8 @@
 #include "proto/errors.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/external_checks.h"
+#include "server/api/consul/node_record.h"
 
 namespace cairn::server {
 namespace {
@@ -46,6 +48,16 @@ ConsulDoor::Instances ConsulDoor::ServicesOf(const std::string& node) const {
   Instances found;
   options_.registry->VisitNode("default", node, [&](const Instance& instance) {
     found.push_back(instance);
+    return true;
+  });
+  return found;
+}
+
+ConsulDoor::Instances ConsulDoor::InstancesAt(const Place& place) const {
+  Instances found;
+  options_.registry->VisitNode(place.name_space, place.node, [&](const Instance& one) {
+    const bool is_meant = place.service.empty() || one.service() == place.service;
+    if (is_meant && one.id() == place.id) found.push_back(one);
     return true;
   });
   return found;
@@ -105,14 +117,12 @@ void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tr
   WhenCurrent([self = shared_from_this(), place, change, tries,
                done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
-    Instances known;
-    self->options_.registry->VisitNode(place.name_space, place.node, [&](const Instance& one) {
-      const bool is_meant = place.service.empty() || one.service() == place.service;
-      if (is_meant && one.id() == place.id) known.push_back(one);
-      return true;
-    });
+    const Instances known = self->InstancesAt(place);
     absl::StatusOr<Instance> changed = change(known);
     if (!changed.ok()) return done(changed.status());
+    for (const Instance& one : known) {
+      if (one.service() == changed->service()) SyncExternalTexts(one, &*changed);
+    }
     if (status = FitToLevel(self->options_.level(), &*changed); !status.ok()) return done(status);
     if (self->IsRegistered(*changed, known)) return done(known[0]);
     changed->clear_generation();
@@ -143,13 +153,17 @@ bool ConsulDoor::IsRegistered(const Instance& wanted, const Instances& known) co
   if (known.size() != 1) return false;
   const Instance& one = known[0];
   // A registration ends a drain, takes back what was reported, and begins all TTLs anew.
-  const auto has_ttl = [](const cairn::v1::Check& check) { return check.has_ttl(); };
+  const auto has_ttl = [](const cairn::v1::Check& check) {
+    return check.has_ttl() && !IsExternalCheck(check);
+  };
   if (one.state() != cairn::v1::INSTANCE_STATE_PASSING || one.held() || IsSetByHand(one)) return false;
   if (one.ttl_s() != 0 || std::any_of(one.checks().begin(), one.checks().end(), has_ttl)) return false;
   Instance registered = OwnFieldsOf(one);
   registered.set_generation(wanted.generation());
   registered.set_namespace_(wanted.namespace_());  // may be left out there
-  if (!google::protobuf::util::MessageDifferencer::Equals(registered, wanted)) return false;
+  Instance asked = wanted;
+  ClearUnchangedStatus(one, &asked);
+  if (!google::protobuf::util::MessageDifferencer::Equals(registered, asked)) return false;
   // A check's id that somebody else has, too, is about to be taken from one of them: from whom came first.
   const std::vector<std::string> checks = SharedChecks(one, one);
   return std::all_of(checks.begin(), checks.end(),
@@ -197,7 +211,15 @@ void ConsulDoor::RenameChecks(const Instance& owner, Instances instances, Finish
     const Instance& last = instances.back();
     Instance renamed = OwnFieldsOf(last);
     renamed.set_generation(last.generation());
-    for (const std::string& check : SharedChecks(owner, last)) RenameCheck(last, check, &renamed);
+    for (const std::string& check : SharedChecks(owner, last)) {
+      // Under another id, an external check would keep its last status forever.
+      if (HasExternalCheck(check, last)) {
+        server::RemoveCheck(check, &renamed);
+      } else {
+        RenameCheck(last, check, &renamed);
+      }
+    }
+    SyncExternalTexts(last, &renamed);
     *call.add_instances() = std::move(renamed);
     instances.pop_back();
   }
@@ -250,8 +272,8 @@ void ConsulDoor::RemoveCheck(const std::string& node, const std::string& check, 
 }
 
 void ConsulDoor::RemoveIfBare(const Instance& instance, Finished done) {
-  const bool is_bare =
-      IsConsulNode(instance) && instance.checks().empty() && NodeMaintenanceOf(instance).empty();
+  const bool is_bare = IsConsulNode(instance) && instance.checks().empty() &&
+                       NodeMaintenanceOf(instance).empty() && !IsRegisteredNode(instance);
   if (!is_bare) return done(absl::OkStatus());
   RemoveInstances({instance}, std::move(done));
 }
@@ -318,34 +340,8 @@ void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
 
 // --- The catalog's ---
 
-void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
-  const auto body = ParseConsulObject(request.body);
-  if (!body) return reply(ConsulNoObject());
-  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRegistration); !status.ok())
-    return reply(ConsulError(status));
-  ConsulCaller node;
-  node.node = ConsulTextOf(*body, "Node");
-  node.address = ConsulTextOf(*body, "Address");
-  if (node.node.empty() || node.address.empty()) {
-    return reply(HttpResponse::Text(400, "Must provide node and address\n"));
-  }
-  if (node.node.find('/') != std::string::npos) {
-    return reply(HttpResponse::Text(400, "a node's name must not have a \"/\"\n"));
-  }
-  const ConsulJson* service = FindField(*body, "Service");
-  if (service == nullptr || FindField(*body, "Check") != nullptr || FindField(*body, "Checks") != nullptr) {
-    return reply(HttpResponse::Text(400,
-                                    "catalog/register takes nodes with a Service and without Check: checks "
-                                    "belong to agent/service/register\n"));
-  }
-  absl::StatusOr<Instance> instance = InstanceOfService(*service, node);
-  if (!instance.ok()) return reply(ConsulError(instance.status()));
-  RegisterInstance(*std::move(instance), /*keep_checks=*/true, ReplyToConsul(std::move(reply)));
-}
-
 void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRemoval); !status.ok())

@@ -82,7 +82,7 @@ absl::Status ConsulStore::FindChecks(internal::ConsulSession* session) const {
 }
 
 void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   absl::StatusOr<internal::ConsulSession> session = ParseSession(request.body);
   if (!session.ok()) return reply(ConsulError(session.status()));
   const std::string caller = CallerOf(request.peer, options_.address).node;
@@ -108,7 +108,7 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
 }
 
 void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   const std::string id = request.below;
   if (id.empty()) return reply(MissingSession());
   ++renewals_;
@@ -137,7 +137,8 @@ void ConsulStore::AddSessions(HttpRouter& router) {
     self->RenewSession(request, std::move(reply));
   });
   router.Add("PUT", "/v1/session/destroy/*", [self](const HttpRequest& request, HttpReply reply) {
-    if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+    if (auto refused = RefuseDatacenter(request, self->options_.datacenter))
+      return reply(*std::move(refused));
     if (request.below.empty()) return reply(MissingSession());
     // No session has such an id, and one that is not there has been destroyed.
     if (!IsUtf8(request.below)) return reply(ConsulAnswer(true));

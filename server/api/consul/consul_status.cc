@@ -1,22 +1,25 @@
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "common/url.h"
 #include "common/version.h"
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/node_record.h"
+#include "server/api/consul/unserved_routes.h"
 
 namespace cairn::server {
 namespace {
+
+// The Consul version that clients are told. Nomad places jobs with services only from this version on.
+constexpr char kConsulVersion[] = "1.8.0";
 
 // "10.0.0.1:2380" of the first peer URL.
 std::string AddressOf(const MemberInfo& member) {
   if (member.peer_urls.empty()) return {};
   const absl::StatusOr<Url> url = ParseUrl(member.peer_urls.front());
   return url.ok() ? url->HostPort() : std::string();
-}
-
-HttpHandler Says(int status, const std::string& text) {
-  return [status, text](const HttpRequest&, HttpReply reply) { reply(HttpResponse::Text(status, text)); };
 }
 
 }  // namespace
@@ -30,13 +33,59 @@ ConsulDoor::Json ConsulDoor::MemberJson(const MemberInfo& member) const {
       port = url->port;
     }
   }
-  return {
-      {"Name", member.name.empty() ? absl::StrCat(absl::Hex(member.id.value())) : member.name},
-      {"Addr", address},
-      {"Port", port},
-      {"Tags",
-       {{"role", "consul"}, {"dc", kConsulDatacenter}, {"id", absl::StrCat(absl::Hex(member.id.value()))}}},
-      {"Status", 1}};
+  return {{"Name", member.name.empty() ? absl::StrCat(absl::Hex(member.id.value())) : member.name},
+          {"Addr", address},
+          {"Port", port},
+          {"Tags",
+           {{"role", "consul"},
+            {"dc", options_.datacenter},
+            {"id", absl::StrCat(absl::Hex(member.id.value()))},
+            {"build", absl::StrCat(kConsulVersion, ":cairn")},
+            {"port", absl::StrCat(port)},
+            {"segment", ""},
+            {"vsn", "2"}}},
+          {"Status", 1}};
+}
+
+// Go's client needs an object in each top-level field, and `consul info` needs strings in Stats.
+ConsulDoor::Json ConsulDoor::SelfJson(const ConsulCaller& caller) const {
+  const std::vector<MemberInfo> members = options_.members();
+  const raft::NodeId leader = options_.leader();
+  Json own = Json::object();
+  std::string leader_address;
+  for (const MemberInfo& member : members) {
+    if (member.id == options_.self) own = MemberJson(member);
+    if (member.id == leader) leader_address = AddressOf(member);
+  }
+  Json dns_addresses = Json::array();
+  for (const Url& url : options_.dns_urls) dns_addresses.push_back("udp://" + url.HostPort());
+  constexpr int kClosedPort = -1;
+  const int dns_port = options_.dns_urls.empty() ? kClosedPort : options_.dns_urls.front().port;
+  const Json config = {{"Datacenter", options_.datacenter},
+                       {"PrimaryDatacenter", options_.datacenter},
+                       {"NodeName", caller.node},
+                       {"NodeID", NodeIdOf(*options_.registry, caller.node)},
+                       {"Server", true},
+                       {"Version", kConsulVersion},
+                       {"Revision", absl::StrCat("cairn-", kVersion)}};
+  Json debug_config = {{"ACLsEnabled", false},       {"ConnectEnabled", false}, {"GRPCPort", kClosedPort},
+                       {"GRPCTLSPort", kClosedPort}, {"DNSPort", dns_port},     {"DNSAddrs", dns_addresses}};
+  debug_config.update(config);
+  const Json stats = {{"build", {{"version", kConsulVersion}, {"revision", config["Revision"]}}},
+                      {"consul",
+                       {{"acl", "disabled"},
+                        {"known_datacenters", "1"},
+                        {"leader", leader == options_.self ? "true" : "false"},
+                        {"leader_addr", leader_address},
+                        {"server", "true"}}},
+                      {"serf_lan", {{"members", absl::StrCat(members.size())}}}};
+  return {{"Config", config},
+          {"DebugConfig", debug_config},
+          {"Coord", Json::object()},
+          {"Member", own},
+          {"Stats", stats},
+          {"Meta", Json::object()},
+          {"xDS", {{"SupportedProxies", Json::object()}, {"Port", kClosedPort}}}};
 }
 
 void ConsulDoor::AddStatus(HttpRouter& router) {
@@ -58,56 +107,27 @@ void ConsulDoor::AddStatus(HttpRouter& router) {
     for (const MemberInfo& member : self->options_.members()) members.push_back(self->MemberJson(member));
     reply(ConsulAnswer(members));
   });
-  router.Add("GET", "/v1/agent/self", [self](const HttpRequest&, HttpReply reply) {
-    Json own = Json::object();
-    for (const MemberInfo& member : self->options_.members()) {
-      if (member.id == self->options_.self) own = self->MemberJson(member);
-    }
-    reply(ConsulAnswer({{"Config",
-                         {{"Datacenter", kConsulDatacenter},
-                          {"NodeName", self->options_.name},
-                          {"NodeID", absl::StrCat(absl::Hex(self->options_.self.value()))},
-                          {"Server", true},
-                          {"Version", kVersion}}},
-                        {"Member", own},
-                        {"Meta", Json::object()}}));
+  router.Add("GET", "/v1/agent/self", [self](const HttpRequest& request, HttpReply reply) {
+    reply(ConsulAnswer(self->SelfJson(self->CallerOf(request))));
   });
-  router.Add("GET", "/v1/catalog/datacenters", [](const HttpRequest&, HttpReply reply) {
-    reply(ConsulAnswer(Json::array({kConsulDatacenter})));
+  router.Add("GET", "/v1/catalog/datacenters", [self](const HttpRequest&, HttpReply reply) {
+    reply(ConsulAnswer(Json::array({self->options_.datacenter})));
   });
-
-  const auto no_events = [](const HttpRequest&, HttpReply reply) {
-    HttpResponse response = ConsulAnswer(Json::array());
-    response.headers.emplace_back("X-Consul-Index", "1");
-    reply(std::move(response));
-  };
-  router.Add("GET", "/v1/event/list", no_events);
-  router.Add("GET", "/v1/events", no_events);  // as spring-cloud-consul asks
-  for (const char* method : {"PUT", "POST"}) {
-    router.Add(method, "/v1/event/fire/*",
-               Says(501, "events are not served: write a key and watch it instead\n"));
-    router.Add(method, "/v1/agent/join/*", Says(501, "members are added with cairn member add\n"));
-    router.Add(method, "/v1/agent/force-leave/*",
-               Says(501, "members are removed with cairn member remove\n"));
+  // spring-cloud-consul asks for the second path.
+  for (const char* path : {"/v1/event/list", "/v1/events"}) {
+    router.Add("GET", path, [self](const HttpRequest& request, HttpReply reply) {
+      self->ListEvents(request, std::move(reply));
+    });
   }
-  // A 404 would be an empty answer to some clients.
-  for (const char* method : {"GET", "PUT", "POST", "DELETE"}) {
-    for (const char* path : {"/v1/query", "/v1/query/*"}) {
-      router.Add(method, path, Says(501, "prepared queries are not served: ask health/service/NAME\n"));
-    }
-    router.Add(method, "/v1/coordinate/*", Says(501, "network coordinates are not kept\n"));
-    router.Add(
-        method, "/v1/operator/*",
-        Says(501, "the cluster is not operated here: members are shown and changed with cairn member\n"));
-  }
-  for (const char* method : {"GET", "PUT"})
-    router.Add(method, "/v1/acl/*", Says(401, "ACL support disabled\n"));
 }
 
 void ConsulDoor::AddTo(HttpRouter& router) {
-  AddReads(router);
+  AddCatalogReads(router);
+  AddHealthReads(router);
   AddAgent(router);
+  AddAgentReads(router);
   AddStatus(router);
+  AddUnservedRoutes(router);
 }
 
 }  // namespace cairn::server

@@ -18,7 +18,7 @@ namespace {
 using internal::ConsulOp;
 using internal::ConsulVerb;
 
-constexpr size_t kMaxOps = 64;  // Consul's
+constexpr size_t kMaxOps = 128;  // Consul's
 // Consul's limit is on values; here they arrive as base64 with all else around them.
 constexpr size_t kMaxBodyBytes = 1 << 20;
 
@@ -107,7 +107,7 @@ ConsulJson ResultJson(const internal::ConsulResult& result) {
 }  // namespace
 
 void ConsulStore::Txn(const HttpRequest& request, HttpReply reply) {
-  if (auto refused = RefuseDatacenter(request)) return reply(*std::move(refused));
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   const ConsulJson body = ParseConsulJson(request.body);
   if (!body.is_array()) return reply(ConsulError(WrongTxn("a JSON list of operations is wanted")));
   if (body.size() > kMaxOps) {

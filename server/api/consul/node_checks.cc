@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/api/consul/consul_checks.h"
+#include "server/api/consul/shown_checks.h"
 
 namespace cairn::server {
 
@@ -11,7 +11,7 @@ const NodeChecks::Found& NodeChecks::Of(const std::string& node) {
   Found& found = place->second;
   if (!is_new) return found;
   registry_.Visit({kConsulNodes, node}, [&found](const cairn::v1::Instance& instance) {
-    found.checks = ChecksJson(instance);
+    found.checks = ShownChecks(instance);
     return false;
   });
   found.passes = std::all_of(found.checks.begin(), found.checks.end(),

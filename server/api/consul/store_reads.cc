@@ -13,6 +13,7 @@ using storage::Revision;
 
 namespace {
 constexpr absl::Duration kTellSlice = absl::Milliseconds(2);
+constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 }  // namespace
 
 struct StoreReads::Read {
@@ -59,6 +60,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     if (!reply_) return;
     const absl::StatusOr<ConsulFound>& found = answered.found;
     if (found.ok() && found->index <= Revision(read_->query.index) && !timed_out_) {
+      if (found->any_key_index && pause_ == nullptr) WaitForOtherKeys();
       if (std::exchange(again_, false)) Look();
       return;
     }
@@ -69,10 +71,27 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
       if (found.ok()) answered.found->rows = {};
     }
     const bool is_last = answered.left.empty();
-    reply(reads_->Complete(is_last ? *std::move(answered.rendered) : *answered.rendered, found));
+    reply(reads_->Complete(*read_, is_last ? *std::move(answered.rendered) : *answered.rendered, found));
   }
 
  private:
+  void WaitForOtherKeys() {
+    pause_ = reads_->options_.kernel->loop().After(kLeastWaitForOtherKeys, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (self == nullptr) return;
+      self->other_keys_ = self->reads_->waits_.Add({storage::ScanScope{}}, [weak] {
+        if (const auto held = weak.lock()) held->OnOtherKey();
+      });
+      self->OnOtherKey();
+    });
+  }
+
+  void OnOtherKey() {
+    if (reads_->keys_changed_ <= Revision(read_->query.index)) return;
+    other_keys_.reset();
+    OnTime();
+  }
+
   void OnTime() {
     timed_out_ = true;
     Look();
@@ -91,6 +110,8 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     reply_.reset();
     wait_.reset();
     timer_.reset();
+    other_keys_.reset();
+    pause_.reset();
   }
 
   const std::shared_ptr<StoreReads> reads_;
@@ -98,6 +119,9 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
   std::optional<HttpReply> reply_;
   std::unique_ptr<ScopeWaits::Wait> wait_;
   std::unique_ptr<Timer> timer_;
+  // For a missing key or prefix: first the pause, then the wait for any key.
+  std::unique_ptr<Timer> pause_;
+  std::unique_ptr<ScopeWaits::Wait> other_keys_;
   bool looking_ = false;
   bool again_ = false;  // something changed meanwhile
   bool timed_out_ = false;
@@ -111,13 +135,31 @@ StoreReads::StoreReads(const ConsulStoreOptions& options)
 
 StoreReads::~StoreReads() { options_.kernel->RemoveSystemListener(this); }
 
+void StoreReads::OnApplied(std::span<const storage::RevisionEvents> events) {
+  const auto latest =
+      std::find_if(events.rbegin(), events.rend(), [](const storage::RevisionEvents& applied) {
+        return std::any_of(applied.events.begin(), applied.events.end(),
+                           [](const storage::Event& event) { return event.space == storage::Space::kEtcd; });
+      });
+  if (latest != events.rend()) keys_changed_ = latest->revision;
+  waits_.OnApplied(events);
+}
+
+void StoreReads::OnStateReplaced(storage::Store& store) {
+  keys_changed_ = store.revision();
+  waits_.WakeAll();
+}
+
 void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply) {
   auto read = std::make_shared<Read>();
-  if (auto refused = ParseConsulQuery(request, *options_.random, &read->query)) {
+  if (auto refused = ParseConsulQuery(request, options_.datacenter, *options_.random, &read->query)) {
     return reply(*std::move(refused));
   }
   if (!read->query.filter.empty()) {
     return reply(HttpResponse::Text(400, "?filter is not served for keys and sessions: leave it out\n"));
+  }
+  if (const std::string* meta = request.Query("node-meta"); meta != nullptr && !meta->empty()) {
+    return reply(HttpResponse::Text(400, "?node-meta is not served: leave it out\n"));
   }
   read->request = request;
   read->scopes = std::move(scopes);
@@ -127,17 +169,14 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
     return parameter.first == "index" || parameter.first == "wait";
   });
   if (read->query.index != 0) {
-    if (blocking_ >= options_.max_blocking) {
-      return reply(
-          HttpResponse::Text(429, "too many blocking queries wait at this member: ask another one\n"));
-    }
+    if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
     return std::make_shared<Held>(shared_from_this(), std::move(read), std::move(reply))->Begin();
   }
   const bool stale = read->query.stale;
   Look(
       read, stale,
       [self = shared_from_this(), read, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
-        reply(self->Complete(Render(*read, found), found));
+        reply(self->Complete(*read, Render(*read, found), found));
       });
 }
 
@@ -215,6 +254,10 @@ void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
   ++scans_;
   const auto progress = std::make_shared<Progress>();
   progress->found.age_ms = age_ms;
+  progress->found.revision = options_.kernel->store().revision();
+  if (keys_changed_ == Revision()) keys_changed_ = progress->found.revision;
+  // Taken before the scan: a later value could hide a key that is created meanwhile.
+  const Revision any_key = keys_changed_;
   const Revision compacted = options_.kernel->store().compact_revision();
   const storage::Space asked = scopes.front().space;
   const bool one = scopes.front().single;
@@ -229,7 +272,8 @@ void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
         progress->found.rows.push_back({space, std::string(key), value});
         return !progress->too_large;
       },
-      [progress, compacted, asked, one, max_bytes, done = std::move(done)](storage::Result&& result) mutable {
+      [progress, compacted, any_key, asked, one, max_bytes,
+       done = std::move(done)](storage::Result&& result) mutable {
         if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
         ConsulFound& found = progress->found;
         if (progress->too_large) {
@@ -238,6 +282,7 @@ void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
         }
         const bool exact = one && !found.rows.empty() && found.rows.front().space == asked;
         if (!exact) found.index = std::max(found.index, compacted);
+        if (asked == storage::Space::kEtcd && found.rows.empty()) found.any_key_index = any_key;
         done(std::move(found));
       });
 }
@@ -246,9 +291,17 @@ HttpResponse StoreReads::Render(const Read& read, const absl::StatusOr<ConsulFou
   return found.ok() ? read.render(read.request, found->rows) : ConsulError(found.status());
 }
 
-HttpResponse StoreReads::Complete(HttpResponse rendered, const absl::StatusOr<ConsulFound>& found) const {
-  AddConsulHeaders(found.ok() ? found->index : Revision(1), static_cast<bool>(options_.kernel->leader()),
-                   found.ok() ? found->age_ms : 0, &rendered);
+HttpResponse StoreReads::Complete(const Read& read, HttpResponse rendered,
+                                  const absl::StatusOr<ConsulFound>& found) const {
+  Revision index = found.ok() ? found->index : Revision(1);
+  if (found.ok() && found->any_key_index) {
+    index = std::max(index, *found->any_key_index);
+    // A member that started later may have given a greater index, and an index must not go back.
+    const Revision after(read.query.index);
+    if (after <= found->revision) index = std::max(index, after);
+  }
+  AddConsulHeaders(index, static_cast<bool>(options_.kernel->leader()), found.ok() ? found->age_ms : 0,
+                   &rendered);
   return rendered;
 }
 

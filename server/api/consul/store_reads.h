@@ -9,6 +9,10 @@
 // when its revision was compacted is not known any more, so an answer that might have had it has at least the
 // compact revision: an index never goes back. One key that is there needs no such floor.
 //
+// A key or prefix that does not exist has the index of the latest change of any key, as in Consul. Spring
+// Cloud Consul waits for several prefixes in turn and relies on it. Such a query is held for half a second at
+// least, or a busy store would keep its client asking without pause.
+//
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that use it; what it was given outlives the router.
 #ifndef CAIRN_SERVER_API_CONSUL_STORE_READS_H_
@@ -17,6 +21,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,6 +44,7 @@ struct ConsulStoreOptions {
   Random* random = nullptr;
   std::string address;  // MemberAddress
   // As ConsulDoorOptions'.
+  std::string datacenter;
   std::function<bool()> leader_is_lost;
   // Held replies; one more is refused with 429.
   size_t max_blocking = 4'000;
@@ -55,7 +62,10 @@ struct ConsulRow {
 struct ConsulFound {
   std::vector<ConsulRow> rows;  // by scope, then key
   storage::Revision index;
-  int64_t age_ms = 0;  // of what a member without a quorum has
+  // Set if keys were asked for and there are none: the latest change of any key.
+  std::optional<storage::Revision> any_key_index;
+  storage::Revision revision;  // of the store when the read began
+  int64_t age_ms = 0;          // of what a member without a quorum has
 };
 
 class StoreReads final : public std::enable_shared_from_this<StoreReads>, private SystemListener {
@@ -100,18 +110,21 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   void Scan(Scopes scopes, int64_t age_ms, Done done);
   static HttpResponse Render(const Read& read, const absl::StatusOr<ConsulFound>& found);
   // With the headers that all answers have.
-  HttpResponse Complete(HttpResponse rendered, const absl::StatusOr<ConsulFound>& found) const;
+  HttpResponse Complete(const Read& read, HttpResponse rendered,
+                        const absl::StatusOr<ConsulFound>& found) const;
 
   // --- SystemListener ---
-  void OnApplied(std::span<const storage::RevisionEvents> events) override { waits_.OnApplied(events); }
+  void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override {}
-  void OnStateReplaced(storage::Store& /*store*/) override { waits_.WakeAll(); }
+  void OnStateReplaced(storage::Store& store) override;
   void SetOutOfService(std::string_view /*reason*/) override { waits_.WakeAll(); }
 
   const ConsulStoreOptions options_;
   ScopeWaits waits_;
   // Who waits for a look that has not begun. There is an entry as long as one is posted or under way.
   std::map<Question, Asking> asking_;
+  // The latest change of any key, or a later revision if this member has seen none. 0 before the first read.
+  storage::Revision keys_changed_;
   size_t blocking_ = 0;
   uint64_t scans_ = 0;
 };

@@ -140,13 +140,13 @@ def test_a_check_without_a_service_is_the_nodes(client):
     assert client.agent.check.register("machine", check=consul.Check.ttl("10m"))
     try:
         assert client.agent.checks()["machine"]["ServiceID"] == ""
-        assert [check["CheckID"] for check in client.health.node("127.0.0.1")[1]] == ["machine"]
+        assert [check["CheckID"] for check in client.health.node("127.0.0.1")[1]] == ["machine", "serfHealth"]
         assert [check["CheckID"] for check in client.health.state("critical")[1]] == ["machine"]
         index, passing = client.health.service("on-node", passing=True)
         assert passing == []
         client.agent.check.ttl_pass("machine")
         _, (entry,) = client.health.service("on-node", passing=True, index=index, wait="60s")
-        assert [check["Status"] for check in entry["Checks"]] == ["passing"]
+        assert [check["Status"] for check in entry["Checks"]] == ["passing", "passing"]
         session = client.session.create(checks=["machine"], behavior="delete", lock_delay=0)
         assert client.kv.put("on-node/lock", "1", acquire=session)
         client.agent.check.ttl_fail("machine")

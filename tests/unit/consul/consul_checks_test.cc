@@ -153,7 +153,7 @@ TEST_F(ConsulTest, EachCheckIsShownWithItsOwnState) {
     EXPECT_EQ(checks["service:x:1"]["Status"], ttl);
   }
   EXPECT_EQ(Get("/v1/health/state/warning").size(), 1u) << "of the two checks one";
-  EXPECT_EQ(Get("/v1/health/state/any").size(), 2u);
+  EXPECT_EQ(Get("/v1/health/state/any").size(), 3u) << "with serfHealth";
 }
 
 TEST_F(ConsulTest, AnInstanceThatIsHeldIsGivenOutWithChecksThatSaySo) {
@@ -279,7 +279,7 @@ TEST_F(ConsulTest, AServiceThatRegistersAgainDoesNotFlap) {
   Put("/v1/agent/service/register", kWebWithTtl);
   Put("/v1/agent/check/pass/service:web-1");
   Put("/v1/agent/service/register", kWebWithTtl);
-  EXPECT_EQ(Get("/v1/health/state/passing").size(), 1u);
+  EXPECT_EQ(Get("/v1/health/state/passing").size(), 2u) << "with serfHealth";
   Put("/v1/agent/service/register",
       R"({"name":"web","id":"web-1","check":{"ttl":"10s","status":"warning"}})");
   EXPECT_EQ(Get("/v1/health/state/warning").size(), 1u) << "but as it says, when it says";
@@ -411,10 +411,11 @@ TEST_F(ConsulTest, ACheckWithoutAServiceIsTheNodesAndCountsForAllItsServices) {
   EXPECT_EQ(check["ServiceID"], "");
   EXPECT_EQ(check["ServiceName"], "");
   EXPECT_EQ(check["Notes"], "of the machine");
-  EXPECT_EQ(Get("/v1/health/node/10.1.1.1"), Json({check}));
+  const Json serf = Get("/v1/health/state/passing")[0];
+  EXPECT_EQ(Get("/v1/health/node/10.1.1.1"), Json({check, serf}));
   EXPECT_EQ(Get("/v1/health/state/critical"), Json({check}));
-  EXPECT_EQ(Get("/v1/health/service/web")[0]["Checks"], Json({check}));
-  EXPECT_EQ(Get("/v1/health/service/web")[1]["Checks"], Json::array()) << "of another node";
+  EXPECT_EQ(Get("/v1/health/service/web")[0]["Checks"], Json({check, serf}));
+  EXPECT_EQ(Get("/v1/health/service/web")[1]["Checks"].size(), 1u) << "another node has only serfHealth";
   EXPECT_EQ(Get("/v1/health/checks/web"), Json::array()) << "it is none of the service's own";
   EXPECT_EQ(Get("/v1/health/service/web?passing").size(), 1u);
   Put("/v1/agent/check/pass/disk");
@@ -422,7 +423,7 @@ TEST_F(ConsulTest, ACheckWithoutAServiceIsTheNodesAndCountsForAllItsServices) {
   EXPECT_EQ(Get("/v1/agent/services").size(), 1u) << "the node is no service";
   EXPECT_EQ(Get("/v1/catalog/services").size(), 1u);
   Put("/v1/agent/check/deregister/disk");
-  EXPECT_EQ(Get("/v1/health/state/any"), Json::array());
+  EXPECT_EQ(Get("/v1/health/state/any?filter=CheckID!=serfHealth"), Json::array());
   EXPECT_EQ(registry_.instances().size(), 2u) << "and nothing is left of it";
 }
 
@@ -433,7 +434,7 @@ TEST_F(ConsulTest, ANodeIsKnownByItsChecksAlone) {
   const Json node = Get("/v1/catalog/node/0::1");
   EXPECT_EQ(node["Node"]["Address"], "::1");
   EXPECT_EQ(node["Services"], Json::object());
-  EXPECT_EQ(Get("/v1/catalog/nodes").size(), 1u);
+  EXPECT_EQ(Get("/v1/catalog/nodes", "[::1]:1").size(), 1u);
   const cairn::v1::Instance& own = registry_.instances().begin()->second;
   EXPECT_TRUE(CheckRegistration(own).ok());
   EXPECT_EQ(own.checks_size(), 2);
@@ -462,7 +463,7 @@ TEST_F(ConsulTest, ABlockingQueryHearsOfTheChecksOfItsNodes) {
   EXPECT_EQ(index(), before);
   Put("/v1/agent/check/register", R"({"Name":"disk","TTL":"10s"})");
   ASSERT_TRUE(held->answered());
-  EXPECT_EQ(Json::parse(held->answer->body)[0]["Checks"].size(), 1u);
+  EXPECT_EQ(Json::parse(held->answer->body)[0]["Checks"].size(), 2u);
   EXPECT_GT(std::stoll(index()), std::stoll(before));
   EXPECT_TRUE(node->answered());
   EXPECT_EQ(registry_.waits(), 0u);

@@ -113,7 +113,7 @@ TEST(ConsulFilterTest, SaysWhereItIsWrongAndWhatToDo) {
 }
 
 TEST(ConsulFilterTest, LengthAndDepthAreLimited) {
-  EXPECT_THAT(Refusal(std::string(5'000, ' ')), HasSubstr("at most 4096"));
+  EXPECT_THAT(Refusal(std::string(17'000, ' ')), HasSubstr("at most 16384"));
   EXPECT_THAT(Refusal(std::string(100, '(')), HasSubstr("more than 32 levels"));
   std::string nots;
   for (int i = 0; i < 100; ++i) nots += "not ";

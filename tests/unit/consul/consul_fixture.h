@@ -36,6 +36,7 @@ class WorkingLoop final : public Loop {
   void Offload(absl::AnyInvocable<void()> work, absl::AnyInvocable<void()> done) override {
     loop_.Offload(std::move(work), std::move(done));
   }
+  void Advance(absl::Duration time) { loop_.Advance(time); }
   void RunTurn() { loop_.RunTurn(); }
   void RunUntilIdle() { loop_.RunUntilIdle(); }
 
@@ -57,6 +58,8 @@ class ConsulTest : public ::testing::Test {
     options.address = address;
     options.self = raft::NodeId(1);
     options.name = "m1";
+    options.datacenter = "dc1";
+    options.level = [this] { return cluster_level_; };
     options.members = [] {
       MemberInfo first;
       first.id = raft::NodeId(1);
@@ -108,6 +111,7 @@ class ConsulTest : public ::testing::Test {
   FakeRegistry registry_;
   NoRandom random_;
   WorkingLoop loop_;
+  storage::Level cluster_level_ = storage::kNewestLevel;
   raft::NodeId leader_{1};
   bool leader_is_lost_ = false;
   storage::Level cluster_level_ = storage::kNewestLevel;

@@ -38,6 +38,7 @@ class ConsulStoreTest : public ::testing::Test {
   ConsulStoreTest() {
     ConsulStoreOptions options;
     options.kernel = &kernel_;
+    options.datacenter = "dc1";
     options.registry = &registry_;
     options.random = &random_;
     options.leader_is_lost = [this] { return leader_is_lost_; };
@@ -403,14 +404,14 @@ TEST_F(ConsulStoreTest, ATransactionIsAllOrNothing) {
   EXPECT_EQ(Range("c").count(), 0);
 }
 
-TEST_F(ConsulStoreTest, ATransactionOfMoreThan64OperationsOrOfOtherThingsIsRefused) {
+TEST_F(ConsulStoreTest, ATransactionOfMoreThan128OperationsOrOfOtherThingsIsRefused) {
   Json ops = Json::array();
-  for (int i = 0; i < 65; ++i) ops.push_back({{"KV", {{"Verb", "get-or-empty"}, {"Key", "k"}}}});
+  for (int i = 0; i < 129; ++i) ops.push_back({{"KV", {{"Verb", "get-or-empty"}, {"Key", "k"}}}});
   const HttpResponse many = Call("PUT", "/v1/txn", ops.dump());
   EXPECT_EQ(many.status, 413);
-  EXPECT_EQ(many.body, "Transaction contains too many operations (65 > 64)");
+  EXPECT_EQ(many.body, "Transaction contains too many operations (129 > 128)");
   ops.erase(0);
-  EXPECT_EQ(Put("/v1/txn", ops.dump())["Results"].size(), 64u);
+  EXPECT_EQ(Put("/v1/txn", ops.dump())["Results"].size(), 128u);
   EXPECT_EQ(Put("/v1/txn", "[]")["Results"], Json::array());
   for (const char* body : {"{}", "", "[1]", R"([{"Node":{"Verb":"set"}}])", R"([{"KV":{"Verb":1}}])",
                            R"([{"KV":{"Verb":"set","Key":"a","Value":"not base64!"}}])",
@@ -443,6 +444,40 @@ TEST_F(ConsulStoreTest, ABlockingQueryIsAnsweredByEitherDoorsChange) {
   Put("/v1/kv/k", "back");
   kernel_.Settle();
   EXPECT_TRUE(third->answered());
+}
+
+TEST_F(ConsulStoreTest, AQueryForWhatIsMissingReturnsWhenAnyKeyChanges) {
+  for (const std::string path : {"app,prod/?recurse", "app,prod/?keys", "none?raw"}) {
+    const int64_t before = Etcd(PutCommand("app/data", "1"));
+    Session();
+    EXPECT_EQ(Index(Call("GET", "/v1/kv/" + path)), before);
+    const auto waiting = Start("GET", "/v1/kv/" + path + "&index=" + std::to_string(before));
+    kernel_.Settle();
+    kernel_.fake_loop().Advance(absl::Seconds(10));
+    Session();
+    kernel_.Settle();
+    EXPECT_FALSE(waiting->answered());
+    const int64_t after = Etcd(PutCommand("app/data", "2"));
+    kernel_.Settle();
+    ASSERT_TRUE(waiting->answered()) << path;
+    EXPECT_EQ(waiting->answer->status, 404);
+    EXPECT_EQ(Index(*waiting->answer), after);
+  }
+}
+
+TEST_F(ConsulStoreTest, ABusyStoreDoesNotMakeClientsOfMissingKeysSpin) {
+  Etcd(PutCommand("other", "1"));
+  const auto missing = Start("GET", "/v1/kv/none?index=1");
+  const auto created = Start("GET", "/v1/kv/new?index=1");
+  kernel_.Settle();
+  const int64_t revision = Etcd(PutCommand("new", "1"));
+  kernel_.Settle();
+  EXPECT_TRUE(created->answered()) << "its own change is not delayed";
+  EXPECT_FALSE(missing->answered());
+  kernel_.fake_loop().Advance(absl::Milliseconds(500));
+  kernel_.Settle();
+  ASSERT_TRUE(missing->answered());
+  EXPECT_EQ(Index(*missing->answer), revision);
 }
 
 TEST_F(ConsulStoreTest, TenThousandUnrelatedWritesWakeNobody) {
@@ -546,7 +581,7 @@ TEST_F(ConsulStoreTest, AnIndexNeverGoesBackWhenDeletionsAreForgotten) {
   while (kernel_.store().DoBackgroundWork(absl::Milliseconds(1)) == storage::BackgroundWork::kMore)
     kernel_.Settle();
   EXPECT_EQ(Index(Call("GET", "/v1/kv/t/?recurse")), 6) << "the deletion is not known any more";
-  EXPECT_EQ(Index(Call("GET", "/v1/kv/t/2")), 6);
+  EXPECT_EQ(Index(Call("GET", "/v1/kv/t/2")), 7) << "the latest change of any key";
   EXPECT_EQ(Index(Call("GET", "/v1/kv/t/1")), 2) << "of one key that is there all is known";
 }
 

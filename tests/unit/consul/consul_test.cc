@@ -144,11 +144,13 @@ TEST_F(ConsulTest, TheCatalogTakesNodesByName) {
   EXPECT_EQ(entry["Node"]["Node"], "n1");
   EXPECT_EQ(entry["Node"]["Address"], "10.5.5.5");
   EXPECT_EQ(entry["Service"]["Address"], "10.5.5.5");
-  EXPECT_EQ(entry["Checks"], Json::array());
+  EXPECT_EQ(entry["Checks"][0]["CheckID"], "serfHealth");
   EXPECT_EQ(Get("/v1/catalog/node/n1")["Services"]["cache"]["Port"], 11211);
-  EXPECT_EQ(Get("/v1/catalog/nodes")[0]["Node"], "n1");
+  EXPECT_EQ(Get("/v1/catalog/nodes")[1]["Node"], "n1") << "after the caller's node";
   EXPECT_EQ(Get("/v1/catalog/node/n2"), Json(nullptr));
   EXPECT_EQ(Call("PUT", "/v1/catalog/deregister", R"({"Node":"n1","ServiceID":"cache"})").body, "true");
+  EXPECT_EQ(Get("/v1/catalog/node/n1")["Services"], Json::object());
+  EXPECT_EQ(Call("PUT", "/v1/catalog/deregister", R"({"Node":"n1"})").body, "true");
   EXPECT_TRUE(registry_.instances().empty());
   EXPECT_EQ(Call("PUT", "/v1/catalog/register", R"({"Node":"n1"})").status, 400);
   EXPECT_EQ(
@@ -203,7 +205,7 @@ TEST_F(ConsulTest, WhatActsOnOneNodeLooksAtNoOther) {
   Put("/v1/agent/maintenance?enable=false");
   EXPECT_EQ(Get("/v1/agent/services").size(), 1u);
   EXPECT_EQ(Get("/v1/agent/checks").size(), 2u);
-  EXPECT_EQ(Get("/v1/health/node/10.1.1.1").size(), 2u);
+  EXPECT_EQ(Get("/v1/health/node/10.1.1.1").size(), 3u);
   EXPECT_EQ(Get("/v1/catalog/node/10.1.1.1")["Services"].size(), 1u);
   Put("/v1/agent/check/deregister/disk");
   Put("/v1/agent/service/deregister/web-1");
@@ -247,10 +249,10 @@ TEST_F(ConsulTest, AFilterChoosesWhatIsShown) {
         std::pair("catalog/service/web?filter=ServiceMeta.env==prod", 1u),
         std::pair("catalog/nodes?filter=Node!=%2210.1.1.1%22", 0u),
         std::pair("health/service/web?filter=blue%20in%20Service.Tags", 1u),
-        std::pair("health/service/web?filter=Checks.Status==passing", 1u),
+        std::pair("health/service/web?filter=Checks.Type==ttl", 1u),
         std::pair("health/checks/web?filter=ServiceID==2", 0u),
         std::pair("health/node/10.1.1.1?filter=Type==ttl", 1u),
-        std::pair("health/state/any?filter=Type!=ttl", 0u), std::pair("agent/services?filter=Port==5432", 1u),
+        std::pair("health/state/any?filter=Type!=ttl", 1u), std::pair("agent/services?filter=Port==5432", 1u),
         std::pair("agent/checks?filter=Status==critical", 0u)}) {
     EXPECT_EQ(Get(std::string("/v1/") + query).size(), count) << query;
   }
@@ -391,7 +393,7 @@ TEST_F(ConsulTest, AReadOfNoServiceIsNotOneOfAll) {
 
 TEST_F(ConsulTest, WhatIsNoIndexWaitOrModeIsRefused) {
   for (const std::string query : {"index=x", "index=-1", "index=1&wait=soon", "stale&consistent",
-                                  "filter=a==b", "filter=Service.Tags", "ns=other", "node-meta=a:b"}) {
+                                  "filter=a==b", "filter=Service.Tags", "ns=other", "partition=a"}) {
     EXPECT_EQ(Call("GET", "/v1/health/service/web?" + query).status, 400) << query;
   }
   EXPECT_EQ(Get("/v1/health/service/web?dc=dc1&near=_agent&cached&index=0&ns=default"), Json::array());
@@ -438,7 +440,7 @@ TEST_F(ConsulTest, StatusMembersAndSelf) {
   EXPECT_EQ(Get("/v1/agent/members").size(), 2u);
   const Json self = Get("/v1/agent/self");
   EXPECT_EQ(self["Config"]["Datacenter"], "dc1");
-  EXPECT_EQ(self["Config"]["NodeName"], "m1");
+  EXPECT_EQ(self["Config"]["NodeName"], "10.1.1.1");
   EXPECT_EQ(self["Member"]["Name"], "m1");
   EXPECT_EQ(Get("/v1/catalog/datacenters"), Json({"dc1"}));
 }

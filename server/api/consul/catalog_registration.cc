@@ -1,0 +1,169 @@
+// PUT catalog/register: a node, a service of it and external checks, each stored in its own instance.
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/names/names.h"
+#include "server/api/consul/catalog_request.h"
+#include "server/api/consul/consul_door.h"
+#include "server/services/registry/nodes.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+using ExternalChecks = std::vector<ExternalCheck>;
+
+// Metadata key of a service that was registered without an address. It follows its node's address.
+constexpr char kFollowsNodeKey[] = "consul-follows-node";
+
+absl::StatusOr<Instance> WithExternalChecks(Instance instance, const ExternalChecks& checks) {
+  for (const ExternalCheck& check : checks) {
+    if (absl::Status status = AddExternalCheck(check, &instance); !status.ok()) return status;
+  }
+  return instance;
+}
+
+bool FollowsNode(const Instance& service) { return service.metadata().count(kFollowsNodeKey) != 0; }
+
+auto NodeRecordChange(const CatalogRequest& request, const ExternalChecks& checks) {
+  return [node = request.node, details = request.details, skip_update = request.skip_node_update,
+          checks](const std::vector<Instance>& known) {
+    Instance record = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
+    if (!skip_update || !IsRegisteredNode(record)) SetNodeDetails(node.address, details, &record);
+    return WithExternalChecks(std::move(record), checks);
+  };
+}
+
+// For a service that the request does not define.
+auto KnownServiceChange(const ConsulCaller& node, const std::string& id, const ExternalChecks& checks) {
+  return [node, id, checks](const std::vector<Instance>& known) -> absl::StatusOr<Instance> {
+    if (known.empty()) {
+      return absl::InvalidArgumentError(absl::StrCat("Missing service registration: node \"", node.node,
+                                                     "\" has no service with ID \"", id, "\""));
+    }
+    Instance service = OwnFieldsOf(known[0]);
+    if (FollowsNode(service)) {
+      service.set_address(node.address);
+      (*service.mutable_metadata())[kNodeAddressKey] = node.address;
+    }
+    return WithExternalChecks(std::move(service), checks);
+  };
+}
+
+}  // namespace
+
+struct ConsulDoor::CatalogPlan {
+  std::optional<Instance> service;
+  std::vector<std::pair<Place, Change>> changes;  // of the node's record and of its other services
+};
+
+absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson& body) const {
+  const storage::Level level = options_.level();
+  absl::StatusOr<CatalogRequest> request = ParseCatalogRequest(body, level);
+  if (!request.ok()) return request.status();
+  ConsulCaller& node = request->node;
+  const std::optional<std::string> known_address = FindNodeAddress(*options_.registry, node.node);
+  if (request->skip_node_update && known_address) {
+    node.address = *known_address;
+    request->details = {};
+  }
+  if (node.address.empty()) return absl::InvalidArgumentError("Must provide node and address");
+  // Clients would mix up two nodes with one id. The second node keeps its own.
+  if (IsNodeIdTaken(*options_.registry, node.node, request->details.id)) request->details.id.clear();
+
+  std::map<std::string, ExternalChecks> checks;  // by service ID
+  for (const ExternalCheck& check : request->checks) checks[check.service_id].push_back(check);
+  if (known_address != node.address) {
+    for (const Instance& service : ServicesOf(node.node)) {
+      if (FollowsNode(service)) checks.try_emplace(ServiceIdOf(service));
+    }
+  }
+  const ExternalChecks node_checks = std::move(checks[""]);
+  checks.erase("");
+
+  CatalogPlan plan;
+  if (request->service != nullptr) {
+    absl::StatusOr<Instance> service = InstanceOfService(*request->service, node);
+    if (!service.ok()) return service.status();
+    const std::string id = ServiceIdOf(*service);
+    service = WithExternalChecks(*std::move(service), checks[id]);
+    if (!service.ok()) return service.status();
+    checks.erase(id);
+    plan.service = *std::move(service);
+    if (level < storage::Level::kClientHabits) return plan;
+    if (ConsulTextOf(*request->service, "Address").empty()) {
+      (*plan.service->mutable_metadata())[kFollowsNodeKey] = "true";
+    }
+  }
+
+  // Each change is tried out here, so that a refused request changes nothing.
+  const auto add = [&](const Place& place, const Change& change) {
+    const absl::StatusOr<Instance> changed = change(InstancesAt(place));
+    absl::Status status = changed.ok() ? CheckRegistration(*changed) : changed.status();
+    if (status.ok()) plan.changes.emplace_back(place, change);
+    return status;
+  };
+  const Place record{kConsulNodes, node.node, InstanceIdOf(node.node, "")};
+  const absl::Status recorded = add(record, NodeRecordChange(*request, node_checks));
+  // A service can describe a node whose name or address does not fit into a record.
+  const bool needs_record =
+      !plan.service || !request->details.IsEmpty() || !node_checks.empty() || !InstancesAt(record).empty();
+  if (!recorded.ok() && needs_record) {
+    return absl::Status(recorded.code(), absl::StrCat("node \"", node.node, "\": ", recorded.message()));
+  }
+  for (const auto& [id, of_service] : checks) {
+    const Place place{"default", node.node, InstanceIdOf(node.node, id)};
+    if (absl::Status status = add(place, KnownServiceChange(node, id, of_service)); !status.ok())
+      return status;
+  }
+  return plan;
+}
+
+void ConsulDoor::ApplyCatalog(CatalogPlan plan, Finished done) {
+  // The service goes first, because only the registry can say whether it accepts the service's own checks.
+  std::optional<Instance> service = std::exchange(plan.service, std::nullopt);
+  std::optional<std::pair<Place, Change>> next;
+  if (!service) {
+    if (plan.changes.empty()) return done(absl::OkStatus());
+    next = std::move(plan.changes.back());
+    plan.changes.pop_back();
+  }
+  const auto self = shared_from_this();
+  Finished go_on = [self, plan = std::move(plan),
+                    done = std::move(done)](const absl::Status& status) mutable {
+    if (!status.ok()) return done(status);
+    self->ApplyCatalog(std::move(plan), std::move(done));
+  };
+  if (service) {
+    RegisterInstance(*std::move(service), /*keep_checks=*/true, std::move(go_on));
+  } else if (next) {
+    ChangeInstance(next->first, next->second, kMostTries,
+                   [self, go_on = std::move(go_on)](absl::StatusOr<Instance> changed) mutable {
+                     if (!changed.ok()) return go_on(changed.status());
+                     self->TakeNames(*changed, /*takes_service_id=*/false, std::move(go_on));
+                   });
+  }
+}
+
+void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
+  if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
+  auto body = ParseConsulObject(request.body);
+  if (!body) return reply(ConsulNoObject());
+  Finished done = [reply = std::move(reply)](const absl::Status& status) mutable {
+    reply(status.ok() ? ConsulAnswer(true) : ConsulError(status));
+  };
+  WhenCurrent([self = shared_from_this(), body = std::make_unique<ConsulJson>(*std::move(body)),
+               done = std::move(done)](const absl::Status& status) mutable {
+    if (!status.ok()) return done(status);
+    absl::StatusOr<CatalogPlan> plan = self->PlanCatalog(*body);
+    if (!plan.ok()) return done(plan.status());
+    self->ApplyCatalog(*std::move(plan), std::move(done));
+  });
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,31 @@
+// The body of PUT catalog/register.
+//
+// Thread safety: free functions.
+#ifndef CAIRN_SERVER_API_CONSUL_CATALOG_REQUEST_H_
+#define CAIRN_SERVER_API_CONSUL_CATALOG_REQUEST_H_
+
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/api/consul/consul_instance.h"
+#include "server/api/consul/external_checks.h"
+#include "server/api/consul/node_record.h"
+#include "storage/ports/level.h"
+
+namespace cairn::server {
+
+struct CatalogRequest {
+  ConsulCaller node;  // with skip_node_update the address may be empty
+  NodeDetails details;
+  bool skip_node_update = false;
+  const ConsulJson* service = nullptr;  // points into the body
+  std::vector<ExternalCheck> checks;
+};
+
+// Returns INVALID_ARGUMENT with the cause. Below Level::kClientHabits it ignores the node's details, and
+// returns FAILED_PRECONDITION for a request with checks or without a service.
+absl::StatusOr<CatalogRequest> ParseCatalogRequest(const ConsulJson& body, storage::Level level);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_API_CONSUL_CATALOG_REQUEST_H_

@@ -1,0 +1,195 @@
+// GET /v1/health/… and /v1/agent/health/…
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "server/api/consul/consul_door.h"
+#include "server/api/consul/filter_samples.h"
+#include "server/api/consul/node_checks.h"
+#include "server/api/consul/node_record.h"
+#include "server/api/consul/shown_checks.h"
+
+namespace cairn::server {
+namespace {
+
+using cairn::v1::Instance;
+
+struct AgentVerdict {
+  std::string_view status;
+  int http_status;
+};
+// From best to worst. Load balancers act on the HTTP status.
+constexpr std::array<AgentVerdict, 4> kAgentVerdicts = {
+    {{"passing", 200}, {"warning", 429}, {"critical", 503}, {"maintenance", 503}}};
+
+// Returns an index into kAgentVerdicts.
+size_t WorstVerdictOf(const std::vector<ConsulJson>& checks) {
+  size_t worst = 0;
+  for (const ConsulJson& check : checks) {
+    const bool is_maintenance = check["Type"] == "maintenance" && check["Status"] == "critical";
+    const std::string status = is_maintenance ? "maintenance" : check["Status"].get<std::string>();
+    for (size_t i = worst; i < kAgentVerdicts.size(); ++i) {
+      if (kAgentVerdicts[i].status == status) worst = i;
+    }
+  }
+  return worst;
+}
+
+std::vector<ConsulJson> ChecksWithNode(const Instance& service, NodeChecks& nodes) {
+  std::vector<ConsulJson> checks = RoutingChecks(service);
+  const std::vector<ConsulJson>& of_node = nodes.Of(NodeOf(service)).checks;
+  checks.insert(checks.end(), of_node.begin(), of_node.end());
+  return checks;
+}
+
+// The checks of the instance's node itself.
+std::vector<ConsulJson> NodeOwnChecks(const Registry& registry, const Instance& instance) {
+  std::vector<ConsulJson> checks = NodeChecks(registry).Of(NodeOf(instance)).checks;
+  AddSerfHealth(instance, &checks);
+  return checks;
+}
+
+void AddChecksIfTaken(std::vector<ConsulJson> checks, const ConsulFilter& filter, ConsulJson* list) {
+  for (ConsulJson& check : checks) filter.AddIfTaken(std::move(check), list);
+}
+
+}  // namespace
+
+HttpResponse ConsulDoor::ServiceHealth(const HttpRequest& request, const ConsulFilter& filter) const {
+  const std::string* passing = request.Query("passing");
+  bool only_passing = passing != nullptr;
+  if (only_passing && !passing->empty() && !absl::SimpleAtob(*passing, &only_passing)) {
+    return HttpResponse::Text(400, "Invalid value for ?passing: use true or false\n");
+  }
+  NodeChecks nodes(*options_.registry);
+  Json json = Json::array();
+  VisitSelected({"default", request.below}, request, [&](const Instance& instance) {
+    if (only_passing && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) return;
+    if (!HasConsulTags(instance, request) || (only_passing && !nodes.Of(NodeOf(instance)).passes)) return;
+    std::vector<Json> checks = ChecksWithNode(instance, nodes);
+    AddSerfHealth(instance, &checks);
+    filter.AddIfTaken({{"Node", NodeJson(*options_.registry, options_.datacenter, instance)},
+                       {"Service", AgentServiceJson(instance, options_.datacenter)},
+                       {"Checks", std::move(checks)}},
+                      &json);
+  });
+  return ConsulAnswer(json);
+}
+
+ConsulJson ConsulDoor::ChecksInState(std::string_view state, const HttpRequest& request,
+                                     const ConsulFilter& filter) const {
+  Json json = Json::array();
+  const auto add = [&](std::vector<Json> checks) {
+    std::erase_if(checks, [state](const Json& check) { return state != "any" && check["Status"] != state; });
+    AddChecksIfTaken(std::move(checks), filter, &json);
+  };
+  if (state == "any" || state == "passing") {
+    VisitNodes(request, [&](const Instance& node) { add(NodeOwnChecks(*options_.registry, node)); });
+  } else {
+    VisitSelected({kConsulNodes, ""}, request, [&](const Instance& record) { add(ShownChecks(record)); });
+  }
+  VisitSelected({"default", ""}, request, [&](const Instance& service) { add(ShownChecks(service)); });
+  return json;
+}
+
+HttpResponse ConsulDoor::AgentHealth(const HttpRequest& request, bool by_id) const {
+  if (request.below.empty()) {
+    return HttpResponse::Text(400, by_id ? "Missing service ID\n" : "Missing service name\n");
+  }
+  NodeChecks nodes(*options_.registry);
+  Json entries = Json::array();
+  size_t worst = 0;
+  for (const Instance& service : ServicesOf(CallerOf(request).node)) {
+    if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
+    std::vector<Json> checks = ChecksWithNode(service, nodes);
+    const size_t verdict = WorstVerdictOf(checks);
+    worst = std::max(worst, verdict);
+    entries.push_back({{"AggregatedStatus", kAgentVerdicts[verdict].status},
+                       {"Service", AgentServiceJson(service, options_.datacenter)},
+                       {"Checks", std::move(checks)}});
+  }
+  const bool found = !entries.empty();
+  HttpResponse response;
+  if (request.QueryHas("format", "text")) {
+    response.body =
+        found ? std::string(kAgentVerdicts[worst].status) : "Service " + request.below + " not found";
+  } else if (by_id && !found) {
+    response = ConsulAnswer({{"AggregatedStatus", "critical"}, {"Service", nullptr}, {"Checks", nullptr}});
+  } else {
+    response = ConsulAnswer(by_id ? entries.front() : entries);
+  }
+  response.status = found ? kAgentVerdicts[worst].http_status : 404;
+  return response;
+}
+
+void ConsulDoor::AddHealthReads(HttpRouter& router) {
+  const auto self = shared_from_this();
+  router.Add("GET", "/v1/health/service/*",
+             ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
+                         [self](const HttpRequest& request, const ConsulFilter& filter) {
+                           return self->ServiceHealth(request, filter);
+                         }));
+  // There is no service mesh, so no instance can be reached through one.
+  for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
+    AddRead(router, path, {.one_service = true, .sample = HealthSample()},
+            [](const HttpRequest&, const ConsulFilter&) { return Json::array(); });
+  }
+  AddRead(router, "/v1/health/checks/*", {.one_service = true, .sample = CheckSample()},
+          [self](const HttpRequest& request, const ConsulFilter& filter) {
+            Json json = Json::array();
+            self->VisitSelected({"default", request.below}, request, [&](const Instance& service) {
+              AddChecksIfTaken(ShownChecks(service), filter, &json);
+            });
+            return json;
+          });
+  AddRead(router, "/v1/health/node/*", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+          [self](const HttpRequest& request, const ConsulFilter& filter) {
+            Json json = Json::array();
+            const std::optional<Instance> node = self->NodeInPath(request);
+            if (!node) return json;
+            std::vector<Json> checks = NodeChecks(*self->options_.registry).Of(NodeOf(*node)).checks;
+            for (const Instance& service : self->ServicesOf(NodeOf(*node))) {
+              for (Json& check : ShownChecks(service)) checks.push_back(std::move(check));
+            }
+            AddSerfHealth(*node, &checks);
+            AddChecksIfTaken(std::move(checks), filter, &json);
+            return json;
+          });
+  // These two states include serfHealth of the caller's node.
+  for (const std::string_view state : {"any", "passing"}) {
+    AddRead(router, "/v1/health/state/" + std::string(state),
+            {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+            [self, state](const HttpRequest& request, const ConsulFilter& filter) {
+              return self->ChecksInState(state, request, filter);
+            });
+  }
+  AddRead(router, "/v1/health/state/*", {.nodes = NodesRead::kAll, .sample = CheckSample()},
+          [self](const HttpRequest& request, const ConsulFilter& filter) {
+            return self->ChecksInState(request.below, request, filter);
+          });
+
+  for (const bool by_id : {true, false}) {
+    const HttpHandler read =
+        ReadHandler({.of_caller = true, .nodes = NodesRead::kAll, .sample = Json::object()},
+                    [self, by_id](const HttpRequest& request, const ConsulFilter&) {
+                      return self->AgentHealth(request, by_id);
+                    });
+    router.Add("GET", by_id ? "/v1/agent/health/service/id/*" : "/v1/agent/health/service/name/*",
+               [read](HttpRequest request, HttpReply reply) {
+                 // Answers are cached by their query, so the header becomes a parameter.
+                 const std::string* accept = request.Header("accept");
+                 if (accept != nullptr && accept->starts_with("text/plain")) {
+                   request.query.emplace_back("format", "text");
+                 }
+                 read(request, std::move(reply));
+               });
+  }
+}
+
+}  // namespace cairn::server
