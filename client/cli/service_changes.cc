@@ -337,9 +337,9 @@ void AddServiceChanges(CLI::App& service, Action* action) {
   constexpr int kMoreThanAnyCommandLine = 1 << 20;
   deregister->add_option("id", removed->ids, "Ids of instances")
       ->required()
+      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
       ->expected(kMoreThanAnyCommandLine, -1)
-      ->allow_extra_args(false)
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+      ->allow_extra_args(false);
   AddGeneration(*deregister, removed.get());
   Runs(deregister, action, removed, Deregister);
 
