@@ -96,7 +96,7 @@ std::vector<std::pair<std::string, std::string>> YamlSection::Pairs(const std::s
 }
 
 void YamlSection::Each(const std::string& key, size_t most,
-                       const std::function<void(const YAML::Node&)>& take) {
+                       const std::function<void(const formats::Node&)>& take) {
   const formats::Node* node = Find(key);
   if (node == nullptr || node->IsNull()) return;
   if (!node->IsList()) return Fail(key, "a list is wanted: begin each item with '- '");

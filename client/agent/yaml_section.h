@@ -52,7 +52,7 @@ class YamlSection {
   std::vector<std::string> Texts(const std::string& key);
   std::vector<std::pair<std::string, std::string>> Pairs(const std::string& key);
   // Each item of a list; an error when there are more than `most`.
-  void Each(const std::string& key, size_t most, const std::function<void(const YAML::Node&)>& take);
+  void Each(const std::string& key, size_t most, const std::function<void(const formats::Node&)>& take);
 
   // Keys that nothing has asked for are errors.
   void RefuseOthers();
