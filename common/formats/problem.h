@@ -33,8 +33,7 @@ struct Problem {
   std::string cause;
 };
 
-// Returns text for a message as it was written. Only control characters and bytes that are not UTF-8 are
-// escaped. Text beyond 300 bytes is cut off.
+// Returns MessageText (common/message_text.h) of the first 300 bytes or so.
 std::string Shown(std::string_view text);
 
 }  // namespace cairn::formats
