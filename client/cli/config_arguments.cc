@@ -15,6 +15,7 @@
 #include "client/cli/config_text.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
+#include "common/message_text.h"
 
 namespace cairn::client {
 namespace {
@@ -47,17 +48,6 @@ absl::StatusOr<std::string> ReadAll(std::istream& in, const std::string& name, s
 
 void AddConfigNamespace(CLI::App& command, std::string* name_space) {
   command.add_option("namespace", *name_space, "TENANT/ENVIRONMENT/APPLICATION")->required();
-}
-
-CLI::Option* AddItemKeys(CLI::App& command, std::vector<std::string>* keys, const std::string& help) {
-  // With extra arguments allowed, CLI11 reads the key "[a,b]" as a list of two keys. A high minimum makes it
-  // take all arguments too, and TakeAll turns off the check of that minimum.
-  constexpr int kMostKeys = 1'000'000;
-  constexpr int kUnlimited = -1;
-  return command.add_option("key", *keys, help)
-      ->expected(kMostKeys, kUnlimited)
-      ->allow_extra_args(false)
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
 void AddAuthor(CLI::App& command, std::string* author) {
@@ -123,7 +113,7 @@ absl::Status ConfirmForce(Session& session, const PublicationArguments& argument
 int PrintPublished(Session& session, const v1::PublishResponse& response, bool dry_run) {
   const v1::ConfigRelease& release = response.release();
   for (const std::string& warning : response.warnings()) {
-    session.Note("warning: " + (session.json() ? warning : Printable(warning)));
+    session.Note("warning: " + MessageText(warning));
   }
   if (session.json()) {
     Json json = {{"header", ToJson(response.header())},

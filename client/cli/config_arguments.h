@@ -18,8 +18,6 @@ namespace cairn::client {
 
 // The positional argument tenant/environment/application.
 void AddConfigNamespace(CLI::App& command, std::string* name_space);
-// The positional arguments that name items.
-CLI::Option* AddItemKeys(CLI::App& command, std::vector<std::string>* keys, const std::string& help);
 // --author, by default CAIRN_AUTHOR or else the user's login name.
 void AddAuthor(CLI::App& command, std::string* author);
 void AddYes(CLI::App& command, bool* yes);

@@ -10,6 +10,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_text.h"
+#include "client/cli/positional_list.h"
 #include "client/config_client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -152,7 +153,7 @@ void AddRemove(CLI::App& config, Action* action) {
       "  cairn config remove acme/prod/shop debug\n"
       "  cairn config remove acme/prod/shop debug trace --draft next");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
-  AddItemKeys(*command, &arguments->keys, "Keys of items")->required();
+  AddPositionalList(*command, "key", &arguments->keys, "Keys of items")->required();
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, RemoveItems);
 }

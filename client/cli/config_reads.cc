@@ -14,6 +14,7 @@
 #include "client/cli/config_arguments.h"
 #include "client/cli/config_diff.h"
 #include "client/cli/config_text.h"
+#include "client/cli/positional_list.h"
 #include "client/config_client.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -128,7 +129,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
       "client\n"
       "  cairn config get acme/prod/shop --release 3                        one release, with what it hides");
   AddConfigNamespace(*command, &arguments->name_space);
-  AddItemKeys(*command, &arguments->keys, "Only these keys");
+  AddPositionalList(*command, "key", &arguments->keys, "Only these keys");
   command->add_option("--prefix", arguments->prefix, "Only keys with this prefix");
   arguments->client.AddTo(*command);
   CLI::Option* release =

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/commands.h"
+#include "client/cli/positional_list.h"
 #include "client/cli/service_arguments.h"
 #include "client/registration_keeper.h"
 #include "client/registry_client.h"
@@ -332,14 +333,7 @@ void AddServiceChanges(CLI::App& service, Action* action) {
       "  cairn service deregister compute 10.0.0.7:5000\n"
       "  cairn service deregister compute c1 c2 c3");
   AddService(*deregister, &removed->service);
-  // CLI11 reads an "extra" argument in brackets as a list, which would turn the id [1] into 1. With a minimum
-  // that is never reached, no argument is extra. TakeAll keeps that minimum from being enforced.
-  constexpr int kMoreThanAnyCommandLine = 1 << 20;
-  deregister->add_option("id", removed->ids, "Ids of instances")
-      ->required()
-      ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)
-      ->expected(kMoreThanAnyCommandLine, -1)
-      ->allow_extra_args(false);
+  AddPositionalList(*deregister, "id", &removed->ids, "Ids of instances")->required();
   AddGeneration(*deregister, removed.get());
   Runs(deregister, action, removed, Deregister);
 

@@ -262,7 +262,7 @@ def test_keys_are_any_text(config):
     config("remove", name, "[a,b]", "/**")
     changes = config("diff", name, "1", "3").stdout
     assert all(line in changes for line in ("added    -größe", "removed  [a,b]", "removed  /**")), changes
-    assert 'key "größe<U+0009>"' in config("set", name, "größe\t", "1", code=FAILED).stderr
+    assert r'key "größe\t"' in config("set", name, "größe\t", "1", code=FAILED).stderr
     assert '"größe"' in config("set", "cli/test/größe", "a", "1", code=FAILED).stderr
 
 

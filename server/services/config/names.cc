@@ -6,20 +6,14 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/message_text.h"
 #include "common/utf8.h"
 #include "server/services/config/level_refusal.h"
 #include "server/services/config/limits.h"
-#include "server/services/config/shown_name.h"
 #include "storage/tables/config/limits.h"
 
 namespace cairn::server {
 namespace {
-
-constexpr size_t kQuotedBytes = 80;  // of a value within an error text
-
-std::string Quoted(std::string_view value) {
-  return absl::StrCat("\"", ShownConfigName(value, kQuotedBytes), "\"");
-}
 
 template <typename... Parts>
 absl::Status Invalid(const Parts&... parts) {
@@ -29,16 +23,16 @@ absl::Status Invalid(const Parts&... parts) {
 absl::Status CheckName(const std::string& what, std::string_view value, size_t max_bytes,
                        std::string_view marks) {
   if (value.empty() || value.size() > max_bytes) {
-    return Invalid(what, " ", Quoted(value), " has ", value.size(), " bytes: use 1 to ", max_bytes);
+    return Invalid(what, " ", QuotedInMessage(value), " has ", value.size(), " bytes: use 1 to ", max_bytes);
   }
   if (!absl::ascii_isalnum(static_cast<unsigned char>(value[0]))) {
-    return Invalid(what, " ", Quoted(value), " must begin with a letter or digit");
+    return Invalid(what, " ", QuotedInMessage(value), " must begin with a letter or digit");
   }
   for (size_t i = 0; i < value.size(); ++i) {
     const char c = value[i];
     if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || marks.find(c) != std::string_view::npos)
       continue;
-    return Invalid(what, " ", Quoted(value), " has a character at ", i,
+    return Invalid(what, " ", QuotedInMessage(value), " has a character at ", i,
                    " that is not allowed: use letters, digits and any of ", std::string(marks));
   }
   return absl::OkStatus();
@@ -59,11 +53,11 @@ absl::Status CheckConfigNamespace(std::string_view name_space) {
   const std::vector<std::string> parts =
       absl::StrSplit(absl::string_view(name_space.data(), name_space.size()), '/');
   if (parts.size() != 3) {
-    return Invalid("namespace ", Quoted(name_space), " must be tenant/environment/application");
+    return Invalid("namespace ", QuotedInMessage(name_space), " must be tenant/environment/application");
   }
   for (const std::string& part : parts) {
-    absl::Status status = CheckName(absl::StrCat("in namespace ", Quoted(name_space), " the part"), part,
-                                    config_limits::kNamePartBytes, "._-");
+    absl::Status status = CheckName(absl::StrCat("in namespace ", QuotedInMessage(name_space), " the part"),
+                                    part, config_limits::kNamePartBytes, "._-");
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -76,11 +70,16 @@ absl::Status CheckDraftName(std::string_view draft) {
 
 absl::Status CheckConfigKey(std::string_view key) {
   if (key.empty() || key.size() > config_limits::kKeyBytes) {
-    return Invalid("key ", Quoted(key), " has ", key.size(), " bytes: use 1 to ", config_limits::kKeyBytes);
+    return Invalid("key ", QuotedInMessage(key), " has ", key.size(), " bytes: use 1 to ",
+                   config_limits::kKeyBytes);
   }
-  if (const size_t at = FindUnprintable(key); at != std::string_view::npos) {
-    return Invalid("key ", Quoted(key), " has a character at ", at,
-                   " that is not allowed: use UTF-8 text without control characters");
+  for (size_t at = 0; at < key.size();) {
+    const size_t length = Utf8Length(key.substr(at));
+    if (length == 0 || IsControlCharacter(key.substr(at, length))) {
+      return Invalid("key ", QuotedInMessage(key), " has a character at ", at,
+                     " that is not allowed: use UTF-8 text without control characters");
+    }
+    at += length;
   }
   return absl::OkStatus();
 }
@@ -125,7 +124,7 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
   const auto check_key = [&](const std::string& key) {
     if (status.ok()) status = CheckConfigKey(key);
     if (status.ok() && !keys.insert(key).second) {
-      status = Invalid("key ", Quoted(key), " stands twice in one edit: name it once");
+      status = Invalid("key ", QuotedInMessage(key), " stands twice in one edit: name it once");
     }
   };
   for (const cairn::v1::ConfigItem& item : edit.set()) {

@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "common/message_text.h"
 #include "nlohmann/json.hpp"
 #include "server/services/config/documents.h"
 #include "server/services/config/exact_number.h"
@@ -15,7 +16,6 @@
 #include "server/services/config/level_refusal.h"
 #include "server/services/config/schema_check.h"
 #include "server/services/config/schema_view.h"
-#include "server/services/config/shown_name.h"
 #include "server/services/config/validation.h"
 
 namespace cairn::server {
@@ -34,7 +34,7 @@ absl::StatusOr<json> ReadExactly(cairn::v1::ConfigFormat format, std::string_vie
   if (is_json && is_stored) {
     if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
   }
-  absl::StatusOr<json> document = ParseDocument(format, text);
+  absl::StatusOr<json> document = is_stored ? ParseStoredDocument(format, text) : ParseDocument(format, text);
   if (is_json && document.ok()) {
     if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
   }
@@ -78,7 +78,7 @@ void WarnIfUnmatched(const SchemaView& view, const ItemList& items, std::vector<
       example == items.end()
           ? "the schema matches no item, because the namespace has no items of its own"
           : absl::StrCat("the schema matches no item: compare its properties with keys such as ",
-                         ShownConfigName((*example)->key())));
+                         QuotedInMessage((*example)->key())));
 }
 
 absl::Status CheckNested(const ReleaseToCheck& release, std::vector<std::string>* warnings) {
@@ -109,7 +109,7 @@ void WarnAboutFlatSchema(const JsonSchema& schema, const ReleaseToCheck& release
   const absl::StatusOr<SchemaView> nested = ViewRelease(schema, release.items, /*nests=*/true);
   if (!nested.ok() || nested->nested_key.empty()) return;
   warnings->push_back(
-      absl::StrCat("the schema does not check ", ShownConfigName(nested->nested_key),
+      absl::StrCat("the schema does not check ", QuotedInMessage(nested->nested_key),
                    " as a nested value, because it was set below feature level 3: ",
                    can_nest ? "set the schema again" : "finish the upgrade, then set the schema again"));
 }

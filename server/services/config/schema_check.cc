@@ -9,15 +9,24 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/message_text.h"
 #include "server/services/config/exact_number.h"
 #include "server/services/config/schema_budget.h"
-#include "server/services/config/shown_name.h"
 
 namespace cairn::server {
 
 using nlohmann::json;
 
 namespace {
+
+// A name inside a document can be as long as the document, so it is cut between two characters.
+std::string NameInProblem(const std::string& name) {
+  constexpr size_t kShownNameBytes = 256;
+  if (name.size() <= kShownNameBytes) return MessageText(name);
+  size_t end = kShownNameBytes;
+  while (end > 0 && (static_cast<unsigned char>(name[end]) & 0xc0) == 0x80) --end;
+  return MessageText(name.substr(0, end)) + "…";
+}
 
 // One pass over a document. Clients may match the wording and order of the problems, so both equal those of
 // the flat rules (validation.h).
@@ -76,8 +85,8 @@ class SchemaChecker {
     if (!reports_ || budget_.exhausted() || ++count_ > kNamedProblems) return false;
     std::string path;
     for (const Step& step : path_) {
-      absl::StrAppend(&path, "[",
-                      step.name == nullptr ? absl::StrCat(step.index) : ShownConfigName(*step.name), "]");
+      absl::StrAppend(&path, "[", step.name == nullptr ? absl::StrCat(step.index) : NameInProblem(*step.name),
+                      "]");
     }
     budget_.Spend(path.size());
     problems_.push_back(absl::StrCat(path.empty() ? "the release" : path, ": ", parts...));
@@ -86,7 +95,7 @@ class SchemaChecker {
 
   // Formats a name only if a problem will show it.
   std::string Name(const std::string& name) const {
-    return reports_ && count_ < kNamedProblems ? ShownConfigName(name) : "";
+    return reports_ && count_ < kNamedProblems ? NameInProblem(name) : "";
   }
 
   bool Satisfies(const SchemaNode& node, const json& value) {

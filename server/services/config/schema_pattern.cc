@@ -7,7 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "server/services/config/shown_name.h"
+#include "common/message_text.h"
 
 namespace cairn::server {
 namespace {
@@ -76,7 +76,7 @@ absl::StatusOr<SchemaPattern> SchemaPattern::Compile(const std::string& text, in
     return absl::InvalidArgumentError(
         absl::StrCat("a pattern has ", text.size(), " bytes: at most ", kLongestPattern, " are allowed"));
   }
-  const std::string shown = absl::StrCat("pattern \"", ShownConfigName(text, 80), "\"");
+  const std::string shown = absl::StrCat("pattern ", QuotedInMessage(text));
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(kAutomatonBytes);
   SchemaPattern pattern;
@@ -86,7 +86,7 @@ absl::StatusOr<SchemaPattern> SchemaPattern::Compile(const std::string& text, in
     const bool is_huge = expression->error_code() == re2::RE2::ErrorPatternTooLarge;
     if (!expression->ok() && !is_huge) {
       return absl::InvalidArgumentError(
-          absl::StrCat(shown, ": ", ShownConfigName(expression->error()),
+          absl::StrCat(shown, ": ", MessageText(expression->error()),
                        " (patterns are those of RE2: no references back, no looking around)"));
     }
     if (!is_huge) pattern.size_ += expression->ProgramSize();

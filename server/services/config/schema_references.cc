@@ -8,7 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/hex.h"
-#include "server/services/config/shown_name.h"
+#include "common/message_text.h"
 
 namespace cairn::server {
 
@@ -91,8 +91,8 @@ void SchemaReferences::Index(const json& schema, const std::string* base) {
 
 absl::StatusOr<const json*> SchemaReferences::Resolve(const json& from, const std::string& reference) const {
   const auto refuse = [&](const char* why) {
-    return absl::InvalidArgumentError(absl::StrCat("$ref \"", ShownConfigName(reference, 80), "\" leads ",
-                                                   why, ": refer to #/definitions/…"));
+    return absl::InvalidArgumentError(
+        absl::StrCat("$ref ", QuotedInMessage(reference), " leads ", why, ": refer to #/definitions/…"));
   };
   const auto [uri, fragment] = SplitFragment(reference);
   const auto base = bases_.find(&from);
