@@ -7,9 +7,26 @@
 #include "common/names/names.h"
 
 namespace cairn::server {
+namespace {
+
+// Returns nullptr if the first release knows every part of the check.
+const char* NewerPartOf(const cairn::v1::Check& check) {
+  const cairn::v1::HttpCheck& http = check.http();
+  if (!check.address().empty()) return "an address other than the instance's";
+  if (!check.tls_server_name().empty()) return "a TLS server name";
+  if (!http.method().empty()) return "a method";
+  if (!http.headers().empty()) return "a header";
+  if (!http.body().empty()) return "a body";
+  if (http.disable_redirects() || (http.tls_skip_verify() && !http.tls())) return "an option for redirects";
+  if (check.tcp().tls()) return "TLS over plain TCP";
+  return nullptr;
+}
+
+}  // namespace
 
 std::string BeyondFirstRelease(const cairn::v1::Instance& instance) {
   constexpr int kTags = 64;
+  constexpr int kChecks = 16;
   constexpr size_t kTagBytes = 128;
   constexpr size_t kPairs = 64;
   constexpr size_t kKeyBytes = 128;
@@ -36,6 +53,11 @@ std::string BeyondFirstRelease(const cairn::v1::Instance& instance) {
     if (key.size() <= kKeyBytes && value.size() <= kValueBytes) continue;
     return absl::StrCat("metadata ", QuotedInMessage(key), " has a key of more than ", kKeyBytes,
                         " bytes or a value of more than ", kValueBytes);
+  }
+  if (instance.checks_size() > kChecks)
+    return absl::StrCat("the instance has more than ", kChecks, " checks");
+  for (int i = 0; i < instance.checks_size(); ++i) {
+    if (const char* part = NewerPartOf(instance.checks(i))) return absl::StrCat("checks[", i, "] has ", part);
   }
   return {};
 }

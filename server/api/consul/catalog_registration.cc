@@ -154,6 +154,8 @@ void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
+  if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRegistration); !status.ok())
+    return reply(ConsulError(status));
   Finished done = [reply = std::move(reply)](const absl::Status& status) mutable {
     reply(status.ok() ? ConsulAnswer(true) : ConsulError(status));
   };

@@ -10,7 +10,6 @@
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/known_fields.h"
-#include "server/services/registry/check_levels.h"
 #include "server/services/registry/registry.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/registry/instance_record.h"
@@ -258,8 +257,8 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
   return instance;
 }
 
-absl::Status FitToLevel(storage::Level level, Instance* instance) {
-  if (level >= storage::Level::kClientHabits) return absl::OkStatus();
+void FitToLevel(storage::Level level, Instance* instance) {
+  if (level >= storage::Level::kClientHabits) return;
   instance->mutable_metadata()->erase(kDescription);
   for (cairn::v1::Check& check : *instance->mutable_checks()) {
     if (check.has_tcp()) check.mutable_tcp()->Clear();
@@ -270,8 +269,6 @@ absl::Status FitToLevel(storage::Level level, Instance* instance) {
     check.mutable_http()->clear_disable_redirects();
     if (!check.http().tls()) check.mutable_http()->clear_tls_skip_verify();
   }
-  const absl::Status status = CheckLevelOfChecks(*instance, level);
-  return status.ok() ? status : absl::InvalidArgumentError(status.message());
 }
 
 Instance InstanceOfNode(const ConsulCaller& node) {
@@ -375,28 +372,25 @@ ConsulJson AgentServiceJson(const Instance& instance, const std::string& datacen
   return WithDescription(instance, "", std::move(service));
 }
 
-static ConsulJson PlainCatalogServiceJson(const Instance& instance, const ConsulJson& node) {
-  return {{"ID", node["ID"]},
-          {"Node", node["Node"]},
-          {"Address", node["Address"]},
-          {"Datacenter", node["Datacenter"]},
-          {"TaggedAddresses", node["TaggedAddresses"]},
-          {"NodeMeta", node["Meta"]},
-          {"ServiceKind", ""},
-          {"ServiceID", ServiceIdOf(instance)},
-          {"ServiceName", instance.service()},
-          {"ServiceTags", TagsJson(instance)},
-          {"ServiceAddress", instance.address()},
-          {"ServiceWeights", WeightsJson(instance)},
-          {"ServiceMeta", MetaJson(instance)},
-          {"ServicePort", PortOf(instance)},
-          {"ServiceEnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
-          {"CreateIndex", instance.create_revision()},
-          {"ModifyIndex", instance.mod_revision()}};
-}
-
 ConsulJson CatalogServiceJson(const Instance& instance, const ConsulJson& node) {
-  return WithDescription(instance, "Service", PlainCatalogServiceJson(instance, node));
+  ConsulJson entry = {{"ID", node["ID"]},
+                      {"Node", node["Node"]},
+                      {"Address", node["Address"]},
+                      {"Datacenter", node["Datacenter"]},
+                      {"TaggedAddresses", node["TaggedAddresses"]},
+                      {"NodeMeta", node["Meta"]},
+                      {"ServiceKind", ""},
+                      {"ServiceID", ServiceIdOf(instance)},
+                      {"ServiceName", instance.service()},
+                      {"ServiceTags", TagsJson(instance)},
+                      {"ServiceAddress", instance.address()},
+                      {"ServiceWeights", WeightsJson(instance)},
+                      {"ServiceMeta", MetaJson(instance)},
+                      {"ServicePort", PortOf(instance)},
+                      {"ServiceEnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
+                      {"CreateIndex", instance.create_revision()},
+                      {"ModifyIndex", instance.mod_revision()}};
+  return WithDescription(instance, "Service", std::move(entry));
 }
 
 }  // namespace cairn::server

@@ -72,9 +72,9 @@ std::optional<cairn::v1::InstanceState> ParseConsulStatus(std::string_view text)
 // INVALID_ARGUMENT: what cannot be, with what to do.
 absl::StatusOr<cairn::v1::Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node);
 
-// Prepares a registration for a cluster at `level`. Below level 3, it drops the fields that the first release
-// accepted and ignored, and returns INVALID_ARGUMENT for the checks that the first release refused.
-absl::Status FitToLevel(storage::Level level, cairn::v1::Instance* instance);
+// Below feature level 3, drops the fields that the first release accepted and ignored. The registry would
+// refuse them.
+void FitToLevel(storage::Level level, cairn::v1::Instance* instance);
 
 cairn::v1::Instance InstanceOfNode(const ConsulCaller& node);
 inline bool IsConsulNode(const cairn::v1::Instance& instance) {

@@ -123,7 +123,7 @@ void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tr
     for (const Instance& one : known) {
       if (one.service() == changed->service()) SyncExternalTexts(one, &*changed);
     }
-    if (status = FitToLevel(self->options_.level(), &*changed); !status.ok()) return done(status);
+    FitToLevel(self->options_.level(), &*changed);
     if (self->IsRegistered(*changed, known)) return done(known[0]);
     changed->clear_generation();
     for (const Instance& one : known) {

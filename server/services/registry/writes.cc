@@ -8,7 +8,6 @@
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "server/core/kernel/serving.h"
-#include "server/services/registry/check_levels.h"
 #include "server/services/registry/registry_service.h"
 #include "storage/ports/level.h"
 
@@ -158,7 +157,6 @@ void RegistryService::RegisterAtKnownLevel(cairn::v1::RegisterRequest request,
     absl::Status taken = CheckRegistration(instance);
     if (taken.ok()) taken = CheckLevelOf(instance, kernel_.store().level());
     if (taken.ok() && allow_checks_ != nullptr) taken = allow_checks_(instance);
-    if (taken.ok()) taken = CheckLevelOfChecks(instance, kernel_.store().level());
     if (!taken.ok()) {
       result->set_code(static_cast<int>(taken.code()));
       result->set_error(std::string(taken.message()));

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/names/first_release.h"
 #include "common/names/names.h"
 #include "gmock/gmock.h"
 #include "server/api/consul/known_fields.h"
@@ -162,10 +163,9 @@ TEST_F(DefinitionsTest, BelowLevelThreeTheFirstReleasesInputIsStoredAsThen) {
   for (const char* fields :
        {R"("HTTP":"http://other.test/")", R"("HTTP":"http://localhost/","Method":"HEAD")",
         R"("HTTP":"http://localhost/","Header":{"A":["b"]})"}) {
-    const HttpResponse refused = Call("PUT", kRegisterService, ServiceWithCheck(fields));
-    EXPECT_EQ(refused.status, 400);
-    EXPECT_THAT(refused.body,
-                HasSubstr("needs feature level 3, and the cluster has level 2: upgrade all members"));
+    Registered(fields);
+    EXPECT_THAT(BeyondFirstRelease(*registry_.Find("web", "10.1.1.1/web")), HasSubstr("checks[0] has"))
+        << "it must reach the registry, which refuses it: " << fields;
   }
 }
 
