@@ -155,7 +155,10 @@ class YamlParser {
     }
     if (const fy_mark* mark = fy_token_start_mark(error->fyt); mark != nullptr && !CheckBlanks(*mark)) return;
     failed_at_closing_bracket_ = absl::EndsWith(error->msg, " end in flow mode");
-    tree_.FailInValue(Problem::Kind::kSyntax, {error->line, error->column}, CauseOf(error->msg));
+    // The line after an added line end does not exist in the file.
+    const Position end = PositionFinder(text_).At(size_);
+    const Position position = error->line > end.line ? end : Position{error->line, error->column};
+    tree_.FailInValue(Problem::Kind::kSyntax, position, CauseOf(error->msg));
   }
 
   bool Handle(fy_event* event) {

@@ -235,7 +235,7 @@ TEST(ConfigDocumentsTest, AFileIsExportedAsItWasImported) {
        FileFormat::kYaml},
       {"? " + std::string(1'100, 'k') + "\n: 1\n", FileFormat::kYaml},
       {"{\n  \"Level\": {\n    \"Microsoft\": {\n      \"a\": [\n        1.10,\n        []\n      ]\n    },\n"
-       "    \"Microsoft.Hosting\": 12345678901234567890123\n  }\n}\n",
+       "    \"Microsoft.hosting\": 12345678901234567890123\n  }\n}\n",
        FileFormat::kJson},
       {"%dev.port = 1\nlog.\"org.hibernate\".level = x\nservers[0].url = y\n", FileFormat::kProperties},
       {"CERTIFICATE=\"a\\nb\"\n_JAVA_OPTIONS=-Xmx1g\n", FileFormat::kEnv}};

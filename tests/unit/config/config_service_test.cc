@@ -53,7 +53,7 @@ TEST_F(ConfigServiceTest, LiteralDotsAreStoredFromLevelThreeOn) {
 
   internal::Command raise;
   raise.mutable_raise_level()->set_level(storage::NumberOf(storage::Level::kClientHabits));
-  kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {raise});
+  kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
   MustPublish(dotted);
   EXPECT_THAT(Get()->items(0).literal_dots(), ElementsAre(7));
   for (const uint32_t wrong : {5, 7, 8, 99}) {
