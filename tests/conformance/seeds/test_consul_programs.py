@@ -230,9 +230,9 @@ def test_http_and_grpc_checks_are_run_too(client):
     web.server_close()
 
 
-def test_a_check_of_a_members_own_port_is_refused(client, doors):
+def test_a_check_of_a_members_own_port_is_refused(client):
     with pytest.raises(consul.ConsulException, match="is the cluster's own"):
-        client.agent.service.register("probed", check=consul.Check.http(f"http://127.0.0.1:{doors[0].consul}/", "10s"))
+        client.agent.service.register("probed", check=consul.Check.http(f"http://127.0.0.1:{client.http.port}/", "10s"))
 
 
 def test_a_blocking_query_wakes_for_its_service_alone(client, cluster):

@@ -109,7 +109,7 @@ class HealthServiceTest : public testing::Test {
   void RaiseLevel() {
     internal::Command command;
     command.mutable_raise_level()->set_level(storage::NumberOf(storage::Level::kClientHabits));
-    kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {command});
+    kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {command});
     ASSERT_EQ(kernel_.store().level(), storage::Level::kClientHabits);
   }
   void TakePlan(const std::vector<uint64_t>& members) {
