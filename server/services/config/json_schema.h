@@ -98,7 +98,6 @@ class JsonSchema {
   static absl::StatusOr<std::unique_ptr<const JsonSchema>> Read(const nlohmann::json& document);
 
   const SchemaNode& root() const { return nodes_.front(); }
-  const std::deque<SchemaNode>& nodes() const { return nodes_; }
 
  private:
   class Reader;

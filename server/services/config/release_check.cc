@@ -114,13 +114,6 @@ void WarnAboutFlatSchema(const JsonSchema& schema, const ReleaseToCheck& release
                    can_nest ? "set the schema again" : "finish the upgrade, then set the schema again"));
 }
 
-// valijson recurses without end if the target of a $ref has a schema under `dependencies`.
-bool HasReferredDependentSchema(const JsonSchema& schema) {
-  return std::any_of(schema.nodes().begin(), schema.nodes().end(), [](const SchemaNode& node) {
-    return node.reference != nullptr && !node.reference->dependent_schemas.empty();
-  });
-}
-
 // Returns the keys of the YAML items that break the schema today although they passed it when they were
 // stored.
 std::set<std::string> ItemsReadDifferently(const JsonSchema& schema, const ItemList& accepted) {
@@ -141,12 +134,11 @@ absl::Status CheckFlat(const ReleaseToCheck& release, std::vector<std::string>* 
   const SchemaOrStatus schema = ReadSchemaText(release.schema, !release.schema_is_new, /*as_draft_7=*/true);
   if (!schema.ok()) return CheckAgainstSchema(release.schema, release.items);
   WarnAboutFlatSchema(**schema, release, warnings);
-  std::optional<absl::Status> answer;
-  if (!HasReferredDependentSchema(**schema)) answer = CheckAgainstSchema(release.schema, release.items);
-  if (answer.has_value() && answer->ok()) return *answer;
+  absl::Status answer = CheckAgainstSchema(release.schema, release.items);
+  if (answer.ok()) return answer;
   const std::set<std::string> excused = ItemsReadDifferently(**schema, release.accepted);
   // INVALID_ARGUMENT means that today's readers refuse an item or the schema.
-  if (answer.has_value() && !absl::IsInvalidArgument(*answer) && excused.empty()) return *answer;
+  if (!absl::IsInvalidArgument(answer) && excused.empty()) return answer;
   const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/false, excused);
   return view.ok() ? CheckDocument(**schema, view->document) : view.status();
 }

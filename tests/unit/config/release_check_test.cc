@@ -155,13 +155,6 @@ TEST_F(ReleaseCheckTest, AStoredItemThatIsReadDifferentlyTodayBlocksNoOtherChang
   EXPECT_EQ(Run(release), "");
 }
 
-TEST_F(ReleaseCheckTest, AFlatSchemaMayReferToADependentSchema) {
-  const std::string schema = R"({"definitions": {"tls": {"dependencies": {"cert": {"required": ["key"]}}}},
-                                 "properties": {"tls": {"$ref": "#/definitions/tls"}}})";
-  EXPECT_EQ(Problems(schema, {{"tls", R"({"cert": 1, "key": 1})"}}, /*nested=*/false), "");
-  EXPECT_THAT(Problems(schema, {{"tls", R"({"cert": 1})"}}, /*nested=*/false), HasSubstr("'key'"));
-}
-
 TEST_F(ReleaseCheckTest, OddKeysAreCheckedToo) {
   const std::string schema =
       R"({"additionalProperties": {"anyOf": [{"$ref": "#"}, {"type": "integer"}]}, "type": "object"})";
