@@ -73,7 +73,6 @@ class ConsulTest : public ::testing::Test {
     };
     options.leader = [this] { return leader_; };
     options.leader_is_lost = [this] { return leader_is_lost_; };
-    options.level = [this] { return cluster_level_; };
     options.max_blocking = 2;
     router_ = HttpRouter();
     std::make_shared<ConsulDoor>(options)->AddTo(router_);
@@ -114,7 +113,6 @@ class ConsulTest : public ::testing::Test {
   storage::Level cluster_level_ = storage::kNewestLevel;
   raft::NodeId leader_{1};
   bool leader_is_lost_ = false;
-  storage::Level cluster_level_ = storage::kNewestLevel;
   HttpRouter router_;
 };
 
