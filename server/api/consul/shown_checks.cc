@@ -13,11 +13,7 @@ namespace cairn::server {
 
 std::vector<ConsulJson> ShownChecks(const cairn::v1::Instance& instance) {
   std::vector<ConsulJson> checks = ChecksJson(instance);
-  for (ConsulJson& check : checks) {
-    // `consul maint` reads the reason from Notes.
-    if (check["Type"] == "maintenance") check["Notes"] = check["Output"];
-    ShowExternalTexts(instance, &check);
-  }
+  for (ConsulJson& check : checks) ShowExternalTexts(instance, &check);
   return checks;
 }
 

@@ -172,6 +172,7 @@ TEST_F(ConsulCatalogTest, RepeatingAHealthyRegistrationWritesNothing) {
 
 TEST_F(ConsulCatalogTest, ARefusedRegistrationChangesNothing) {
   const std::vector<std::pair<std::string, std::string>> cases = {
+      {R"("Chek":{"Name":"a"})", "Check"},
       {R"("ID":"7")", "ID must be a UUID"},
       {R"("NodeMeta":{"a":1})", "NodeMeta must be"},
       {R"("NodeMeta":{"":"a"})", "node \"db1\""},
@@ -241,7 +242,6 @@ TEST_F(ConsulCatalogTest, AgentHealthAnswersWithTheWorstStatus) {
   EXPECT_EQ(Get(by_name).size(), 2U);
   Put("/v1/agent/maintenance?enable=true&reason=reboot");
   expect(503, "maintenance");
-  EXPECT_THAT(Get("/v1/agent/checks")["_node_maintenance"]["Notes"].get<std::string>(), HasSubstr("reboot"));
 }
 
 TEST_F(ConsulCatalogTest, SelfHasWhatNomadAndTheConsulCommandRead) {
