@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `test` adds
-# what ./test needs, and `all` adds debootstrap, HAProxy, Prometheus, Go and Node for ./test --all. The script prints
+# what ./test needs, and `all` adds debootstrap, HAProxy, Go and Node for ./test --all. The script prints
 # nothing if all packages are installed.
 set -euo pipefail
 
@@ -21,7 +21,6 @@ test_packages=(
   procps strace faketime iproute2 nftables util-linux mount
 )
 toolchain_packages=(debootstrap haproxy)
-command -v prometheus >/dev/null || toolchain_packages+=(prometheus)
 # Go and Node from another source work too.
 command -v go >/dev/null || toolchain_packages+=(golang-go)
 command -v node >/dev/null || toolchain_packages+=(nodejs)

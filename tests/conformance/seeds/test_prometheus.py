@@ -1,7 +1,11 @@
-"""Debian's Prometheus finds its targets with consul_sd_configs."""
+"""Prometheus finds its targets with consul_sd_configs.
+
+Debian 12 builds Prometheus without Consul discovery. Put another build first in PATH to run this test.
+"""
 
 import contextlib
 import json
+import pathlib
 import shutil
 import subprocess
 
@@ -9,6 +13,11 @@ import pytest
 import requests
 from harness import Cluster, find_server, wait_until
 from harness.cluster import free_port
+
+
+def has_consul_discovery():
+    program = shutil.which("prometheus")
+    return program is not None and b"prometheus/discovery/consul" in pathlib.Path(program).read_bytes()
 
 
 @contextlib.contextmanager
@@ -20,6 +29,7 @@ def prometheus(folder, discovery):
     address = f"127.0.0.1:{free_port()}"
 
     def targets():
+        assert process.poll() is None, "Prometheus has exited"
         try:
             answer = requests.get(f"http://{address}/api/v1/targets", timeout=20)
         except requests.ConnectionError:
@@ -40,7 +50,7 @@ def prometheus(folder, discovery):
             process.kill()
 
 
-@pytest.mark.skipif(shutil.which("prometheus") is None, reason="Debian's package prometheus is not installed")
+@pytest.mark.skipif(not has_consul_discovery(), reason="PATH has no prometheus with Consul discovery")
 def test_node_meta_selects_targets_in_a_named_datacenter(request, tmp_path):
     with Cluster(find_server(request.config.getoption("--server")), members=1, flags=["--datacenter=eu-1"]) as cluster:
         server = cluster.endpoints[0]
