@@ -303,7 +303,7 @@ def test_wrong_command_lines_and_names(config, tmp_path):
     ):  # fmt: skip
         config(*arguments, code=USAGE)
     config("set", "only/two", "k", "v", code=FAILED)
-    config("set", name, "white space", "v", code=FAILED)
+    config("set", name, "line\nbreak", "v", code=FAILED)
 
 
 def test_a_namespace_that_is_not_there(config):

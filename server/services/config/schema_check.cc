@@ -298,29 +298,22 @@ class SchemaChecker {
     return budget_.Read(name.size()) && object.contains(name);
   }
 
-  bool CheckMember(const SchemaNode& node, const std::string& name, const json& member) {
+  // Checks a member against `properties` and `patternProperties`. Sets `described` if either applies.
+  bool CheckMember(const SchemaNode& node, const std::string& name, const json& member, bool* described) {
     bool fits = budget_.Read(name.size());
     const auto named = node.properties.find(name);
-    bool described = named != node.properties.end();
-    if (described && !CheckChild(*named->second, member, {.name = &name})) {
+    *described = named != node.properties.end();
+    if (*described && !CheckChild(*named->second, member, {.name = &name})) {
       fits = Problem("Failed to validate against schema associated with property name '", Name(name), "'.");
     }
     for (const auto& [pattern, child] : node.pattern_properties) {
       if (!budget_.Matches(*pattern, name)) continue;
-      described = true;
+      *described = true;
       if (!CheckChild(*child, member, {.name = &name})) {
         fits = Problem("Failed to validate against schema associated with pattern '", pattern->text(), "'.");
       }
     }
-    if (described || node.other_properties == nullptr) return fits;
-    if (node.other_properties->is_false) {
-      return Problem(
-          "Object contains a property that could not be validated using 'properties' or "
-          "'additionalProperties' constraints: '",
-          Name(name), "'.");
-    }
-    return CheckChild(*node.other_properties, member, {.name = &name}) ||
-           Problem("Failed to validate against additional properties schema");
+    return fits;
   }
 
   bool CheckMembers(const SchemaNode& node, const json& value) {
@@ -328,8 +321,22 @@ class SchemaChecker {
     if (node.properties.empty() && node.pattern_properties.empty() && node.other_properties == nullptr)
       return true;
     bool fits = true;
+    std::vector<std::pair<const std::string*, const json*>> others;
     for (const auto& [name, member] : value.get_ref<const json::object_t&>()) {
-      if (!Continue(CheckMember(node, name, member), &fits)) break;
+      bool described = false;
+      if (!Continue(CheckMember(node, name, member, &described), &fits)) return false;
+      if (!described && node.other_properties != nullptr) others.emplace_back(&name, &member);
+    }
+    for (const auto& [name, member] : others) {
+      if (node.other_properties->is_false) {
+        return Problem(
+            "Object contains a property that could not be validated using 'properties' or "
+            "'additionalProperties' constraints: '",
+            Name(*name), "'.");
+      }
+      const bool result = CheckChild(*node.other_properties, *member, {.name = name}) ||
+                          Problem("Failed to validate against additional properties schema");
+      if (!Continue(result, &fits)) break;
     }
     return fits;
   }

@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "storage/ports/level.h"
 #include "tests/unit/config/config_fixture.h"
+#include "tests/unit/mvcc/cluster_commands.h"
 
 namespace cairn::server {
 namespace {
@@ -17,7 +18,7 @@ class ConfigLevelsTest : public ConfigServiceTest {
   void RaiseLevel() {
     internal::Command raise;
     raise.mutable_raise_level()->set_level(storage::NumberOf(storage::Level::kClientHabits));
-    kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {raise});
+    kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
     ASSERT_EQ(kernel_.store().level(), storage::Level::kClientHabits);
   }
   static cairn::v1::ConfigEdit Schema(const std::string& text) {

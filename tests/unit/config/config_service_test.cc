@@ -14,6 +14,7 @@
 #include "server/services/config/names.h"
 #include "storage/tables/config/config_keys.h"
 #include "tests/unit/config/config_fixture.h"
+#include "tests/unit/mvcc/cluster_commands.h"
 
 namespace cairn::server {
 namespace {

@@ -64,7 +64,9 @@ TEST_F(ReleaseCheckTest, ANestedSchemaSeesDottedKeysAsSections) {
   EXPECT_THAT(Problems(kFileSchema, {{"db.port", "\"banana\""}}), HasSubstr("[db][port]: Value type"));
   EXPECT_THAT(Problems(kFileSchema, {{"db.pool.size", "2"}}), HasSubstr("Missing required property 'port'"));
   EXPECT_THAT(Problems(kFileSchema, {{"db.port", "1"}, {"db.größe", "1"}}), HasSubstr("'größe'"));
-  EXPECT_THAT(Problems(kFileSchema, {{"port.number", "1"}}), HasSubstr("[port]: Value type"));
+  EXPECT_THAT(Problems(kFileSchema, {{"port.number", "1"}}), HasSubstr("'port.number'"));
+  EXPECT_THAT(Problems(R"({"properties": {"port": {"type": "integer"}}})", {{"port.number", "1"}}),
+              HasSubstr("[port]: Value type"));
   EXPECT_THAT(Problems(kFileSchema, {{"db", "{}"}, {"db.port", "true"}}), HasSubstr("[db][port]"));
   EXPECT_EQ(Problems(kFileSchema, {{"db", R"({"port": 1})"}}), "");
 }
@@ -94,7 +96,7 @@ TEST_F(ReleaseCheckTest, IndexedKeysFormArrays) {
   EXPECT_EQ(Problems(kFileSchema,
                      {{"servers.0.port", "1"}, {"servers[4000000000].port", "1"}, {"hosts.0.port", "1"}}),
             "");
-  EXPECT_THAT(Problems(kFileSchema, {{"servers.first.port", "1"}}), HasSubstr("[servers]: Value type"));
+  EXPECT_THAT(Problems(kFileSchema, {{"servers.first.port", "1"}}), HasSubstr("'servers.first.port'"));
 }
 
 TEST_F(ReleaseCheckTest, AHiddenItemIsNullOnlyWhereTheSchemaAsksForIt) {

@@ -10,6 +10,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/unit/etcd/local_kernel.h"
+#include "tests/unit/mvcc/cluster_commands.h"
 #include "tests/unit/registry/registry_fixture.h"
 
 namespace cairn::server {
@@ -147,14 +148,14 @@ TEST_F(RegistryServiceTest, ShortTtlIsRaisedToTheFloor) { EXPECT_EQ(Register(Ins
 TEST_F(RegistryServiceTest, EachOfABatchHasItsOwnResult) {
   cairn::v1::RegisterRequest request;
   *request.add_instances() = Instance("a");
-  *request.add_instances() = Instance("b b");
+  *request.add_instances() = Instance("b\tb");
   *request.add_instances() = Instance("c");
   const auto response = Call(&Registry::Register, request);
   ASSERT_TRUE(response.ok());
   ASSERT_EQ(response->results_size(), 3);
   EXPECT_EQ(response->results(0).code(), 0);
   EXPECT_EQ(response->results(1).code(), static_cast<int>(absl::StatusCode::kInvalidArgument));
-  EXPECT_THAT(response->results(1).error(), HasSubstr("\"b b\" has a character at 1"));
+  EXPECT_THAT(response->results(1).error(), HasSubstr("\"b\\tb\" has a control character at 1"));
   EXPECT_EQ(response->results(2).code(), 0);
   EXPECT_THAT(Ids(), ElementsAre("a", "c"));
   EXPECT_EQ(response->header().revision(), Shown("c").mod_revision());
@@ -636,7 +637,7 @@ TEST_F(RegistryServiceTest, WideNamesNeedFeatureLevelThree) {
 
   internal::Command raise;
   raise.mutable_raise_level()->set_level(NumberOf(storage::Level::kClientHabits));
-  kernel_.harness().ChangeConfiguration(kernel_.store().configuration(), {raise});
+  kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
   EXPECT_EQ(Register(Instance("größe")).code(), 0);
   EXPECT_THAT(Ids(), ElementsAre("größe", "plain"));
 }
