@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/message_text.h"
+#include "common/names/checks.h"
 #include "common/names/names.h"
 
 namespace cairn::server {
@@ -19,6 +20,7 @@ const char* NewerPartOf(const cairn::v1::Check& check) {
   if (!http.body().empty()) return "a body";
   if (http.disable_redirects() || (http.tls_skip_verify() && !http.tls())) return "an option for redirects";
   if (check.tcp().tls()) return "TLS over plain TCP";
+  if (check.ttl().ttl_s() == kEndlessTtlS) return "a TTL without an end";
   return nullptr;
 }
 

@@ -183,6 +183,13 @@ def register_with_consul(member, service):
     wait_until(lambda: ask(member, "PUT", "/v1/agent/service/register", service) == (200, ""), 30, "the registration")
 
 
+def test_a_check_may_read_the_health_page_of_a_member(shared_cluster, registry):
+    own = int(shared_cluster.members[1].endpoint.rpartition(":")[2])
+    with connect(registry, shared_cluster.members[0]) as calls:
+        register(registry, calls, an_instance(registry, "cairn", "1", own, http_check(registry, "/health", method="HEAD")))
+        wait_for_state(registry, calls, "cairn", PASSING)
+
+
 def test_redirects_are_followed_where_checks_may_go(shared_cluster, registry):
     with HttpBackend() as web, HttpBackend() as sly, connect(registry, shared_cluster.members[0]) as calls:
         web.statuses["/here"] = sly.default_status = 302

@@ -33,6 +33,20 @@ CARRIED_AS_BYTES = {
     "cairn.internal.InstanceRecord.spec": "cairn.v1.Instance",
     "cairn.internal.InstanceRegistration.spec": "cairn.v1.Instance",
 }
+# Published files cannot import the option `since`. The service that takes these fields refuses or drops them below
+# the level: see common/names/first_release.cc and server/services/config/names.cc.
+GATED_BY_A_SERVICE = {
+    "cairn.v1.Check.address": 3,
+    "cairn.v1.Check.tls_server_name": 3,
+    "cairn.v1.ConfigItem.literal_dots": 3,
+    "cairn.v1.HttpCheck.body": 3,
+    "cairn.v1.HttpCheck.disable_redirects": 3,
+    "cairn.v1.HttpCheck.headers": 3,
+    "cairn.v1.HttpCheck.method": 3,
+    "cairn.v1.HttpCheck.redacted": 3,
+    "cairn.v1.TcpCheck.tls": 3,
+    "cairn.v1.TcpCheck.tls_skip_verify": 3,
+}
 RECIPE = 'See docs/hacking.md, "Changing what a log command does".'
 STRINGS = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'
 
@@ -74,6 +88,10 @@ def _names(lines):
     return {line.split()[1] for line in lines if line.startswith(("message ", "field ", "value "))}
 
 
+def _level_of(name, element):
+    return GATED_BY_A_SERVICE.get(name) or messages.since(element)
+
+
 def _reachable(files, released):
     """Returns (name, descriptor, gate) for each field and enum value in log entries and stored records.
 
@@ -104,7 +122,8 @@ def _reachable(files, released):
         for element in descriptor.field if kind == "message" else descriptor.value:
             found.append((f"{name}.{element.name}", element, gate))
             if kind == "message":
-                pending.append((type_of(name, element), max(gate, messages.since(element) or 0)))
+                own = _level_of(f"{name}.{element.name}", element)
+                pending.append((type_of(name, element), max(gate, own or 0)))
     return found
 
 
@@ -121,7 +140,7 @@ def gate_problems(root=programs.ROOT, recorded_lines=recorded.lines):
         found.add(f"storage/levels.def must number its lines 1, 2, 3 and so on, but has {numbers}.")
     files = messages.compile_protos(messages.PUBLIC + messages.INTERNAL, root)
     for name, element, gate in _reachable(files, released):
-        own = messages.since(element)
+        own = _level_of(name, element)
         level = max(gate, own or 0)
         if name in released:
             if own is not None:
@@ -130,7 +149,7 @@ def gate_problems(root=programs.ROOT, recorded_lines=recorded.lines):
             found.add(
                 f"{name} is new and can be in a log entry or a stored record, but has no option `since` (enum values:"
                 " `value_since`). If its message is never logged or stored, add the message to NOT_STORED in"
-                " tests/released/level_fields.py."
+                " tests/released/level_fields.py. A field of proto/cairn/v1 goes into GATED_BY_A_SERVICE there."
             )
         elif level not in numbers[1:]:
             found.add(f"{name} names level {level}, but needs a level above 1 that is in storage/levels.def.")

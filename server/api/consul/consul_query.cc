@@ -8,8 +8,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/absl_view.h"
 #include "common/names/limits.h"
 #include "common/utf8.h"
+#include "proto/errors.h"
 
 namespace cairn::server {
 namespace {
@@ -138,7 +140,10 @@ HttpResponse TooManyBlockingQueries() {
 }
 
 HttpResponse ConsulError(const absl::Status& status) {
-  switch (status.code()) {
+  // Clients repeat a request after a 500, which is of no use before the upgrade is finished.
+  const bool needs_upgrade =
+      absl::StrContains(status.message(), ToAbsl(InfoOf(ClientError::kLevelTooLow).text));
+  switch (needs_upgrade ? absl::StatusCode::kInvalidArgument : status.code()) {
     case absl::StatusCode::kInvalidArgument:
       return HttpResponse::Text(400, absl::StrCat(status.message(), "\n"));
     case absl::StatusCode::kNotFound:

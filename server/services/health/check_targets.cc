@@ -62,6 +62,13 @@ std::vector<address> InterfaceAddresses() {
   return addresses;
 }
 
+bool ReadsHealthPage(const cairn::v1::Check& check) {
+  const cairn::v1::HttpCheck& http = check.http();
+  return (http.method().empty() || http.method() == "GET" || http.method() == "HEAD") &&
+         http.body().empty() &&
+         (http.path() == "/health" || http.path() == "/livez" || http.path() == "/readyz");
+}
+
 CheckTargets::CheckTargets(Options options) : options_(std::move(options)) {}
 
 void CheckTargets::SetMembers(std::vector<Url> urls) {
@@ -69,9 +76,9 @@ void CheckTargets::SetMembers(std::vector<Url> urls) {
   members_ = std::move(urls);
 }
 
-absl::Status CheckTargets::Check(const address& any, uint16_t port) const {
+absl::Status CheckTargets::Check(const address& any, uint16_t port, bool reads_health_page) const {
   const address target = Unmapped(any);
-  if (IsOfMembers(target, port)) {
+  if (!reads_health_page && IsOfMembers(target, port)) {
     return absl::InvalidArgumentError(
         absl::StrCat("port ", port, " of ", target.to_string(),
                      " is the cluster's own: checks do not go there; give the port of the service"));
@@ -135,14 +142,15 @@ bool CheckTargets::IsOfMembers(const address& target, uint16_t port) const {
                      [&](const Url& url) { return is_here(url) || has_door(url); });
 }
 
-absl::Status CheckTargets::Check(const cairn::v1::Instance& instance) const {
+absl::Status CheckTargets::Check(const cairn::v1::Instance& instance, bool allows_health_pages) const {
   for (int i = 0; i < instance.checks_size(); ++i) {
     if (instance.checks(i).has_ttl()) continue;
     boost::system::error_code is_name;
     const std::string& host = AddressOf(instance.checks(i), instance);
     const address target = boost::asio::ip::make_address(host == "localhost" ? "127.0.0.1" : host, is_name);
     if (is_name) continue;
-    absl::Status status = Check(target, static_cast<uint16_t>(PortOf(instance.checks(i), instance)));
+    absl::Status status = Check(target, static_cast<uint16_t>(PortOf(instance.checks(i), instance)),
+                                allows_health_pages && ReadsHealthPage(instance.checks(i)));
     if (!status.ok()) {
       return absl::InvalidArgumentError(absl::StrCat("checks[", i, "]: ", std::string(status.message())));
     }

@@ -4,6 +4,7 @@
 //   link-local);
 //   - loopback, unless this member listens on loopback only: then everybody is on this machine;
 //   - the ports of the members themselves (client, peer and door ports), whatever is allowed otherwise.
+//     The exception is a check that names a member's health page, because reading it changes nothing.
 // --check-allow-cidr widens the first two. Names are judged when they have been resolved.
 //
 // Thread safety: safe; asked with registrations by the core loop, and by the prober's thread before it
@@ -28,6 +29,9 @@ namespace cairn::server {
 // Of this machine's interfaces.
 std::vector<boost::asio::ip::address> InterfaceAddresses();
 
+// True for a GET or HEAD without a body of exactly /health, /livez or /readyz.
+bool ReadsHealthPage(const cairn::v1::Check& check);
+
 class CheckTargets {
  public:
   struct Options {
@@ -43,9 +47,11 @@ class CheckTargets {
   void SetMembers(std::vector<Url> urls);
 
   // INVALID_ARGUMENT: why not, and what to do.
-  absl::Status Check(const boost::asio::ip::address& address, uint16_t port) const;
+  absl::Status Check(const boost::asio::ip::address& address, uint16_t port,
+                     bool reads_health_page = false) const;
   // Of every check of the instance, as far as its address says it without being resolved.
-  absl::Status Check(const cairn::v1::Instance& instance) const;
+  // Builds below feature level 3 do not know the exception for health pages.
+  absl::Status Check(const cairn::v1::Instance& instance, bool allows_health_pages = false) const;
 
  private:
   absl::Status CheckAddress(const boost::asio::ip::address& address) const;

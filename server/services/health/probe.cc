@@ -66,7 +66,8 @@ ProbeResult BadFor(const std::string& doing, const error_code& failed, const Pro
 struct Hop {
   CheckUrl url;
   std::string tls_server_name;
-  std::string request;  // of an HTTP check
+  std::string request;             // of an HTTP check
+  bool reads_health_page = false;  // never after a redirect
   std::chrono::steady_clock::time_point deadline;
   // Filled in from the answer to `request`.
   unsigned status = 0;
@@ -188,7 +189,8 @@ awaitable<Resolved> Resolve(const ProbeContext& context, const ProbeTarget& targ
     resolved = co_await LookUp(context, target, hop);
   }
   std::erase_if(resolved.endpoints, [&](const tcp::endpoint& endpoint) {
-    const absl::Status allowed = context.targets->Check(endpoint.address(), endpoint.port());
+    const absl::Status allowed =
+        context.targets->Check(endpoint.address(), endpoint.port(), hop.reads_health_page);
     if (!allowed.ok()) resolved.problem = std::string(allowed.message());
     return !allowed.ok();
   });
@@ -220,6 +222,7 @@ awaitable<ProbeResult> RunHttp(const ProbeContext& context, const ProbeTarget& t
     hop.url = request.url();
     hop.tls_server_name = request.tls_server_name();
     hop.request = request.Serialize("cairn-check");
+    hop.reads_health_page = target.may_redirect && request.redirects() == 0 && ReadsHealthPage(target.check);
     hop.status = 0;
     ProbeResult result = co_await RunHop(context, target, hop);
     if (target.may_redirect && request.Follows(hop.status, hop.location)) {

@@ -75,6 +75,27 @@ TEST(CheckTargetsTest, AllOfIpv6IsNothingOfIpv4) {
   EXPECT_THAT(TargetRefusal(targets, "::ffff:127.0.0.1"), HasSubstr("is loopback"));
 }
 
+TEST(CheckTargetsTest, OnlyTheHealthPagesOfAMemberMayBeRead) {
+  const CheckTargets targets(Beyond("0.0.0.0/0"));
+  const auto allowed = [&](const char* method, const char* path, const char* body, bool at_level_3) {
+    cairn::v1::Instance instance;
+    instance.set_address("10.0.0.1");
+    cairn::v1::Check& check = *instance.add_checks();
+    check.set_port(2379);
+    check.mutable_http()->set_method(method);
+    check.mutable_http()->set_path(path);
+    check.mutable_http()->set_body(body);
+    return targets.Check(instance, at_level_3).ok();
+  };
+  EXPECT_TRUE(allowed("", "/health", "", true));
+  EXPECT_TRUE(allowed("HEAD", "/readyz", "", true));
+  EXPECT_FALSE(allowed("", "/health", "", false));
+  EXPECT_FALSE(allowed("PUT", "/health", "", true));
+  EXPECT_FALSE(allowed("", "/health", "x", true));
+  EXPECT_FALSE(allowed("", "/health/../kv/a", "", true));
+  EXPECT_FALSE(allowed("", "/kv/health", "", true));
+}
+
 TEST(CheckTargetsTest, TheClustersOwnPortsAreRefusedWhateverIsAllowed) {
   CheckTargets targets(Beyond("0.0.0.0/0"));
   EXPECT_THAT(TargetRefusal(targets, "10.0.0.1", 2379), HasSubstr("is the cluster's own"));
