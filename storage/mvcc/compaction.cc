@@ -127,13 +127,19 @@ bool StoreImpl::ReclaimDue() const {
          physical_ > 0 && physical_ == committed_.compact_revision;
 }
 
+bool StoreImpl::FreeSpace() {
+  if (physical_ < committed_.compact_revision) return fatal_.ok();
+  if (removed_ > 0 && !reclaim_failed_) StartSpaceReclaim(/*however_little=*/true);
+  return reclaiming_;
+}
+
 // Rewrites the events among which many were removed, or large ones. For a few it would not be worth the
 // writing, unless puts are refused for want of space.
-void StoreImpl::StartSpaceReclaim() {
+void StoreImpl::StartSpaceReclaim(bool however_little) {
   const bool many = removed_ >= std::max<uint64_t>(kManyRemovals, keys_.live_keys() / 16);
   const bool large = removed_ > 0 && engine_->disk_bytes() > 2 * keys_.live_bytes() + kMuchSpace;
   const bool needed = cluster_.no_space() && (removed_ > 0 || left_by_last_process_);
-  if (reclaiming_ || !(many || large || needed)) return;
+  if (reclaiming_ || !(many || large || needed || however_little)) return;
   reclaiming_ = true;
   if (cluster_.no_space() && std::exchange(left_by_last_process_, false)) removed_from_ = 0;
   const EventKey begin = EncodeEventKey({Revision(removed_from_), 0});

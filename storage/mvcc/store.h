@@ -296,6 +296,8 @@ class Store {
   virtual BackgroundWork DoBackgroundWork(absl::Duration budget) = 0;
   // Has flushed_index() come to applied_index() soon; it does by itself when much has been written.
   virtual void Flush() = 0;
+  // Starts to return the disk space of compacted history, however little it is. True until that is done.
+  virtual bool FreeSpace() = 0;
   virtual void SetOnBackgroundWork(std::function<void()> wake) = 0;
   // Called on the core loop when physically_compacted_revision() moved.
   virtual void SetOnPhysicallyCompacted(std::function<void()> callback) = 0;

@@ -135,6 +135,7 @@ class StoreImpl : public Store {
   uint64_t state_hash() const override { return committed_.state_hash; }
   uint64_t key_count() const override { return index_.live_keys(); }
   uint64_t system_key_count() const override { return keys_.of(Space::kSystem).live_keys(); }
+  bool FreeSpace() override;
   uint64_t disk_bytes() const override { return engine_->disk_bytes(); }
   uint64_t live_bytes() const override { return keys_.live_bytes(); }
 
@@ -227,7 +228,7 @@ class StoreImpl : public Store {
   bool FindDead(int64_t bound, WorkBudget* budget);
   void FillRemoval(int64_t bound, WorkBudget* budget);
   bool ReclaimDue() const;
-  void StartSpaceReclaim();
+  void StartSpaceReclaim(bool however_little = false);
 
   // --- checkpointing.cc
   bool CheckpointDue() const;

@@ -1,12 +1,15 @@
 """--quota-backend-bytes and --auto-compaction-*: what a full store refuses, and how it comes back, on real members."""
 
+import contextlib
 import os
 
 import grpc
+import pytest
 
 from harness import Cluster, despite_elections, wait_until
 
 NOSPACE = 1  # AlarmType
+DEACTIVATE = 2  # AlarmAction
 QUOTA = 64 << 20
 LARGE = os.urandom(500_000)  # nothing to be saved by compression
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
@@ -74,6 +77,25 @@ def test_a_full_store_takes_deletions_and_clears_by_itself(server):
         client.KV.Compact(cluster.api.CompactionRequest(revision=deleted.header.revision), timeout=20)
         wait_until_it_clears(cluster, client)
         assert client.KV.Range(cluster.api.RangeRequest(key=b"kept"), timeout=5).kvs[0].value == b"value"
+
+
+@pytest.mark.parametrize("members", [1, 3])
+def test_a_put_succeeds_directly_after_compaction_defragmentation_and_disarm(server, members):
+    flags = [f"--quota-backend-bytes={8 << 20}", "--election-timeout=3000"]
+    with Cluster(server, members=members, flags=flags) as cluster, contextlib.ExitStack() as stack:
+        api = cluster.api
+        clients = [stack.enter_context(cluster.connect(member)) for member in range(members)]
+        client = clients[0]
+        for _ in range(3):
+            fill(cluster, client, lambda _: b"k")
+            wait_until(lambda: NOSPACE in alarms(cluster, client), 20, "the alarm")
+            newest = client.KV.Range(api.RangeRequest(key=b"k", count_only=True), timeout=20).header.revision
+            client.KV.Compact(api.CompactionRequest(revision=newest), timeout=20)
+            client.Maintenance.Defragment(api.DefragmentRequest(), timeout=20)
+            for alarm in client.Maintenance.Alarm(api.AlarmRequest(), timeout=20).alarms:
+                client.Maintenance.Alarm(api.AlarmRequest(action=DEACTIVATE, memberID=alarm.memberID, alarm=NOSPACE), timeout=20)
+            for each in clients:
+                each.KV.Put(api.PutRequest(key=b"k", value=LARGE), timeout=20)
 
 
 def test_auto_compaction_by_revisions_frees_a_full_store(server):

@@ -154,6 +154,7 @@ class DifferingStore final : public storage::Store {
   uint64_t state_hash() const override { return real_.state_hash(); }
   uint64_t key_count() const override { return real_.key_count(); }
   uint64_t system_key_count() const override { return real_.system_key_count(); }
+  bool FreeSpace() override { return real_.FreeSpace(); }
   uint64_t disk_bytes() const override { return real_.disk_bytes(); }
   uint64_t live_bytes() const override { return real_.live_bytes(); }
 

@@ -89,30 +89,62 @@ ClientError Quota::Admit(const internal::Command& command) {
   if (quota_ == 0) return ClientError::kOk;
   const uint64_t cost = SpaceCost(command);
   if (cost == 0) return ClientError::kOk;
-  if (!full_ && used_bytes() + cost <= quota_) {
+  ForgetFullIfDisarmed();
+  bool fits = !full_ && used_bytes() + cost <= quota_;
+  if (!fits && !full_) {
+    if (FitsAfterFreeing(cost)) {
+      advanced_ += cost;
+      fits = true;
+    } else {
+      Measure();  // The space may have returned since the last tick.
+      fits = used_bytes() + cost <= quota_;
+    }
+  }
+  if (fits) {
     admitted_ = std::min(admitted_ + cost, kMostUnwritten);
     return ClientError::kOk;
   }
-  full_ = true;
-  alarm_.Set(SpaceAlarm::Cause::kQuota, true);
+  SetFull(true);
   alarm_.Reconcile();
   return ClientError::kNoSpace;
 }
 
 void Quota::Tick() {
   if (quota_ == 0) return alarm_.Set(SpaceAlarm::Cause::kQuota, false);
+  Measure();
+  ForgetFullIfDisarmed();
+  // One that stands from before a restart is kept up to the same mark.
+  const bool was_full = full_ || (!ticked_ && alarm_.standing());
+  ticked_ = true;
+  if (used_bytes() < quota_) advanced_ = 0;
+  SetFull(was_full ? used_bytes() >= Percent(kClearPercent) : used_bytes() >= quota_ && !FitsAfterFreeing(0));
+  NoteMarks();
+}
+
+void Quota::Measure() {
   const uint64_t on_disk = kernel_.store().disk_bytes();
   const storage::Revision removed = kernel_.store().physically_compacted_revision();
   // What was in memory has been written, or need not be any more.
   if (on_disk != on_disk_ || removed != removed_) admitted_ = 0;
   on_disk_ = on_disk;
   removed_ = removed;
-  // One that stands from before a restart is kept up to the same mark.
-  const bool was_full = full_ || (!ticked_ && alarm_.standing());
-  ticked_ = true;
-  full_ = used_bytes() >= (was_full ? Percent(kClearPercent) : quota_);
-  alarm_.Set(SpaceAlarm::Cause::kQuota, full_);
-  NoteMarks();
+}
+
+bool Quota::FitsAfterFreeing(uint64_t cost) {
+  storage::Store& store = kernel_.store();
+  return store.live_bytes() + cost <= quota_ && advanced_ + cost <= quota_ / 2 && store.FreeSpace();
+}
+
+void Quota::SetFull(bool full) {
+  if (full && !full_) compacted_when_full_ = kernel_.store().compact_revision();
+  full_ = full;
+  alarm_.Set(SpaceAlarm::Cause::kQuota, full);
+}
+
+// An operator has compacted and disarmed the alarm, so the member judges the space anew.
+void Quota::ForgetFullIfDisarmed() {
+  if (full_ && kernel_.store().compact_revision() != compacted_when_full_ && !alarm_.standing())
+    SetFull(false);
 }
 
 void Quota::NoteMarks() {

@@ -6,6 +6,10 @@
 // Used is what the state takes on the disk and what was admitted since that number last moved or history was
 // removed; or its live keys and values, where these are more.
 //
+// The disk shows the effect of a compaction only later. While the store frees that space, the member raises
+// no new alarm for it, and admits up to half a quota. A put directly after "compact, disarm" therefore
+// succeeds.
+//
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_GUARD_QUOTA_H_
 #define CAIRN_SERVER_CORE_GUARD_QUOTA_H_
@@ -49,6 +53,11 @@ class Quota {
 
  private:
   uint64_t Percent(uint64_t percent) const { return quota_ / 100 * percent; }
+  void Measure();
+  // Whether `cost` more bytes fit once the store has freed the space of compacted history.
+  bool FitsAfterFreeing(uint64_t cost);
+  void SetFull(bool full);
+  void ForgetFullIfDisarmed();
   void NoteMarks();
 
   const uint64_t quota_;
@@ -59,6 +68,8 @@ class Quota {
   storage::Revision removed_;
   uint64_t admitted_ = 0;  // since on_disk_ changed
   uint64_t mark_ = 0;      // the highest of 80 and 90 that was told and not left again
+  uint64_t advanced_ = 0;  // admitted before the disk had the room
+  storage::Revision compacted_when_full_;
   bool ticked_ = false;
   bool full_ = false;
 };

@@ -28,6 +28,7 @@ class GuardStore final : public FakeStore {
 
   uint64_t disk = 0;
   uint64_t live = 0;
+  bool frees_space = false;
   storage::Revision at{1};
   storage::Revision compacted;
   std::set<std::pair<uint64_t, etcdserverpb::AlarmType>> alarms;
@@ -40,6 +41,7 @@ class GuardStore final : public FakeStore {
   storage::Revision revision() const override { return at; }
   storage::Revision compact_revision() const override { return compacted; }
   uint64_t disk_bytes() const override { return disk; }
+  bool FreeSpace() override { return frees_space; }
   uint64_t live_bytes() const override { return live; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override {
     std::vector<etcdserverpb::AlarmMember> all;

@@ -201,6 +201,53 @@ TEST_F(SpaceTest, TheAlarmGoesBelowNinetyPercentAndNotBefore) {
   EXPECT_FALSE(kernel_.NoSpace());
 }
 
+TEST_F(SpaceTest, APutAfterCompactionAndDisarmDoesNotWaitForTheDisk) {
+  Begin();
+  Used(kQuota);
+  ASSERT_TRUE(kernel_.NoSpace());
+  GuardStore& store = kernel_.fake_store();
+  store.compacted = storage::Revision(5);
+  store.frees_space = true;
+  Pass();
+  EXPECT_TRUE(kernel_.NoSpace());
+  store.alarms.clear();
+  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  Pass();
+  EXPECT_FALSE(kernel_.NoSpace());
+  // The space returns between two ticks.
+  store.frees_space = false;
+  store.disk = kQuota / 2;
+  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+}
+
+TEST_F(SpaceTest, TheAlarmReturnsIfACompactionFreesTooLittle) {
+  Begin();
+  kernel_.fake_store().frees_space = true;
+  Used(kQuota);
+  EXPECT_FALSE(kernel_.NoSpace());
+  kernel_.fake_store().frees_space = false;
+  Pass();
+  EXPECT_TRUE(kernel_.NoSpace());
+}
+
+TEST_F(SpaceTest, EndlessCompactionDoesNotLiftTheQuota) {
+  Begin(static_cast<int64_t>(10 * kMiB));
+  kernel_.fake_store().frees_space = true;
+  Used(10 * kMiB);
+  int admitted = 0;
+  for (; admitted < 100 && guard_->Admit(Put(kMiB)) == ClientError::kOk; ++admitted) Pass();
+  EXPECT_EQ(admitted, 4);
+  EXPECT_TRUE(kernel_.NoSpace());
+}
+
+TEST_F(SpaceTest, ADisarmWithoutCompactionChangesNothing) {
+  Begin();
+  Used(kQuota);
+  kernel_.fake_store().alarms.clear();
+  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);
+  EXPECT_TRUE(kernel_.NoSpace());
+}
+
 TEST_F(SpaceTest, AnAlarmFromBeforeARestartGoesWithALargerQuotaOnly) {
   kernel_.fake_store().alarms = {{1, etcdserverpb::NOSPACE}};
   kernel_.fake_store().disk = kQuota / 100 * 95;

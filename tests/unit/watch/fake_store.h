@@ -174,6 +174,7 @@ class FakeStore : public storage::Store {
   uint64_t key_count() const override { return 0; }
   uint64_t system_key_count() const override { return 0; }
   uint64_t disk_bytes() const override { return 0; }
+  bool FreeSpace() override { return false; }
   uint64_t live_bytes() const override { return 0; }
 
  private:
