@@ -27,6 +27,7 @@ constexpr size_t kKeepWriteBufferBytes = 2 * kWriteBytes;
 // fourth is for what cancelled calls have left. More are refusals of calls beyond the limit, to a client that
 // does not read.
 constexpr size_t kWaitingFramesPerCall = 4;
+constexpr size_t kSpareCalls = 10'000;  // beyond the open calls of a connection
 
 constexpr auto kLinger = std::chrono::seconds(1);
 // Time for requests on their way when the first GOAWAY is sent, if the client does not answer our ping
@@ -144,8 +145,11 @@ void Connection::Receive(std::string_view bytes) {
     Fill();  // the GOAWAY that says why, if there is one; what fails now is of no account
     return Break();
   }
-  if (nghttp2_session_get_outbound_queue_size(session_.get()) >
-      kWaitingFramesPerCall * core_->options.max_concurrent_streams) {
+  // A refused call stays open until its refusal is sent, so calls beyond the member's limit earn no frames.
+  const size_t calls = std::min({size_t{core_->options.max_concurrent_streams}, stream_count_ + kSpareCalls,
+                                 core_->options.max_total_calls + kSpareCalls});
+  if (nghttp2_session_get_outbound_queue_size(session_.get()) > kWaitingFramesPerCall * calls ||
+      stream_count_ > calls) {
     return Close(CancelReason::kConnectionLost);
   }
   FlushSoon();
@@ -162,6 +166,8 @@ int Connection::OnBeginHeaders(const nghttp2_frame& frame) {
   streams_.push_back(*stream);
   ++stream_count_;
   ++core_->stats.calls;
+  const ServerOptions& options = core_->options;
+  if (stream_count_ == options.max_concurrent_streams && options.on_stream_limit) options.on_stream_limit();
   // Answers share the connection: else one is sent to its end before those to later calls.
   constexpr nghttp2_extpri kIncremental = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
   nghttp2_session_change_extpri_stream_priority(session_.get(), frame.hd.stream_id, &kIncremental,

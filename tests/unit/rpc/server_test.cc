@@ -571,6 +571,22 @@ TEST_F(ServerTest, AFloodOfCallsBeyondTheLimitClosesTheConnection) {
   EXPECT_EQ(server_->stats().calls, 10u);
 }
 
+TEST_F(ServerTest, ReportsAConnectionThatReachesItsLimitOfStreams) {
+  int reports = 0;
+  ServerOptions options;
+  options.max_concurrent_streams = 2;
+  options.on_stream_limit = [&reports] { ++reports; };
+  Start(options);
+  tcp::socket client = Connect();
+  const std::string headers = RequestHeaders(kStream);
+  Write(client, Opening() + Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 1, headers));
+  RunUntil([&] { return server_->stats().calls == 1; });
+  EXPECT_EQ(reports, 0);
+  Write(client, Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, 3, headers));
+  RunUntil([&] { return server_->stats().calls == 2; });
+  EXPECT_EQ(reports, 1);
+}
+
 TEST_F(ServerTest, AConnectionThatDoesNotGreetIsClosedInTime) {
   ServerOptions options;
   options.handshake_timeout = absl::Milliseconds(20);
