@@ -12,7 +12,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 LOAD = ROOT / "build" / "cairn-load"
-PROGRAMS = {"cairn": str(ROOT / "build" / "cairnd"), "etcd": "etcd"}
+PROGRAMS = {"cairn": str(ROOT / "build" / "cairnd"), "etcd": str(ROOT / "build" / "reference" / "etcd")}
 READY_SECONDS = 60
 STOP_SECONDS = 20
 SYNC_CALLS = "fsync,fdatasync,sync_file_range,msync"
@@ -36,7 +36,9 @@ def free_ports(count):
 
 
 def etcd_version():
+    """Builds the reference, and returns its version. None if there is no etcd."""
     try:
+        subprocess.run([ROOT / "tests" / "reference" / "build.py", os.path.dirname(PROGRAMS["etcd"])], check=True)
         out = subprocess.run([PROGRAMS["etcd"], "--version"], capture_output=True, text=True, check=True).stdout
     except (OSError, subprocess.CalledProcessError):
         return None

@@ -112,5 +112,5 @@ def table(comparison):
         verdict = {True: "", False: " not reached", None: ""}[reached]
         yield f"{row.title:58} {number(cairn):>9} {number(etcd):>9}  {row.unit:11} {share:>6}  {row.goal():9}{verdict}"
     yield ""
-    if comparison["etcd_version"]:
+    if (comparison["etcd_version"] or "").startswith("3.4."):
         yield NOTE.format(version=comparison["etcd_version"])

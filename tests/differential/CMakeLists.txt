@@ -1,7 +1,9 @@
 set(cairn_precompiled client)
 
-# Compares every answer of cairn with Debian's etcd on random operations (docs/hacking.md).
-find_program(ETCD etcd)
+# Compares every answer of cairn with etcd's on random operations (docs/hacking.md).
+set(ETCD ${CMAKE_BINARY_DIR}/reference/etcd)
+add_test(NAME differential_reference COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference)
+set_tests_properties(differential_reference PROPERTIES FIXTURES_SETUP reference TIMEOUT 900 LABELS differential COST 400)
 
 cairn_library(cairn_test_cluster SOURCES ../harness/cluster.cc
   LINK cairn_proto_grpc absl::statusor absl::strings absl::time)
@@ -34,3 +36,5 @@ set_property(TEST differential_sequential differential_concurrent differential_e
 
 add_test(NAME differential_short COMMAND ${run} --mode=sequential --seed=5 --ops=20000)
 set_tests_properties(differential_short PROPERTIES TIMEOUT 300 LABELS differential)
+set_tests_properties(differential_sequential differential_concurrent differential_etcd_agrees_with_itself
+  differential_finds_a_planted_difference differential_short PROPERTIES FIXTURES_REQUIRED reference)

@@ -169,12 +169,12 @@ void Tamper(int64_t operation, int64_t from, Outcome* outcome) {
   }
 }
 
-bool IsEtcd34(const Target& etcd) {
+std::string VersionOf(const Target& etcd) {
   Caller caller;
   Outcome outcome;
   caller.Send(etcd, 0, MakeCall(etcdserverpb::StatusRequest()), &outcome);
   caller.Wait();
-  return static_cast<const etcdserverpb::StatusResponse&>(*outcome.response).version().starts_with("3.4.");
+  return static_cast<const etcdserverpb::StatusResponse&>(*outcome.response).version();
 }
 
 int Main(const Options& options) {
@@ -201,9 +201,11 @@ int Main(const Options& options) {
   Differences differences(options.max_differences);
   SessionOptions session_options;
   session_options.trace = options.trace;
-  if (!IsEtcd34(etcd_target)) {
+  const std::string version = VersionOf(etcd_target);
+  std::printf("the reference is etcd %s\n", version.c_str());
+  if (!version.starts_with("3.4.")) {
     std::printf("progress requests are compared only with etcd 3.4\n");
-    session_options.requests_progress = false;
+    session_options.is_etcd_34 = false;
     coverage.Waive("WatchRequest.progress_request");
     coverage.Waive("WatchProgressRequest");
   }

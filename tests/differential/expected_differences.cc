@@ -110,7 +110,43 @@ void SetAsideTiesOfTxn(const etcdserverpb::TxnRequest& request, etcdserverpb::Tx
   }
 }
 
+void SetAsideLeases(const RangeRequest& request, etcdserverpb::RangeResponse* response) {
+  if (!request.keys_only()) return;
+  for (KeyValue& kv : *response->mutable_kvs()) kv.clear_lease();
+}
+
+void SetAsideLeases(const etcdserverpb::TxnRequest& request, etcdserverpb::TxnResponse* response) {
+  const auto& ops = response->succeeded() ? request.success() : request.failure();
+  for (int i = 0; i < ops.size() && i < response->responses_size(); ++i) {
+    etcdserverpb::ResponseOp* op = response->mutable_responses(i);
+    if (op->has_response_range()) SetAsideLeases(ops[i].request_range(), op->mutable_response_range());
+    if (op->has_response_txn()) SetAsideLeases(ops[i].request_txn(), op->mutable_response_txn());
+  }
+}
+
+// True for the faults that a server finds when it applies a write.
+bool IsFaultOfState(const Outcome& outcome) {
+  return outcome.text == "etcdserver: key not found" ||
+         outcome.text == "etcdserver: requested lease not found" ||
+         outcome.text.starts_with("etcdserver: mvcc: required revision");
+}
+
 }  // namespace
+
+void SetAsideNewerEtcd(const Message& request, Outcome* etcd, Outcome* cairn) {
+  const auto* range = dynamic_cast<const RangeRequest*>(&request);
+  const auto* txn = dynamic_cast<const etcdserverpb::TxnRequest*>(&request);
+  const bool is_put = dynamic_cast<const etcdserverpb::PutRequest*>(&request) != nullptr;
+  if ((txn != nullptr || is_put) && IsFaultOfState(*etcd) && IsFaultOfState(*cairn)) {
+    cairn->code = etcd->code;
+    cairn->text = etcd->text;
+  }
+  for (Message* response : {etcd->response.get(), cairn->response.get()}) {
+    if (range != nullptr) SetAsideLeases(*range, static_cast<etcdserverpb::RangeResponse*>(response));
+    if (txn != nullptr) SetAsideLeases(*txn, static_cast<etcdserverpb::TxnResponse*>(response));
+    if (dynamic_cast<etcdserverpb::StatusResponse*>(response) != nullptr) response->DiscardUnknownFields();
+  }
+}
 
 void SetAsideRunningTime(Message* etcd, Message* cairn) {
   auto* a = dynamic_cast<etcdserverpb::LeaseTimeToLiveResponse*>(etcd);

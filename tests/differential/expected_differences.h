@@ -1,4 +1,5 @@
-// Every difference between etcd 3.4.23 and cairn that is meant to be, in one place. Nothing else may differ.
+// Every difference between etcd and cairn that is meant to be, in one place. Nothing else may differ. The
+// reference is etcd 3.7.4, or Debian's etcd where Go cannot build that (tests/reference).
 //
 // Set aside in answers (this file's functions):
 //   1. Identities and terms: cluster_id, member_id, raft_term, Status.leader, raftIndex, raftTerm,
@@ -35,8 +36,16 @@
 //      revision has come.
 //  18. HashKV at the compact revision: refused by 3.4, answered since.
 //
-// Not sent to etcd 3.5.16:
-//  19. Progress requests. That version ignores them if the stream has no watch, or a watch that is behind.
+// With etcd 3.5 and later:
+//  19. Progress requests are not sent. etcd ignores them if the stream has no watch, or a watch that is
+//  behind.
+//  20. A range with keys_only shows each key's lease in cairn, as in etcd up to 3.6. etcd 3.7 shows 0.
+//  21. If a write has several faults, each server may name another one. cairn keeps the order of etcd 3.4.
+//  22. StatusResponse.downgradeInfo is missing in cairn.
+//
+// 13 and 14 also keep out the two transactions that crash etcd 3.7.4. Both delete from a key on and put one
+// of those keys again: with ignore_lease or ignore_value, or followed by a compaction at that revision
+// (etcd#22376).
 #ifndef CAIRN_TESTS_DIFFERENTIAL_EXPECTED_DIFFERENCES_H_
 #define CAIRN_TESTS_DIFFERENTIAL_EXPECTED_DIFFERENCES_H_
 
@@ -52,6 +61,9 @@ void SetAsideRunningTime(Message* etcd, Message* cairn);
 
 // Takes the difference 6 out of the answer to `request`: puts ties in key order, and blanks those at the cut.
 void SetAsideTies(const Message& request, Message* response);
+
+// Takes the differences 20 to 22 out of both outcomes.
+void SetAsideNewerEtcd(const Message& request, Outcome* etcd, Outcome* cairn);
 
 }  // namespace cairn::differential
 

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "tests/differential/compare.h"
+#include "tests/differential/expected_differences.h"
 
 namespace cairn::differential {
 namespace {
@@ -178,6 +179,7 @@ void Session::Finish(const Call& call, std::array<Outcome, 2>* outcomes) {
   }
   NoteEffects(call, *outcomes);
   if (!(*outcomes)[kEtcd].text.empty()) coverage_.AddError((*outcomes)[kEtcd].text);
+  if (!options_.is_etcd_34) SetAsideNewerEtcd(*call.request, &(*outcomes)[kEtcd], &(*outcomes)[kCairn]);
   Check(CompareOutcomes(call, (*outcomes)[kEtcd], (*outcomes)[kCairn], names_));
   ++operations_;
 }
@@ -302,7 +304,7 @@ bool Session::WaitsForTheFuture(int stream) const {
 }
 
 void Session::RequestProgress() {
-  if (!options_.requests_progress) return;
+  if (!options_.is_etcd_34) return;
   const int stream = static_cast<int>(generator_.Below(static_cast<int64_t>(streams_.size())));
   if (WaitsForTheFuture(stream)) return;  // expected_differences.h, 17
   WatchPair& pair = *streams_[stream];
