@@ -2,6 +2,7 @@
 #   cairnd --config-file=deploy/cairnd.yaml
 # The names are those of the flags (cairnd --help) and of etcd's own file. An environment variable (CAIRN_NAME or
 # ETCD_NAME for "name") or a flag wins over what stands here.
+# The first release refuses the settings that are commented out. Enable them only when you will not go back to it.
 
 # --- Member ---
 name: default
@@ -16,6 +17,9 @@ advertise-client-urls: http://127.0.0.1:2379
 # example http://127.0.0.1:8080 and http://127.0.0.1:8500. Nothing: not opened.
 listen-registry-urls:
 listen-consul-urls:
+# Further ports: for metrics and health alone, and for the client port's HTTP APIs without gRPC.
+# listen-metrics-urls:
+# listen-client-http-urls:
 
 # --- Cluster ---
 # Where the other members reach this one; must be what initial-cluster says.
@@ -26,7 +30,6 @@ initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster
 # How long all members must run a newer build before going back ends. never: only by `cairn upgrade finish`.
-# The first release refuses this setting, so enable it only after an upgrade from that release is finished.
 # finish-upgrades-after: 24h
 
 # --- Timing and limits ---
@@ -38,6 +41,12 @@ election-timeout: 1000
 max-txn-ops: 128
 max-request-bytes: 1572864
 watch-progress-notify-interval: 10m
+# Open gRPC calls of one connection, beyond which the client waits. 0: no limit.
+# max-concurrent-streams: 0
+# How often gRPC clients may ping, after which silence the member pings them, and how long it waits for the answer.
+# grpc-keepalive-min-time: 5s
+# grpc-keepalive-interval: 2h
+# grpc-keepalive-timeout: 20s
 # Log entries after which the oldest are dropped; a member that still needs them gets a snapshot.
 snapshot-count: 65536
 # Bytes on disk at which writes are refused. 0: 2 GiB; -1: no quota.
@@ -48,7 +57,7 @@ auto-compaction-mode: periodic
 auto-compaction-retention: 0
 
 # --- DNS ---
-# The datacenter's name in DNS and in Consul's API. The same on every member. The first release refuses this setting.
+# The datacenter's name in DNS and in Consul's API. The same on every member.
 # datacenter: dc1
 # Where queries about services are answered, for example dns://127.0.0.1:8600. Nothing: not served.
 listen-dns-urls:
@@ -65,11 +74,15 @@ check-allow-cidr:
 # When fewer of a service's instances than this are healthy, failures are held back. 0: never.
 health-floor-percent: 50
 
-# --- Logging (standard error) ---
+# --- Logging ---
 # debug, info, warn or error
 log-level: info
 # text or json
 log-format: text
+# stderr or stdout
+# log-outputs: stderr
+# Calls of etcd's API that take longer are logged.
+# warning-unary-request-duration: 300ms
 
 # --- Security ---
 # There is no TLS and no authentication yet: true allows listening on addresses that other machines can reach.

@@ -29,7 +29,8 @@ function(cairn_generate out)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-set(messages proto/etcd/kv.proto proto/etcd/rpc.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
+set(messages proto/etcd/auth.proto proto/etcd/election.proto proto/etcd/kv.proto proto/etcd/lock.proto proto/etcd/rpc.proto
+    proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
     proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)

@@ -23,23 +23,23 @@ namespace {
 // What a request message may have beyond --max-request-bytes before the transport refuses it; etcd's value.
 constexpr size_t kRequestOverheadBytes = 512 << 10;
 
-constexpr absl::Duration kSlowRequest = absl::Milliseconds(300);
+// Stands for "never" in timers, which cannot hold an infinite time.
+constexpr absl::Duration kTenYears = absl::Hours(10 * 365 * 24);
 
 CheckTargets::Options CheckTargetsOf(const Options& options) {
   CheckTargets::Options targets;
   targets.listens_on_loopback_only = !options.ListensBeyondLoopback();
   targets.allowed = options.check_allow_cidr;
-  for (const auto* urls :
-       {&options.listen_client_urls, &options.listen_peer_urls, &options.listen_registry_urls,
-        &options.listen_consul_urls, &options.listen_dns_urls}) {
-    targets.listening.insert(targets.listening.end(), urls->begin(), urls->end());
-  }
+  targets.listening = options.AllListenUrls();
   return targets;
 }
 
-RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets, Random& random) {
+RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets, Kernel& kernel,
+                                  Random& random) {
   RegistryOptions registry;
-  registry.allow_checks = [&targets](const cairn::v1::Instance& instance) { return targets.Check(instance); };
+  registry.allow_checks = [&targets, &kernel](const cairn::v1::Instance& instance) {
+    return targets.Check(instance, kernel.store().level() >= storage::Level::kClientHabits);
+  };
   registry.election_timeout = options.election_timeout;
   registry.pick_seed = random.Next();
   return registry;
@@ -52,9 +52,17 @@ ConfigOptions ConfigOptionsOf(std::function<void(const ConfigDeleted&)> on_delet
   return config;
 }
 
-rpc::ServerOptions RpcOptions(const Options& options) {
+rpc::ServerOptions RpcOptions(const Options& options, const TellHttpLimit& on_limit) {
   rpc::ServerOptions rpc;
   rpc.max_receive_message_bytes = options.max_request_bytes + kRequestOverheadBytes;
+  if (options.max_concurrent_streams != 0) rpc.max_concurrent_streams = options.max_concurrent_streams;
+  rpc.on_stream_limit = [on_limit] {
+    on_limit("client", "a connection has reached --max-concurrent-streams, so its further calls wait");
+  };
+  const auto or_never = [](absl::Duration time) { return time == absl::ZeroDuration() ? kTenYears : time; };
+  rpc.min_client_ping_interval = options.grpc_keepalive_min_time;
+  rpc.ping_after_idle = or_never(options.grpc_keepalive_interval);
+  rpc.ping_timeout = or_never(options.grpc_keepalive_timeout);
   return rpc;
 }
 
@@ -63,9 +71,9 @@ rpc::ServerOptions RpcOptions(const Options& options) {
 Doors::Doors(const Options& options, const Dependencies& dependencies)
     : options_(options),
       check_targets_(CheckTargetsOf(options)),
-      registry_(
-          std::make_unique<RegistryService>(dependencies.kernel, dependencies.queries,
-                                            RegistryOptionsOf(options, check_targets_, dependencies.random))),
+      registry_(std::make_unique<RegistryService>(
+          dependencies.kernel, dependencies.queries,
+          RegistryOptionsOf(options, check_targets_, dependencies.kernel, dependencies.random))),
       config_(std::make_unique<ConfigService>(dependencies.kernel, dependencies.queries,
                                               ConfigOptionsOf(dependencies.on_config_deleted))),
       prober_(dependencies.loop, check_targets_),
@@ -74,7 +82,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
            dependencies.loop.io(), dependencies.kernel, *registry_, dependencies.random),
       http_doors_(options, dependencies.loop.io(), dependencies.kernel, *registry_, *config_,
                   dependencies.random),
-      rpc_(dependencies.loop.io(), RpcOptions(options)) {
+      rpc_(dependencies.loop.io(), RpcOptions(options, dependencies.on_http_limit)) {
   HealthOptions health;
   health.floor_percent = options.health_floor_percent;
   health_checks_ = std::make_unique<HealthService>(
@@ -85,9 +93,9 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   etcd.random = &dependencies.random;
   etcd.max_request_bytes = options.max_request_bytes;
   etcd.election_timeout = options.election_timeout;
-  etcd.slow_request_threshold = kSlowRequest;
+  etcd.slow_request_threshold = options.slow_request_threshold;
   etcd.on_slow_request = dependencies.on_slow_request;
-  watch_service_ = RegisterEtcdServices(rpc_, dependencies.kernel, etcd);
+  end_long_calls_ = RegisterEtcdServices(rpc_, dependencies.kernel, etcd);
 
   AdminOptions admin;
   admin.kernel = &dependencies.kernel;
@@ -130,6 +138,17 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   metrics->http = {{"client", http_.get()},
                    {"registry", &http_doors_.registry_server()},
                    {"consul", &http_doors_.consul_server()}};
+
+  HttpRouter metrics_router;
+  RegisterHealth(metrics_router, dependencies.kernel);
+  RegisterVersion(metrics_router);
+  RegisterMetrics(metrics_router, metrics);
+  metrics_http_ =
+      std::make_unique<HttpServer>(dependencies.loop.io(), HttpServerOptions(), std::move(metrics_router));
+  metrics_http_->SetOnLimit(
+      [on_limit = dependencies.on_http_limit](std::string_view what) { on_limit("metrics", what); });
+  if (!options.listen_metrics_urls.empty()) metrics->http.emplace_back("metrics", metrics_http_.get());
+
   rpc_.SetHttp1Handler([http = http_.get()](boost::asio::ip::tcp::socket socket, std::string read_so_far) {
     http->Take(std::move(socket), std::move(read_so_far));
   });
@@ -144,13 +163,21 @@ absl::Status Doors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away)
                         absl::StrCat("cannot listen for clients on ", url.ToString(),
                                      " (check --listen-client-urls): ", port.status().message()));
   }
-  if (absl::Status status = http_doors_.Listen(on_turned_away); !status.ok()) return status;
-  return dns_.Listen(on_turned_away);
+  absl::Status status = http_doors_.Listen(on_turned_away);
+  if (status.ok()) {
+    status = HttpDoors::ListenOn(*http_, options_.listen_client_http_urls, "HTTP clients",
+                                 "--listen-client-http-urls", on_turned_away);
+  }
+  if (status.ok()) {
+    status = HttpDoors::ListenOn(*metrics_http_, options_.listen_metrics_urls, "metrics",
+                                 "--listen-metrics-urls", on_turned_away);
+  }
+  return status.ok() ? dns_.Listen(on_turned_away) : status;
 }
 
 void Doors::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
   health_->SetServing("", false);
-  watch_service_->EndStreams();
+  end_long_calls_();
   dns_.Stop();
   health_checks_->Stop();
   registry_->Stop();
@@ -161,6 +188,7 @@ void Doors::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
   };
   http_doors_.Stop(grace, one_done);
   http_->Stop(grace, one_done);
+  metrics_http_->Stop(grace, one_done);
   rpc_.Shutdown(grace, one_done);
 }
 

@@ -1,7 +1,7 @@
 // The client port with all that is served on it: gRPC (etcd's API, cairn.v1.Admin, Config and Registry,
 // health, reflection) and, on connections that open with HTTP/1.1, health, version, metrics, the registry,
 // dynamic configuration and keys.
-// Beside it, on ports of their own, the registry over HTTP and DNS.
+// Beside it, on ports of their own, the registry over HTTP, DNS, and metrics with health.
 //
 // Thread safety: none; the loop's thread.
 // Lifetime:      the dependencies outlive it. Destroyed before the kernel.
@@ -17,7 +17,6 @@
 #include "absl/time/time.h"
 #include "server/api/dns/dns_door.h"
 #include "server/api/etcd/door.h"
-#include "server/api/etcd/watch_service.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/core/kernel/upgrades.h"
@@ -76,9 +75,10 @@ class Doors {
   HttpDoors http_doors_;
   rpc::Server rpc_;
   std::unique_ptr<rpc::HealthService> health_;
-  std::shared_ptr<WatchService> watch_service_;
+  EndLongCalls end_long_calls_;
   std::unique_ptr<HttpServer> http_;
-  int open_servers_ = 4;  // rpc_, http_ and http_doors_' two; Close waits for them
+  std::unique_ptr<HttpServer> metrics_http_;
+  int open_servers_ = 5;  // rpc_, http_, metrics_http_ and http_doors_' two; Close waits for them
   absl::AnyInvocable<void()> closed_;
 };
 

@@ -35,7 +35,7 @@
 
 namespace cairn::server {
 
-// HttpServer::OnLimit of the port of that name: "client", "registry" or "consul".
+// HttpServer::OnLimit of the port of that name: "client", "registry", "consul" or "metrics".
 using TellHttpLimit = std::function<void(std::string_view port, std::string_view what)>;
 
 class HttpDoors {
@@ -55,10 +55,10 @@ class HttpDoors {
   // As HttpServer::Stop; `one_done` is called for each of the two servers.
   void Stop(absl::Duration grace, const std::function<void()>& one_done);
 
- private:
   static absl::Status ListenOn(HttpServer& server, const std::vector<Url>& urls, const char* what,
                                const char* flag, const rpc::TcpListener::OnTurnedAway& on_turned_away);
 
+ private:
   const Options& options_;
   Kernel& kernel_;
   Registry& registry_;

@@ -19,6 +19,7 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "server/loop/asio_loop.h"
@@ -49,6 +50,12 @@ absl::StatusOr<std::string> ReadFile(const std::string& path) {
   text << file.rdbuf();
   if (file.bad()) return absl::UnavailableError("reading failed; is it a plain file?");
   return text.str();
+}
+
+void WriteToStdout(std::string_view line) {
+  std::fwrite(line.data(), 1, line.size(), stdout);
+  std::fputc('\n', stdout);
+  std::fflush(stdout);
 }
 
 // Each client connection is a file descriptor; the usual soft limit of 1,024 is soon reached.
@@ -130,9 +137,14 @@ int Main(int argc, char** argv) {
   LogOptions log_options;
   log_options.level = request->options.log_level;
   log_options.format = request->options.log_format;
+  if (request->options.log_to_stdout) log_options.sink = WriteToStdout;
   std::unique_ptr<Logger> log = MakeLogger(log_options);
-  if (!request->empty_file.empty()) {
-    log->Warn("the settings file has no settings", {{"file", request->empty_file}});
+  for (const StartNote& note : request->notes) {
+    if (note.reason.empty()) {
+      log->Log(note.level, note.message, {{"setting", note.setting}});
+    } else {
+      log->Log(note.level, note.message, {{"setting", note.setting}, {"reason", note.reason}});
+    }
   }
   const int exit_code = Run(request->options, log);
   return EndLog(log, exit_code);

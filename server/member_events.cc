@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "server/server.h"
+#include "server/systemd.h"
 
 namespace cairn::server {
 
@@ -23,6 +24,12 @@ void Server::OnPublished() {
             {{"name", options_.name},
              {"client_urls", JoinUrls(options_.advertise_client_urls)},
              {"peer_urls", JoinUrls(options_.initial_advertise_peer_urls)}});
+  TellSystemd("READY=1");
+}
+
+void Server::TellSystemd(std::string_view state) {
+  const absl::Status status = NotifySystemd(state);
+  if (!status.ok()) log_.Warn("cannot notify systemd", {{"state", state}, {"reason", status}});
 }
 
 void Server::OnFatal(const absl::Status& reason) {

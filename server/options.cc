@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
+#include <set>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
@@ -31,6 +33,8 @@ class Converter {
   explicit Converter(const RawSettings& raw) : raw_(raw) {}
 
   const absl::Status& status() const { return status_; }
+  // The warning, if the first error is in a value that must not stop the start.
+  const std::optional<StartNote>& lenient_error() const { return lenient_error_; }
 
   bool IsSet(std::string_view name) const { return raw_.values.contains(name); }
 
@@ -95,11 +99,15 @@ class Converter {
     const auto found = raw_.values.find(name);
     const std::string origin = found != raw_.values.end() ? found->second.origin : "--" + std::string(name);
     status_ = absl::InvalidArgumentError(absl::StrCat(origin, ": ", why));
+    if (found != raw_.values.end() && found->second.is_lenient) {
+      lenient_error_ = {LogLevel::kWarn, "a setting is ignored", origin, why};
+    }
   }
 
  private:
   const RawSettings& raw_;
   absl::Status status_;
+  std::optional<StartNote> lenient_error_;
 };
 
 // Listening needs an address of this machine; a name could mean anything.
@@ -116,8 +124,8 @@ void CheckListenUrls(std::string_view name, const std::vector<Url>& urls, bool i
       in->Fail(name,
                absl::StrCat(url.HostPort(),
                             ": other machines could reach this address, and there is no TLS and no "
-                            "authentication yet: use 127.0.0.1, or set --insecure-listen on a network you "
-                            "trust"));
+                            "authentication yet: use 127.0.0.1, or set --insecure-listen (as a variable: "
+                            "CAIRN_INSECURE_LISTEN=true) on a network you trust"));
     }
   }
 }
@@ -170,6 +178,7 @@ std::vector<InitialMember> ParseInitialCluster(Converter* in) {
 // Whether its parts fit together is CheckInitialCluster's question: with data it does not matter.
 void ReadCluster(Converter* in, Options* options) {
   const bool advertises = in->IsSet("initial-advertise-peer-urls");
+  options->peer_urls_are_explicit = advertises || in->IsSet("initial-cluster");
   options->initial_advertise_peer_urls =
       advertises ? in->Urls("initial-advertise-peer-urls") : options->listen_peer_urls;
   if (!in->IsSet("initial-cluster")) {
@@ -184,7 +193,7 @@ void ReadCluster(Converter* in, Options* options) {
   }
 }
 
-void ReadAddresses(Converter* in, Options* options) {
+void ReadAddresses(Converter* in, Options* options, std::vector<StartNote>* notes) {
   options->insecure_listen = in->Boolean("insecure-listen");
   options->listen_client_urls = in->Urls("listen-client-urls");
   options->listen_peer_urls = in->Urls("listen-peer-urls");
@@ -202,7 +211,11 @@ void ReadAddresses(Converter* in, Options* options) {
   options->advertise_client_urls = in->IsSet(kAdvertise) ? in->Urls(kAdvertise) : options->listen_client_urls;
   const absl::Status reachable =
       CheckAdvertised(options->advertise_client_urls, kAdvertise, "listen-client-urls");
-  if (!reachable.ok()) in->Fail(kAdvertise, std::string(reachable.message()));
+  if (reachable.ok()) return;
+  if (!in->IsSet(kAdvertise)) return in->Fail(kAdvertise, std::string(reachable.message()));
+  // etcd's own example for containers advertises 0.0.0.0.
+  notes->push_back({LogLevel::kWarn, "clients that use the member list will not reach this member",
+                    "--advertise-client-urls", std::string(reachable.message())});
 }
 
 // The name is a label in DNS names, where some words already have a meaning.
@@ -240,7 +253,9 @@ void ReadHttpDoors(Converter* in, Options* options) {
   std::vector<std::pair<std::string_view, const std::vector<Url>*>> taken = {
       {"listen-client-urls", &options->listen_client_urls}, {"listen-peer-urls", &options->listen_peer_urls}};
   for (const auto& [name, urls] : {std::pair("listen-registry-urls", &options->listen_registry_urls),
-                                   std::pair("listen-consul-urls", &options->listen_consul_urls)}) {
+                                   std::pair("listen-consul-urls", &options->listen_consul_urls),
+                                   std::pair("listen-metrics-urls", &options->listen_metrics_urls),
+                                   std::pair("listen-client-http-urls", &options->listen_client_http_urls)}) {
     if (!in->Text(name).empty()) *urls = in->Urls(name);
     CheckListenUrls(name, *urls, options->insecure_listen, in);
     for (const Url& url : *urls) {
@@ -277,6 +292,11 @@ void ReadLimits(Converter* in, Options* options) {
   options->heartbeat_interval = absl::Milliseconds(heartbeat_ms);
   options->election_timeout = absl::Milliseconds(election_ms);
   options->max_txn_ops = static_cast<int>(in->Integer("max-txn-ops", 1, kMaxTxnOps));
+  if (in->Integer("max-request-bytes", 1, std::numeric_limits<int64_t>::max()) > kMaxRequestBytes) {
+    in->Fail("max-request-bytes",
+             absl::StrCat("a request must fit into one message between members: use a value from 1 to ",
+                          kMaxRequestBytes));
+  }
   options->max_request_bytes = static_cast<uint32_t>(in->Integer("max-request-bytes", 1, kMaxRequestBytes));
   options->watch_progress_notify_interval =
       in->Duration("watch-progress-notify-interval", absl::Milliseconds(100), absl::Hours(24 * 365));
@@ -284,6 +304,41 @@ void ReadLimits(Converter* in, Options* options) {
   options->finish_upgrades_after = in->Text(kFinish) == "never"
                                        ? absl::InfiniteDuration()
                                        : in->Duration(kFinish, absl::ZeroDuration(), absl::Hours(24 * 365));
+}
+
+void ReadConnections(Converter* in, Options* options) {
+  options->max_concurrent_streams =
+      static_cast<uint32_t>(in->Integer("max-concurrent-streams", 0, std::numeric_limits<uint32_t>::max()));
+  const auto zero_or_from = [in](std::string_view name, absl::Duration least) {
+    absl::Duration value;
+    const bool is_zero = absl::ParseDuration(in->Text(name), &value) && value == absl::ZeroDuration();
+    return is_zero ? value : in->Duration(name, least, absl::Hours(24 * 365));
+  };
+  options->grpc_keepalive_min_time = zero_or_from("grpc-keepalive-min-time", absl::Milliseconds(1));
+  options->grpc_keepalive_interval = zero_or_from("grpc-keepalive-interval", absl::Milliseconds(100));
+  options->grpc_keepalive_timeout = zero_or_from("grpc-keepalive-timeout", absl::Milliseconds(100));
+}
+
+// The lists of choices end with etcd's words.
+void ReadLogging(Converter* in, Options* options) {
+  options->log_level = in->Choice<LogLevel>("log-level", {{"debug", LogLevel::kDebug},
+                                                          {"info", LogLevel::kInfo},
+                                                          {"warn", LogLevel::kWarn},
+                                                          {"error", LogLevel::kError},
+                                                          {"panic", LogLevel::kError},
+                                                          {"fatal", LogLevel::kError}});
+  options->log_format = in->Choice<LogFormat>(
+      "log-format", {{"text", LogFormat::kText}, {"json", LogFormat::kJson}, {"console", LogFormat::kText}});
+  const std::string output = in->Text("log-outputs");
+  options->log_to_stdout = output == "stdout";
+  if (!options->log_to_stdout && output != "stderr" && output != "default" && !output.empty()) {
+    in->Fail("log-outputs", "cairnd writes its log to one stream and to no file: use stderr or stdout");
+  }
+  options->slow_request_threshold =
+      in->Duration("warning-unary-request-duration", absl::ZeroDuration(), absl::Hours(24));
+  if (options->slow_request_threshold == absl::ZeroDuration()) {
+    options->slow_request_threshold = absl::Milliseconds(300);  // As in etcd, 0 means the default.
+  }
 }
 
 // In etcd's forms: a number of hours or a duration (periodic), a number of revisions; 0 = off.
@@ -311,53 +366,64 @@ void ReadSpace(Converter* in, Options* options) {
   }
 }
 
+void ReadOptions(Converter* in, StartRequest* request) {
+  Options& options = request->options;
+  options.name = in->Text("name");
+  if (options.name.empty() || options.name.size() > kMaxNameBytes ||
+      options.name.find_first_of(",=/") != std::string::npos) {
+    in->Fail("name", absl::StrCat("\"", options.name, "\" must have 1 to ", kMaxNameBytes,
+                                  " bytes, none of them a comma, = or /"));
+  }
+  options.data_dir = in->IsSet("data-dir") ? in->Text("data-dir") : options.name + ".cairn";
+  if (options.data_dir.empty()) in->Fail("data-dir", "is empty: name a directory, or leave it out");
+  ReadAddresses(in, &options, &request->notes);
+  ReadHttpDoors(in, &options);
+  ReadCluster(in, &options);
+  options.initial_cluster_token = in->Text("initial-cluster-token");
+  options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
+  ReadDatacenter(in, &options);
+  ReadDns(in, &options);
+  ReadHealth(in, &options);
+  ReadLimits(in, &options);
+  ReadConnections(in, &options);
+  ReadSpace(in, &options);
+  ReadLogging(in, &options);
+}
+
 }  // namespace
 
+std::vector<Url> Options::AllListenUrls() const {
+  std::vector<Url> all;
+  for (const auto* urls : {&listen_client_urls, &listen_peer_urls, &listen_registry_urls, &listen_consul_urls,
+                           &listen_metrics_urls, &listen_client_http_urls, &listen_dns_urls}) {
+    all.insert(all.end(), urls->begin(), urls->end());
+  }
+  return all;
+}
+
 bool Options::ListensBeyondLoopback() const {
-  auto beyond = [](const Url& url) { return !url.IsLoopback(); };
-  return std::any_of(listen_client_urls.begin(), listen_client_urls.end(), beyond) ||
-         std::any_of(listen_registry_urls.begin(), listen_registry_urls.end(), beyond) ||
-         std::any_of(listen_consul_urls.begin(), listen_consul_urls.end(), beyond) ||
-         std::any_of(listen_peer_urls.begin(), listen_peer_urls.end(), beyond) ||
-         std::any_of(listen_dns_urls.begin(), listen_dns_urls.end(), beyond);
+  return !std::ranges::all_of(AllListenUrls(), &Url::IsLoopback);
 }
 
 absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
-  absl::StatusOr<RawSettings> raw = CollectSettings(sources);
-  if (!raw.ok()) return raw.status();
-  StartRequest request;
-  request.print = raw->print;
-  request.empty_file = raw->empty_file;
-  if (request.print.has_value()) return request;
-
-  Converter in(*raw);
-  Options& options = request.options;
-  options.name = in.Text("name");
-  if (options.name.empty() || options.name.size() > kMaxNameBytes ||
-      options.name.find_first_of(",=/") != std::string::npos) {
-    in.Fail("name", absl::StrCat("\"", options.name, "\" must have 1 to ", kMaxNameBytes,
-                                 " bytes, none of them a comma, = or /"));
+  std::vector<StartNote> ignored;
+  std::set<std::string> ignored_origins;
+  // Each further round leaves out one more variable that must not stop the start.
+  for (;;) {
+    const absl::StatusOr<RawSettings> raw = CollectSettings(sources, ignored_origins);
+    if (!raw.ok()) return raw.status();
+    StartRequest request;
+    request.print = raw->print;
+    if (request.print.has_value()) return request;
+    request.notes = raw->notes;
+    request.notes.insert(request.notes.end(), ignored.begin(), ignored.end());
+    Converter in(*raw);
+    ReadOptions(&in, &request);
+    if (in.status().ok()) return request;
+    if (!in.lenient_error().has_value()) return in.status();
+    ignored.push_back(*in.lenient_error());
+    ignored_origins.insert(in.lenient_error()->setting);
   }
-  options.data_dir = in.IsSet("data-dir") ? in.Text("data-dir") : options.name + ".cairn";
-  if (options.data_dir.empty()) in.Fail("data-dir", "is empty: name a directory, or leave it out");
-  ReadAddresses(&in, &options);
-  ReadHttpDoors(&in, &options);
-  ReadCluster(&in, &options);
-  options.initial_cluster_token = in.Text("initial-cluster-token");
-  options.join_existing = in.Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
-  ReadDatacenter(&in, &options);
-  ReadDns(&in, &options);
-  ReadHealth(&in, &options);
-  ReadLimits(&in, &options);
-  ReadSpace(&in, &options);
-  options.log_level = in.Choice<LogLevel>("log-level", {{"debug", LogLevel::kDebug},
-                                                        {"info", LogLevel::kInfo},
-                                                        {"warn", LogLevel::kWarn},
-                                                        {"error", LogLevel::kError}});
-  options.log_format =
-      in.Choice<LogFormat>("log-format", {{"text", LogFormat::kText}, {"json", LogFormat::kJson}});
-  if (!in.status().ok()) return in.status();
-  return request;
 }
 
 absl::Status CheckInitialCluster(const Options& options) {
@@ -383,6 +449,8 @@ absl::Status CheckInitialCluster(const Options& options) {
         "--initial-cluster names no other member: one that joins an existing cluster needs to know at least "
         "one that runs");
   }
+  // Nobody calls the only member, and etcd's own example for containers advertises 0.0.0.0.
+  if (options.peer_urls_are_explicit && options.initial_cluster.size() == 1) return absl::OkStatus();
   return CheckAdvertised(options.initial_advertise_peer_urls, "initial-advertise-peer-urls",
                          "listen-peer-urls");
 }

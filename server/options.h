@@ -1,8 +1,8 @@
 // What a member is told at its start: flags with etcd's names, environment variables, a YAML file.
 //
 // Precedence: flag, then CAIRN_<NAME>, then ETCD_<NAME>, then the file of --config-file. An empty variable
-// counts as not set. Every value is checked; a setting of etcd's that this version does not have is refused
-// by name, never ignored.
+// counts as not set. Every value is checked. etcd_settings.h judges the settings of etcd that cairn does not
+// have.
 //
 // Thread safety: value types and free functions.
 #ifndef CAIRN_SERVER_OPTIONS_H_
@@ -33,9 +33,12 @@ struct Options {
   std::vector<Url> listen_client_urls;
   std::vector<Url> advertise_client_urls;
   std::vector<Url> listen_peer_urls;
-  std::vector<Url> listen_registry_urls;  // may be empty
-  std::vector<Url> listen_consul_urls;    // may be empty
+  std::vector<Url> listen_registry_urls;     // may be empty
+  std::vector<Url> listen_consul_urls;       // may be empty
+  std::vector<Url> listen_metrics_urls;      // may be empty
+  std::vector<Url> listen_client_http_urls;  // may be empty
   std::vector<Url> initial_advertise_peer_urls;
+  bool peer_urls_are_explicit = false;  // they are not just taken from listen_peer_urls
   bool insecure_listen = false;
 
   std::string datacenter;  // one DNS label in lower case
@@ -60,6 +63,10 @@ struct Options {
 
   int max_txn_ops = 0;
   uint32_t max_request_bytes = 0;
+  uint32_t max_concurrent_streams = 0;  // 0 = no limit
+  absl::Duration grpc_keepalive_min_time;
+  absl::Duration grpc_keepalive_interval;  // 0 = no pings
+  absl::Duration grpc_keepalive_timeout;   // 0 = no limit
   absl::Duration watch_progress_notify_interval;
 
   uint64_t snapshot_count = 0;      // entries of the log
@@ -68,7 +75,10 @@ struct Options {
 
   LogLevel log_level = LogLevel::kInfo;
   LogFormat log_format = LogFormat::kText;
+  bool log_to_stdout = false;
+  absl::Duration slow_request_threshold;
 
+  std::vector<Url> AllListenUrls() const;
   // A listen address that other machines can reach; only with insecure_listen.
   bool ListensBeyondLoopback() const;
 };
@@ -80,12 +90,19 @@ struct OptionSources {
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
 };
 
+// A line about a setting, which the member logs at its start.
+struct StartNote {
+  LogLevel level;
+  std::string message;
+  std::string setting;  // where the value came from
+  std::string reason;   // may be empty
+};
+
 struct StartRequest {
   // Set for --help and --version: print it and exit with 0.
   std::optional<std::string> print;
   Options options;
-  // The path of --config-file if that file has no settings.
-  std::string empty_file;
+  std::vector<StartNote> notes;
 };
 
 // INVALID_ARGUMENT with one message for the person at the keyboard.

@@ -365,6 +365,7 @@ void Server::Stop() {
   if (stopping_) return;
   stopping_ = true;
   log_.Info("stopping", {{"name", options_.name}});
+  TellSystemd("STOPPING=1");
   if (node_ == nullptr) {  // it has not found its cluster yet
     joining_.reset();
     log_.Info("stopped", {{"name", options_.name}});

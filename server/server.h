@@ -89,6 +89,7 @@ class Server final : private NodeObserver {
   void OnFounding(const std::vector<raft::NodeId>& missing, const std::string& problem) override;
   void OnRemoved(raft::NodeId by) override;
   void OnOutdated(raft::NodeId by, const std::string& why) override;
+  void TellSystemd(std::string_view state);
   std::string NameOf(raft::NodeId member) const;
   void OnSlowSync(absl::Duration took);
   void OnLogStalled(const absl::Status& reason);

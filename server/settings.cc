@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "common/absl_view.h"
@@ -16,6 +18,7 @@
 #include "common/formats/problem.h"
 #include "common/formats/yaml_reader.h"
 #include "common/version.h"
+#include "server/etcd_settings.h"
 
 namespace cairn::server {
 namespace {
@@ -32,15 +35,28 @@ const SettingInfo* FindSetting(std::string_view name) {
   return nullptr;
 }
 
-const RefusedSetting* FindRefused(std::string_view name) {
-  for (const RefusedSetting& setting : RefusedSettings()) {
-    if (setting.name == name) return &setting;
+// Names that etcd 3.4 and 3.5 have for settings that cairn serves.
+constexpr std::pair<std::string_view, std::string_view> kOlderNames[] = {
+    {"experimental-watch-progress-notify-interval", "watch-progress-notify-interval"},
+    {"experimental-warning-unary-request-duration", "warning-unary-request-duration"},
+};
+
+std::string_view CurrentName(std::string_view name) {
+  for (const auto& [older, current] : kOlderNames) {
+    if (name == older) return current;
   }
-  return nullptr;
+  return name;
 }
 
-absl::Status Refuse(const RefusedSetting& setting, std::string_view origin) {
-  return absl::InvalidArgumentError(absl::StrCat(ToAbsl(origin), ": ", ToAbsl(setting.why)));
+// The first release ignored the variables of these served settings.
+bool WasUnknown(std::string_view name) {
+  return name == "datacenter" || name == "warning-unary-request-duration";
+}
+
+// etcd's file gives durations as nanoseconds. cairn's own settings need a unit, because 24 could mean hours.
+bool TakesNanoseconds(std::string_view name) {
+  return name.starts_with("grpc-keepalive-") || name == "watch-progress-notify-interval" ||
+         name == "warning-unary-request-duration";
 }
 
 // etcd's flags may begin with one dash, as Go's do; CLI11 would take -name for five short flags.
@@ -56,8 +72,43 @@ std::string EnvironmentName(std::string_view prefix, std::string_view name) {
 }
 
 // Keeps what is there already: sources come in order of precedence.
-void Offer(std::string_view name, std::string text, std::string origin, RawSettings* settings) {
-  settings->values.try_emplace(std::string(name), RawValue{std::move(text), std::move(origin)});
+void Offer(std::string_view name, RawValue value, RawSettings* settings) {
+  settings->values.try_emplace(std::string(CurrentName(name)), std::move(value));
+}
+
+// Reads the flags that cairn does not serve as Go reads them, and returns the other arguments for CLI11.
+absl::StatusOr<std::vector<std::string>> TakeEtcdFlags(const std::vector<std::string>& arguments,
+                                                       RawSettings* settings) {
+  std::vector<std::string> rest;
+  for (size_t i = 0; i < arguments.size(); ++i) {
+    const std::string argument = WithTwoDashes(arguments[i]);
+    const size_t equals = std::min(argument.find('='), argument.size());
+    const std::string flag = argument.substr(0, equals);
+    const std::string name(flag.starts_with("--") ? CurrentName(std::string_view(flag).substr(2)) : "");
+    const bool has_value = equals < argument.size();
+    const EtcdSetting* etcd = FindEtcdSetting(name);
+    if (etcd == nullptr) {
+      const SettingInfo* served = FindSetting(name);
+      // Templates leave an optional port empty, and CLI11 would take the next argument for its value.
+      const bool is_off = served != nullptr && equals + 1 == argument.size() && name.starts_with("listen-") &&
+                          served->default_value.empty();
+      if (is_off) {
+        Offer(name, {"", flag}, settings);
+      } else {
+        rest.push_back(served == nullptr ? argument : absl::StrCat("--", name, argument.substr(equals)));
+      }
+      continue;
+    }
+    std::string value = has_value ? argument.substr(equals + 1) : "true";
+    if (!has_value && etcd->type != EtcdSetting::Type::kSwitch) {
+      if (++i == arguments.size() || arguments[i].starts_with("--")) {
+        return absl::InvalidArgumentError(absl::StrCat(flag, ": the value is missing"));
+      }
+      value = arguments[i];
+    }
+    settings->values[name] = {std::move(value), flag};  // The last flag of a name counts.
+  }
+  return rest;
 }
 
 // In lines of a terminal's width; CLI11 aligns what follows a line break.
@@ -81,6 +132,8 @@ absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings
   app.footer(
       "Each setting is also read from the environment (CAIRN_NAME or ETCD_NAME for --name) and from the\n"
       "YAML file of --config-file (name: value). Precedence: flag, CAIRN_*, ETCD_*, file.\n\n"
+      "etcd's other settings are accepted if their value asks for what cairn does anyway, and refused "
+      "otherwise.\n\n"
       "Without any setting: a cluster of one member on 127.0.0.1:2379, data in ./default.cairn\n\n"
       "Ends with 0 when stopped in order, 1 when it failed, 2 for settings that make no sense, 3 when the\n"
       "member was removed from its cluster.");
@@ -100,24 +153,17 @@ absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings
       if (!setting.default_value.empty())
         absl::StrAppend(&description, " [", ToAbsl(setting.default_value), "]");
       option = app.add_option("--" + name, texts[name], Wrapped(description));
-      option->type_name(std::string(setting.placeholder));
+      option->type_name(std::string(setting.placeholder))->take_last();
     }
     option->group(std::string(setting.group));
     options.emplace_back(name, option);
   }
-  std::vector<std::string> ignored;
-  std::vector<std::pair<const RefusedSetting*, CLI::Option*>> refused;
-  for (const RefusedSetting& setting : RefusedSettings()) {
-    CLI::Option* option = app.add_option("--" + std::string(setting.name), ignored);
-    option->expected(0, 1)->group("");  // with or without a value, not shown in the help
-    refused.emplace_back(&setting, option);
-  }
 
-  std::vector<std::string> reversed;
-  for (const std::string& argument : arguments) reversed.push_back(WithTwoDashes(argument));
-  std::reverse(reversed.begin(), reversed.end());
+  absl::StatusOr<std::vector<std::string>> reversed = TakeEtcdFlags(arguments, settings);
+  if (!reversed.ok()) return reversed.status();
+  std::reverse(reversed->begin(), reversed->end());
   try {
-    app.parse(std::move(reversed));
+    app.parse(*std::move(reversed));
   } catch (const CLI::CallForHelp&) {
     settings->print = app.help();
     return absl::OkStatus();
@@ -127,35 +173,27 @@ absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings
   } catch (const CLI::ParseError& error) {
     return absl::InvalidArgumentError(absl::StrCat(error.what(), ": see cairnd --help"));
   }
-  for (const auto& [setting, option] : refused) {
-    if (option->count() > 0) return Refuse(*setting, "--" + std::string(setting->name));
-  }
   for (const auto& [name, option] : options) {
-    if (option->count() > 0) Offer(name, texts[name], "--" + name, settings);
+    if (option->count() > 0) settings->values[name] = {texts[name], "--" + name};
   }
   return absl::OkStatus();
 }
 
-absl::Status CollectEnvironment(const OptionSources& sources, RawSettings* settings) {
-  // An empty one asks for nothing, as in etcd: ETCD_CERT_FILE= of a compose file.
-  const auto read = [&](const std::string& variable) {
-    std::optional<std::string> value = sources.environment(variable);
-    return value == "" ? std::nullopt : value;
-  };
-  for (std::string_view prefix : {"CAIRN_", "ETCD_"}) {
-    for (const RefusedSetting& setting : RefusedSettings()) {
-      const std::string variable = EnvironmentName(prefix, setting.name);
-      if (read(variable).has_value()) return Refuse(setting, "environment variable " + variable);
-    }
-    for (const SettingInfo& setting : Settings()) {
-      const std::string variable = EnvironmentName(prefix, setting.name);
-      std::optional<std::string> value = read(variable);
-      if (value.has_value()) {
-        Offer(setting.name, *std::move(value), "environment variable " + variable, settings);
-      }
-    }
+void CollectEnvironment(const OptionSources& sources, const std::set<std::string>& ignored_origins,
+                        RawSettings* settings) {
+  for (const std::string_view prefix : {"CAIRN_", "ETCD_"}) {
+    const auto read = [&](std::string_view name, bool is_lenient) {
+      const std::string variable = EnvironmentName(prefix, name);
+      const std::string origin = "environment variable " + variable;
+      const std::string value = sources.environment(variable).value_or("");
+      // An empty one asks for nothing, as in etcd: ETCD_CERT_FILE= of a compose file.
+      if (value.empty() || ignored_origins.contains(origin)) return;
+      Offer(name, {value, origin, is_lenient}, settings);
+    };
+    for (const SettingInfo& setting : Settings()) read(setting.name, WasUnknown(setting.name));
+    for (const auto& [older, current] : kOlderNames) read(older, WasUnknown(current));
+    for (const EtcdSetting& setting : EtcdSettings()) read(setting.name, setting.was_unknown);
   }
-  return absl::OkStatus();
 }
 
 // Returns the map of settings, or a null node for a file without settings.
@@ -170,56 +208,113 @@ absl::StatusOr<formats::Node> ReadSettingsFile(const std::string& path, std::str
 }
 
 // Returns a scalar as a flag would spell it. Only a numeric setting reads 0x80 as 128: a name stays as it is.
-std::string FlagText(const SettingInfo& setting, const formats::Node& value) {
-  const std::string_view unit = setting.placeholder;
-  const bool is_numeric = unit == "MS" || unit == "COUNT" || unit == "BYTES" || unit == "PERCENT";
-  const std::optional<int64_t> number = is_numeric ? formats::WholeNumber(value) : std::nullopt;
-  return number.has_value() ? absl::StrCat(*number) : value.text;
+std::string FlagText(const formats::Node& value, bool is_number, bool takes_nanoseconds) {
+  const std::optional<int64_t> number =
+      is_number || takes_nanoseconds ? formats::WholeNumber(value) : std::nullopt;
+  return number.has_value() ? absl::StrCat(*number, takes_nanoseconds ? "ns" : "") : value.text;
+}
+
+// Returns a list of scalars as a flag would spell it, or nullopt for a map and a nested list.
+std::optional<std::string> ListText(const formats::Node& list) {
+  std::vector<std::string> texts;
+  for (const formats::Node& element : list.children) {
+    if (list.IsMap() || !element.IsScalar()) return std::nullopt;
+    texts.push_back(element.text);
+  }
+  return absl::StrJoin(texts, ",");
+}
+
+absl::Status CollectFileEntry(std::string_view key, const formats::Node& value, const std::string& origin,
+                              RawSettings* settings) {
+  const std::string_view name = CurrentName(key);
+  const SettingInfo* served = name == "config-file" ? nullptr : FindSetting(name);
+  const EtcdSetting* etcd = FindEtcdSetting(name);
+  if (served == nullptr && etcd == nullptr) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(origin, ": unknown setting: the names are those of the flags, see cairnd --help"));
+  }
+  if (value.IsNull()) return absl::OkStatus();  // "key:" with nothing behind it asks for nothing
+  std::optional<std::string> text;
+  if (!value.IsScalar()) {
+    if (served == nullptr || served->placeholder == "URLS" || name == "log-outputs") text = ListText(value);
+  } else if (served != nullptr) {
+    const std::string_view unit = served->placeholder;
+    text = FlagText(value, unit == "MS" || unit == "COUNT" || unit == "BYTES" || unit == "PERCENT",
+                    TakesNanoseconds(name));
+  } else {
+    text =
+        FlagText(value, etcd->type == EtcdSetting::Type::kNumber, etcd->type == EtcdSetting::Type::kDuration);
+  }
+  if (!text.has_value()) return absl::InvalidArgumentError(absl::StrCat(origin, ": must be one value"));
+  const bool is_sample = etcd != nullptr && IsInEtcdSampleFile(*etcd, *text);
+  Offer(name, {*std::move(text), origin, is_sample}, settings);
+  return absl::OkStatus();
 }
 
 absl::Status CollectFile(const std::string& path, std::string_view text, RawSettings* settings) {
   const absl::StatusOr<formats::Node> root = ReadSettingsFile(path, text);
   if (!root.ok()) return root.status();
-  if (root->children.empty()) settings->empty_file = path;
-  for (const formats::Node& item : root->children) {
-    const std::string& name = item.key;
-    const std::string origin = absl::StrCat(formats::Shown(name), " in ", path);
-    if (const RefusedSetting* refused = FindRefused(name)) {
-      if (item.IsNull()) continue;  // "key:" with nothing behind it asks for nothing
-      return Refuse(*refused, origin);
-    }
-    if (FindSetting(name) == nullptr || name == "config-file") {
-      return absl::InvalidArgumentError(
-          absl::StrCat(origin, ": unknown setting: the names are those of the flags, see cairnd --help"));
-    }
-    if (item.IsNull()) continue;
-    if (!item.IsScalar()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(origin, ": must be one value (several URLs in one text, separated by commas)"));
-    }
-    Offer(name, FlagText(*FindSetting(name), item), origin, settings);
+  if (root->children.empty()) {
+    settings->notes.push_back({LogLevel::kWarn, "the settings file has no settings", path, ""});
   }
-  return absl::OkStatus();
+  absl::Status status;
+  for (const formats::Node& item : root->children) {
+    const std::string shown = formats::Shown(item.key);
+    const bool is_group = NameInGroup(item.key, "").has_value() && (item.IsMap() || item.IsNull());
+    if (!is_group) {
+      status.Update(CollectFileEntry(item.key, item, absl::StrCat(shown, " in ", path), settings));
+      continue;
+    }
+    for (const formats::Node& child : item.children) {
+      const std::string origin = absl::StrCat(shown, ".", formats::Shown(child.key), " in ", path);
+      status.Update(CollectFileEntry(NameInGroup(item.key, child.key).value_or(""), child, origin, settings));
+    }
+  }
+  return status;
 }
 
-}  // namespace
-
-absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources) {
-  RawSettings settings;
-  absl::Status status = CollectFlags(sources.arguments, &settings);
-  if (!status.ok()) return status;
-  if (settings.print.has_value()) return settings;
-  status = CollectEnvironment(sources, &settings);
-  if (!status.ok()) return status;
-  const auto file = settings.values.find("config-file");
-  if (file == settings.values.end()) return settings;
+absl::Status CollectNamedFile(const OptionSources& sources, RawSettings* settings) {
+  const auto file = settings->values.find("config-file");
+  if (file == settings->values.end()) return absl::OkStatus();
   const std::string path = file->second.text;
-  absl::StatusOr<std::string> text = sources.read_file(path);
+  const absl::StatusOr<std::string> text = sources.read_file(path);
   if (!text.ok()) {
     return absl::InvalidArgumentError(
         absl::StrCat(file->second.origin, ": cannot read ", path, ": ", text.status().message()));
   }
-  status = CollectFile(path, *text, &settings);
+  return CollectFile(path, *text, settings);
+}
+
+// Lists all refused settings at once, because a start line of etcd often has several.
+absl::Status JudgeEtcdSettings(RawSettings* settings) {
+  std::vector<std::string> refusals;
+  for (const auto& [name, value] : settings->values) {
+    const EtcdSetting* setting = FindEtcdSetting(name);
+    if (setting == nullptr || value.text.empty()) continue;
+    const std::optional<std::string> refusal = WhyRefused(*setting, value.text);
+    if (!refusal.has_value()) {
+      settings->notes.push_back(
+          {LogLevel::kInfo, "a setting of etcd changes nothing", value.origin, std::string(setting->reason)});
+    } else if (value.is_lenient) {
+      settings->notes.push_back({LogLevel::kWarn, "a setting is ignored", value.origin, *refusal});
+    } else {
+      refusals.push_back(absl::StrCat(value.origin, ": ", *refusal));
+    }
+  }
+  return refusals.empty() ? absl::OkStatus() : absl::InvalidArgumentError(absl::StrJoin(refusals, "\n"));
+}
+
+}  // namespace
+
+absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
+                                            const std::set<std::string>& ignored_origins) {
+  RawSettings settings;
+  absl::Status status = CollectFlags(sources.arguments, &settings);
+  if (!status.ok()) return status;
+  if (settings.print.has_value()) return settings;
+  CollectEnvironment(sources, ignored_origins, &settings);
+  status = CollectNamedFile(sources, &settings);
+  if (status.ok()) status = JudgeEtcdSettings(&settings);
   if (!status.ok()) return status;
   return settings;
 }

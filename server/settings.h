@@ -5,9 +5,11 @@
 #define CAIRN_SERVER_SETTINGS_H_
 
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "server/options.h"
@@ -24,27 +26,25 @@ struct SettingInfo {
 };
 std::span<const SettingInfo> Settings();
 
-// A setting of etcd's that this version does not have.
-struct RefusedSetting {
-  std::string_view name;
-  std::string_view why;
-};
-std::span<const RefusedSetting> RefusedSettings();
-
 // One value and where it came from.
 struct RawValue {
   std::string text;
   std::string origin;  // "--name", "environment variable ETCD_NAME", "name in /etc/cairnd.yaml", …
+  // A refused value gives a warning and does not stop the start. This holds for variables that the first
+  // release ignored, and for the values of etcd's sample file.
+  bool is_lenient = false;
 };
 
 struct RawSettings {
   std::map<std::string, RawValue, std::less<>> values;  // by name; defaults are not among them
   std::optional<std::string> print;                     // --help, --version
-  std::string empty_file;  // the path of --config-file if that file has no settings
+  std::vector<StartNote> notes;
 };
 
 // Collects by precedence. INVALID_ARGUMENT: unknown or refused settings, unreadable file, bad command line.
-absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources);
+// The variables named in `ignored_origins` count as not set.
+absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
+                                            const std::set<std::string>& ignored_origins);
 
 }  // namespace cairn::server
 

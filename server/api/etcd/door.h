@@ -1,4 +1,4 @@
-// The door of etcd's v3 API: KV, Watch, Lease, Cluster and Maintenance. A service
+// The door of etcd's v3 API: KV, Watch, Lease, Cluster, Maintenance, Auth, Lock and Election. A service
 // decodes, checks what does not depend on the state, picks ids, asks the kernel and encodes the answer; it
 // holds no state of its own but the calls under way.
 //
@@ -20,8 +20,6 @@
 #include "server/wire/rpc/server.h"
 
 namespace cairn::server {
-
-class WatchService;
 
 // A call that took long from its arrival to its answer.
 struct SlowRequest {
@@ -57,9 +55,11 @@ struct EtcdDoorOptions {
   std::function<void(const SlowRequest&)> on_slow_request;
 };
 
-// The answer (watch_service.h) can end the watch streams when the server is about to stop.
-std::shared_ptr<WatchService> RegisterEtcdServices(rpc::Server& server, Kernel& kernel,
-                                                   const EtcdDoorOptions& options);
+// Ends the calls that would never end by themselves, and refuses new ones: watches, and waits for a lock or
+// an election. Their clients go on at another member. Must be destroyed before the kernel.
+using EndLongCalls = std::function<void()>;
+
+EndLongCalls RegisterEtcdServices(rpc::Server& server, Kernel& kernel, const EtcdDoorOptions& options);
 
 }  // namespace cairn::server
 

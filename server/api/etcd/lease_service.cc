@@ -24,13 +24,6 @@ int64_t MinTtlSeconds(absl::Duration election_timeout) {
   return absl::ToInt64Seconds(absl::Ceil(election_timeout * 1.5, absl::Seconds(1)));
 }
 
-int64_t PickLeaseId(Random& random) {
-  constexpr uint64_t kPositive = std::numeric_limits<int64_t>::max();
-  uint64_t id = 0;
-  while (id == 0) id = random.Next() & kPositive;
-  return static_cast<int64_t>(id);
-}
-
 void Grant(DoorContext& door, UnaryCall call, LeaseGrantRequest& request) {
   if (request.ttl() > kMaxTtlSeconds) return call.Fail(ClientError::kLeaseTtlTooLarge);
   if (request.id() != 0 && LeaseOfClient(request.id()) == storage::LeaseId())
@@ -97,6 +90,13 @@ void Leases(DoorContext& door, UnaryCall call, LeaseLeasesRequest&) {
 }
 
 }  // namespace
+
+int64_t PickLeaseId(Random& random) {
+  constexpr uint64_t kPositive = std::numeric_limits<int64_t>::max();
+  uint64_t id = 0;
+  while (id == 0) id = random.Next() & kPositive;
+  return static_cast<int64_t>(id);
+}
 
 void RegisterLeaseService(rpc::Server& server, const DoorContextPtr& door) {
   door->AddUnary<LeaseGrantRequest>(server, "/etcdserverpb.Lease/LeaseGrant", Grant);

@@ -7,6 +7,9 @@
 
 namespace cairn::server {
 
+// Returns a random id above 0.
+int64_t PickLeaseId(Random& random);
+
 void RegisterLeaseService(rpc::Server& server, const DoorContextPtr& door);
 
 }  // namespace cairn::server

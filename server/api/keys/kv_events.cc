@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/api/keys/key_watch.h"
 #include "server/api/keys/kv_json.h"
+#include "server/api/shared/key_watch.h"
 #include "server/wire/http/http_error.h"
 
 namespace cairn::server {

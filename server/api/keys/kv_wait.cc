@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "server/api/keys/key_watch.h"
+#include "server/api/shared/key_watch.h"
 #include "server/wire/http/http_error.h"
 
 namespace cairn::server {

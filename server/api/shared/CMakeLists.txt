@@ -1,4 +1,4 @@
 # What several APIs use.
 cairn_library(cairn_api_shared
-  SOURCES watch_events.cc
-  LINK cairn_http cairn_kernel)
+  SOURCES key_watch.cc watch_events.cc
+  LINK cairn_http cairn_kernel cairn_watch)

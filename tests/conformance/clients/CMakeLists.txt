@@ -17,7 +17,8 @@ needs_packages(client_node_etcd3 client_go_clientv3)
 client_test(haproxy)
 needs_packages(client_haproxy)
 
+client_test(jetcd)
 client_test(spring_cloud_consul)
-needs_packages(client_spring_cloud_consul)
-set_tests_properties(client_spring_cloud_consul PROPERTIES SKIP_REGULAR_EXPRESSION "needs Maven and a JDK"
+needs_packages(client_jetcd client_spring_cloud_consul)
+set_tests_properties(client_jetcd client_spring_cloud_consul PROPERTIES SKIP_REGULAR_EXPRESSION "needs Maven and a JDK"
   ENVIRONMENT_MODIFICATION PYTEST_ADDOPTS=set:-rs)

@@ -1,43 +1,21 @@
 """Spring Cloud Consul: spring/ registers with a health check and watches its configuration. Maven builds it."""
 
-import os
 import pathlib
-import shutil
 import subprocess
 
 import pytest
 import requests
 from harness import wait_until
 from harness.cluster import free_port
+from harness.java import build_java, needs_maven
 
-SOURCES = pathlib.Path(__file__).parent / "spring"
-QUICK_START = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
-
-pytestmark = pytest.mark.skipif(
-    not all(shutil.which(program) for program in ("mvn", "java", "javac")),
-    reason="Spring Cloud Consul needs Maven and a JDK: install maven and default-jdk-headless",
-)
+pytestmark = needs_maven
 
 
 @pytest.fixture(scope="module")
-def class_path(build_directory):
-    directory = build_directory / "spring"
-    shutil.copytree(SOURCES, directory, dirs_exist_ok=True)
-    done = subprocess.run(
-        ["mvn", "--batch-mode", "--quiet", "compile", "dependency:build-classpath", "-Dmdep.outputFile=libraries.txt"],
-        cwd=directory,
-        env={"MAVEN_OPTS": " ".join(QUICK_START), **os.environ},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == 0, f"mvn failed: is the package registry reachable?\n{done.stdout}{done.stderr}"
-    return f"{directory / 'target' / 'classes'}:{(directory / 'libraries.txt').read_text()}"
-
-
-@pytest.fixture(scope="module")
-def shop(cluster, class_path):
+def shop(cluster, build_directory):
     """The URL of the running application."""
+    java = build_java(pathlib.Path(__file__).parent / "spring", build_directory)
     port = free_port()
     consul = {
         "host": "127.0.0.1",
@@ -61,7 +39,7 @@ def shop(cluster, class_path):
         "--spring.cloud.inetutils.default-ip-address=127.0.0.1",
         *(f"--spring.cloud.consul.{name}={value}" for name, value in consul.items()),
     ]
-    with subprocess.Popen(["java", *QUICK_START, "-cp", class_path, "shop.Shop", *options]) as process:
+    with subprocess.Popen([*java, "shop.Shop", *options]) as process:
         try:
             url = f"http://127.0.0.1:{port}"
             wait_until(lambda: process.poll() is not None or get(f"{url}/greeting").ok, 180, "Spring to start", 0.2)

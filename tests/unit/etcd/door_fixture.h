@@ -15,7 +15,6 @@
 #include "gtest/gtest.h"
 #include "proto/etcd/rpc.grpc.pb.h"
 #include "server/api/etcd/door.h"
-#include "server/api/etcd/watch_service.h"
 #include "tests/unit/etcd/local_kernel.h"
 
 namespace cairn::server {
@@ -42,7 +41,7 @@ class EtcdDoorTest : public ::testing::Test {
     options.on_slow_request = [this](const SlowRequest& slow) {
       slow_.push_back(std::string(slow.path) + " " + absl::FormatDuration(slow.took));
     };
-    watches_ = RegisterEtcdServices(*server_, *kernel_, options);
+    end_long_calls_ = RegisterEtcdServices(*server_, *kernel_, options);
     const auto port = server_->Listen("127.0.0.1", 0);
     EXPECT_TRUE(port.ok()) << port.status().ToString();
     thread_ = std::thread([this] { io_.run(); });
@@ -56,7 +55,7 @@ class EtcdDoorTest : public ::testing::Test {
 
   ~EtcdDoorTest() override {
     OnLoop([this] {
-      watches_.reset();
+      end_long_calls_ = nullptr;
       server_.reset();
       kernel_.reset();
     });
@@ -127,7 +126,7 @@ class EtcdDoorTest : public ::testing::Test {
   FixedRandom random_;
   std::unique_ptr<LocalKernel> kernel_;  // the loop's, like the server
   std::unique_ptr<rpc::Server> server_;
-  std::shared_ptr<WatchService> watches_;
+  EndLongCalls end_long_calls_;
   std::vector<std::string> slow_;
   uint16_t port_ = 0;
   std::thread thread_;

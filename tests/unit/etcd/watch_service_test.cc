@@ -212,7 +212,7 @@ TEST_F(WatchServiceTest, StoppingSendsStreamsElsewhere) {
   Watcher early(Connect());
   early.Create("k");
   Created(early);
-  OnLoop([&] { watches_->EndStreams(); });
+  OnLoop([&] { end_long_calls_(); });
   Watcher late(Connect());
   for (Watcher* watcher : {&early, &late}) {
     WatchResponse response;

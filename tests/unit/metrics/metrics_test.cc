@@ -32,7 +32,7 @@ class MetricsTest : public ::testing::Test {
   MetricsTest() {
     EtcdDoorOptions options;
     options.random = &random_;
-    watches_ = RegisterEtcdServices(rpc_, kernel_, options);
+    end_long_calls_ = RegisterEtcdServices(rpc_, kernel_, options);
     sources_->kernel = &kernel_;
     sources_->rpc = &rpc_;
     sources_->syncs = &syncs_;
@@ -51,7 +51,7 @@ class MetricsTest : public ::testing::Test {
   NoRandom random_;
   LocalKernel kernel_;
   rpc::Server rpc_{io_, rpc::ServerOptions()};
-  std::shared_ptr<WatchService> watches_;
+  EndLongCalls end_long_calls_;
   SyncStats syncs_;
   HttpRouter router_;
   const std::shared_ptr<MetricsSources> sources_ = std::make_shared<MetricsSources>();

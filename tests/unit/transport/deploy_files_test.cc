@@ -52,10 +52,20 @@ TEST(DeployFilesTest, SingleMemberFileSaysWhatTheDefaultsAre) {
 TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   std::ostringstream text;
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
+  const std::set<std::string_view> later = {"datacenter",
+                                            "finish-upgrades-after",
+                                            "grpc-keepalive-interval",
+                                            "grpc-keepalive-min-time",
+                                            "grpc-keepalive-timeout",
+                                            "listen-client-http-urls",
+                                            "listen-metrics-urls",
+                                            "log-outputs",
+                                            "max-concurrent-streams",
+                                            "warning-unary-request-duration"};
   for (const SettingInfo& setting : Settings()) {
     if (setting.name == "config-file") continue;
     // An older build refuses settings that it does not know, so later settings are commented out.
-    const bool is_later = setting.name == "finish-upgrades-after" || setting.name == "datacenter";
+    const bool is_later = later.contains(setting.name);
     std::string line = (is_later ? "\n# " : "\n") + std::string(setting.name) + ":";
     if (!setting.default_value.empty()) line += " " + std::string(setting.default_value) + "\n";
     EXPECT_THAT(text.str(), ::testing::HasSubstr(line));

@@ -3,51 +3,16 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
-
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "server/settings.h"
+#include "tests/unit/transport/options_world.h"
 
 namespace cairn::server {
 namespace {
 
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
-
-struct World {
-  std::vector<std::string> arguments;
-  std::map<std::string, std::string> environment = {};
-  std::map<std::string, std::string> files = {};
-
-  absl::StatusOr<StartRequest> Parse() const {
-    OptionSources sources;
-    sources.arguments = arguments;
-    sources.environment = [this](const std::string& name) -> std::optional<std::string> {
-      const auto found = environment.find(name);
-      return found == environment.end() ? std::nullopt : std::optional<std::string>(found->second);
-    };
-    sources.read_file = [this](const std::string& path) -> absl::StatusOr<std::string> {
-      const auto found = files.find(path);
-      if (found == files.end()) return absl::NotFoundError("No such file or directory");
-      return found->second;
-    };
-    return ParseOptions(sources);
-  }
-
-  Options MustParse() const {
-    absl::StatusOr<StartRequest> request = Parse();
-    EXPECT_TRUE(request.ok()) << request.status();
-    return request.ok() ? request->options : Options();
-  }
-
-  std::string Refusal() const {
-    const absl::StatusOr<StartRequest> request = Parse();
-    EXPECT_FALSE(request.ok());
-    EXPECT_EQ(request.status().code(), absl::StatusCode::kInvalidArgument);
-    return std::string(request.status().message());
-  }
-};
 
 TEST(OptionsTest, TheDatacenterIsOneDnsLabel) {
   EXPECT_EQ(World{}.MustParse().datacenter, "dc1");
@@ -119,29 +84,6 @@ TEST(OptionsTest, TakesTheNameOfTheFileFromTheEnvironment) {
   world.environment["ETCD_CONFIG_FILE"] = "/c.yaml";
   world.files["/c.yaml"] = "name: file\n";
   EXPECT_EQ(world.MustParse().name, "file");
-}
-
-TEST(OptionsTest, RefusesEveryAbsentFeatureByNameInEachSource) {
-  ASSERT_GT(RefusedSettings().size(), 50u);
-  for (const RefusedSetting& setting : RefusedSettings()) {
-    const std::string flag = "--" + std::string(setting.name);
-    SCOPED_TRACE(flag);
-    EXPECT_THAT((World{{flag + "=1"}}.Refusal()),
-                AllOf(StartsWith(flag), HasSubstr(std::string(setting.why))));
-    EXPECT_THAT((World{{flag}}.Refusal()), StartsWith(flag));
-    EXPECT_THAT((World{{flag, "value"}}.Refusal()), StartsWith(flag));
-
-    std::string variable = "ETCD_";
-    for (char c : setting.name) variable.push_back(c == '-' ? '_' : static_cast<char>(std::toupper(c)));
-    World by_environment;
-    by_environment.environment[variable] = "1";
-    EXPECT_THAT(by_environment.Refusal(), HasSubstr(variable));
-
-    World by_file;
-    by_file.arguments = {"--config-file=/c.yaml"};
-    by_file.files["/c.yaml"] = std::string(setting.name) + ": 1\n";
-    EXPECT_THAT(by_file.Refusal(), HasSubstr(std::string(setting.name) + " in /c.yaml"));
-  }
 }
 
 TEST(OptionsTest, TakesAnEmptyKeyOfAFileAsNotSet) {

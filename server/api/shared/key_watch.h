@@ -2,8 +2,8 @@
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      ends when it is destroyed. Must not be destroyed from within `on_response`.
-#ifndef CAIRN_SERVER_API_KEYS_KEY_WATCH_H_
-#define CAIRN_SERVER_API_KEYS_KEY_WATCH_H_
+#ifndef CAIRN_SERVER_API_SHARED_KEY_WATCH_H_
+#define CAIRN_SERVER_API_SHARED_KEY_WATCH_H_
 
 #include <cstdint>
 #include <functional>
@@ -47,4 +47,4 @@ absl::Status StatusOfCanceled(const etcdserverpb::WatchResponse& response);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_KEYS_KEY_WATCH_H_
+#endif  // CAIRN_SERVER_API_SHARED_KEY_WATCH_H_

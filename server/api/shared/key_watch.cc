@@ -1,4 +1,4 @@
-#include "server/api/keys/key_watch.h"
+#include "server/api/shared/key_watch.h"
 
 #include <utility>
 
