@@ -5,6 +5,7 @@ usage: lint.py clang-tidy|ruff|shellcheck|mypy BUILD_DIRECTORY
 """
 
 import concurrent.futures
+import json
 import os
 import pathlib
 import re
@@ -41,26 +42,54 @@ def new_files(wanted):
     return [name for name in sorted(names - exempt) if not (ROOT / name).is_symlink() and language(name) == wanted]
 
 
+def write_units(files, database, folder):
+    """Returns one source file for each target. If a target has several new files, that source includes them.
+
+    The system's headers take most of clang-tidy's time, so they are read once for a target and not once for a file.
+    """
+    commands = json.loads((database / "compile_commands.json").read_text())
+    commands = [each for each in commands if pathlib.Path(each["file"]).is_relative_to(ROOT)]
+    by_name = {str(pathlib.Path(each["file"]).relative_to(ROOT)): each for each in reversed(commands)}
+    units = {}
+    for name in files:
+        # A header takes the command of its source file, or else that of the closest source file.
+        stem = str(pathlib.Path(name).with_suffix(""))
+        closest = max(by_name, key=lambda other: len(os.path.commonprefix([f"{stem}.cc", other])))
+        entry = by_name[closest]
+        target = re.search(r"CMakeFiles/(\S+)\.dir/", entry["command"])[1]
+        units.setdefault(target, (entry, []))[1].append(name)
+
+    folder.mkdir(parents=True, exist_ok=True)
+    written = []
+    for target, (entry, names) in units.items():
+        source = ROOT / names[0]
+        if len(names) > 1:
+            source = folder / f"{target}.cc"
+            source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
+        written.append({**entry, "file": str(source), "command": entry["command"].replace(entry["file"], str(source))})
+    (folder / "compile_commands.json").write_text(json.dumps(written))
+    return [each["file"] for each in written]
+
+
 def clang_tidy(files, build):
-    # clang-tidy needs one command for each file. The unity build has none, so this configures the `dev` preset.
+    # clang-tidy needs the commands of the files. The unity build has none, so this configures the `dev` preset.
     database = build / "lint" / "commands"
     # The build type None leaves out the optimisation flags that only GCC knows.
     run("cmake", "--preset", "dev", "-B", database, "-DCMAKE_BUILD_TYPE=None", check=True, stdout=subprocess.DEVNULL)
     run("ninja", "-C", database, "cairn_proto_headers", check=True, stdout=subprocess.DEVNULL)
-    options = ["-p", database, "--quiet", "--warnings-as-errors=*", f"--extra-arg=-I{build}"]
-    options.append("--extra-arg=-Qunused-arguments")
-    # Parsing takes most of the time, so a header is checked together with its source file if that file is new too.
-    headers = {name: header for name in files if (header := name.removesuffix(".cc") + ".h") in files}
+    units = build / "lint" / "units"
+    options = ["-p", units, "--quiet", "--warnings-as-errors=*", f"--config-file={ROOT}/.clang-tidy"]
+    options += [f"--extra-arg=-I{build}", "--extra-arg=-Qunused-arguments"]
+    options.append(f"--header-filter=^{re.escape(str(ROOT))}/({'|'.join(map(re.escape, files))})$")
 
-    def check(name):
-        header_filter = f"/{re.escape(headers[name])}$" if name in headers else "^$"
-        done = run("clang-tidy-19", *options, f"--header-filter={header_filter}", name, capture_output=True, text=True)
+    def check(source):
+        done = run("clang-tidy-19", *options, source, capture_output=True, text=True)
         if done.returncode:
             print(done.stdout + done.stderr, flush=True)
         return done
 
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(check, [name for name in files if name not in headers.values()]))
+        results = list(pool.map(check, write_units(files, database, units)))
     return max(results, key=lambda done: abs(done.returncode))
 
 
