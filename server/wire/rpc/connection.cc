@@ -145,9 +145,9 @@ void Connection::Receive(std::string_view bytes) {
     Fill();  // the GOAWAY that says why, if there is one; what fails now is of no account
     return Break();
   }
-  // A refused call stays open until its refusal is sent, so calls beyond the member's limit earn no frames.
-  const size_t calls = std::min({size_t{core_->options.max_concurrent_streams}, stream_count_ + kSpareCalls,
-                                 core_->options.max_total_calls + kSpareCalls});
+  // A refused call stays open until its refusal is sent, so a client that does not read reaches this bound.
+  const size_t calls = std::min(size_t{core_->options.max_concurrent_streams},
+                                std::min(stream_count_, core_->options.max_connection_calls) + kSpareCalls);
   if (nghttp2_session_get_outbound_queue_size(session_.get()) > kWaitingFramesPerCall * calls ||
       stream_count_ > calls) {
     return Close(CancelReason::kConnectionLost);

@@ -46,6 +46,7 @@ struct ServerOptions {
   // Of one connection. A client holds further calls back without an error, so the default is no limit.
   uint32_t max_concurrent_streams = UINT32_MAX;
   std::function<void()> on_stream_limit;  // called when a connection reaches that limit; may be unset
+  size_t max_connection_calls = 100'000;  // further calls fail at once
   size_t max_total_calls = 1'000'000;     // then they fail on connections that have more than an equal share
   // Streams that a client may reset: so many at once, and so many a second on average; then the connection is
   // closed. nghttp2's own 1,000 and 33 cut honest clients that cancel often; a reset costs this server a few

@@ -223,6 +223,10 @@ void Stream::OnHeadersComplete(bool end_stream) {
     headers_.Add("grpc-accept-encoding", "identity,gzip");
   }
   const ServerCore& core = connection_->core();
+  if (connection_->calls() > core.options.max_connection_calls) {
+    Refuse("200", GrpcCode::kResourceExhausted,
+           "this connection has too many open calls: end some of them, or open another connection");
+  }
   if (!HasRoom(core.stats, core.stats.calls, core.options.max_total_calls, connection_->calls())) {
     Refuse("200", GrpcCode::kUnavailable, "too many calls are under way at this member: use another one");
   }

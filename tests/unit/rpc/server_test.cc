@@ -501,6 +501,21 @@ TEST_F(ServerTest, AboveTheLimitOfAllCallsThoseFailThatHaveTheMost) {
   EXPECT_EQ(ReadFrame(modest, &received, NGHTTP2_HEADERS, 1).flags & NGHTTP2_FLAG_END_STREAM, 0);
 }
 
+TEST_F(ServerTest, ACallBeyondTheLimitOfItsConnectionFailsAtOnce) {
+  ServerOptions options;
+  options.max_connection_calls = 2;
+  Start(options);
+  std::string calls = Opening();
+  for (const uint32_t stream : {1, 3, 5}) {
+    calls += Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, RequestHeaders(kStream));
+  }
+  tcp::socket client = Connect();
+  Write(client, calls);
+  std::string received;
+  EXPECT_NE(ReadFrame(client, &received, NGHTTP2_HEADERS, 5).flags & NGHTTP2_FLAG_END_STREAM, 0);
+  RunUntil([&] { return server_->stats().calls == 2; });
+}
+
 // The loop would stand still meanwhile.
 TEST_F(ServerTest, LargeAnswersAreNotCompressed) {
   Start();
