@@ -149,8 +149,9 @@ absl::Status CheckTargets::Check(const cairn::v1::Instance& instance, bool allow
     const std::string& host = AddressOf(instance.checks(i), instance);
     const address target = boost::asio::ip::make_address(host == "localhost" ? "127.0.0.1" : host, is_name);
     if (is_name) continue;
-    absl::Status status = Check(target, static_cast<uint16_t>(PortOf(instance.checks(i), instance)),
-                                allows_health_pages && ReadsHealthPage(instance.checks(i)));
+    absl::Status status =
+        Check(target, static_cast<uint16_t>(PortOf(instance.checks(i), instance)),
+              allows_health_pages && host != "localhost" && ReadsHealthPage(instance.checks(i)));
     if (!status.ok()) {
       return absl::InvalidArgumentError(absl::StrCat("checks[", i, "]: ", std::string(status.message())));
     }

@@ -4,7 +4,7 @@
 //   link-local);
 //   - loopback, unless this member listens on loopback only: then everybody is on this machine;
 //   - the ports of the members themselves (client, peer and door ports), whatever is allowed otherwise.
-//     The exception is a check that names a member's health page, because reading it changes nothing.
+//     The exception is a check of a member's health page at its IP address, because that changes nothing.
 // --check-allow-cidr widens the first two. Names are judged when they have been resolved.
 //
 // Thread safety: safe; asked with registrations by the core loop, and by the prober's thread before it

@@ -190,7 +190,7 @@ awaitable<Resolved> Resolve(const ProbeContext& context, const ProbeTarget& targ
   }
   std::erase_if(resolved.endpoints, [&](const tcp::endpoint& endpoint) {
     const absl::Status allowed =
-        context.targets->Check(endpoint.address(), endpoint.port(), hop.reads_health_page);
+        context.targets->Check(endpoint.address(), endpoint.port(), hop.reads_health_page && !is_name);
     if (!allowed.ok()) resolved.problem = std::string(allowed.message());
     return !allowed.ok();
   });
