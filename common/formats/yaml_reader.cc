@@ -69,7 +69,8 @@ std::string CauseOf(const std::string& message) {
     return kUnclosedOrUnindentedQuote;
   }
   if (message == "invalid scalar at the end of block sequence" || message == "could not find expected ':'" ||
-      message == "missing ':'" || message == "invalid multiline plain key") {
+      message == "missing ':'" || message == "invalid value after mapping" ||
+      message == "invalid multiline plain key") {
     return "a key needs a colon and a blank after it";
   }
   return Shown(message);

@@ -36,7 +36,7 @@ peer-trusted-ca-file pre-vote quota-backend-bytes raft-read-timeout raft-write-t
 snapshot-catchup-entries snapshot-count socket-reuse-address socket-reuse-port strict-reconfig-check tls-max-version
 tls-min-version trusted-ca-file unsafe-no-fsync v2-deprecation wal-dir warning-apply-duration
 warning-unary-request-duration watch-progress-notify-interval
-""".split()
+"""
 
 
 def get(port, path):
@@ -48,8 +48,8 @@ def get(port, path):
 
 
 def test_every_flag_of_etcd_is_known(server):
-    assert len(set(ETCD_FLAGS)) == 113
-    for flag in ETCD_FLAGS:
+    assert len(set(ETCD_FLAGS.split())) == 113
+    for flag in ETCD_FLAGS.split():
         # No member starts, because the name is refused at the latest.
         ended = subprocess.run([server, f"--{flag}=1", "--name=a,b"], capture_output=True, text=True, check=False)
         assert ended.returncode == 2
@@ -79,7 +79,10 @@ def test_the_flags_of_kubeadm_start_a_member_whose_probes_succeed(server):
 
 @pytest.mark.parametrize("abstract", [False, True])
 def test_systemd_hears_of_readiness_and_of_the_stop(server, abstract):
-    with Cluster(server, members=1, start=False) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+    with (
+        Cluster(server, members=1, start=False) as cluster,
+        socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd,
+    ):
         member, name = cluster.members[0], f"{cluster.directory}/notify"
         systemd.bind("\0" * abstract + name)
         systemd.settimeout(PATIENCE)

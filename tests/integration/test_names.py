@@ -192,7 +192,7 @@ def test_wide_names_wait_for_the_feature_level_and_the_released_programs_keep_wo
         refused = node.cli("service", "register", "größe", "10.0.0.1", code=1).stderr
         assert "größe" in refused and "cairn upgrade finish" in refused
         long_tag = {"Name": "web", "Tags": ["t" * 129]}
-        assert "more than 128 bytes" in ask(node.consul, "PUT", "/v1/agent/service/register", long_tag, status=500)
+        assert "more than 128 bytes" in ask(node.consul, "PUT", "/v1/agent/service/register", long_tag, status=400)
         assert node.register(service="web", id="a")["code"] == 0
 
         node.restart_as(released / "cairnd")

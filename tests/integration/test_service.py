@@ -112,9 +112,9 @@ def test_ttl_checks_are_declared_reported_and_seen(service):
 
 
 def test_wrong_names_are_refused_with_a_reason(service):
-    refused = service("register", "b d", "10.0.0.7:1", code=FAILED)
+    refused = service("register", "b\td", "10.0.0.7:1", code=FAILED)
     assert refused.stderr.startswith("cairn: ")
-    service("discover", "b d", code=FAILED)
+    service("discover", "b\td", code=FAILED)
     service("register", "ok", "10.0.0.7:1", "--ttl", "1s500ms", code=USAGE)
 
 

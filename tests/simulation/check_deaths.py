@@ -5,7 +5,7 @@ import re
 import subprocess
 import sys
 
-SEED, STEP = 3, 3000
+SEED, STEP = 3, 1500  # early, so that the last events still include the members' starts
 
 
 def fails(arguments: list[str]) -> str:

@@ -11,6 +11,7 @@
 #include "common/names/limits.h"
 #include "proto/errors.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/known_fields.h"
 
 namespace cairn::server {
 namespace {
@@ -74,7 +75,8 @@ absl::Status ReadCheckDescription(const ConsulJson& json, ExternalCheck* check) 
     }
     for (const auto& [name, value] : given->items()) {
       // Go's client sends every field, also the unused ones.
-      const bool is_unused = value.empty() || value == "" || value == "0s" || value == false || value == 0;
+      const bool is_unused =
+          value.empty() || IsEmptyText(value) || value == "0s" || value == false || value == 0;
       if (!is_unused) definition[name] = value;
     }
   }

@@ -30,7 +30,7 @@ absl::Status WrongCheck(const Parts&... parts) {
 // A duration is a text such as "10s", or a number of nanoseconds. `out` stays empty if the field is missing.
 absl::Status ReadDuration(const ConsulJson& check, const char* name, std::optional<absl::Duration>* out) {
   const ConsulJson* field = FindField(check, name);
-  if (field == nullptr || *field == "") return absl::OkStatus();
+  if (field == nullptr || IsEmptyText(*field)) return absl::OkStatus();
   if (field->is_number() && field->get<double>() >= 0) {
     if (!IsZeroValue(*field)) *out = absl::Nanoseconds(field->get<double>());
     return absl::OkStatus();

@@ -6,6 +6,7 @@
 #include "common/names/checks.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
 
 namespace cairn::server {
@@ -76,7 +77,7 @@ void ShowExternalTexts(const Instance& instance, ConsulJson* check) {
   const auto description = metadata.find(kExternalDescription + id);
   const auto output = metadata.find(kExternalOutput + id);
   if (description == metadata.end() || output == metadata.end()) return;
-  if ((*check)["Output"] == "") (*check)["Output"] = output->second;
+  if (IsEmptyText((*check)["Output"])) (*check)["Output"] = output->second;
   // Other APIs can write this metadata too, so it may be no JSON.
   const ConsulJson parsed = ParseConsulJson(description->second);
   (*check)["Type"] = ConsulTextOf(parsed, "Type");

@@ -317,7 +317,7 @@ absl::Status CheckFieldNames(const ConsulJson& body, ConsulBody kind, std::vecto
 
 absl::StatusOr<ConsulJson> DescriptiveFieldsOf(const ConsulJson& service) {
   ConsulJson copy;
-  const absl::Status status =
+  absl::Status status =
       CopyKnownFields(service, KnownFields(known::kService).first(known::kDescriptiveCount), "", &copy);
   if (!status.ok()) return status;
   return copy;

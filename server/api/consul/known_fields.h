@@ -24,6 +24,7 @@ bool IsSameFieldName(std::string_view a, std::string_view b);
 
 // True for null, false, 0, and an empty text, list or object. Many clients send every field that they know.
 bool IsZeroValue(const ConsulJson& value);
+inline bool IsEmptyText(const ConsulJson& value) { return value.is_string() && IsZeroValue(value); }
 
 // Returns INVALID_ARGUMENT, with the right name, if `body` or an object in it has a misspelt field. Appends
 // the paths of the fields that have no effect here to `ignored`, unless that is nullptr.

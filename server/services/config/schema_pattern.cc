@@ -17,7 +17,8 @@ std::string WithRe2Escapes(std::string_view pattern) {
   std::string rewritten;
   for (size_t at = 0; at < pattern.size(); ++at) {
     rewritten += pattern[at];
-    if (pattern[at] != '\\' || ++at == pattern.size()) continue;
+    if (pattern[at] != '\\' || at + 1 == pattern.size()) continue;
+    ++at;
     const std::string code(pattern.substr(at + 1, 4));
     if (pattern[at] == 'u' && code.size() == 4 &&
         std::all_of(code.begin(), code.end(), absl::ascii_isxdigit)) {

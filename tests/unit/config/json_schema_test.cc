@@ -17,9 +17,15 @@ using testing::HasSubstr;
 
 // Returns the error for the schema or the document, or "" if the document fits.
 std::string Verdict(const std::string& schema, const std::string& document = "null") {
-  const auto read = JsonSchema::Read(ParseWithExactNumbers(schema).value());
+  const auto parsed_schema = ParseWithExactNumbers(schema);
+  const auto parsed_document = ParseWithExactNumbers(document);
+  if (!parsed_schema.has_value() || !parsed_document.has_value()) {
+    ADD_FAILURE() << "not JSON: " << schema << " or " << document;
+    return "";
+  }
+  const auto read = JsonSchema::Read(*parsed_schema);
   if (!read.ok()) return std::string(read.status().message());
-  return std::string(CheckDocument(**read, ParseWithExactNumbers(document).value()).message());
+  return std::string(CheckDocument(**read, *parsed_document).message());
 }
 
 void ExpectVerdicts(const std::string& schema, const std::vector<const char*>& valid,

@@ -12,6 +12,9 @@
 namespace cairn::server {
 namespace {
 
+// Returns an empty response if the request still waits.
+HttpResponse AnswerOf(const auto& request) { return request->answer.value_or(HttpResponse()); }
+
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
@@ -127,7 +130,7 @@ TEST_F(ConsulCatalogTest, NodeMetaSelectsAndWakes) {
     EXPECT_FALSE(waiting->answered());
     Register(R"("NodeMeta":{"env":"test"})");
     ASSERT_TRUE(waiting->answered()) << path;
-    EXPECT_EQ(Json::parse(waiting->answer->body).size(), 1U);
+    EXPECT_EQ(Json::parse(AnswerOf(waiting).body).size(), 1U);
   }
 }
 
@@ -213,8 +216,8 @@ TEST_F(ConsulCatalogTest, OneServiceIsReadByIdAndBlocksByHash) {
   EXPECT_FALSE(waiting->answered());
   Put("/v1/agent/service/register", R"({"Name":"web","ID":"shop/web:1","Port":81})");
   ASSERT_TRUE(waiting->answered());
-  EXPECT_EQ(Json::parse(waiting->answer->body)["Port"], 81);
-  EXPECT_NE(Header(*waiting->answer, "X-Consul-ContentHash"), hash);
+  EXPECT_EQ(Json::parse(AnswerOf(waiting).body)["Port"], 81);
+  EXPECT_NE(Header(AnswerOf(waiting), "X-Consul-ContentHash"), hash);
   EXPECT_EQ(Call("GET", target, "", "10.1.1.2:1").status, 404);
 }
 
@@ -262,8 +265,8 @@ TEST_F(ConsulCatalogTest, AQueryForEventsWaitsOutItsTime) {
   EXPECT_FALSE(first->answered());
   loop_.Advance(absl::Seconds(1));
   ASSERT_TRUE(first->answered());
-  EXPECT_EQ(first->answer->body, "[]");
-  EXPECT_EQ(Header(*first->answer, "X-Consul-Index"), "1");
+  EXPECT_EQ(AnswerOf(first).body, "[]");
+  EXPECT_EQ(Header(AnswerOf(first), "X-Consul-Index"), "1");
   EXPECT_FALSE(second->answered());
 }
 

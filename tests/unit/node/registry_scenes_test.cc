@@ -150,7 +150,8 @@ TEST_F(RegistryScenesTest, EveryMemberHearsTheSameChangesAtTheSameRevisions) {
   }
   Do(storage::DeregisterCommand("3"));
   RunFor(absl::Seconds(5 * kTtl));
-  EXPECT_EQ(listeners[0].heard.size(), 10 + 1 + 9 * 2u);  // … and two phases of expiry
+  // Each expiry has two phases, and writes and deletes one count of changes.
+  EXPECT_EQ(listeners[0].heard.size(), 10 + 1 + 9 * 4u);
   EXPECT_EQ(listeners[1].heard, listeners[0].heard);
   EXPECT_EQ(listeners[2].heard, listeners[0].heard);
   for (size_t i = 0; i < 3; ++i) members_[i]->node().RemoveSystemListener(&listeners[i]);
