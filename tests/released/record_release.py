@@ -313,6 +313,25 @@ def fill_configurations(w):
     w.post("/v1/config/delete", namespace="acme/old/deleted", base="1")
 
 
+def fill_level_3(w):
+    """Stores wide names, a check with a request, a node of Consul's catalog, literal dots and a nested schema."""
+    request_check = {"id": "page", "port": CHECKED, "intervalMs": 3_600_000, "failingAfter": 100}
+    request_check["http"] = {"method": "POST", "headers": [{"name": "X-Token", "value": "t"}], "body": "b"}
+    wide = {"service": "Größe web", "id": "app[1]", "address": "127.0.0.1", "tags": ["t" * 1000]}
+    if w.post("/v1/registry/register", instances=[{**wide, "checks": [request_check]}])["results"][0].get("code"):
+        raise Failure("The instance with wide names was not registered.")
+    node = {"Node": "db1", "Address": "10.0.3.1", "NodeMeta": {"env": "prod"}, "TaggedAddresses": {"wan": "10.0.3.2"}}
+    check = {"CheckID": "db-up", "ServiceID": "db", "Status": "passing", "Output": "fine"}
+    w.http("PUT", "/v1/catalog/register", {**node, "Service": {"Service": "db", "Port": 5432}, "Check": check})
+    schema = {"properties": {"db": {"type": "object", "patternProperties": {"^port$": {"type": "integer"}}}}}
+    items = [
+        {"key": "db.port", "value": "5432", "format": "CONFIG_FORMAT_JSON"},
+        {"key": "hosts.a.example", "value": "1", "literalDots": [7]},
+        {"key": "größe der seite", "value": "A4"},
+    ]
+    w.post("/v1/config/publish", namespace="acme/prod/nested", edit={"set": items, "schema": json.dumps(schema)})
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -320,6 +339,7 @@ def fill(w):
     fill_consul(w)
     fill_v2(w)
     fill_configurations(w)
+    fill_level_3(w)
 
 
 # --- The questions ---
@@ -352,7 +372,8 @@ def questions(compacted):
     ]
 
     asked += [
-        {"http": f"/v1/registry/discover?service={name}"} for name in ("web", "checked", "plain", "api", "nobody")
+        {"http": f"/v1/registry/discover?service={name}"}
+        for name in ("web", "checked", "plain", "api", "nobody", "Gr%C3%B6%C3%9Fe%20web")
     ]
     asked += [
         {"http": "/v1/registry/discover?namespace=prod&service=billing"},
@@ -370,6 +391,7 @@ def questions(compacted):
             "catalog/node/127.0.0.1",
             "health/service/web",
             "health/service/api",
+            "health/service/db?node-meta=env:prod",
             "health/checks/api",
             "health/state/any",
             "kv/consul/?recurse",
@@ -390,6 +412,7 @@ def questions(compacted):
         SHOP,
         "acme/prod/common",
         "acme/prod/pinned",
+        "acme/prod/nested",
         "acme/rollout/running",
         "acme/rollout/aborted",
         "acme/rollout/completed",
