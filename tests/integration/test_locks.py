@@ -135,6 +135,18 @@ def test_a_call_that_ends_late_does_not_remove_the_key_of_its_repetition(users):
     assert holder.queue() == [waiter.key]
 
 
+def test_an_earlier_call_writes_the_shared_key_again_before_it_wins(users):
+    holder, waiter, _ = users
+    holder.lock().result()
+    first = waiter.lock()
+    # This write stands for a later call that may still remove the key.
+    put = waiter.api.PutRequest(key=waiter.key, lease=waiter.lease)
+    written = waiter.etcd.KV.Put(put, timeout=PATIENCE).header.revision
+    holder.unlock()
+    assert first.result().key == waiter.key
+    assert waiter.etcd.KV.Range(waiter.api.RangeRequest(key=waiter.key), timeout=PATIENCE).kvs[0].mod_revision > written
+
+
 def test_a_lock_without_a_lease_gets_one_and_an_unknown_lease_is_refused(users):
     user = users[0]
     key = user.locks.Lock(LOCK.LockRequest(name=user.name), timeout=PATIENCE).key

@@ -51,11 +51,12 @@ class ContendingCall final : public WaitingCall {
  private:
   void Enqueue() {
     if (!end_.ok()) return Finish(end_);
+    written_at_ = 0;
     key_ = QueueKey(contender_.name, contender_.lease);
     etcdserverpb::TxnRequest txn;
     etcdserverpb::PutRequest& put = *txn.add_success()->mutable_request_put();
     put.set_key(key_);
-    put.set_value(std::move(contender_.value));
+    put.set_value(contender_.value);
     put.set_lease(contender_.lease);
     put.set_prev_kv(true);
     etcdserverpb::RangeRequest& first = *txn.add_success()->mutable_request_range();
@@ -84,6 +85,9 @@ class ContendingCall final : public WaitingCall {
     ahead_watch_.reset();
     etcdserverpb::TxnRequest txn = IfCreatedAt(key_, created_at_);
     *txn.add_success()->mutable_request_range() = AheadInQueue(contender_.name, created_at_);
+    etcdserverpb::RangeRequest& own = *txn.add_success()->mutable_request_range();
+    own.set_key(key_);
+    own.set_keys_only(true);
     kernel().ReadTxn(std::move(txn),
                      WhileAlive([this](const storage::Result& result) { OnQueueRead(result); }));
   }
@@ -95,7 +99,8 @@ class ContendingCall final : public WaitingCall {
     CAIRN_CHECK(response.ParseFromString(result.body));
     if (!response.succeeded()) return Finish(EtcdStatus(contender_.if_key_is_lost));
     const etcdserverpb::RangeResponse& ahead = response.responses(0).response_range();
-    if (ahead.kvs().empty()) return Win(result.revision);
+    const bool wrote_last = response.responses(1).response_range().kvs(0).mod_revision() == written_at_;
+    if (ahead.kvs().empty()) return wrote_last ? Win(result.revision) : Enqueue();
     // Each call watches only its neighbour, so a release wakes one call and not all of them.
     watching_ = true;
     own_watch_ = WatchForDeletion(key_, result.revision);

@@ -1,9 +1,9 @@
 // One call of Lock or Campaign: writes a key into the queue (lock_queue.h), and waits until that key is the
 // first. A call that ends earlier removes its key.
 //
-// A client may repeat a call with the same lease while the first call still removes its key. Each call
-// therefore writes the key anew, and removes it only if no later call has written it. Otherwise the late
-// removal would release a lock that the repeated call has already won.
+// Calls with the same lease share one key, for example when a client repeats a call. One call's removal must
+// not release a lock that another call has won. A call therefore removes the key only if it wrote the key
+// last, and it writes the key again before it wins if another call wrote last.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_ETCD_CONTENDER_H_
