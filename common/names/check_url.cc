@@ -1,6 +1,7 @@
 #include "common/names/check_url.h"
 
 #include <algorithm>
+#include <charconv>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -42,7 +43,9 @@ std::string DecodeCredentials(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '%' && is_hex(i + 1) && is_hex(i + 2)) {
-      decoded += absl::HexStringToBytes(ToAbsl(text.substr(i + 1, 2)));
+      unsigned char byte = 0;
+      std::from_chars(text.data() + i + 1, text.data() + i + 3, byte, 16);
+      decoded += static_cast<char>(byte);
       i += 2;
     } else {
       decoded.push_back(text[i]);
