@@ -23,7 +23,7 @@ inline constexpr char kNodeAddressKey[] = "consul-node-address";
 std::string NodeAddressOf(const cairn::v1::Instance& instance);
 
 // The IP address or host name of the node with exactly this name, or nullopt if there is no such node.
-// It reads this member's view and visits no other node.
+// The lookup uses this member's copy of the registry, and reads only that node's instances.
 std::optional<std::string> FindNodeAddress(const Registry& registry, const std::string& node);
 
 }  // namespace cairn::server
