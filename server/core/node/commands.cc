@@ -131,7 +131,7 @@ void Node::ProposeQueued() {
 
 void Node::ForwardQueued() {
   const raft::NodeId leader = raft_->leader();
-  if (!is_up(leader)) return;
+  if (!is_up(leader) || proposals_.LeaderResigned(raft_->term())) return;
   PeerBatch& outbox = OutboxOf(leader);
   outbox.forward_term = raft_->term();
   while (proposals_.has_queued()) {

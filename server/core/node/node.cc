@@ -489,11 +489,7 @@ void Node::OnPeerBatch(raft::NodeId from, PeerBatch batch) {
     raft_->Step(std::move(message));
   }
   if (!batch.forward.empty()) OnForwarded(from, batch.forward_term, std::move(batch.forward));
-  for (const ForwardRefused& refused : batch.refused) {
-    storage::Result result;
-    result.error = refused.error;
-    proposals_.Complete(refused.request_id, std::move(result));
-  }
+  for (const ForwardRefused& refused : batch.refused) proposals_.Refused(refused.request_id, refused.error);
   for (const LeaseCall& call : batch.lease_calls) {
     AnswerLeaseCall(call, [this, from, alive = alive_](const LeaseAnswer& answer) {
       if (!*alive || stopped_) return;

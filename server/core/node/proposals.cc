@@ -1,5 +1,6 @@
 #include "server/core/node/proposals.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -102,6 +103,13 @@ void Proposals::Complete(uint64_t request_id, storage::Result result) {
   if (waiter == nullptr) return;
   Answer(waiter, std::move(result));
   DropAnswered();
+}
+
+void Proposals::Refused(uint64_t request_id, ClientError error) {
+  const Waiter* waiter = Find(request_id);
+  if (waiter == nullptr) return;
+  if (error == ClientError::kLeaderChanged) resigned_in_ = std::max(resigned_in_, waiter->term);
+  Complete(request_id, ErrorResult(error));
 }
 
 Kernel::Done Proposals::Take(uint64_t request_id) {

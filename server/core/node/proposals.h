@@ -50,6 +50,13 @@ class Proposals {
   // The command was applied, or refused before anything happened.
   void Complete(uint64_t request_id, storage::Result result);
 
+  // The leader refused the command before anything happened.
+  void Refused(uint64_t request_id, ClientError error);
+
+  // True if the leader of `term` has said that it no longer leads. Queued commands then wait for the next
+  // leader. That can take a while: a candidate asks for votes only after its own vote is on disk.
+  bool LeaderResigned(raft::Term term) const { return term <= resigned_in_; }
+
   // It was applied, and the caller waits for more, without a time limit: the callback that is to be called.
   // Null when nobody waits.
   Kernel::Done Take(uint64_t request_id);
@@ -100,6 +107,7 @@ class Proposals {
   std::deque<Waiter> waiters_;  // by request id; answered ones go when they reach the front
   size_t waiting_ = 0;
   uint64_t failed_ = 0;
+  raft::Term resigned_in_;
 
   std::deque<Queued> queued_;
   size_t queued_bytes_ = 0;

@@ -392,6 +392,20 @@ TEST_F(NodeTest, HandingOverServesTheCallsThatComeMeanwhile) {
   EXPECT_EQ(ErrorOf(answer, absl::Seconds(1)), ClientError::kOk);
 }
 
+TEST_F(NodeTest, CommandsWaitForTheSuccessorOnceTheOldLeaderHasRefusedOne) {
+  Begin();
+  Member& old = *Leader();
+  Member& successor = Follower(0);
+  Member& follower = Follower(1);
+  // The successor deposes the leader, but cannot ask for votes before its own vote is on disk.
+  successor.StallDisk(scheduler_.now() + absl::Milliseconds(500));
+  MoveLeader(old, successor.id());
+  ASSERT_TRUE(RunUntil([&] { return !old.leads(); }));
+  ASSERT_EQ(ErrorOf(Propose(follower, PutOf("k"))), ClientError::kLeaderChanged);
+  ASSERT_EQ(follower.node().leader(), old.id());
+  EXPECT_EQ(ErrorOf(Propose(follower, PutOf("k"))), ClientError::kOk);
+}
+
 TEST_F(NodeTest, AFollowerHasNothingToHandOver) {
   Begin();
   bool handed_over = false;
