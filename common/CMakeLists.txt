@@ -21,7 +21,9 @@ endif()
 
 add_subdirectory(formats)
 add_subdirectory(names)
+cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann_json)
+cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Threads)
 
 # Everything that uses Boost links this library. The client library does not.
 set(cairn_precompiled none)
-cairn_library(cairn_net SOURCES asio.cc cidr.cc url.cc LINK cairn_common Boost::headers Threads::Threads)
+cairn_library(cairn_net SOURCES asio.cc cidr.cc timer_queue.cc url.cc LINK cairn_common Boost::headers Threads::Threads)

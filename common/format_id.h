@@ -9,11 +9,11 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace cairn::server {
+namespace cairn {
 
 // 16 hexadecimal digits.
 inline std::string FormatId(uint64_t id) { return absl::StrCat(absl::Hex(id, absl::kZeroPad16)); }
 
-}  // namespace cairn::server
+}  // namespace cairn
 
 #endif  // CAIRN_COMMON_FORMAT_ID_H_

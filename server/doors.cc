@@ -34,7 +34,7 @@ CheckTargets::Options CheckTargetsOf(const Options& options) {
   return targets;
 }
 
-RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets, Kernel& kernel,
+RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& targets, MemberKernel& kernel,
                                   Random& random) {
   RegistryOptions registry;
   registry.allow_checks = [&targets, &kernel](const cairn::v1::Instance& instance) {

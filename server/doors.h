@@ -17,7 +17,7 @@
 #include "absl/time/time.h"
 #include "server/api/dns/dns_door.h"
 #include "server/api/etcd/door.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/core/kernel/upgrades.h"
 #include "server/http_doors.h"
@@ -42,7 +42,7 @@ class Doors {
   struct Dependencies {
     AsioLoop& loop;
     Random& random;
-    Kernel& kernel;
+    MemberKernel& kernel;
     MemberQueries& queries;
     Upgrades& upgrades;
     const SyncStats& syncs;

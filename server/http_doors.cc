@@ -38,10 +38,11 @@ HttpRouter RegistryRouter(const Options& options, Kernel& kernel, Registry& regi
   return router;
 }
 
-std::shared_ptr<ConsulStore> MakeConsulStore(const Options& options, Kernel& kernel, Registry& registry,
+std::shared_ptr<ConsulStore> MakeConsulStore(const Options& options, MemberKernel& kernel, Registry& registry,
                                              Random& random) {
   ConsulStoreOptions consul;
   consul.kernel = &kernel;
+  consul.listener = kernel.own();
   consul.datacenter = options.datacenter;
   consul.registry = &registry;
   consul.random = &random;
@@ -61,7 +62,7 @@ std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, Kernel& kerne
   consul.address = MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls);
   consul.datacenter = options.datacenter;
   consul.dns_urls = options.listen_dns_urls;
-  consul.level = [&kernel] { return kernel.store().level(); };
+  consul.level = [&kernel] { return kernel.store_status().level(); };
   consul.members = [&kernel] { return kernel.Members(); };
   consul.leader = [&kernel] { return kernel.leader(); };
   consul.leader_is_lost = LeaderIsLostAt(options, kernel);
@@ -82,9 +83,10 @@ std::shared_ptr<KvDoor> MakeKvDoor(const Options& options, Kernel& kernel) {
   return std::make_shared<KvDoor>(kv);
 }
 
-V2DoorOptions V2OptionsOf(const Options& options, Kernel& kernel) {
+V2DoorOptions V2OptionsOf(const Options& options, MemberKernel& kernel) {
   V2DoorOptions v2;
   v2.kernel = &kernel;
+  v2.listener = kernel.own();
   v2.name = options.name;
   v2.max_request_bytes = options.max_request_bytes;
   return v2;
@@ -100,8 +102,8 @@ HttpServerOptions WaitingOptions() {
 
 }  // namespace
 
-HttpDoors::HttpDoors(const Options& options, boost::asio::io_context& io, Kernel& kernel, Registry& registry,
-                     Config& config, Random& random)
+HttpDoors::HttpDoors(const Options& options, boost::asio::io_context& io, MemberKernel& kernel,
+                     Registry& registry, Config& config, Random& random)
     : options_(options),
       kernel_(kernel),
       registry_(registry),

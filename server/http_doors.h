@@ -22,7 +22,7 @@
 #include "server/api/consul/consul_store.h"
 #include "server/api/keys/kv_door.h"
 #include "server/api/v2keys/v2_door.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
 #include "server/options.h"
 #include "server/services/config/config.h"
@@ -40,7 +40,7 @@ using TellHttpLimit = std::function<void(std::string_view port, std::string_view
 
 class HttpDoors {
  public:
-  HttpDoors(const Options& options, boost::asio::io_context& io, Kernel& kernel, Registry& registry,
+  HttpDoors(const Options& options, boost::asio::io_context& io, MemberKernel& kernel, Registry& registry,
             Config& config, Random& random);
 
   // What the client port serves of it.

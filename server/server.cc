@@ -349,7 +349,7 @@ absl::Status Server::OpenDoors() {
                           random_,
                           *node_,
                           node_->queries(),
-                          *node_,
+                          node_->upgrades(),
                           syncs_,
                           log_,
                           [this](const SlowRequest& request) { OnSlowRequest(request); },

@@ -32,9 +32,9 @@
 
 #include "benchmark/benchmark.h"
 #include "common/check.h"
+#include "common/worker_pool.h"
 #include "storage/disk/file_blob_store.h"
 #include "storage/disk/rocksdb_state_engine.h"
-#include "storage/disk/serial_worker.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/wire.h"
 #include "storage/tables/registry/registry_rules.h"
@@ -99,7 +99,7 @@ class Member {
     auto blobs = FileBlobStore::Open(path_ + "/index");
     CAIRN_CHECK(blobs.ok()) << blobs.status().ToString();
     blobs_ = *std::move(blobs);
-    worker_ = std::make_unique<SerialWorker>();
+    worker_ = std::make_unique<WorkerPool>();
     const auto began = Clock::now();
     auto store =
         Store::Open({.self = 1}, engine_.get(), blobs_.get(),
@@ -234,7 +234,7 @@ class Member {
   std::deque<absl::AnyInvocable<void()>> posted_;  // guarded by mutex_
   std::unique_ptr<RocksDbStateEngine> engine_;
   std::unique_ptr<FileBlobStore> blobs_;
-  std::unique_ptr<SerialWorker> worker_;
+  std::unique_ptr<WorkerPool> worker_;
   std::unique_ptr<Store> store_;
   uint64_t index_ = 0;
   bool work_waits_ = false;

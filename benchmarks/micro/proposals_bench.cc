@@ -23,7 +23,8 @@ void BM_QueueBatchAnswer(benchmark::State& state) {
       internal::Command command;
       command.mutable_put()->set_key("registry/services/some-service");
       command.mutable_put()->set_value(value);
-      proposals.Add(command, [&answered](storage::Result&&) { ++answered; }, absl::ZeroDuration());
+      proposals.Add(
+          proposals.Serialize(command), [&answered](storage::Result&&) { ++answered; }, absl::ZeroDuration());
     }
     bytes += proposals.TakeBatch(raft::Term(1), /*forwarded=*/false)->size();
     for (int64_t i = 0; i < state.range(0); ++i) proposals.Complete(next++, storage::Result());

@@ -75,8 +75,6 @@ std::string Quoted(std::string_view bytes) {
   return absl::StrCat("\"", Escape(bytes, /*quotes_too=*/true), "\"");
 }
 
-std::string FormatId(uint64_t id) { return absl::StrFormat("%016x", id); }
-
 absl::StatusOr<uint64_t> ParseId(std::string_view text) {
   std::string_view digits = text;
   if (digits.substr(0, 2) == "0x") digits.remove_prefix(2);

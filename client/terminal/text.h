@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/format_id.h"
 
 namespace cairn::client {
 
@@ -24,8 +25,6 @@ std::string Cell(std::string_view bytes);
 // Printable in double quotes, those within escaped: what the transaction syntax reads back.
 std::string Quoted(std::string_view bytes);
 
-// Ids of members, clusters and leases: 16 hexadecimal digits.
-std::string FormatId(uint64_t id);
 absl::StatusOr<uint64_t> ParseId(std::string_view text);  // 1 to 16 digits, 0x allowed
 
 absl::StatusOr<absl::Duration> ParseTimeout(std::string_view text);  // "500ms", "5s", "1m"

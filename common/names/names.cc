@@ -21,16 +21,6 @@ absl::Status Invalid(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
-// The position of the first byte that a plain name cannot have, or npos.
-size_t FirstNotPlain(std::string_view name, bool slashes) {
-  const std::string_view marks = slashes ? "._-:@+~/" : "._-:@+~";
-  for (size_t i = 0; i < name.size(); ++i) {
-    if (absl::ascii_isalnum(static_cast<unsigned char>(name[i]))) continue;
-    if (i == 0 || marks.find(name[i]) == std::string_view::npos) return i;
-  }
-  return std::string_view::npos;
-}
-
 absl::Status CheckLength(std::string_view what, std::string_view value, size_t max_bytes) {
   if (value.size() <= max_bytes) return absl::OkStatus();
   return Invalid(ToAbsl(what), " ", QuotedInMessage(value), " has ", value.size(), " bytes: at most ",
@@ -47,7 +37,7 @@ absl::Status CheckPlainName(std::string_view what, std::string_view value, size_
   constexpr absl::string_view kAllowed = "letters, digits and . _ - : @ + ~";
   if (value.empty()) return Invalid(ToAbsl(what), " is empty: use 1 to ", max_bytes, " ", kAllowed);
   if (absl::Status status = CheckLength(what, value, max_bytes); !status.ok()) return status;
-  const size_t at = FirstNotPlain(value, /*slashes=*/false);
+  const size_t at = FirstNotPlain(value, "._-:@+~");
   if (at == std::string_view::npos) return absl::OkStatus();
   if (at == 0) {
     return Invalid(ToAbsl(what), " ", QuotedInMessage(value),
@@ -76,8 +66,16 @@ absl::Status CheckName(std::string_view what, std::string_view value, size_t max
 
 }  // namespace
 
+size_t FirstNotPlain(std::string_view name, std::string_view marks) {
+  for (size_t i = 0; i < name.size(); ++i) {
+    if (absl::ascii_isalnum(static_cast<unsigned char>(name[i]))) continue;
+    if (i == 0 || marks.find(name[i]) == std::string_view::npos) return i;
+  }
+  return std::string_view::npos;
+}
+
 bool IsPlainName(std::string_view name, bool slashes) {
-  return !name.empty() && FirstNotPlain(name, slashes) == std::string_view::npos;
+  return !name.empty() && FirstNotPlain(name, slashes ? "._-:@+~/" : "._-:@+~") == std::string_view::npos;
 }
 
 // Free text: any UTF-8 but control characters, which would tear tables and logs.

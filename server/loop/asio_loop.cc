@@ -1,17 +1,27 @@
 #include "server/loop/asio_loop.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <utility>
 
-#include "server/loop/worker_pool.h"
-
 namespace cairn::server {
+namespace {
+
+class LoopTimer final : public Timer, public TimerEntry {
+ public:
+  explicit LoopTimer(absl::AnyInvocable<void()> fn) : fn_(std::move(fn)) {}
+  // The callback may destroy this timer.
+  void OnTimer() override { std::exchange(fn_, nullptr)(); }
+
+ private:
+  absl::AnyInvocable<void()> fn_;
+};
+
+}  // namespace
 
 AsioLoop::AsioLoop(int offload_threads)
-    : keep_running_(boost::asio::make_work_guard(io_)),
-      timer_(io_),
-      workers_(std::make_unique<WorkerPool>(offload_threads)) {}
+    : keep_running_(boost::asio::make_work_guard(io_)), workers_(offload_threads) {}
 
 AsioLoop::~AsioLoop() { Quiesce(); }
 
@@ -20,8 +30,10 @@ absl::Duration AsioLoop::Now() const {
 }
 
 std::unique_ptr<Timer> AsioLoop::After(absl::Duration delay, absl::AnyInvocable<void()> fn) {
-  std::unique_ptr<Timer> timer = timers_.Insert(Now() + delay, std::move(fn));
-  ArmTimer();
+  auto timer = std::make_unique<LoopTimer>(std::move(fn));
+  // The conversion saturates, so a timer with an infinite delay never fires.
+  const absl::Duration when = Now() + std::max(delay, absl::ZeroDuration());
+  timers_->Set(*timer, TimerQueue::Time(absl::ToChronoNanoseconds(when)));
   return timer;
 }
 
@@ -37,8 +49,7 @@ void AsioLoop::Post(absl::AnyInvocable<void()> fn) {
 }
 
 void AsioLoop::Offload(absl::AnyInvocable<void()> work, absl::AnyInvocable<void()> done) {
-  if (workers_ == nullptr) return;
-  workers_->Submit([this, work = std::move(work), done = std::move(done)]() mutable {
+  workers_.Post([this, work = std::move(work), done = std::move(done)]() mutable {
     work();
     Post(std::move(done));
   });
@@ -49,7 +60,7 @@ void AsioLoop::Run() { io_.run(); }
 void AsioLoop::Stop() { io_.stop(); }
 
 void AsioLoop::Quiesce() {
-  workers_.reset();
+  workers_.Stop();
   std::vector<absl::AnyInvocable<void()>> dropped;
   {
     std::lock_guard lock(mutex_);
@@ -69,25 +80,6 @@ void AsioLoop::RunPosted() {
     fn = nullptr;  // what it holds is released in its own turn, not after the whole batch
   }
   running_.clear();
-}
-
-void AsioLoop::ArmTimer() {
-  const absl::Duration next = timers_.NextDeadline();
-  if (running_timers_ || next >= armed_for_) return;
-  armed_for_ = next;
-  timer_.expires_at(std::chrono::steady_clock::time_point(absl::ToChronoNanoseconds(next)));
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (!error) OnTimer();
-  });
-}
-
-void AsioLoop::OnTimer() {
-  armed_for_ = absl::InfiniteDuration();
-  // While timers run, each new one would arm by itself; once at the end is enough.
-  running_timers_ = true;
-  timers_.RunDue(Now());
-  running_timers_ = false;
-  ArmTimer();
 }
 
 }  // namespace cairn::server

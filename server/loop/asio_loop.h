@@ -8,18 +8,16 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <memory>
 #include <mutex>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "common/timer_queue.h"
+#include "common/worker_pool.h"
 #include "server/loop/ports.h"
-#include "server/loop/timer_heap.h"
 
 namespace cairn::server {
-
-class WorkerPool;
 
 class AsioLoop final : public Loop {
  public:
@@ -45,24 +43,18 @@ class AsioLoop final : public Loop {
 
  private:
   void RunPosted();
-  void ArmTimer();
-  void OnTimer();
 
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> keep_running_;
 
-  TimerHeap timers_;
-  // Stands for the earliest of timers_, or an earlier one that was cancelled.
-  boost::asio::steady_timer timer_;
-  absl::Duration armed_for_ = absl::InfiniteDuration();
-  bool running_timers_ = false;
+  const std::shared_ptr<TimerQueue> timers_ = std::make_shared<TimerQueue>(io_);
 
   std::mutex mutex_;
   std::vector<absl::AnyInvocable<void()>> posted_ ABSL_GUARDED_BY(mutex_);
   bool quiet_ ABSL_GUARDED_BY(mutex_) = false;
   std::vector<absl::AnyInvocable<void()>> running_;  // only within RunPosted; kept for its capacity
 
-  std::unique_ptr<WorkerPool> workers_;  // last: its threads post here
+  WorkerPool workers_;  // last: its threads post here
 };
 
 }  // namespace cairn::server

@@ -2,4 +2,4 @@
 set(cairn_precompiled base)
 cairn_library(cairn_telemetry
   SOURCES families.cc log.cc
-  LINK cairn_common spdlog::spdlog PROMETHEUS::core nlohmann_json::nlohmann_json)
+  LINK cairn_log spdlog::spdlog PROMETHEUS::core)

@@ -3,7 +3,7 @@
 cairn_library(cairn_storage
   SOURCES data_dir.cc directory_remover.cc file_blob_store.cc file_snapshot.cc file_util.cc gradual_delete.cc
           log_meta.cc log_record.cc log_tail.cc member_storage.cc rocksdb_log_opening.cc rocksdb_log_reads.cc
-          rocksdb_log_store.cc rocksdb_state_engine.cc rocksdb_state_keeper.cc rocksdb_util.cc serial_worker.cc
+          rocksdb_log_store.cc rocksdb_state_engine.cc rocksdb_state_keeper.cc rocksdb_util.cc
           snapshot_meta.cc steady_rate_limiter.cc torn_wal.cc
   SEPARATE rocksdb_log_sync.cc
-  LINK cairn_mvcc RocksDB::rocksdb-shared)
+  LINK cairn_mvcc cairn_workers RocksDB::rocksdb-shared)

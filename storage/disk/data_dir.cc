@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "common/format_id.h"
 #include "storage/disk/rocksdb_util.h"
 
 namespace cairn::storage {
@@ -26,8 +27,6 @@ namespace fs = std::filesystem;
 constexpr uint64_t kDirectoryFormat = 1;
 constexpr const char* kFirstLine = "cairn data directory";
 
-std::string Hex(uint64_t value) { return absl::StrCat(absl::Hex(value, absl::kZeroPad16)); }
-
 std::string LockPath(const std::string& path) { return path + "/LOCK"; }
 std::string MarkerPath(const std::string& path) { return path + "/INITIALISING"; }
 std::string OutdatedPath(const std::string& path) { return path + "/OUTDATED"; }
@@ -35,11 +34,11 @@ std::string IdentityPath(const std::string& path) { return path + "/identity"; }
 std::string RestoringPath(const std::string& path) { return absl::StrCat(path, "/", kRestoringDirectory); }
 
 std::string EncodeIdentity(const Identity& identity) {
-  std::string text =
-      absl::StrCat(kFirstLine, "\nformat: ", kDirectoryFormat, "\ncluster_id: ", Hex(identity.cluster_id),
-                   "\nmember_id: ", Hex(identity.member_id.value()),
-                   "\nincarnation_id: ", Hex(identity.incarnation_id), "\n");
-  absl::StrAppend(&text, "checksum: ", Hex(XXH3_64bits(text.data(), text.size())), "\n");
+  std::string text = absl::StrCat(kFirstLine, "\nformat: ", kDirectoryFormat,
+                                  "\ncluster_id: ", FormatId(identity.cluster_id),
+                                  "\nmember_id: ", FormatId(identity.member_id.value()),
+                                  "\nincarnation_id: ", FormatId(identity.incarnation_id), "\n");
+  absl::StrAppend(&text, "checksum: ", FormatId(XXH3_64bits(text.data(), text.size())), "\n");
   return text;
 }
 
@@ -223,13 +222,13 @@ absl::Status DataDir::Compare(const Identity& expected) const {
       "check --data-dir, --name, --initial-cluster and --initial-cluster-token, or use an empty directory";
   if (identity_.cluster_id != expected.cluster_id) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path_, " holds data of cluster ", Hex(identity_.cluster_id),
-                     ", this member is of cluster ", Hex(expected.cluster_id), ": ", next));
+        absl::StrCat(path_, " holds data of cluster ", FormatId(identity_.cluster_id),
+                     ", this member is of cluster ", FormatId(expected.cluster_id), ": ", next));
   }
   if (identity_.member_id != expected.member_id) {
-    return absl::FailedPreconditionError(absl::StrCat(path_, " holds data of member ",
-                                                      Hex(identity_.member_id.value()), ", this is member ",
-                                                      Hex(expected.member_id.value()), ": ", next));
+    return absl::FailedPreconditionError(
+        absl::StrCat(path_, " holds data of member ", FormatId(identity_.member_id.value()),
+                     ", this is member ", FormatId(expected.member_id.value()), ": ", next));
   }
   return absl::OkStatus();
 }

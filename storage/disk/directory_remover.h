@@ -9,8 +9,8 @@
 #include <cstdint>
 #include <string>
 
+#include "common/worker_pool.h"
 #include "rocksdb/env.h"
-#include "storage/disk/serial_worker.h"
 
 namespace cairn::storage {
 
@@ -29,7 +29,7 @@ class DirectoryRemover {
   rocksdb::Env* const env_;
   const uint64_t bytes_per_second_;
   std::atomic<bool> stop_{false};
-  SerialWorker worker_;
+  WorkerPool worker_;
 };
 
 }  // namespace cairn::storage

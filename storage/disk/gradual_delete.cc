@@ -11,9 +11,9 @@
 #include <thread>
 #include <utility>
 
+#include "common/worker_pool.h"
 #include "rocksdb/file_system.h"
 #include "storage/disk/file_util.h"
-#include "storage/disk/serial_worker.h"
 
 namespace cairn::storage {
 namespace {
@@ -58,7 +58,7 @@ int DeleteGradually(const char* path) {
   const bool is_large = file.valid() && fstat(file.get(), &left) == 0 && S_ISREG(left.st_mode) &&
                         left.st_nlink == 0 && left.st_size > kStepBytes;
   if (!is_large) return 0;
-  static SerialWorker& worker = *new SerialWorker();  // the end of the process waits for nothing
+  static WorkerPool& worker = *new WorkerPool();  // the end of the process waits for nothing
   coming_back += static_cast<uint64_t>(left.st_size);
   worker.Post([file = std::move(file), bytes = left.st_size] { GiveSpaceBack(file, bytes); });
   return 0;

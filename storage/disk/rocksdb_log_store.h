@@ -29,11 +29,11 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/worker_pool.h"
 #include "rocksdb/db.h"
 #include "rocksdb/write_batch.h"
 #include "storage/disk/log_sizes.h"
 #include "storage/disk/log_tail.h"
-#include "storage/disk/serial_worker.h"
 #include "storage/ports/log_store.h"
 
 namespace cairn::storage {
@@ -215,7 +215,7 @@ class RocksDbLogStore : public LogStore {
   bool stop_ = false;             // guarded by mutex_
 
   std::thread sync_thread_;
-  SerialWorker reader_;  // last: its work uses the rest
+  WorkerPool reader_;  // last: its work uses the rest
 };
 
 }  // namespace cairn::storage

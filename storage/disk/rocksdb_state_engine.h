@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/worker_pool.h"
 #include "rocksdb/db.h"
-#include "storage/disk/serial_worker.h"
 #include "storage/ports/post.h"
 #include "storage/ports/state_engine.h"
 
@@ -116,8 +116,8 @@ class RocksDbStateEngine : public StateEngine {
 
   mutable std::mutex flushing_;  // held while the engine's threads flush; never on the loop
   // Two, so that a flush never waits behind a compaction.
-  SerialWorker flusher_;
-  mutable SerialWorker compactor_;
+  WorkerPool flusher_;
+  mutable WorkerPool compactor_;
 };
 
 }  // namespace cairn::storage

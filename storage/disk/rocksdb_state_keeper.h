@@ -22,13 +22,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/worker_pool.h"
 #include "rocksdb/env.h"
 #include "storage/disk/directory_remover.h"
 #include "storage/disk/file_blob_store.h"
 #include "storage/disk/file_snapshot.h"
 #include "storage/disk/offload_counter.h"
 #include "storage/disk/rocksdb_state_engine.h"
-#include "storage/disk/serial_worker.h"
 #include "storage/mvcc/state_keeper.h"
 
 namespace cairn::storage {
@@ -96,7 +96,7 @@ class RocksDbStateKeeper : public StateKeeper {
 
   std::atomic<bool> ending_{false};
   ChecksumCache checksums_;  // the worker's
-  SerialWorker worker_;      // last: its work uses the rest
+  WorkerPool worker_;        // last: its work uses the rest
 };
 
 }  // namespace cairn::storage

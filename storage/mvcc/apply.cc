@@ -19,13 +19,13 @@ void StoreImpl::HashEffect(std::string_view bytes) {
 }
 
 void StoreImpl::Apply(std::span<const raft::Entry> entries, Outcome* outcome) {
-  if (!fatal_.ok()) return;
+  if (!state_.fatal.ok()) return;
   try {
     for (const raft::Entry& entry : entries) ApplyEntry(entry, outcome);
   } catch (const UnreadableValue& value) {
     // A part of the entry is in memory by now, and must never be written.
-    fatal_ = absl::DataLossError(absl::StrCat("a value that entry ", applied_.applied_index,
-                                              " needs cannot be read: ", value.why.message()));
+    state_.fatal = absl::DataLossError(absl::StrCat("a value that entry ", applied_.applied_index,
+                                                    " needs cannot be read: ", value.why.message()));
   }
 }
 
@@ -36,8 +36,7 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
   applied_.applied_index = entry.index.value();
   applied_.applied_term = entry.term.value();
   ++batch_entries_;
-  ++applied_work_.steps;
-  applied_work_.bytes += entry.size_bytes();
+  flusher_.Count(1, entry.size_bytes());
   char index[8];
   StoreLittle64(index, entry.index.value());
   HashEffect({index, sizeof index});
@@ -45,7 +44,7 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
     ApplyConfChange(entry, outcome);
   } else if (entry.data != nullptr) {
     CAIRN_CHECK(commands_.ParseFromString(*entry.data)) << "entry " << entry.index << " does not parse";
-    applied_work_.steps += static_cast<uint64_t>(commands_.commands_size());
+    flusher_.Count(static_cast<uint64_t>(commands_.commands_size()));
     for (const Command& command : commands_.commands()) ApplyCommand(entry.term.value(), command, outcome);
   }
   outcome->every_hash.emplace_back(entry.index, applied_.state_hash);
@@ -58,16 +57,15 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
 void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
   if (txn->changes == 0) return;
   applied_.revision = txn->revision();
-  events_since_checkpoint_ += txn->changes;
-  applied_work_.steps += txn->changes;
+  checkpointer_.CountEvents(txn->changes);
+  flusher_.Count(txn->changes);
   outcome->events.push_back({Revision(applied_.revision), std::move(txn->events)});
 }
 
 void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* outcome) {
-  const bool ours = command.origin() != 0 && command.origin() == options_.self &&
+  const bool ours = command.origin() != 0 && command.origin() == state_.options.self &&
                     (is_awaited_ == nullptr || is_awaited_(command.request_id()));
-  answer_bytes_ = 0;
-  answer_error_ = ClientError::kOk;
+  answer_.Reset();
   CommandResult answer;
   answer.request_id = command.request_id();
   std::string* body = ours ? &answer.result.body : nullptr;
@@ -75,9 +73,9 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   ClientError error = CheckAlarms(command);
   if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   EndTxn(&txn, outcome);
-  if (answer_error_ == ClientError::kAnswerDamaged) ReportDamage();
+  if (answer_.error() == ClientError::kAnswerDamaged) ReportDamage();
   if (!ours) return;
-  if (error == ClientError::kOk) error = answer_error_;
+  if (error == ClientError::kOk) error = answer_.error();
   answer.result.error = error;
   answer.result.revision = Revision(applied_.revision);
   if (error != ClientError::kOk) answer.result.body.clear();
@@ -130,17 +128,8 @@ ClientError StoreImpl::RunCommand(uint64_t term, const Command& command, std::st
     case Command::kClusterFounding:
     case Command::kRaiseLevel:
       break;  // mean something in the context of a configuration change only
-    case Command::kRegistry:
-      return ApplyRegistry(command.registry(), body, txn, outcome);
-    case Command::kConfig:
-      return ApplyConfig(command.config(), body, txn, outcome);
-    case Command::kConsul:
-      ApplyConsul(command.consul(), body, txn, outcome);
-      break;
-    case Command::kV2:
-      return ApplyV2(command.v2(), body, txn, outcome);
-    case Command::REQUEST_NOT_SET:
-      CAIRN_CHECK(false) << "entry " << applied_.applied_index << " holds a command of an unknown kind";
+    default:
+      return ApplyToTable(command, body, txn, outcome);
   }
   return ClientError::kOk;
 }

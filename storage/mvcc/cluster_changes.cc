@@ -5,7 +5,7 @@
 #include "raft/conf_change.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
-#include "storage/tables/consul/consul_rules.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
 
@@ -52,8 +52,8 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
   CAIRN_CHECK(entry.data != nullptr) << "configuration change " << entry.index << " is empty";
   absl::StatusOr<raft::ConfChange> change = raft::DecodeConfChange(*entry.data);
   CAIRN_CHECK(change.ok()) << "configuration change " << entry.index << ": " << change.status().ToString();
-  cluster_.configuration = std::move(change->configuration);
-  PutMeta(kConfigurationKey, EncodeConfiguration(cluster_.configuration));
+  state_.cluster.configuration = std::move(change->configuration);
+  PutMeta(kConfigurationKey, EncodeConfiguration(state_.cluster.configuration));
   outcome->configuration_changed = true;
   cairn::internal::CommandBatch context;
   CAIRN_CHECK(context.ParseFromString(change->context))
@@ -61,14 +61,14 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
   for (const Command& command : context.commands()) {
     switch (command.request_case()) {
       case Command::kClusterFounding:
-        if (cluster_.cluster_id != 0) break;  // a cluster is founded once
-        cluster_.cluster_id = command.cluster_founding().cluster_id();
-        PutMeta(kClusterIdKey, EncodeClusterId(cluster_.cluster_id));
-        cluster_.members.Found(command.cluster_founding());
+        if (state_.cluster.cluster_id != 0) break;  // a cluster is founded once
+        state_.cluster.cluster_id = command.cluster_founding().cluster_id();
+        PutMeta(kClusterIdKey, EncodeClusterId(state_.cluster.cluster_id));
+        state_.cluster.members.Found(command.cluster_founding());
         break;
       case Command::kMemberStarted:
-        cluster_.members.SetIncarnation(command.member_started().member_id(),
-                                        command.member_started().incarnation());
+        state_.cluster.members.SetIncarnation(command.member_started().member_id(),
+                                              command.member_started().incarnation());
         break;
       case Command::kRaiseLevel:
         RaiseLevel(static_cast<Level>(command.raise_level().level()));
@@ -77,8 +77,8 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
         // Raft has done it already: there is nothing left to allow.
         const MemberChange& done = command.member_change();
         if (done.kind() == MemberChange::REMOVE)
-          cluster_.members.Remove(done.member_id(), entry.index.value());
-        if (done.kind() == MemberChange::PROMOTE) cluster_.members.MakeVoter(done.member_id());
+          state_.cluster.members.Remove(done.member_id(), entry.index.value());
+        if (done.kind() == MemberChange::PROMOTE) state_.cluster.members.MakeVoter(done.member_id());
         break;
       }
       default:
@@ -90,44 +90,44 @@ void StoreImpl::ApplyConfChange(const raft::Entry& entry, Outcome* outcome) {
 }
 
 void StoreImpl::RaiseLevel(Level level) {
-  if (level <= cluster_.level) return;
+  if (level <= state_.cluster.level) return;
   CAIRN_CHECK(level <= kNewestLevel) << "entry " << applied_.applied_index << " raises the feature level to "
                                      << NumberOf(level) << ", which this build does not know";
-  cluster_.level = level;
+  state_.cluster.level = level;
   PutMeta(kLevelKey, EncodeLevel(level));
 }
 
 ClientError StoreImpl::Check(const MemberChange& change) const {
-  return cluster_.members.Check(change, cluster_.configuration, options_.max_learners);
+  return state_.cluster.members.Check(change, state_.cluster.configuration, state_.options.max_learners);
 }
 
 ClientError StoreImpl::ApplyMemberChange(const MemberChange& change, Outcome* outcome) {
   const ClientError error = Check(change);
   if (error != ClientError::kOk) return error;
-  cluster_.members.Apply(change, cluster_.configuration, applied_.applied_index);
+  state_.cluster.members.Apply(change, state_.cluster.configuration, applied_.applied_index);
   StoreMembers(outcome);
   return ClientError::kOk;
 }
 
 void StoreImpl::ApplyMemberSeen(const cairn::internal::MemberSeen& seen, Outcome* outcome) {
-  cluster_.members.SetSeen(seen);
+  state_.cluster.members.SetSeen(seen);
   StoreMembers(outcome);
 }
 
 ClientError StoreImpl::ApplyMemberAttributes(const cairn::internal::MemberAttributes& attributes,
                                              Outcome* outcome) {
   // A state that no founding began has no table of members: it is as its members say.
-  if (!cluster_.members.SetAttributes(attributes, /*any=*/cluster_.cluster_id == 0))
+  if (!state_.cluster.members.SetAttributes(attributes, /*any=*/state_.cluster.cluster_id == 0))
     return ClientError::kMemberNotFound;
   StoreMembers(outcome);
   return ClientError::kOk;
 }
 
 void StoreImpl::StoreMembers(Outcome* outcome) {
-  for (uint64_t id : cluster_.members.TakeChanged()) {
+  for (uint64_t id : state_.cluster.members.TakeChanged()) {
     outcome->members_changed = true;
-    const auto record = cluster_.members.all().find(id);
-    if (record == cluster_.members.all().end()) {
+    const auto record = state_.cluster.members.all().find(id);
+    if (record == state_.cluster.members.all().end()) {
       DeleteMeta(MemberKey(id));
       continue;
     }
@@ -141,7 +141,7 @@ void StoreImpl::StoreMembers(Outcome* outcome) {
 
 std::vector<etcdserverpb::AlarmMember> StoreImpl::Alarms() const {
   std::vector<etcdserverpb::AlarmMember> all;
-  for (const auto& [member, type] : cluster_.alarms) {
+  for (const auto& [member, type] : state_.cluster.alarms) {
     all.emplace_back().set_memberid(member);
     all.back().set_alarm(type);
   }
@@ -156,11 +156,11 @@ ClientError StoreImpl::ApplyAlarmChange(const cairn::internal::AlarmChange& chan
   }
   if (change.type() != etcdserverpb::NOSPACE && change.type() != etcdserverpb::CORRUPT)
     return ClientError::kOk;
-  const bool known =
-      change.member_id() == 0 || cluster_.cluster_id == 0 || cluster_.members.FindMember(change.member_id());
+  const bool known = change.member_id() == 0 || state_.cluster.cluster_id == 0 ||
+                     state_.cluster.members.FindMember(change.member_id());
   if (!known) return ClientError::kMemberNotFound;
   const AlarmSet::value_type alarm(change.member_id(), change.type());
-  if (cluster_.alarms.insert(alarm).second) {
+  if (state_.cluster.alarms.insert(alarm).second) {
     PutMeta(AlarmKey(alarm), "\x01");
     outcome->alarms_changed = true;
   }
@@ -170,14 +170,14 @@ ClientError StoreImpl::ApplyAlarmChange(const cairn::internal::AlarmChange& chan
 
 void StoreImpl::ClearAlarms(uint64_t member, etcdserverpb::AlarmType type, std::string* body,
                             Outcome* outcome) {
-  for (auto it = cluster_.alarms.begin(); it != cluster_.alarms.end();) {
+  for (auto it = state_.cluster.alarms.begin(); it != state_.cluster.alarms.end();) {
     if ((member != 0 && it->first != member) || (type != etcdserverpb::NONE && it->second != type)) {
       ++it;
       continue;
     }
     DeleteMeta(AlarmKey(*it));
     AppendAlarm(body, *it);
-    it = cluster_.alarms.erase(it);
+    it = state_.cluster.alarms.erase(it);
     outcome->alarms_changed = true;
   }
 }
@@ -186,7 +186,7 @@ void StoreImpl::ClearAlarms(uint64_t member, etcdserverpb::AlarmType type, std::
 // by the others, and the cluster goes on.
 bool StoreImpl::corrupt() const {
   const auto damaged = [&](uint64_t member) {
-    return cluster_.alarms.contains({member, etcdserverpb::CORRUPT});
+    return state_.cluster.alarms.contains({member, etcdserverpb::CORRUPT});
   };
   if (damaged(0)) return true;
   const auto lost = [&](const std::vector<raft::NodeId>& voters) {
@@ -194,18 +194,18 @@ bool StoreImpl::corrupt() const {
                                      [&](raft::NodeId voter) { return !damaged(voter.value()); });
     return sound < static_cast<std::ptrdiff_t>(voters.size() / 2 + 1);
   };
-  if (cluster_.configuration.voters.empty()) {
+  if (state_.cluster.configuration.voters.empty()) {
     // Of a state without a configuration nobody knows how many would be left.
-    return std::any_of(cluster_.alarms.begin(), cluster_.alarms.end(),
+    return std::any_of(state_.cluster.alarms.begin(), state_.cluster.alarms.end(),
                        [](const auto& alarm) { return alarm.second == etcdserverpb::CORRUPT; });
   }
-  return lost(cluster_.configuration.voters) ||
-         (cluster_.configuration.joint() && lost(cluster_.configuration.voters_outgoing));
+  return lost(state_.cluster.configuration.voters) ||
+         (state_.cluster.configuration.joint() && lost(state_.cluster.configuration.voters_outgoing));
 }
 
 // What the alarms that stand do not allow.
 ClientError StoreImpl::CheckAlarms(const Command& command) const {
-  if (cluster_.alarms.empty()) return ClientError::kOk;
+  if (state_.cluster.alarms.empty()) return ClientError::kOk;
   bool reads_or_writes = false;
   bool takes_space = false;
   switch (command.request_case()) {
@@ -217,34 +217,18 @@ ClientError StoreImpl::CheckAlarms(const Command& command) const {
       reads_or_writes = true;
       takes_space = HasPut(command.txn());
       break;
-    case Command::kRegistry:
-      // What only changes or ends an instance goes on: a full disk must not keep dead instances in use.
-      reads_or_writes = true;
-      takes_space = command.registry().has_register_();
-      break;
-    case Command::kConfig:
-      // What ends a rollout, and the totals by which its guard does, goes on.
-      reads_or_writes = true;
-      takes_space = command.config().has_edit_draft() || command.config().has_publish();
-      break;
-    case Command::kConsul:
-      reads_or_writes = true;
-      takes_space = TakesSpace(command.consul());
-      break;
-    case Command::kV2:
-      reads_or_writes = true;
-      takes_space = command.v2().kind() != cairn::internal::V2Command::DELETE;
-      break;
     case Command::kDeleteRange:
     case Command::kCompact:
     case Command::kLeaseRevoke:
       reads_or_writes = true;
       break;
     default:
-      break;
+      const TableRules* rules = RulesOf(command);
+      reads_or_writes = rules != nullptr;
+      takes_space = rules != nullptr && rules->takes_space(command);
   }
   if (reads_or_writes && corrupt()) return ClientError::kCorrupt;
-  return takes_space && cluster_.no_space() ? ClientError::kNoSpace : ClientError::kOk;
+  return takes_space && state_.cluster.no_space() ? ClientError::kNoSpace : ClientError::kOk;
 }
 
 }  // namespace cairn::storage

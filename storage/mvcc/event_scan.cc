@@ -81,10 +81,9 @@ CheckedEvents ReadAndCheck(const StateEngine& engine, EventPosition from, size_t
 
 void StoreImpl::CheckEvents(EventPosition from, size_t bytes, absl::AnyInvocable<void(CheckedEvents)> done) {
   auto found = std::make_shared<CheckedEvents>();
-  offload_([engine = engine_, from, bytes, found] { *found = ReadAndCheck(*engine, from, bytes); },
-           [done = std::move(done), found, alive = std::weak_ptr<int>(alive_)]() mutable {
-             if (!alive.expired()) done(std::move(*found));
-           });
+  state_.offload(
+      [engine = &state_.engine, from, bytes, found] { *found = ReadAndCheck(*engine, from, bytes); },
+      lifetime_.Guard([done = std::move(done), found]() mutable { done(std::move(*found)); }));
 }
 
 absl::StatusOr<Revision> StoreImpl::ScanEvents(Revision from, Revision to, absl::Duration budget,
@@ -108,13 +107,12 @@ absl::StatusOr<Revision> StoreImpl::ScanEvents(Revision from, Revision to, absl:
         if (oldest != chunks_.end()) chunks_.erase(oldest);
       }
       chunks_.push_back(chunk);
-      offload_(
-          [chunk, engine = engine_, last = revision().value()] { ReadChunk(*engine, last, chunk.get()); },
-          [this, chunk, alive = std::weak_ptr<int>(alive_)] {
-            if (alive.expired()) return;
-            chunk->ready = true;
-            for (auto& waiter : std::exchange(chunk->waiters, {})) waiter();
-          });
+      state_.offload([chunk, engine = &state_.engine,
+                      last = revision().value()] { ReadChunk(*engine, last, chunk.get()); },
+                     lifetime_.Guard([chunk] {
+                       chunk->ready = true;
+                       for (auto& waiter : std::exchange(chunk->waiters, {})) waiter();
+                     }));
       return absl::UnavailableError("reading the event log");
     }
     const std::shared_ptr<EventChunk> chunk = *it;
@@ -148,7 +146,7 @@ std::shared_ptr<const std::string> StoreImpl::KeyValueAt(Space space, EventPosit
   EventView event;
   if (!wire.ok() || !ParseEventWire(**wire, &event) || event.is_delete) return nullptr;
   // What is still on disk may be gone logically; members must not differ in what they show.
-  const KeyRecord* record = keys_.of(space).Find(event.key);
+  const KeyRecord* record = state_.keys.of(space).Find(event.key);
   if (record == nullptr) return nullptr;
   const auto is_it = [&](const KeyVersion& version) { return version.position() == position; };
   if (!is_it(record->newest)) {
@@ -156,7 +154,7 @@ std::shared_ptr<const std::string> StoreImpl::KeyValueAt(Space space, EventPosit
     const KeyVersion* at = record->history->LowerBound(position);
     if (at == record->history->end() || !is_it(*at)) return nullptr;
     const KeyVersion& next = at + 1 == record->history->end() ? record->newest : at[1];
-    if (next.mod <= committed_.compact_revision) return nullptr;
+    if (next.mod <= state_.committed.compact_revision) return nullptr;
   }
   return std::make_shared<const std::string>(event.key_value);
 }

@@ -18,7 +18,7 @@ class HashKvRun : public ReadRun {
   HashKvRun(StoreImpl* store, const KeySpaces* keys, int64_t current, int64_t revision, int64_t compact)
       : store_(store),
         keys_(keys),
-        pin_(store, std::max<int64_t>(compact, 0)),
+        pin_(store->compactor(), std::max<int64_t>(compact, 0)),
         current_(current),
         revision_(revision),
         compact_(compact),
@@ -140,14 +140,15 @@ class HashKvRun : public ReadRun {
 
 // As in etcd since 3.5: what is live at the compact revision can still be hashed.
 std::unique_ptr<ReadRun> StoreImpl::StartHashKv(Revision at) {
-  const int64_t current = committed_.revision;
-  if (at.value() > 0 && at.value() < committed_.compact_revision) {
+  const int64_t current = state_.committed.revision;
+  if (at.value() > 0 && at.value() < state_.committed.compact_revision) {
     return std::make_unique<FailedRun>(ClientError::kCompacted, Revision(current));
   }
   if (at.value() > current)
     return std::make_unique<FailedRun>(ClientError::kFutureRevision, Revision(current));
   const int64_t revision = at.value() > 0 ? at.value() : current;
-  return std::make_unique<HashKvRun>(this, &keys_, current, revision, committed_.compact_revision);
+  return std::make_unique<HashKvRun>(this, &state_.keys, current, revision,
+                                     state_.committed.compact_revision);
 }
 
 }  // namespace cairn::storage

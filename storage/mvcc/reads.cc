@@ -29,7 +29,7 @@ class RangeRun : public ReadRun {
  public:
   RangeRun(StoreImpl* store, const etcdserverpb::RangeRequest* request, int64_t current, int64_t revision)
       : store_(store),
-        pin_(store, revision),
+        pin_(store->compactor(), revision),
         current_(current),
         read_(request, revision, store->Source(), &body_) {}
 
@@ -57,7 +57,7 @@ class TxnRun : public ReadRun {
       : store_(store),
         current_(store->revision().value()),
         compact_(store->raw_compact_revision()),
-        pin_(store, std::max<int64_t>(compact_, 0)) {
+        pin_(store->compactor(), std::max<int64_t>(compact_, 0)) {
     frames_.push_back(Frame{request});
   }
 
@@ -179,15 +179,18 @@ std::unique_ptr<ReadRun> StoreImpl::StartRange(const etcdserverpb::RangeRequest&
   int64_t revision = 0;
   ClientError error = Check(request);
   if (error == ClientError::kOk) {
-    error = ReadableRevision(request.revision(), committed_.revision, committed_.compact_revision, &revision);
+    error = ReadableRevision(request.revision(), state_.committed.revision, state_.committed.compact_revision,
+                             &revision);
   }
-  if (error != ClientError::kOk) return std::make_unique<FailedRun>(error, Revision(committed_.revision));
-  return std::make_unique<RangeRun>(this, &request, committed_.revision, revision);
+  if (error != ClientError::kOk)
+    return std::make_unique<FailedRun>(error, Revision(state_.committed.revision));
+  return std::make_unique<RangeRun>(this, &request, state_.committed.revision, revision);
 }
 
 std::unique_ptr<ReadRun> StoreImpl::StartReadTxn(const TxnRequest& request) {
   const ClientError error = Check(request);
-  if (error != ClientError::kOk) return std::make_unique<FailedRun>(error, Revision(committed_.revision));
+  if (error != ClientError::kOk)
+    return std::make_unique<FailedRun>(error, Revision(state_.committed.revision));
   return std::make_unique<TxnRun>(this, &request);
 }
 

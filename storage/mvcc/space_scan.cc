@@ -37,7 +37,7 @@ class SpaceScanRun final : public ReadRun {
         spaces_(spaces),
         revision_(store->revision().value()),
         // Not at revision_: a compaction meanwhile would take away what has gone since the one before.
-        pin_(store, std::max<int64_t>(store->raw_compact_revision(), 0)),
+        pin_(store->compactor(), std::max<int64_t>(store->raw_compact_revision(), 0)),
         scopes_(std::move(scopes)),
         visit_(std::move(visit)) {}
 
@@ -138,8 +138,8 @@ TableValue ToTableValue(const EventView& event) {
 }
 
 absl::StatusOr<std::optional<TableValue>> StoreImpl::FindSystem(std::string_view key) {
-  const KeyRecord* record = keys_.of(Space::kSystem).Find(key);
-  const KeyVersion* version = record == nullptr ? nullptr : record->At(committed_.revision);
+  const KeyRecord* record = state_.keys.of(Space::kSystem).Find(key);
+  const KeyVersion* version = record == nullptr ? nullptr : record->At(state_.committed.revision);
   if (version == nullptr || !version->live()) return std::nullopt;
   absl::StatusOr<SharedWire> wire = values_.FetchOne(version->position());
   EventView event;
@@ -163,7 +163,7 @@ std::unique_ptr<ReadRun> StoreImpl::StartSystemScan(std::string prefix, SystemVi
 }
 
 std::unique_ptr<ReadRun> StoreImpl::StartScan(std::vector<ScanScope> scopes, ScanVisitor visit) {
-  return std::make_unique<SpaceScanRun>(this, &keys_, std::move(scopes), std::move(visit));
+  return std::make_unique<SpaceScanRun>(this, &state_.keys, std::move(scopes), std::move(visit));
 }
 
 }  // namespace cairn::storage

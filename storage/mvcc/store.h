@@ -66,8 +66,8 @@ struct RevisionEvents {
 // of a ConsulCommand a ConsulResult, of a V2Command a V2Result.
 struct Result {
   ClientError error = ClientError::kOk;
-  Revision revision;  // for the header
-  std::string body;
+  Revision revision = {};  // for the header
+  std::string body = {};
 };
 
 struct CommandResult {
@@ -171,13 +171,46 @@ struct StoreOptions {
       200'000;  // write an index checkpoint after so many events (or half the keys, if more)
 };
 
-class Store {
+// What every part of a member may know about the store. None of it shows keys or values.
+class StoreStatus {
+ public:
+  virtual ~StoreStatus() = default;
+
+  virtual raft::LogIndex applied_index() const = 0;  // committed to the engine
+  virtual raft::Term applied_term() const = 0;
+  virtual raft::LogIndex flushed_index() const = 0;  // survives a crash
+  virtual Revision revision() const = 0;             // visible to reads
+  virtual Revision compact_revision() const = 0;     // 0 = never compacted
+  virtual Revision physically_compacted_revision() const = 0;
+
+  // Checks that do not depend on the state (empty key, duplicate keys, operation count, sort options, …),
+  // done by the door before a command is proposed and again by Apply. kOk or the error.
+  virtual ClientError Check(const etcdserverpb::RangeRequest& request) const = 0;
+  virtual ClientError Check(const etcdserverpb::PutRequest& request) const = 0;
+  virtual ClientError Check(const etcdserverpb::DeleteRangeRequest& request) const = 0;
+  virtual ClientError Check(const etcdserverpb::TxnRequest& request) const = 0;
+
+  // The feature level at which the next entry is applied.
+  virtual Level level() const = 0;
+
+  virtual std::vector<etcdserverpb::AlarmMember> Alarms() const = 0;  // by member, then type
+  // Whether CORRUPT stands for so many voters that no quorum of sound ones is left (or for member 0: the
+  // whole cluster). Then reads and writes of keys and leases fail kCorrupt everywhere. A corrupt minority
+  // stops only itself, and that is not the store's business.
+  virtual bool corrupt() const = 0;
+
+  virtual uint64_t key_count() const = 0;  // of etcd's space
+  virtual uint64_t system_key_count() const = 0;
+  virtual uint64_t disk_bytes() const = 0;
+  virtual uint64_t live_bytes() const = 0;  // of keys and values at the current revision, of all spaces
+};
+
+class Store : public StoreStatus {
  public:
   // Loads checkpoint and events. Blocks: called before the loop starts, or off it; the store belongs to the
   // loop from its first use there on.
   static absl::StatusOr<std::unique_ptr<Store>> Open(const StoreOptions& options, StateEngine* engine,
                                                      BlobStore* checkpoints, OffloadFn offload);
-  virtual ~Store() = default;
 
   // --- Writing ---
 
@@ -194,15 +227,6 @@ class Store {
   // nothing any more, and is to be replaced. Any other error is fatal to the member. Only after OK do reads
   // see the new revision.
   virtual absl::Status Commit() = 0;
-
-  // --- Positions ---
-
-  virtual raft::LogIndex applied_index() const = 0;  // committed to the engine
-  virtual raft::Term applied_term() const = 0;
-  virtual raft::LogIndex flushed_index() const = 0;  // survives a crash
-  virtual Revision revision() const = 0;             // visible to reads
-  virtual Revision compact_revision() const = 0;     // 0 = never compacted
-  virtual Revision physically_compacted_revision() const = 0;
 
   // --- Reading (of the visible revision) ---
 
@@ -230,13 +254,6 @@ class Store {
   // from `visit` ends the run.
   using ScanVisitor = std::function<bool(Space space, std::string_view key, const TableValue& value)>;
   virtual std::unique_ptr<ReadRun> StartScan(std::vector<ScanScope> scopes, ScanVisitor visit) = 0;
-
-  // Checks that do not depend on the state (empty key, duplicate keys, operation count, sort options, …),
-  // done by the door before a command is proposed and again by Apply. kOk or the error.
-  virtual ClientError Check(const etcdserverpb::RangeRequest& request) const = 0;
-  virtual ClientError Check(const etcdserverpb::PutRequest& request) const = 0;
-  virtual ClientError Check(const etcdserverpb::DeleteRangeRequest& request) const = 0;
-  virtual ClientError Check(const etcdserverpb::TxnRequest& request) const = 0;
 
   // Called, in the middle of it, when FindSystem, KeyValueAt or the answer to a command meets what cannot be
   // read. Runs say so in their results.
@@ -271,23 +288,16 @@ class Store {
 
   // Who is, or was, a member; by id.
   virtual std::vector<cairn::internal::MemberRecord> Members() const = 0;
+  using StoreStatus::Check;
   // Whether the table of members allows the change: what applying it now would answer.
   virtual ClientError Check(const cairn::internal::MemberChange& change) const = 0;
   // Raft's, as of applied_index().
   virtual const raft::Configuration& configuration() const = 0;
   // The founder's, from the first entry; 0 before it.
   virtual uint64_t cluster_id() const = 0;
-  // The feature level at which the next entry is applied.
-  virtual Level level() const = 0;
-
-  virtual std::vector<etcdserverpb::AlarmMember> Alarms() const = 0;  // by member, then type
   // What the alarms that stand would answer to the command: kOk, kNoSpace or kCorrupt. NOSPACE of any member
   // stops what takes space: puts, transactions with puts in either branch, grants of leases.
   virtual ClientError CheckAlarms(const cairn::internal::Command& command) const = 0;
-  // Whether CORRUPT stands for so many voters that no quorum of sound ones is left (or for member 0: the
-  // whole cluster). Then reads and writes of keys and leases fail kCorrupt everywhere. A corrupt minority
-  // stops only itself, and that is not the store's business.
-  virtual bool corrupt() const = 0;
 
   // --- Background ---
 
@@ -304,11 +314,6 @@ class Store {
 
   // The chain over the effects of all entries up to applied_index(): equal on all members, at any batching.
   virtual uint64_t state_hash() const = 0;
-
-  virtual uint64_t key_count() const = 0;  // of etcd's space
-  virtual uint64_t system_key_count() const = 0;
-  virtual uint64_t disk_bytes() const = 0;
-  virtual uint64_t live_bytes() const = 0;  // of keys and values at the current revision, of all spaces
 };
 
 }  // namespace cairn::storage

@@ -5,17 +5,22 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
-#include "storage/mvcc/checkpointing.h"
 #include "storage/mvcc/event_chunk.h"
 #include "storage/mvcc/wire.h"
 
 namespace cairn::storage {
 
-Pin::Pin(StoreImpl* store, int64_t revision) : store_(store), at_(store->pins()->insert(revision)) {}
-Pin::~Pin() {
-  store_->pins()->erase(at_);
-  store_->PinReleased();
+namespace {
+
+// Leaves `record` as it is if the engine has none.
+absl::Status ReadStateRecord(const StateEngine& engine, std::string_view key, StateRecord* record) {
+  std::string value;
+  const absl::Status status = engine.Get(Family::kMeta, key, ReadTier::kAll, &value);
+  if (absl::IsNotFound(status)) return absl::OkStatus();
+  return status.ok() ? DecodeStateRecord(value, record) : status;
 }
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StoreOptions& options, StateEngine* engine,
                                                    BlobStore* checkpoints, OffloadFn offload) {
@@ -27,29 +32,27 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StoreOptions& options, 
 
 StoreImpl::StoreImpl(const StoreOptions& options, StateEngine* engine, BlobStore* checkpoints,
                      OffloadFn offload)
-    : options_(options),
-      engine_(engine),
-      blobs_(checkpoints),
-      offload_(std::move(offload)),
-      values_(engine, offload_, options.hot_value_bytes),
-      batch_(engine->NewBatch()),
-      removal_(engine->NewBatch()) {}
+    : state_{options, *engine, std::move(offload)},
+      values_(engine, state_.offload, options.hot_value_bytes),
+      checkpointer_(state_, *checkpoints, compactor_) {}
 
-StoreImpl::~StoreImpl() {
-  on_background_work_ = nullptr;
-  checkpoint_pin_.reset();
-  CAIRN_CHECK(pins_.empty()) << "a read outlives its store";
-}
+StoreImpl::~StoreImpl() { state_.on_background_work = nullptr; }
 
 absl::Status StoreImpl::Load() {
-  absl::Status status = LoadMeta();
-  if (status.ok()) status = LoadIndex();
+  StateRecord physical{.compact_revision = 0};
+  DeadRevisions dead;
+  absl::Status status = ReadStateRecord(state_.engine, kStateKey, &applied_);
+  state_.committed = applied_;
+  if (status.ok()) status = ReadStateRecord(state_.engine, kPhysicalKey, &physical);
+  if (status.ok()) status = ReadClusterMeta(state_.engine, &state_.cluster);
+  if (status.ok()) status = LoadLeases();
+  if (status.ok()) status = checkpointer_.LoadIndex(&dead);
   if (!status.ok()) return status;
-  committed_ = applied_;
-  configuration_ = cluster_.configuration;
-  flushed_index_ = applied_.applied_index;
+  configuration_ = state_.cluster.configuration;
+  flusher_.OnLoaded();
+  compactor_.OnLoaded(physical.compact_revision, std::move(dead));
   for (Space space : {Space::kEtcd, Space::kSystem}) {
-    auto cursor = keys_.of(space).Seek({});
+    auto cursor = state_.keys.of(space).Seek({});
     for (; cursor.Valid(); cursor.Next()) {
       const KeyRecord* record = cursor.record();
       if (record->newest.lease == 0) continue;
@@ -63,55 +66,16 @@ absl::Status StoreImpl::Load() {
   return absl::OkStatus();
 }
 
-absl::Status StoreImpl::LoadMeta() {
-  std::string value;
-  absl::Status status = engine_->Get(Family::kMeta, kStateKey, ReadTier::kAll, &value);
-  if (status.ok()) {
-    status = DecodeStateRecord(value, &applied_);
-  } else if (absl::IsNotFound(status)) {
-    status = absl::OkStatus();
-  }
-  if (!status.ok()) return status;
-  status = engine_->Get(Family::kMeta, kPhysicalKey, ReadTier::kAll, &value);
-  if (status.ok()) {
-    StateRecord physical;
-    status = DecodeStateRecord(value, &physical);
-    physical_ = physical.compact_revision;
-  } else if (absl::IsNotFound(status)) {
-    status = absl::OkStatus();
-  }
-  if (!status.ok()) return status;
-  status = ReadClusterMeta(*engine_, &cluster_);
-  if (!status.ok()) return status;
-  auto leases = engine_->Scan(Family::kLease, {}, {});
+absl::Status StoreImpl::LoadLeases() {
+  auto leases = state_.engine.Scan(Family::kLease, {}, {});
   for (; leases->Valid(); leases->Next()) {
     int64_t id;
     Lease lease;
-    status = DecodeLease(leases->key(), leases->value(), &id, &lease);
+    absl::Status status = DecodeLease(leases->key(), leases->value(), &id, &lease);
     if (!status.ok()) return status;
     leases_.Grant(id, lease.granted_ttl_s)->remaining_ttl_s = lease.remaining_ttl_s;
   }
   return leases->status();
-}
-
-absl::Status StoreImpl::ReplayEvents(int64_t after) {
-  const EventKey begin = EncodeEventKey({Revision(after + 1), 0});
-  auto events = engine_->Scan(Family::kEvents, View(begin), {});
-  for (; events->Valid(); events->Next()) {
-    EventPosition position;
-    EventRecord record;
-    EventView event;
-    absl::Status status = DecodeEventKey(events->key(), &position);
-    // Of an entry that is applied again, and then written again: a flush may have caught its write half-way.
-    if (status.ok() && position.main.value() > applied_.revision) break;
-    if (status.ok()) status = DecodeEventRecord(position, events->value(), &record);
-    if (!status.ok()) return status;
-    if (!ParseEventWire(record.wire, &event)) return absl::DataLossError("a stored event does not parse");
-    event.version.sub = static_cast<uint32_t>(position.sub);
-    keys_.of(record.space).Apply(event.key, event.version);
-    ++events_since_checkpoint_;
-  }
-  return events->status();
 }
 
 bool StoreImpl::FindLease(LeaseId id, LeaseInfo* info) const {
@@ -140,80 +104,45 @@ std::vector<LeaseInfo> StoreImpl::Leases() const {
 
 std::vector<cairn::internal::MemberRecord> StoreImpl::Members() const {
   std::vector<cairn::internal::MemberRecord> all;
-  for (const auto& [id, record] : cluster_.members.all()) all.push_back(record);
+  for (const auto& [id, record] : state_.cluster.members.all()) all.push_back(record);
   return all;
 }
 
 absl::Status StoreImpl::Commit() {
-  if (!fatal_.ok()) return fatal_;
+  if (!state_.fatal.ok()) return state_.fatal;
   if (batch_entries_ == 0) return absl::OkStatus();
   if (!batch_sealed_) batch_->Put(Family::kMeta, kStateKey, EncodeStateRecord(applied_));
   batch_sealed_ = true;
-  absl::Status status = engine_->Write(*batch_, batch_entries_);
+  absl::Status status = state_.engine.Write(*batch_, batch_entries_);
   if (!status.ok()) return status;
-  const bool compacted = applied_.compact_revision != committed_.compact_revision;
-  committed_ = applied_;
-  if (configuration_ != cluster_.configuration) configuration_ = cluster_.configuration;
-  committed_work_ = applied_work_;
+  const bool compacted = applied_.compact_revision != state_.committed.compact_revision;
+  state_.committed = applied_;
+  if (configuration_ != state_.cluster.configuration) configuration_ = state_.cluster.configuration;
   batch_->Clear();
   batch_entries_ = 0;
   batch_sealed_ = false;
-  if (removal_ops_ == 0) removed_since_commit_.clear();  // else they are written behind this commit
   values_.ClearPending();
-  MaybeFlush();
-  if (compacted || CheckpointDue() || ReclaimDue() || checkpoints_.size() > CheckpointsToKeep()) {
-    WakeBackground();
-  }
+  compactor_.OnCommitted();
+  flusher_.OnCommitted();
+  if (compacted || CheckpointDue() || compactor_.ReclaimDue() || checkpointer_.KeepsTooMany())
+    state_.WakeBackground();
   return absl::OkStatus();
-}
-
-void StoreImpl::MaybeFlush() {
-  const bool due = committed_work_.steps - flushed_work_.steps >= options_.flush_work ||
-                   committed_work_.bytes - flushed_work_.bytes >= options_.flush_bytes;
-  if (due && !flushing_) StartFlush(nullptr);
-}
-
-void StoreImpl::StartFlush(std::function<void()> then) {
-  flushing_ = true;
-  engine_->Flush([this, alive = std::weak_ptr<int>(alive_), index = committed_.applied_index,
-                  work = committed_work_, then = std::move(then)](absl::Status status) {
-    if (alive.expired()) return;
-    flushing_ = false;
-    if (absl::IsResourceExhausted(status) || absl::IsUnavailable(status)) {
-      // A full disk is not the end: the log keeps what is not flushed, the next commit asks again.
-    } else if (!status.ok()) {
-      fatal_ = std::move(status);
-      return;
-    } else {
-      flushed_index_ = index;
-      flushed_work_ = work;
-      MaybeFlush();
-    }
-    if (then) then();
-  });
 }
 
 // What a crash interrupted goes on at once.
 void StoreImpl::SetOnBackgroundWork(std::function<void()> wake) {
-  on_background_work_ = std::move(wake);
-  if (physical_ < committed_.compact_revision || CheckpointDue() || ReclaimDue()) WakeBackground();
-}
-
-void StoreImpl::WakeBackground() {
-  if (on_background_work_) on_background_work_();
-}
-
-void StoreImpl::PinReleased() {
-  if (physical_ < committed_.compact_revision && !keys_.Pruned(PruneThreshold())) WakeBackground();
+  state_.on_background_work = std::move(wake);
+  const bool compacting = compactor_.physical() < state_.committed.compact_revision;
+  if (compacting || CheckpointDue() || compactor_.ReclaimDue()) state_.WakeBackground();
 }
 
 BackgroundWork StoreImpl::DoBackgroundWork(absl::Duration budget) {
-  if (!fatal_.ok()) return BackgroundWork::kNone;
+  if (!state_.fatal.ok()) return BackgroundWork::kNone;
   WorkBudget left(budget);
-  if (CheckpointDue()) StartCheckpoint();
-  DropOldCheckpoint();
-  const bool more_checkpoint = CheckpointSlice(&left);
-  const BackgroundWork compaction = CompactionSlice(&left);
+  if (CheckpointDue()) checkpointer_.Start();
+  const bool more_checkpoint = checkpointer_.Slice(&left);
+  const BackgroundWork compaction =
+      compactor_.Slice(checkpointer_.TombstoneBound(), checkpointer_.running(), &left);
   return more_checkpoint ? BackgroundWork::kMore : compaction;
 }
 

@@ -4,48 +4,29 @@
 //   txn.cc         transactions, changes of keys      reads.cc       ranges and read-only transactions
 //   hash_kv.cc     HashKV                             event_scan.cc  events for watchers
 //   tables.cc      changes of the system space        space_scan.cc  reads of whole spaces
-//   compaction.cc  removal of history                 checkpointing.cc  index checkpoints
+// Flusher, Compactor and Checkpointer do the background work.
 //
 // Thread safety: the core loop's thread. Callbacks of the engine and of OffloadFn come on it too.
-// Invariants:    committed_ is what the engine has taken; applied_ is ahead of it only between Apply and
-// Commit.
+// Invariants:    state_.committed is what the engine has taken; applied_ is ahead of it only between Apply
+// and Commit.
 #ifndef CAIRN_STORAGE_MVCC_STORE_IMPL_H_
 #define CAIRN_STORAGE_MVCC_STORE_IMPL_H_
 
-#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
-#include "storage/mvcc/checkpoint.h"
-#include "storage/mvcc/cluster_meta.h"
-#include "storage/mvcc/key_spaces.h"
+#include "storage/mvcc/answer_builder.h"
+#include "storage/mvcc/checkpointer.h"
 #include "storage/mvcc/lease_table.h"
 #include "storage/mvcc/member_table.h"
 #include "storage/mvcc/read_parts.h"
-#include "storage/mvcc/state_record.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/value_fetcher.h"
 
 namespace cairn::storage {
 
-class StoreImpl;
 struct EventChunk;
-struct Checkpointing;
-
-// Keeps history from `revision` on in the index while it lives.
-class Pin {
- public:
-  Pin(StoreImpl* store, int64_t revision);
-  Pin(const Pin&) = delete;
-  Pin& operator=(const Pin&) = delete;
-  ~Pin();
-
- private:
-  StoreImpl* const store_;
-  const std::multiset<int64_t>::iterator at_;
-};
 
 // One write transaction while it is applied: all its changes share one revision.
 struct WriteTxn {
@@ -75,14 +56,14 @@ class StoreImpl : public Store {
   }
   absl::Status Commit() override;
 
-  raft::LogIndex applied_index() const override { return raft::LogIndex(committed_.applied_index); }
-  raft::Term applied_term() const override { return raft::Term(committed_.applied_term); }
-  raft::LogIndex flushed_index() const override { return raft::LogIndex(flushed_index_); }
-  Revision revision() const override { return Revision(committed_.revision); }
+  raft::LogIndex applied_index() const override { return raft::LogIndex(state_.committed.applied_index); }
+  raft::Term applied_term() const override { return raft::Term(state_.committed.applied_term); }
+  raft::LogIndex flushed_index() const override { return raft::LogIndex(flusher_.flushed_index()); }
+  Revision revision() const override { return Revision(state_.committed.revision); }
   Revision compact_revision() const override {
-    return Revision(std::max<int64_t>(committed_.compact_revision, 0));
+    return Revision(std::max<int64_t>(state_.committed.compact_revision, 0));
   }
-  Revision physically_compacted_revision() const override { return Revision(physical_); }
+  Revision physically_compacted_revision() const override { return Revision(compactor_.physical()); }
 
   std::unique_ptr<ReadRun> StartRange(const etcdserverpb::RangeRequest& request) override;
   std::unique_ptr<ReadRun> StartReadTxn(const etcdserverpb::TxnRequest& request) override;
@@ -97,7 +78,7 @@ class StoreImpl : public Store {
     return CheckDeleteRange(request);
   }
   ClientError Check(const etcdserverpb::TxnRequest& request) const override {
-    return CheckTxn(request, options_.max_txn_ops);
+    return CheckTxn(request, state_.options.max_txn_ops);
   }
 
   void SetOnDamage(std::function<void()> callback) override { on_damage_ = std::move(callback); }
@@ -117,33 +98,30 @@ class StoreImpl : public Store {
   std::vector<cairn::internal::MemberRecord> Members() const override;
   ClientError Check(const cairn::internal::MemberChange& change) const override;
   const raft::Configuration& configuration() const override { return configuration_; }
-  uint64_t cluster_id() const override { return cluster_.cluster_id; }
-  Level level() const override { return cluster_.level; }
+  uint64_t cluster_id() const override { return state_.cluster.cluster_id; }
+  Level level() const override { return state_.cluster.level; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override;
   ClientError CheckAlarms(const cairn::internal::Command& command) const override;
   bool corrupt() const override;
 
   BackgroundWork DoBackgroundWork(absl::Duration budget) override;
-  void Flush() override {
-    if (!flushing_) StartFlush(nullptr);
-  }
+  void Flush() override { flusher_.Start(); }
   void SetOnBackgroundWork(std::function<void()> wake) override;
   void SetOnPhysicallyCompacted(std::function<void()> callback) override {
-    on_physically_compacted_ = std::move(callback);
+    compactor_.SetOnCompacted(std::move(callback));
   }
 
-  uint64_t state_hash() const override { return committed_.state_hash; }
+  uint64_t state_hash() const override { return state_.committed.state_hash; }
   uint64_t key_count() const override { return index_.live_keys(); }
-  uint64_t system_key_count() const override { return keys_.of(Space::kSystem).live_keys(); }
-  bool FreeSpace() override;
-  uint64_t disk_bytes() const override { return engine_->disk_bytes(); }
-  uint64_t live_bytes() const override { return keys_.live_bytes(); }
+  uint64_t system_key_count() const override { return state_.keys.of(Space::kSystem).live_keys(); }
+  bool FreeSpace() override { return compactor_.FreeSpace(); }
+  uint64_t disk_bytes() const override { return state_.engine.disk_bytes(); }
+  uint64_t live_bytes() const override { return state_.keys.live_bytes(); }
 
   // For reads under way.
   ReadSource Source() { return {&index_, &values_, applied_.revision}; }
-  std::multiset<int64_t>* pins() { return &pins_; }
-  void PinReleased();
-  int64_t raw_compact_revision() const { return committed_.compact_revision; }  // -1 = never compacted
+  Compactor& compactor() { return compactor_; }
+  int64_t raw_compact_revision() const { return state_.committed.compact_revision; }  // -1 = never compacted
 
  private:
   class Tables;
@@ -166,16 +144,10 @@ class StoreImpl : public Store {
   void EndTxn(WriteTxn* txn, Outcome* outcome);
 
   // --- tables.cc
-  ClientError ApplyRegistry(const cairn::internal::RegistryCommand& command, std::string* body, WriteTxn* txn,
-                            Outcome* outcome);
-  ClientError ApplyConfig(const cairn::internal::ConfigCommand& command, std::string* body, WriteTxn* txn,
-                          Outcome* outcome);
-  void ApplyConsul(const cairn::internal::ConsulCommand& command, std::string* body, WriteTxn* txn,
-                   Outcome* outcome);
+  ClientError ApplyToTable(const cairn::internal::Command& command, std::string* body, WriteTxn* txn,
+                           Outcome* outcome);
   // What Consul knows of a key of etcd's space goes with the key.
   void ForgetMark(std::string_view key, WriteTxn* txn);
-  ClientError ApplyV2(const cairn::internal::V2Command& command, std::string* body, WriteTxn* txn,
-                      Outcome* outcome);
   // What was attached to a lease that has ended.
   void ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome);
 
@@ -206,112 +178,36 @@ class StoreImpl : public Store {
   void DeleteKey(const KeyRecord* record, WriteTxn* txn);
   void AddChange(bool is_delete, const KeyRecord* record, std::string wire, WriteTxn* txn);
   void FetchNow(std::span<Item> items);
-  // What only the answer needs. False: there will be none, but answer_error_.
-  bool FetchForAnswer(std::span<Item> items);
-  bool AnswerHasRoom(size_t bytes);
-  void AppendPreviousValues(std::span<Item> items, std::string* body);
 
   // --- store_impl.cc
-  absl::Status LoadMeta();
-  absl::Status LoadIndex();
-  absl::Status ReplayEvents(int64_t after);
-  void MaybeFlush();
-  void StartFlush(std::function<void()> then);
-  void WakeBackground();
+  absl::Status LoadLeases();
+  bool CheckpointDue() const { return batch_entries_ == 0 && checkpointer_.Due(); }
   void ReportDamage() {
     if (on_damage_) on_damage_();
   }
 
-  // --- compaction.cc
-  int64_t PruneThreshold() const;
-  BackgroundWork CompactionSlice(WorkBudget* budget);
-  bool FindDead(int64_t bound, WorkBudget* budget);
-  void FillRemoval(int64_t bound, WorkBudget* budget);
-  bool ReclaimDue() const;
-  void StartSpaceReclaim(bool however_little = false);
-
-  // --- checkpointing.cc
-  bool CheckpointDue() const;
-  size_t CheckpointsToKeep() const;
-  void StartCheckpoint();
-  bool CheckpointSlice(WorkBudget* budget);
-  void FinishCheckpoint(bool ok);
-  void DropOldCheckpoint();
-  int64_t TombstoneBound() const;
-
-  const StoreOptions options_;
-  StateEngine* const engine_;
-  BlobStore* const blobs_;
-  const OffloadFn offload_;
-
-  KeySpaces keys_;
-  KeyIndex& index_ = keys_.of(Space::kEtcd);  // what requests of etcd's API see: nothing else
+  StoreState state_;
+  KeyIndex& index_ = state_.keys.of(Space::kEtcd);  // what requests of etcd's API see: nothing else
   LeaseTable leases_;
-  ClusterMeta cluster_;
   ValueFetcher values_;
+  raft::Configuration configuration_;  // as committed; the cluster's table is ahead of it until Commit
 
   StateRecord applied_;
-  StateRecord committed_;
-  raft::Configuration configuration_;  // as of committed_; cluster_ is ahead of it until Commit
-  std::unique_ptr<StateBatch> batch_;  // of Apply, until Commit
+  std::unique_ptr<StateBatch> batch_ = state_.engine.NewBatch();  // of Apply, until Commit
   uint64_t batch_entries_ = 0;
   bool batch_sealed_ = false;               // the state record is in it
   cairn::internal::CommandBatch commands_;  // reused
   std::string record_buffer_;               // reused
-  // Of the command being applied, if this member answers it.
-  size_t answer_bytes_ = 0;  // of the transaction's operations that are done
-  ClientError answer_error_ = ClientError::kOk;
+  AnswerBuilder answer_{values_, state_.options.max_answer_bytes};
 
-  uint64_t flushed_index_ = 0;
-  bool flushing_ = false;
-  struct Work {
-    uint64_t steps = 0;  // commands and events
-    uint64_t bytes = 0;  // of the log
-  };
-  // Since opening: applied, committed to the engine, flushed.
-  Work applied_work_;
-  Work committed_work_;
-  Work flushed_work_;
-  absl::Status fatal_;  // of Apply, and of work in the background; Commit reports it
-
-  std::multiset<int64_t> pins_;
-  int64_t physical_ = 0;
-  DeadRevisions dead_;        // unreadable, to be removed from the engine
-  DeadRevisions held_;        // unreadable, but not yet to be removed
-  int64_t held_compact_ = 0;  // compact revision and checkpoint bound when they were put aside
-  int64_t held_bound_ = 0;
-  std::unique_ptr<StateBatch> removal_;
-  size_t removal_ops_ = 0;
-  // Removed since the last commit. A crash may undo that and keep the commit: a checkpoint that names it must
-  // know them.
-  DeadRevisions removed_since_commit_;
-  int64_t announced_ = 0;  // not 0: removal_ completes the compaction to this revision
-  enum class BeforeRemoval : uint8_t {
-    kNothing,
-    kFlushing,
-    kFlushed
-  } before_removal_ = BeforeRemoval::kNothing;
-  uint64_t removed_ = 0;      // events, since space was last given back
-  int64_t removed_from_ = 0;  // the oldest of them, if there are any
-  // The process before may have ended while it gave space back. Looked after only when puts are refused: it
-  // takes a rewrite of all events.
-  bool left_by_last_process_ = true;
-  bool reclaiming_ = false;
-  bool reclaim_failed_ = false;  // the next compaction tries again
-
-  std::vector<std::string> checkpoints_;  // kept, oldest first
-  bool dropping_checkpoint_ = false;
-  std::shared_ptr<Checkpointing> checkpointing_;
-  std::unique_ptr<Pin> checkpoint_pin_;  // the index keeps what the checkpoint has yet to visit
-  uint64_t events_since_checkpoint_ = 0;
-
+  Flusher flusher_{state_};
+  Compactor compactor_{state_, flusher_};
+  Checkpointer checkpointer_;
   std::vector<std::shared_ptr<EventChunk>> chunks_;  // of the event log, most recently asked for last
 
   std::function<bool(uint64_t request_id)> is_awaited_;
   std::function<void()> on_damage_;
-  std::function<void()> on_background_work_;
-  std::function<void()> on_physically_compacted_;
-  std::shared_ptr<int> alive_ = std::make_shared<int>(0);  // callbacks hold it weakly
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::storage

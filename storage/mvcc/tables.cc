@@ -9,15 +9,7 @@
 #include "common/check.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
-#include "storage/tables/config/config_rules.h"
-#include "storage/tables/consul/consul_records.h"
-#include "storage/tables/consul/consul_rules.h"
-#include "storage/tables/consul/pending_keys.h"
-#include "storage/tables/consul/session_rules.h"
-#include "storage/tables/registry/instance_record.h"
-#include "storage/tables/registry/registry_rules.h"
-#include "storage/tables/v2keys/v2_record.h"
-#include "storage/tables/v2keys/v2_rules.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
 
@@ -29,17 +21,18 @@ constexpr int kLeaseOrdinalBits = 20;
 class StoreImpl::Tables final : public TableTxn {
  public:
   // `outcome` nullptr: for rules that neither grant nor end leases.
-  Tables(StoreImpl* store, WriteTxn* txn, Outcome* outcome) : store_(store), txn_(txn), outcome_(outcome) {}
+  Tables(StoreImpl* store, WriteTxn* txn, Outcome* outcome, const TableRules* rules)
+      : store_(store), txn_(txn), outcome_(outcome), rules_(rules) {}
 
   std::optional<TableValue> Get(Space space, std::string_view key) override {
-    const KeyRecord* record = store_->keys_.of(space).Find(key);
+    const KeyRecord* record = store_->state_.keys.of(space).Find(key);
     if (record == nullptr || !record->newest.live()) return std::nullopt;
     return ValueOf(record);
   }
 
   void Visit(Space space, std::string_view prefix,
              const std::function<bool(std::string_view key, const TableValue& value)>& visit) override {
-    auto cursor = store_->keys_.of(space).Seek(prefix);
+    auto cursor = store_->state_.keys.of(space).Seek(prefix);
     for (; cursor.Valid(); cursor.Next()) {
       const KeyRecord* record = cursor.record();
       if (!record->key().starts_with(prefix)) return;
@@ -49,7 +42,7 @@ class StoreImpl::Tables final : public TableTxn {
 
   void VisitKeys(Space space, std::string_view prefix,
                  const std::function<bool(std::string_view key)>& visit) override {
-    auto cursor = store_->keys_.of(space).Seek(prefix);
+    auto cursor = store_->state_.keys.of(space).Seek(prefix);
     for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
       if (cursor.record()->newest.live() && !visit(cursor.record()->key())) return;
     }
@@ -61,7 +54,7 @@ class StoreImpl::Tables final : public TableTxn {
   }
 
   bool Delete(Space space, std::string_view key) override {
-    const KeyRecord* record = store_->keys_.of(space).Find(key);
+    const KeyRecord* record = store_->state_.keys.of(space).Find(key);
     if (record == nullptr || !record->newest.live()) return false;
     store_->DeleteKey(record, txn_);
     NoteChange(space, key);
@@ -86,14 +79,14 @@ class StoreImpl::Tables final : public TableTxn {
 
   void EndLease(int64_t id) override { store_->ForgetLease(id, outcome_); }
 
-  // A change of one instance may show others otherwise (storage/tables/registry/service_floor.h).
-  void EndSessionsOfChangedInstances() {
-    for (const std::string& key : changed_instances_) OnInstanceChanged(key, this);
+  void ReportChanges() {
+    for (const std::string& key : followed_) rules_->on_changed(key, this);
   }
 
  private:
   void NoteChange(Space space, std::string_view key) {
-    if (space == Space::kSystem && key.front() == kInstanceTable) changed_instances_.emplace(key);
+    if (space != Space::kSystem || rules_ == nullptr || rules_->on_changed == nullptr) return;
+    if (key.front() == rules_->followed_table) followed_.emplace(key);
   }
 
   TableValue ValueOf(const KeyRecord* record) {
@@ -107,71 +100,34 @@ class StoreImpl::Tables final : public TableTxn {
   StoreImpl* const store_;
   WriteTxn* const txn_;
   Outcome* const outcome_;
+  const TableRules* const rules_;
   uint64_t granted_ = 0;
-  std::set<std::string> changed_instances_;  // their keys
+  std::set<std::string> followed_;
 };
 
-ClientError StoreImpl::ApplyRegistry(const cairn::internal::RegistryCommand& command, std::string* body,
-                                     WriteTxn* txn, Outcome* outcome) {
-  Tables tables(this, txn, outcome);
-  cairn::internal::RegistryResult result;
-  const ClientError error = ApplyRegistryCommand(command, &tables, body == nullptr ? nullptr : &result);
-  if (body != nullptr) result.AppendToString(body);
-  if (error == ClientError::kOk) tables.EndSessionsOfChangedInstances();
+ClientError StoreImpl::ApplyToTable(const cairn::internal::Command& command, std::string* body, WriteTxn* txn,
+                                    Outcome* outcome) {
+  const TableRules* rules = RulesOf(command);
+  CAIRN_CHECK(rules != nullptr) << "entry " << applied_.applied_index
+                                << " holds a command of an unknown kind";
+  Tables tables(this, txn, outcome, rules);
+  const ClientError error = rules->apply(command, &tables, body);
+  if (error == ClientError::kOk) tables.ReportChanges();
   return error;
 }
 
-ClientError StoreImpl::ApplyConfig(const cairn::internal::ConfigCommand& command, std::string* body,
-                                   WriteTxn* txn, Outcome* outcome) {
-  Tables tables(this, txn, outcome);
-  if (body == nullptr) return ApplyConfigCommand(command, &tables, nullptr);
-  cairn::internal::ConfigResult result;
-  const ClientError error = ApplyConfigCommand(command, &tables, &result);
-  result.AppendToString(body);
-  return error;
-}
-
-void StoreImpl::ApplyConsul(const cairn::internal::ConsulCommand& command, std::string* body, WriteTxn* txn,
-                            Outcome* outcome) {
-  Tables tables(this, txn, outcome);
-  const cairn::internal::ConsulResult result = ApplyConsulCommand(command, &tables);
-  if (body != nullptr) result.AppendToString(body);
+void StoreImpl::ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome) {
+  const TableRules* rules = RulesOfLeasedKey(keys.front());
+  CAIRN_CHECK(rules != nullptr) << "a record of an unknown table was attached to a lease";
+  Tables tables(this, txn, outcome, rules);
+  rules->expire(keys, &tables);
+  tables.ReportChanges();
 }
 
 void StoreImpl::ForgetMark(std::string_view key, WriteTxn* txn) {
-  const KeyIndex& system = keys_.of(Space::kSystem);
-  if (system.live_keys() == 0) return;
-  Tables tables(this, txn, nullptr);
-  ForgetKeyMark(key, &tables);
-}
-
-ClientError StoreImpl::ApplyV2(const cairn::internal::V2Command& command, std::string* body, WriteTxn* txn,
-                               Outcome* outcome) {
-  Tables tables(this, txn, outcome);
-  cairn::internal::V2Result result;
-  ApplyV2Command(command, &tables, &result);
-  if (body != nullptr) result.AppendToString(body);
-  return ClientError::kOk;
-}
-
-// A lease holds records of one table.
-void StoreImpl::ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome) {
-  Tables tables(this, txn, outcome);
-  switch (keys.front()[0]) {
-    case kInstanceTable:
-    case kQuietTable:
-    case kFlapTable:
-    case kCriticalTable:
-    case kTtlCheckTable:
-      ExpireInstances(keys, &tables);
-      return tables.EndSessionsOfChangedInstances();
-    case kConsulTable:
-      return ExpireConsulRecords(keys, &tables);
-    case kV2Table:
-      return ExpireV2Records(keys, &tables);
-    default:
-      CAIRN_CHECK(false) << "a record of an unknown table was attached to a lease";
-  }
+  if (state_.keys.of(Space::kSystem).live_keys() == 0) return;
+  Tables tables(this, txn, nullptr, nullptr);
+  OnEtcdKeyDeleted(key, &tables);
 }
 
 }  // namespace cairn::storage

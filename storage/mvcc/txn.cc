@@ -99,19 +99,6 @@ void StoreImpl::FetchNow(std::span<Item> items) {
   if (!status.ok()) throw UnreadableValue{status};
 }
 
-// The state does not depend on what is only answered: damage there must not end the member, which would meet
-// it again in the same entry at every start.
-bool StoreImpl::FetchForAnswer(std::span<Item> items) {
-  if (!values_.FetchAll(items).ok()) answer_error_ = ClientError::kAnswerDamaged;
-  return answer_error_ == ClientError::kOk;
-}
-
-bool StoreImpl::AnswerHasRoom(size_t bytes) {
-  if (answer_error_ != ClientError::kOk) return false;
-  if (answer_bytes_ + bytes > options_.max_answer_bytes) answer_error_ = ClientError::kAnswerTooLarge;
-  return answer_error_ == ClientError::kOk;
-}
-
 ClientError StoreImpl::ApplyTxn(const TxnRequest& request, std::string* body, WriteTxn* txn) {
   // The member that took it has held it to its own limit, which may differ from this one's.
   ClientError error = CheckTxn(request, std::numeric_limits<int>::max());
@@ -175,7 +162,7 @@ void StoreImpl::RunTxn(const TxnRequest& request, const std::vector<bool>& path,
   }
   std::string inner, op_body;
   for (const RequestOp& op : TakenBranch(request, succeeded)) {
-    if (answer_error_ != ClientError::kOk) body = nullptr;
+    if (!answer_.ok()) body = nullptr;
     inner.clear();
     std::string* inner_body = body == nullptr ? nullptr : &inner;
     int field = 0;
@@ -208,8 +195,8 @@ void StoreImpl::RunTxn(const TxnRequest& request, const std::vector<bool>& path,
         CAIRN_CHECK(false) << "empty operation passed the checks";
     }
     if (body == nullptr) continue;
-    if (!op.has_request_txn() && AnswerHasRoom(inner.size())) answer_bytes_ += inner.size();
-    if (answer_error_ != ClientError::kOk) continue;
+    if (!op.has_request_txn()) answer_.Count(inner.size());
+    if (!answer_.ok()) continue;
     op_body.clear();
     AppendMessageField(&op_body, field, inner);
     AppendMessageField(body, 3, op_body);
@@ -223,11 +210,11 @@ void StoreImpl::RunRange(const etcdserverpb::RangeRequest& request, std::string*
   RangeRead read(&request, revision, source, body);
   absl::Status status;
   ReadRun::Step step = ReadRun::Step::kYield;
-  while (step != ReadRun::Step::kDone && AnswerHasRoom(body->size() + read.held_bytes())) {
+  while (step != ReadRun::Step::kDone && answer_.HasRoom(body->size() + read.held_bytes())) {
     ReadTurn turn{ReadMode::kAtOnce, WorkBudget(kAnswerSlice), nullptr};
     step = read.Run(source, &turn, &status);
   }
-  if (!status.ok()) answer_error_ = ClientError::kAnswerDamaged;
+  if (!status.ok()) answer_.SetDamaged();
 }
 
 void StoreImpl::RunPut(const etcdserverpb::PutRequest& request, std::string* body, WriteTxn* txn) {
@@ -249,7 +236,7 @@ void StoreImpl::RunPut(const etcdserverpb::PutRequest& request, std::string* bod
         CAIRN_CHECK(ParseEventWire(*before.wire, &event)) << "stored event does not parse";
         value = event.value;
       } else if (answers_value) {
-        FetchForAnswer({&before, 1});
+        answer_.Fetch({&before, 1});
       }
     }
   }
@@ -267,7 +254,7 @@ void StoreImpl::RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, 
     // A deleted key stays in the index, with a tombstone: the scan goes on behind it.
     items.clear();
     scan.Run(index_, kDeletedAtOnce, &budget, &items);
-    if (body != nullptr && request.prev_kv()) AppendPreviousValues(items, body);
+    if (body != nullptr && request.prev_kv()) answer_.AppendPreviousValues(items, body);
     for (const Item& item : items) DeleteKey(item.record, txn);
     deleted += static_cast<int64_t>(items.size());
   }
@@ -277,20 +264,9 @@ void StoreImpl::RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, 
   body->insert(0, count);
 }
 
-void StoreImpl::AppendPreviousValues(std::span<Item> items, std::string* body) {
-  size_t bytes = body->size();
-  for (const Item& item : items) bytes += item.record->key_bytes + item.version.value_bytes;
-  if (!AnswerHasRoom(bytes) || !FetchForAnswer(items)) return;
-  for (const Item& item : items) {
-    EventView event;
-    CAIRN_CHECK(ParseEventWire(*item.wire, &event)) << "stored event does not parse";
-    AppendMessageField(body, 3, event.key_value);
-  }
-}
-
 void StoreImpl::PutKey(Space space, std::string_view key, std::string_view value, int64_t lease,
                        WriteTxn* txn) {
-  KeyIndex& index = keys_.of(space);
+  KeyIndex& index = state_.keys.of(space);
   const KeyRecord* known = index.Find(key);
   KeyVersion version;
   version.mod = txn->begin_revision + 1;
@@ -320,7 +296,7 @@ void StoreImpl::DeleteKey(const KeyRecord* record, WriteTxn* txn) {
   KeyVersion tombstone;
   tombstone.mod = txn->begin_revision + 1;
   tombstone.sub = txn->changes;
-  keys_.of(record->space).Apply(record, tombstone);
+  state_.keys.of(record->space).Apply(record, tombstone);
   leases_.Move(record, old_lease, 0);
   AddChange(true, record, DeleteEventWire(record->key(), tombstone.mod), txn);
   if (record->space == Space::kEtcd) ForgetMark(record->key(), txn);

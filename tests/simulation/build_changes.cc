@@ -34,7 +34,7 @@ void BuildChanges::Act() {
   if (member.newest_level() == old_level_)
     return Restart(member, storage::kNewestLevel, absl::Milliseconds(300));
   if (member.leads() && dice_.Chance(0.5)) {
-    member.loop().Schedule(absl::ZeroDuration(), [&member] { member.node().FinishUpgrade(); });
+    member.loop().Schedule(absl::ZeroDuration(), [&member] { member.node().upgrades().FinishUpgrade(); });
   } else if (dice_.Chance(0.1)) {
     Restart(member, old_level_, absl::Milliseconds(300));
   }

@@ -113,7 +113,8 @@ void Client::Propose(Member& member, internal::Command command,
       member,
       [this, command = std::move(command)](Member& member, server::Kernel::Done done) mutable {
         member.node().Propose(
-            std::move(command), [this, &member, done = std::move(done)](storage::Result&& result) mutable {
+            Caller::Anonymous(), std::move(command),
+            [this, &member, done = std::move(done)](storage::Result&& result) mutable {
               if (result.error == ClientError::kOk && result.revision > member.store().revision()) {
                 history_.Violate("member " + std::to_string(member.id().value()) + " answers with revision " +
                                  std::to_string(result.revision.value()) + " before reads there see it");
@@ -163,7 +164,8 @@ void Client::PutLarge(Member& member, size_t bytes) {
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
   member.loop().Schedule(absl::Microseconds(50), [&member, command = std::move(command), finish]() mutable {
-    member.node().Propose(std::move(command), [finish](storage::Result&& result) { finish(&result); });
+    member.node().Propose(Caller::Anonymous(), std::move(command),
+                          [finish](storage::Result&& result) { finish(&result); });
   });
 }
 
@@ -330,7 +332,7 @@ void Client::Range(Member& member) {
   Ask(
       member,
       [request](Member& member, server::Kernel::Done done) mutable {
-        member.node().Range(std::move(request), std::move(done));
+        member.node().Range(Caller::Anonymous(), std::move(request), std::move(done));
       },
       [this, request, read](const storage::Result* result) mutable {
         if (OutcomeOf(result) != Outcome::kOk) return;
@@ -349,7 +351,7 @@ void Client::ReadMany(Member& member) {
   Ask(
       member,
       [request](Member& member, server::Kernel::Done done) mutable {
-        member.node().ReadTxn(std::move(request), std::move(done));
+        member.node().ReadTxn(Caller::Anonymous(), std::move(request), std::move(done));
       },
       [this, request, floor](const storage::Result* result) {
         if (OutcomeOf(result) != Outcome::kOk) return;
@@ -369,7 +371,7 @@ void Client::HashKv(Member& member) {
   Ask(
       member,
       [revision](Member& member, server::Kernel::Done done) {
-        member.node().HashKv(storage::Revision(revision), std::move(done));
+        member.node().HashKv(Caller::Anonymous(), storage::Revision(revision), std::move(done));
       },
       [this, revision](const storage::Result* result) {
         if (OutcomeOf(result) != Outcome::kOk) return;

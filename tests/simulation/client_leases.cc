@@ -46,11 +46,12 @@ void Client::GrantManyLeases(Member& member) {
     command.mutable_lease_grant()->set_ttl_s(lease.ttl_s);
     member.loop().Schedule(absl::Microseconds(50), [this, &member, lease, command = std::move(command),
                                                     began = scheduler_.now()]() mutable {
-      member.node().Propose(std::move(command), [this, lease, began](storage::Result&& result) {
-        if (OutcomeOf(&result) != Outcome::kOk) return;
-        history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
-        PutLeaseKey(lease, 0, /*attach=*/true);
-      });
+      member.node().Propose(Caller::Anonymous(), std::move(command),
+                            [this, lease, began](storage::Result&& result) {
+                              if (OutcomeOf(&result) != Outcome::kOk) return;
+                              history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
+                              PutLeaseKey(lease, 0, /*attach=*/true);
+                            });
     });
   }
   Put(member);
@@ -82,7 +83,7 @@ void Client::PutLeaseKey(const Lease& lease, int number, bool attach) {
   scheduler_.After(kPatience, [shared_finish] { (*shared_finish)(nullptr); });
   member->loop().Schedule(
       absl::Microseconds(50), [member, command = std::move(command), shared_finish]() mutable {
-        member->node().Propose(std::move(command),
+        member->node().Propose(Caller::Anonymous(), std::move(command),
                                [shared_finish](storage::Result&& result) { (*shared_finish)(&result); });
       });
 }
@@ -117,10 +118,11 @@ void Client::AskToKeepAlive(Member& member, const Lease& lease,
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
   member.loop().Schedule(absl::Microseconds(50), [&member, call, lease, finish] {
-    member.node().LeaseKeepAlive(storage::LeaseId(lease.id), [call, finish](server::LeaseTime time) {
-      call->answered = true;
-      finish(&time);
-    });
+    member.node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(lease.id),
+                                 [call, finish](server::LeaseTime time) {
+                                   call->answered = true;
+                                   finish(&time);
+                                 });
   });
 }
 
@@ -181,10 +183,11 @@ void Client::AskTimeToLive(Member& member) {
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
   member.loop().Schedule(absl::Microseconds(50), [&member, call, lease, finish] {
-    member.node().LeaseTimeToLive(storage::LeaseId(lease.id), [call, finish](server::LeaseTime time) {
-      call->answered = true;
-      finish(&time);
-    });
+    member.node().LeaseTimeToLive(Caller::Anonymous(), storage::LeaseId(lease.id),
+                                  [call, finish](server::LeaseTime time) {
+                                    call->answered = true;
+                                    finish(&time);
+                                  });
   });
 }
 

@@ -268,8 +268,9 @@ void ConfigClients::PublishEdit(const std::string& name) {
   asked.aborts_rollout = dice_.Chance(0.3);
   if (dice_.Chance(0.5)) DrawRollout(&asked);
   Describe(comment, std::move(asked), &request);
-  calls_.At(
-      [request, done = Answer(comment)](server::ConfigService& service) { service.Publish(request, done); });
+  calls_.At([request, done = Answer(comment)](server::ConfigService& service) {
+    service.Publish(Caller::Anonymous(), request, done);
+  });
 }
 
 // Each draft is edited once, so that it is known what it holds.
@@ -292,9 +293,13 @@ void ConfigClients::PublishDraft(const std::string& name) {
         auto done = Answer(comment, [this, comment, asked](bool ok) {
           if (!ok) DiscardDraft(asked->name_space, comment);
         });
-        calls_.At([request, done](server::ConfigService& service) { service.Publish(request, done); });
+        calls_.At([request, done](server::ConfigService& service) {
+          service.Publish(Caller::Anonymous(), request, done);
+        });
       });
-  calls_.At([edit, edited](server::ConfigService& service) { service.EditDraft(edit, edited); });
+  calls_.At([edit, edited](server::ConfigService& service) {
+    service.EditDraft(Caller::Anonymous(), edit, edited);
+  });
 }
 
 void ConfigClients::DiscardDraft(const std::string& name, const std::string& draft) {
@@ -302,7 +307,9 @@ void ConfigClients::DiscardDraft(const std::string& name, const std::string& dra
   request.set_namespace_(name);
   request.set_draft(draft);
   auto done = calls_.Once<cairn::v1::DiscardDraftResponse>([](const auto&) {});
-  calls_.At([request, done](server::ConfigService& service) { service.DiscardDraft(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.DiscardDraft(Caller::Anonymous(), request, done);
+  });
 }
 
 void ConfigClients::Rollback(const std::string& name) {
@@ -317,8 +324,9 @@ void ConfigClients::Rollback(const std::string& name) {
   cairn::v1::RollbackRequest request;
   request.set_to(asked.restores);
   Describe(comment, std::move(asked), &request);
-  calls_.At(
-      [request, done = Answer(comment)](server::ConfigService& service) { service.Rollback(request, done); });
+  calls_.At([request, done = Answer(comment)](server::ConfigService& service) {
+    service.Rollback(Caller::Anonymous(), request, done);
+  });
 }
 
 // All services reject it, so its guard has to end it.
@@ -338,7 +346,9 @@ void ConfigClients::PublishLast() {
   auto done = Answer(comment, [this](bool ok) {
     if (!ok) scheduler_.After(absl::Milliseconds(300), [this] { PublishLast(); });
   });
-  calls_.At([request, done](server::ConfigService& service) { service.Publish(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.Publish(Caller::Anonymous(), request, done);
+  });
 }
 
 void ConfigClients::MoveRollout(const std::string& name) {
@@ -350,15 +360,18 @@ void ConfigClients::MoveRollout(const std::string& name) {
     request.set_namespace_(name);
     request.set_id(rollout);
     request.set_reason("by hand");
-    return calls_.At(
-        [request, done](server::ConfigService& service) { service.AbortRollout(request, done); });
+    return calls_.At([request, done](server::ConfigService& service) {
+      service.AbortRollout(Caller::Anonymous(), request, done);
+    });
   }
   cairn::v1::PromoteRolloutRequest request;
   request.set_namespace_(name);
   request.set_id(rollout);
   request.set_complete(dice_.Chance(0.15));
   history_.AsksToPromote(rollout, request.complete());
-  calls_.At([request, done](server::ConfigService& service) { service.PromoteRollout(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.PromoteRollout(Caller::Anonymous(), request, done);
+  });
 }
 
 void ConfigClients::SetRetention(const std::string& name) {
@@ -366,7 +379,9 @@ void ConfigClients::SetRetention(const std::string& name) {
   request.set_namespace_(name);
   request.mutable_retention()->set_releases(1 + static_cast<uint32_t>(dice_.Below(6)));
   auto done = calls_.Once<cairn::v1::SetRetentionResponse>([](const auto&) {});
-  calls_.At([request, done](server::ConfigService& service) { service.SetRetention(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.SetRetention(Caller::Anonymous(), request, done);
+  });
 }
 
 void ConfigClients::Delete(const std::string& name) {
@@ -375,7 +390,9 @@ void ConfigClients::Delete(const std::string& name) {
   request.set_abort_rollout(dice_.Chance(0.5));
   history_.AsksToDelete(name);
   auto done = calls_.Once<cairn::v1::DeleteConfigResponse>([](const auto&) {});
-  calls_.At([request, done](server::ConfigService& service) { service.Delete(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.Delete(Caller::Anonymous(), request, done);
+  });
 }
 
 // --- Those who look ---
@@ -402,8 +419,9 @@ void ConfigClients::ReadEffective(const std::string& name) {
       [this, name, reader, floor](const absl::StatusOr<cairn::v1::GetConfigResponse>& response) {
         if (response.ok()) history_.Shown(reader, ShownBy(name, *response), floor, "a read");
       });
-  calls_.At(
-      [request, done](server::ConfigService& service) { service.Get(request, "10.0.0.1:40000", done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.Get(Caller::Anonymous(), request, "10.0.0.1:40000", done);
+  });
 }
 
 void ConfigClients::ReadRelease(const std::string& name) {
@@ -423,7 +441,9 @@ void ConfigClients::ReadRelease(const std::string& name) {
           history_.ReleaseMissed(request.namespace_(), request.number(), floor);
         }
       });
-  calls_.At([request, done](server::ConfigService& service) { service.GetRelease(request, done); });
+  calls_.At([request, done](server::ConfigService& service) {
+    service.GetRelease(Caller::Anonymous(), request, done);
+  });
 }
 
 void ConfigClients::TendWatchers() {
@@ -474,12 +494,13 @@ std::string ConfigClients::CheckMember(Member& member) {
       request.set_number(number);
       request.mutable_read()->set_stale(true);
       const auto status = std::make_shared<absl::Status>(absl::UnknownError("it does not answer"));
-      service.GetRelease(request, [this, name, number,
-                                   status](const absl::StatusOr<cairn::v1::GetReleaseResponse>& response) {
-        *status = response.status();
-        if (!response.ok()) return;
-        history_.ReleaseShown(name, number, ItemsOf(response->items()), response->header().revision());
-      });
+      service.GetRelease(
+          Caller::Anonymous(), request,
+          [this, name, number, status](const absl::StatusOr<cairn::v1::GetReleaseResponse>& response) {
+            *status = response.status();
+            if (!response.ok()) return;
+            history_.ReleaseShown(name, number, ItemsOf(response->items()), response->header().revision());
+          });
       if (!status->ok()) {
         return absl::StrCat("member ", member.id().value(), " can't show release ", number, " of ", name,
                             ": ", status->ToString());

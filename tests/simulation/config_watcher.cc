@@ -40,7 +40,7 @@ void ConfigWatcher::Connect(Member& member, server::ConfigService& service) {
   under_way_ = false;
   reported_ = false;
   counted_at_ = absl::InfiniteDuration();
-  auto watch = service.Watch(std::move(request), "10.0.0.1:40000", this);
+  auto watch = service.Watch(Caller::Anonymous(), std::move(request), "10.0.0.1:40000", this);
   if (!watch.ok()) return;
   watch_ = *std::move(watch);
   member_ = &member;
@@ -129,7 +129,9 @@ void ConfigWatcher::Report() {
           report_at_ = world_.scheduler.now() + kShortestThought;
         }
       });
-  world_.calls.At([request, done](server::ConfigService& service) { service.Report(request, done); });
+  world_.calls.At([request, done](server::ConfigService& service) {
+    service.Report(Caller::Anonymous(), request, done);
+  });
 }
 
 }  // namespace cairn::sim

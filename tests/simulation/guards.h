@@ -37,7 +37,7 @@ class Guards {
   Dice dice_;
   Scheduler& scheduler_;
   const std::function<void(std::string)> violate_;
-  server::NullLogger log_;
+  NullLogger log_;
   server::GuardOptions options_;
   std::map<raft::NodeId, std::shared_ptr<SimVolume>> volumes_;  // outlive the processes
   std::map<raft::NodeId, std::unique_ptr<server::Guard>> guards_;

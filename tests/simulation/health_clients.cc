@@ -189,7 +189,9 @@ void HealthClients::Register(const std::string& id) {
   check.set_interval_ms(kIntervalMs);
   check.set_failing_after(1 + static_cast<uint32_t>(dice_.Below(kRunsThatDecide)));
   auto done = calls_.Once<cairn::v1::RegisterResponse>([](const auto&) {});
-  calls_.At([request, done](server::RegistryService& registry) { registry.Register(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Register(Caller::Anonymous(), request, done);
+  });
 }
 
 void HealthClients::Deregister(const std::string& id) {
@@ -197,7 +199,9 @@ void HealthClients::Deregister(const std::string& id) {
   request.add_instances()->set_service(kCheckedService);
   request.mutable_instances(0)->set_id(id);
   auto done = calls_.Once<cairn::v1::DeregisterResponse>([](const auto&) {});
-  calls_.At([request, done](server::RegistryService& registry) { registry.Deregister(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Deregister(Caller::Anonymous(), request, done);
+  });
 }
 
 void HealthClients::ChangeTargets() {

@@ -65,7 +65,7 @@ void LockClients::Propose(const internal::ConsulCommand& command, Answered answe
   calls_.At([command, done](server::Node& node) {
     internal::Command proposed;
     *proposed.mutable_consul() = command;
-    node.Propose(std::move(proposed), [done](storage::Result&& result) {
+    node.Propose(Caller::Anonymous(), std::move(proposed), [done](storage::Result&& result) {
       internal::ConsulResult parsed;
       if (result.error != ClientError::kOk) return done(absl::UnavailableError("it may have been lost"));
       parsed.ParseFromString(result.body);
@@ -133,15 +133,17 @@ void LockClients::Renew(Owner& owner) {
         if (owner.session == id) owner.session.clear();
       });
   calls_.At([id, done](server::Node& node) {
-    node.LinearizableBarrier([&node, id, done](ClientError error) {
+    node.LinearizableBarrier(Caller::Anonymous(), [&node, id, done](ClientError error) {
       if (error != ClientError::kOk) return done(absl::UnavailableError("no leader"));
       const auto session = node.store().FindSystem(storage::ConsulSessionKey(id));
       if (!session.ok()) return done(session.status());
       if (!session->has_value()) return done(false);
-      node.LeaseKeepAlive(storage::LeaseId((*session)->lease), [done](server::LeaseTime time) {
-        if (time.error != ClientError::kOk) return done(absl::UnavailableError("no leader"));
-        done(time.ttl_s > 0);
-      });
+      node.LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId((*session)->lease),
+                          [done](server::LeaseTime time) {
+                            if (time.error != ClientError::kOk)
+                              return done(absl::UnavailableError("no leader"));
+                            done(time.ttl_s > 0);
+                          });
     });
   });
 }

@@ -47,7 +47,7 @@ class RegistryClients::Watch final : public server::TableWatchSink {
     request.set_after_revision(revision_);
     ended_ = false;
     in_full_state_ = false;
-    auto watch = registry.Watch(std::move(request), "client", this);
+    auto watch = registry.Watch(Caller::Anonymous(), std::move(request), "client", this);
     if (!watch.ok()) return;
     watch_ = *std::move(watch);
     member_ = &member;
@@ -229,7 +229,9 @@ void RegistryClients::Register(Owner& owner) {
         owner.generation = result.generation();
         history_.Registered(owner.id, version, result.generation(), floor, result.ttl_s(), began);
       });
-  calls_.At([request, done](server::RegistryService& registry) { registry.Register(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Register(Caller::Anonymous(), request, done);
+  });
 }
 
 void RegistryClients::Heartbeat(Owner& owner, int64_t generation) {
@@ -253,7 +255,9 @@ void RegistryClients::Heartbeat(Owner& owner, int64_t generation) {
         if (owner.generation != generation) return;
         owner.former_generation = std::exchange(owner.generation, 0);
       });
-  calls_.At([request, done](server::RegistryService& registry) { registry.Heartbeat(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Heartbeat(Caller::Anonymous(), request, done);
+  });
 }
 
 void RegistryClients::Deregister(Owner& owner) {
@@ -263,7 +267,9 @@ void RegistryClients::Deregister(Owner& owner) {
   owner.former_generation = std::exchange(owner.generation, 0);
   auto done =
       calls_.Once<cairn::v1::DeregisterResponse>([](const absl::StatusOr<cairn::v1::DeregisterResponse>&) {});
-  calls_.At([request, done](server::RegistryService& registry) { registry.Deregister(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Deregister(Caller::Anonymous(), request, done);
+  });
 }
 
 void RegistryClients::Drain(Owner& owner) {
@@ -271,7 +277,9 @@ void RegistryClients::Drain(Owner& owner) {
   Fill(owner.id, dice_.Chance(0.5) ? owner.generation : 0, request.mutable_instance());
   request.set_cancel(dice_.Chance(0.5));
   auto done = calls_.Once<cairn::v1::DrainResponse>([](const absl::StatusOr<cairn::v1::DrainResponse>&) {});
-  calls_.At([request, done](server::RegistryService& registry) { registry.Drain(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Drain(Caller::Anonymous(), request, done);
+  });
 }
 
 void RegistryClients::SetStatus(Owner& owner) {
@@ -281,7 +289,9 @@ void RegistryClients::SetStatus(Owner& owner) {
                                       : cairn::v1::INSTANCE_STATE_CRITICAL);
   auto done =
       calls_.Once<cairn::v1::SetStatusResponse>([](const absl::StatusOr<cairn::v1::SetStatusResponse>&) {});
-  calls_.At([request, done](server::RegistryService& registry) { registry.SetStatus(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.SetStatus(Caller::Anonymous(), request, done);
+  });
 }
 
 // --- Those who look ---
@@ -300,7 +310,9 @@ void RegistryClients::Read() {
           list[instance.id()] = StateOf(instance);
         history_.Listed(response->header().revision(), floor, std::move(list));
       });
-  calls_.At([request, done](server::RegistryService& registry) { registry.Discover(request, done); });
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Discover(Caller::Anonymous(), request, done);
+  });
 }
 
 void RegistryClients::TendWatches() {

@@ -32,7 +32,7 @@ class TableListener final : public server::SystemListener {
         keys_(keys),
         on_revision_(std::move(on_revision)),
         on_state_(std::move(on_state)) {
-    node_.AddSystemListener(this);
+    node_.AddSystemListener(Caller::Anonymous(), this);
   }
   ~TableListener() override { node_.RemoveSystemListener(this); }
 
@@ -44,7 +44,7 @@ class TableListener final : public server::SystemListener {
     }
   }
   void OnStateLeaving() override {}
-  void OnStateReplaced(storage::Store& store) override { on_state_(store.revision().value()); }
+  void OnStateReplaced() override { on_state_(node_.store().revision().value()); }
   void SetOutOfService(std::string_view) override {}
 
   static bool IsSystem(const storage::Event& event) { return event.space == storage::Space::kSystem; }

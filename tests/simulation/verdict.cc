@@ -127,10 +127,10 @@ void Cluster::MakeSpace() {
       internal::Command removal;
       removal.mutable_delete_range()->set_key("k");
       removal.mutable_delete_range()->set_range_end("l");
-      if (full) member->node().Propose(std::move(removal), [](storage::Result&&) {});
+      if (full) member->node().Propose(Caller::Anonymous(), std::move(removal), [](storage::Result&&) {});
       internal::Command compaction;
       compaction.mutable_compact()->set_revision(member->store().revision().value());
-      member->node().Propose(std::move(compaction), [](storage::Result&&) {});
+      member->node().Propose(Caller::Anonymous(), std::move(compaction), [](storage::Result&&) {});
     });
   }
   scheduler_.After(absl::Milliseconds(200), [this] { MakeSpace(); });

@@ -114,14 +114,16 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     added.peer_urls = *urls;
     change.set_member_id(added.id.value());
     for (const std::string& url : *urls) change.add_peer_urls(url);
-    kernel().ChangeMembers(std::move(change), [self = shared_from_this(), call = std::move(call),
-                                               added = std::move(added)](ClientError error) {
-      if (error != ClientError::kOk) return Fail(*call, error);
-      Response response;
-      Fill(FindMember(self->kernel(), added.id).value_or(added), response.mutable_member());
-      response.set_initial_cluster(InitialCluster(self->kernel(), added));
-      call->Respond(response);
-    });
+    const Caller caller = call->caller();
+    kernel().ChangeMembers(
+        caller, std::move(change),
+        [self = shared_from_this(), call = std::move(call), added = std::move(added)](ClientError error) {
+          if (error != ClientError::kOk) return Fail(*call, error);
+          Response response;
+          Fill(FindMember(self->kernel(), added.id).value_or(added), response.mutable_member());
+          response.set_initial_cluster(InitialCluster(self->kernel(), added));
+          call->Respond(response);
+        });
   }
 
   void AddMember(rpc::CallPtr call, const v1::AddMemberRequest& request) {
@@ -181,7 +183,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     measured.self = kernel().self();
     measured.members = kernel().Members();
     measured.status = kernel().GetStatus();
-    measured.alarms = kernel().store().Alarms();
+    measured.alarms = kernel().store_status().Alarms();
     measured.integrity = kernel().GetIntegrity();
     measured.time_without_leader = kernel().TimeWithoutLeader();
     measured.election_timeout = options_.election_timeout;

@@ -148,7 +148,7 @@ class UpgradeService : public std::enable_shared_from_this<UpgradeService> {
   }
 
   void Await(std::list<Rise>::iterator rise) {
-    if (NumberOf(kernel_.store().level()) >= rise->response.level()) {
+    if (NumberOf(kernel_.store_status().level()) >= rise->response.level()) {
       rise->call->Respond(rise->response);
     } else if (kernel_.loop().Now() >= rise->deadline) {
       rise->call->Finish(

@@ -3,10 +3,42 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/api/config/config_events.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "server/api/shared/watch_events.h"
 #include "server/wire/http/message_routes.h"
 
 namespace cairn::server {
+namespace {
+
+// The id of an event is REVISION/VERSION. docs/http.md describes the events.
+absl::Status ResumeConfigWatch(const std::string& last_id, cairn::v1::WatchConfigRequest* watch) {
+  if (last_id.empty()) return absl::OkStatus();
+  const size_t slash = last_id.find('/');
+  int64_t revision = 0;
+  if (slash == std::string::npos || !absl::SimpleAtoi(last_id.substr(0, slash), &revision) || revision < 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Last-Event-ID: \"", last_id, "\" is no id of this watch's events"));
+  }
+  watch->set_after_revision(revision);
+  watch->set_after_version(last_id.substr(slash + 1));
+  return absl::OkStatus();
+}
+
+std::string HeadOfConfigEvent(const cairn::v1::WatchConfigResponse& response) {
+  // A watch can resume only after a complete response. Progress has no version, and so no id.
+  const bool has_id = response.complete() && !response.version().empty();
+  const bool changes = !response.items().empty() || !response.removed().empty();
+  return absl::StrCat(
+      has_id ? absl::StrCat("id: ", response.header().revision(), "/", response.version(), "\n") : "",
+      "event: ",
+      response.full_state() ? "state"
+      : changes             ? "changes"
+                            : "progress",
+      "\n");
+}
+
+}  // namespace
 
 void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request_bytes) {
   const size_t max_body_bytes = std::max(3 * max_request_bytes, HttpRouter::kDefaultMaxBodyBytes);
@@ -14,7 +46,7 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
                                "docs/openapi/config.yaml describes what is wanted");
   routes.AddRead<cairn::v1::GetConfigRequest>(
       "get", [&config](cairn::v1::GetConfigRequest message, const HttpRequest& request, HttpReply reply) {
-        config.Get(std::move(message), request.peer,
+        config.Get(reply.caller(), std::move(message), request.peer,
                    AnswerInJson<cairn::v1::GetConfigResponse>(std::move(reply)));
       });
   routes.Read("list", &Config::List);
@@ -34,7 +66,7 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.Change("promote-rollout", &Config::PromoteRollout);
   routes.Change("abort-rollout", &Config::AbortRollout);
   routes.Change("report", &Config::Report);
-  router.Add("GET", "/v1/config/watch", ConfigEvents(config));
+  router.Add("GET", "/v1/config/watch", WatchEvents(config, ResumeConfigWatch, HeadOfConfigEvent));
 }
 
 }  // namespace cairn::server

@@ -14,7 +14,8 @@ void RegisterConfigDoor(rpc::Server& server, Config& config, const std::shared_p
     Get taken;
     taken.Swap(&request);
     std::string peer(call->peer());
-    config.GetEncoded(std::move(taken), std::move(peer),
+    const Caller caller = call->caller();
+    config.GetEncoded(caller, std::move(taken), std::move(peer),
                       [call = std::move(call)](absl::StatusOr<std::string> response) {
                         if (!response.ok()) return Fail(*call, response.status());
                         call->Respond(*std::move(response));

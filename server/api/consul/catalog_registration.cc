@@ -124,7 +124,7 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson
   return plan;
 }
 
-void ConsulDoor::ApplyCatalog(CatalogPlan plan, Finished done) {
+void ConsulDoor::ApplyCatalog(const Caller& caller, CatalogPlan plan, Finished done) {
   // The service goes first, because only the registry can say whether it accepts the service's own checks.
   std::optional<Instance> service = std::exchange(plan.service, std::nullopt);
   std::optional<std::pair<Place, Change>> next;
@@ -134,23 +134,24 @@ void ConsulDoor::ApplyCatalog(CatalogPlan plan, Finished done) {
     plan.changes.pop_back();
   }
   const auto self = shared_from_this();
-  Finished go_on = [self, plan = std::move(plan),
+  Finished go_on = [caller, self, plan = std::move(plan),
                     done = std::move(done)](const absl::Status& status) mutable {
     if (!status.ok()) return done(status);
-    self->ApplyCatalog(std::move(plan), std::move(done));
+    self->ApplyCatalog(caller, std::move(plan), std::move(done));
   };
   if (service) {
-    RegisterInstance(*std::move(service), /*keep_checks=*/true, std::move(go_on));
+    RegisterInstance(caller, *std::move(service), /*keep_checks=*/true, std::move(go_on));
   } else if (next) {
-    ChangeInstance(next->first, next->second, kMostTries,
-                   [self, go_on = std::move(go_on)](absl::StatusOr<Instance> changed) mutable {
+    ChangeInstance(caller, next->first, next->second, kMostTries,
+                   [caller, self, go_on = std::move(go_on)](absl::StatusOr<Instance> changed) mutable {
                      if (!changed.ok()) return go_on(changed.status());
-                     self->TakeNames(*changed, /*takes_service_id=*/false, std::move(go_on));
+                     self->TakeNames(caller, *changed, /*takes_service_id=*/false, std::move(go_on));
                    });
   }
 }
 
 void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
+  const Caller caller = reply.caller();
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
@@ -159,13 +160,14 @@ void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
   Finished done = [reply = std::move(reply)](const absl::Status& status) mutable {
     reply(status.ok() ? ConsulAnswer(true) : ConsulError(status));
   };
-  WhenCurrent([self = shared_from_this(), body = std::make_unique<ConsulJson>(*std::move(body)),
+  WhenCurrent(reply.caller(),
+              [caller, self = shared_from_this(), body = std::make_unique<ConsulJson>(*std::move(body)),
                done = std::move(done)](const absl::Status& status) mutable {
-    if (!status.ok()) return done(status);
-    absl::StatusOr<CatalogPlan> plan = self->PlanCatalog(*body);
-    if (!plan.ok()) return done(plan.status());
-    self->ApplyCatalog(*std::move(plan), std::move(done));
-  });
+                if (!status.ok()) return done(status);
+                absl::StatusOr<CatalogPlan> plan = self->PlanCatalog(*body);
+                if (!plan.ok()) return done(plan.status());
+                self->ApplyCatalog(caller, *std::move(plan), std::move(done));
+              });
 }
 
 }  // namespace cairn::server

@@ -33,8 +33,8 @@ void ConsulDoor::Report(const std::string& node, const std::string& check, Insta
                         const std::string& note, int tries, HttpReply reply) {
   const auto hint = checks_.find({node, check});
   if (hint == checks_.end()) {
-    WhenCurrent([self = shared_from_this(), node, check, state, note, tries,
-                 reply = std::move(reply)](absl::Status status) mutable {
+    WhenCurrent(reply.caller(), [self = shared_from_this(), node, check, state, note, tries,
+                                 reply = std::move(reply)](absl::Status status) mutable {
       if (!status.ok()) return reply(ConsulError(status));
       Instances found = self->WithCheck(node, check);
       std::erase_if(found, [&](const Instance& i) { return !ReportedCheck(check, i).has_value(); });
@@ -61,8 +61,9 @@ void ConsulDoor::Report(const std::string& node, const std::string& check, Insta
   beat->set_state(state);
   beat->set_note(NoteOf(note));
   options_.registry->Heartbeat(
-      std::move(call), [self = shared_from_this(), node, check, state, note, tries,
-                        reply = std::move(reply)](absl::StatusOr<cairn::v1::HeartbeatResponse> done) mutable {
+      reply.caller(), std::move(call),
+      [self = shared_from_this(), node, check, state, note, tries,
+       reply = std::move(reply)](absl::StatusOr<cairn::v1::HeartbeatResponse> done) mutable {
         if (!done.ok()) return reply(ConsulError(done.status()));
         if (done->not_found().empty()) return reply(ConsulDone());
         self->checks_.erase({node, check});
@@ -73,7 +74,8 @@ void ConsulDoor::Report(const std::string& node, const std::string& check, Insta
 
 // --- Maintenance ---
 
-void ConsulDoor::SetStates(Instances instances, InstanceState state, const std::string& note, Finished done) {
+void ConsulDoor::SetStates(const Caller& caller, Instances instances, InstanceState state,
+                           const std::string& note, Finished done) {
   if (instances.empty()) return done(absl::OkStatus());
   cairn::v1::SetStatusRequest call;
   call.mutable_instance()->set_service(instances.back().service());
@@ -82,10 +84,11 @@ void ConsulDoor::SetStates(Instances instances, InstanceState state, const std::
   call.set_note(note);
   instances.pop_back();
   options_.registry->SetStatus(
-      std::move(call), [self = shared_from_this(), instances = std::move(instances), state, note,
-                        done = std::move(done)](absl::StatusOr<cairn::v1::SetStatusResponse> set) mutable {
+      caller, std::move(call),
+      [caller, self = shared_from_this(), instances = std::move(instances), state, note,
+       done = std::move(done)](absl::StatusOr<cairn::v1::SetStatusResponse> set) mutable {
         if (!set.ok() && !absl::IsNotFound(set.status())) return done(set.status());
-        self->SetStates(std::move(instances), state, note, std::move(done));
+        self->SetStates(caller, std::move(instances), state, note, std::move(done));
       });
 }
 
@@ -95,7 +98,7 @@ void ConsulDoor::MaintainService(const Instance& instance, bool on, const std::s
   if (!on) note = MaintenanceOf(NodeOf(instance));  // which goes on
   const InstanceState state =
       note.empty() ? cairn::v1::INSTANCE_STATE_UNSPECIFIED : cairn::v1::INSTANCE_STATE_CRITICAL;
-  SetStates({instance}, state, note, ReplyToConsul(std::move(reply)));
+  SetStates(reply.caller(), {instance}, state, note, ReplyToConsul(std::move(reply)));
 }
 
 std::string ConsulDoor::MaintenanceOf(const std::string& node) const {
@@ -108,6 +111,7 @@ std::string ConsulDoor::MaintenanceOf(const std::string& node) const {
 }
 
 void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::string& reason, HttpReply reply) {
+  const Caller caller = reply.caller();
   std::string note;
   if (on) note = NoteOf(std::string(kNodeMaintenance) + (reason.empty() ? "" : ": " + reason));
   const auto change = [node, note](const Instances& known) -> absl::StatusOr<Instance> {
@@ -118,19 +122,20 @@ void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::stri
   };
   // Before its services, so that one that registers meanwhile is not passed over.
   ChangeInstance(
-      {kConsulNodes, node.node, InstanceIdOf(node.node, "")}, change, kMostTries,
-      [self = shared_from_this(), node = node.node, on, note,
+      reply.caller(), {kConsulNodes, node.node, InstanceIdOf(node.node, "")}, change, kMostTries,
+      [caller, self = shared_from_this(), node = node.node, on, note,
        done = ReplyToConsul(std::move(reply))](absl::StatusOr<Instance> own) mutable {
         if (!own.ok() && (on || !absl::IsNotFound(own.status()))) return done(own.status());
         Instances services = self->ServicesOf(node);
         std::erase_if(services,
                       [on](const Instance& i) { return on ? IsSetByHand(i) : !IsInNodeMaintenance(i); });
-        self->SetStates(std::move(services),
-                        on ? cairn::v1::INSTANCE_STATE_CRITICAL : cairn::v1::INSTANCE_STATE_UNSPECIFIED, note,
-                        [self, own = std::move(own), done = std::move(done)](absl::Status status) mutable {
-                          if (!status.ok() || !own.ok()) return done(status);
-                          self->RemoveIfBare(*own, std::move(done));
-                        });
+        self->SetStates(
+            caller, std::move(services),
+            on ? cairn::v1::INSTANCE_STATE_CRITICAL : cairn::v1::INSTANCE_STATE_UNSPECIFIED, note,
+            [caller, self, own = std::move(own), done = std::move(done)](absl::Status status) mutable {
+              if (!status.ok() || !own.ok()) return done(status);
+              self->RemoveIfBare(caller, *own, std::move(done));
+            });
       });
 }
 
@@ -161,17 +166,18 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   using Act = std::function<void(const HttpRequest&, const Instance&, HttpReply)>;
   const auto on_service = [self](const Act& act) {
     return [self, act](const HttpRequest& request, HttpReply reply) {
-      self->WhenCurrent([self, act, request, reply = std::move(reply)](absl::Status status) mutable {
-        if (!status.ok()) return reply(ConsulError(status));
-        const std::optional<Instance> found = self->ServiceInPath(request);
-        if (!found) return reply(ConsulError(UnknownConsulService(request.below)));
-        act(request, *found, std::move(reply));
-      });
+      self->WhenCurrent(reply.caller(),
+                        [self, act, request, reply = std::move(reply)](absl::Status status) mutable {
+                          if (!status.ok()) return reply(ConsulError(status));
+                          const std::optional<Instance> found = self->ServiceInPath(request);
+                          if (!found) return reply(ConsulError(UnknownConsulService(request.below)));
+                          act(request, *found, std::move(reply));
+                        });
     };
   };
   const HttpHandler deregister =
       on_service([self](const HttpRequest&, const Instance& instance, HttpReply reply) {
-        self->RemoveInstances({instance}, ReplyToConsul(std::move(reply)));
+        self->RemoveInstances(reply.caller(), {instance}, ReplyToConsul(std::move(reply)));
       });
   const auto maintain = [](const HttpRequest& request, bool* on, std::string* reason) {
     const std::string* enable = request.Query("enable");
@@ -197,7 +203,8 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   });
 
   const HttpHandler remove_check = [self](const HttpRequest& request, HttpReply reply) {
-    self->RemoveCheck(self->CallerOf(request).node, request.below, ReplyToConsul(std::move(reply)));
+    self->RemoveCheck(reply.caller(), self->CallerOf(request).node, request.below,
+                      ReplyToConsul(std::move(reply)));
   };
   const auto report = [self](InstanceState state) -> HttpHandler {
     return [self, state](const HttpRequest& request, HttpReply reply) {

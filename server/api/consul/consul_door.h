@@ -149,7 +149,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   // Needs a current view. Validates the request and changes nothing.
   absl::StatusOr<CatalogPlan> PlanCatalog(const Json& body) const;
   // Writes one instance at a time. After a failure, repeating the request completes it.
-  void ApplyCatalog(CatalogPlan plan, Finished done);
+  void ApplyCatalog(const Caller& caller, CatalogPlan plan, Finished done);
 
   // --- What is registered (consul_registration.cc) ---
   // Refuses misspelt fields, and logs those that are ignored.
@@ -158,28 +158,29 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void RegisterCheck(const HttpRequest& request, HttpReply reply);
   void DeregisterCatalog(const HttpRequest& request, HttpReply reply);
   // Replaces what the node has under that ID, of any service.
-  void RegisterInstance(Instance instance, bool keep_checks, Finished done);
+  void RegisterInstance(const Caller& caller, Instance instance, bool keep_checks, Finished done);
   // The service has registered anew: the life that was to end is over.
-  void EndDrain(const Instance& instance, Finished done);
+  void EndDrain(const Caller& caller, const Instance& instance, Finished done);
   // Of a change of an instance that others change at the same time: each time one of them has got on.
   static constexpr int kMostTries = 100;
   // Registers what `change` makes of the instances that are known by the id (of several services at worst),
   // and begins again when somebody else was faster. Touches no other instance, and none at all when nothing
   // would change: as in Consul, whoever waits for a change is left to wait.
-  void ChangeInstance(const Place& place, const Change& change, int tries, Changed done);
+  void ChangeInstance(const Caller& caller, const Place& place, const Change& change, int tries,
+                      Changed done);
   // Whether the registration of `wanted` would be no change. When in doubt it is one.
   bool IsRegistered(const Instance& wanted, const Instances& known) const;
   // As in Consul a node has one check of an id, and one service: whatever had those of `owner`, which has
   // just been registered, loses them. A service whose ID was taken goes; a check whose id was taken goes on
   // under another. A service whose node is in maintenance is so, too.
-  void TakeNames(const Instance& owner, bool takes_service_id, Finished done);
-  void RenameChecks(const Instance& owner, Instances instances, Finished done);
-  void RemoveInstances(Instances instances, Finished done);
-  void RemoveCheck(const std::string& node, const std::string& check, Finished done);
+  void TakeNames(const Caller& caller, const Instance& owner, bool takes_service_id, Finished done);
+  void RenameChecks(const Caller& caller, const Instance& owner, Instances instances, Finished done);
+  void RemoveInstances(const Caller& caller, Instances instances, Finished done);
+  void RemoveCheck(const Caller& caller, const std::string& node, const std::string& check, Finished done);
   // A node's own instance, once there is nothing more to be kept in it.
-  void RemoveIfBare(const Instance& instance, Finished done);
+  void RemoveIfBare(const Caller& caller, const Instance& instance, Finished done);
   // Calls back when this member's view is current, or why it cannot be.
-  void WhenCurrent(absl::AnyInvocable<void(absl::Status)> done);
+  void WhenCurrent(const Caller& caller, absl::AnyInvocable<void(absl::Status)> done);
   Instances Find(const RegistryScope& scope, const std::function<bool(const Instance&)>& wanted) const;
   // The services of the node. What acts on one node looks at no other: thousands may ask at the same time.
   Instances ServicesOf(const std::string& node) const;
@@ -195,7 +196,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   // The caller's service whose ID the path names.
   std::optional<Instance> ServiceInPath(const HttpRequest& request) const;
   // Sets them by hand; UNSPECIFIED: no more.
-  void SetStates(Instances instances, cairn::v1::InstanceState state, const std::string& note, Finished done);
+  void SetStates(const Caller& caller, Instances instances, cairn::v1::InstanceState state,
+                 const std::string& note, Finished done);
   void MaintainService(const Instance& instance, bool on, const std::string& reason, HttpReply reply);
   // Takes out what is in use, and puts back only that.
   void MaintainNode(const ConsulCaller& node, bool on, const std::string& reason, HttpReply reply);

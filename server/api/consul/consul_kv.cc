@@ -116,12 +116,13 @@ void ConsulStore::GetKey(const HttpRequest& request, HttpReply reply) {
 void ConsulStore::ProposeOne(internal::ConsulOp op, HttpReply reply) {
   internal::ConsulCommand command;
   *command.mutable_txn()->add_ops() = std::move(op);
-  Propose(std::move(command), [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
-    if (!done.ok()) return reply(ConsulError(done.status()));
-    if (done->errors().empty()) return reply(ConsulAnswer(true));
-    if (done->errors(0).refused()) return reply(ConsulAnswer(false));
-    reply(HttpResponse::Text(500, done->errors(0).what() + "\n"));
-  });
+  Propose(reply.caller(), std::move(command),
+          [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
+            if (!done.ok()) return reply(ConsulError(done.status()));
+            if (done->errors().empty()) return reply(ConsulAnswer(true));
+            if (done->errors(0).refused()) return reply(ConsulAnswer(false));
+            reply(HttpResponse::Text(500, done->errors(0).what() + "\n"));
+          });
 }
 
 void ConsulStore::PutKey(const HttpRequest& request, HttpReply reply) {
@@ -171,10 +172,12 @@ void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
   etcdserverpb::DeleteRangeRequest* range = command.mutable_delete_range();
   range->set_key(request.below.empty() ? std::string(1, '\0') : request.below);
   if (recurse) range->set_range_end(EndOfPrefix(request.below));
-  options_.kernel->Propose(std::move(command), [reply = std::move(reply)](storage::Result&& result) mutable {
-    if (result.error != ClientError::kOk) return reply(ConsulError(ConsulStatusOf(result.error)));
-    reply(ConsulAnswer(true));
-  });
+  options_.kernel->Propose(reply.caller(), std::move(command),
+                           [reply = std::move(reply)](storage::Result&& result) mutable {
+                             if (result.error != ClientError::kOk)
+                               return reply(ConsulError(ConsulStatusOf(result.error)));
+                             reply(ConsulAnswer(true));
+                           });
 }
 
 void ConsulStore::AddKeys(HttpRouter& router) {

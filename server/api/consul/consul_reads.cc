@@ -170,18 +170,20 @@ void ConsulDoor::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool
   stale = stale || (!read->consistent && options_.leader_is_lost());
   cairn::v1::ReadOptions options;
   options.set_stale(stale);
-  options_.registry->Barrier(options, [self = shared_from_this(), read, stale, reply = std::move(reply)](
-                                          absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
-    const bool failed = absl::IsUnavailable(header.status()) || absl::IsDeadlineExceeded(header.status());
-    // Where there is a leader, this member is behind: what it has is no answer.
-    if (failed && !self->options_.leader() && !stale && !read->consistent) {
-      return self->Answer(read, std::move(reply), /*stale=*/true);
-    }
-    if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
-    HttpResponse refused = ConsulError(header.status());
-    AddConsulHeaders(self->IndexOf(*read), static_cast<bool>(self->options_.leader()), 0, &refused);
-    reply(std::move(refused));
-  });
+  options_.registry->Barrier(
+      reply.caller(), options,
+      [self = shared_from_this(), read, stale,
+       reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+        const bool failed = absl::IsUnavailable(header.status()) || absl::IsDeadlineExceeded(header.status());
+        // Where there is a leader, this member is behind: what it has is no answer.
+        if (failed && !self->options_.leader() && !stale && !read->consistent) {
+          return self->Answer(read, std::move(reply), /*stale=*/true);
+        }
+        if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
+        HttpResponse refused = ConsulError(header.status());
+        AddConsulHeaders(self->IndexOf(*read), static_cast<bool>(self->options_.leader()), 0, &refused);
+        reply(std::move(refused));
+      });
 }
 
 void ConsulDoor::AnswerInTurn(Due due) {

@@ -27,9 +27,9 @@ bool IsChanged(const cairn::v1::RegisterResult& result) {
 
 }  // namespace
 
-void ConsulDoor::WhenCurrent(absl::AnyInvocable<void(absl::Status)> done) {
+void ConsulDoor::WhenCurrent(const Caller& caller, absl::AnyInvocable<void(absl::Status)> done) {
   options_.registry->Barrier(
-      {}, [done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+      caller, {}, [done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         done(header.status());
       });
 }
@@ -73,7 +73,7 @@ ConsulDoor::Instances ConsulDoor::WithCheck(const std::string& node, const std::
 
 // --- Changes of instances ---
 
-void ConsulDoor::RegisterInstance(Instance instance, bool keep_checks, Finished done) {
+void ConsulDoor::RegisterInstance(const Caller& caller, Instance instance, bool keep_checks, Finished done) {
   const Place place{"default", NodeOf(instance), instance.id()};
   const auto change = [instance = std::move(instance), keep_checks](const Instances& known) {
     Instance changed = instance;
@@ -86,36 +86,39 @@ void ConsulDoor::RegisterInstance(Instance instance, bool keep_checks, Finished 
     return changed;
   };
   ChangeInstance(
-      place, change, kMostTries,
-      [self = shared_from_this(), done = std::move(done)](absl::StatusOr<Instance> registered) mutable {
+      caller, place, change, kMostTries,
+      [caller, self = shared_from_this(),
+       done = std::move(done)](absl::StatusOr<Instance> registered) mutable {
         if (!registered.ok()) return done(registered.status());
-        self->EndDrain(*registered,
-                       [self, registered = *registered, done = std::move(done)](absl::Status status) mutable {
-                         if (!status.ok()) return done(status);
-                         self->TakeNames(registered, /*takes_service_id=*/true, std::move(done));
-                       });
+        self->EndDrain(
+            caller, *registered,
+            [caller, self, registered = *registered, done = std::move(done)](absl::Status status) mutable {
+              if (!status.ok()) return done(status);
+              self->TakeNames(caller, registered, /*takes_service_id=*/true, std::move(done));
+            });
       });
 }
 
-void ConsulDoor::EndDrain(const Instance& instance, Finished done) {
+void ConsulDoor::EndDrain(const Caller& caller, const Instance& instance, Finished done) {
   if (!instance.draining()) return done(absl::OkStatus());
   cairn::v1::DrainRequest call;
   call.mutable_instance()->set_service(instance.service());
   call.mutable_instance()->set_id(instance.id());
   call.mutable_instance()->set_generation(instance.generation());
   call.set_cancel(true);
-  options_.registry->Drain(
-      std::move(call), [done = std::move(done)](absl::StatusOr<cairn::v1::DrainResponse> ended) mutable {
-        // One that somebody has registered or removed meanwhile is as that says.
-        const bool is_changed =
-            absl::IsNotFound(ended.status()) || absl::IsFailedPrecondition(ended.status());
-        done(is_changed ? absl::OkStatus() : ended.status());
-      });
+  options_.registry->Drain(caller, std::move(call),
+                           [done = std::move(done)](absl::StatusOr<cairn::v1::DrainResponse> ended) mutable {
+                             // One that somebody has registered or removed meanwhile is as that says.
+                             const bool is_changed = absl::IsNotFound(ended.status()) ||
+                                                     absl::IsFailedPrecondition(ended.status());
+                             done(is_changed ? absl::OkStatus() : ended.status());
+                           });
 }
 
-void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tries, Changed done) {
-  WhenCurrent([self = shared_from_this(), place, change, tries,
-               done = std::move(done)](absl::Status status) mutable {
+void ConsulDoor::ChangeInstance(const Caller& caller, const Place& place, const Change& change, int tries,
+                                Changed done) {
+  WhenCurrent(caller, [caller, self = shared_from_this(), place, change, tries,
+                       done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
     const Instances known = self->InstancesAt(place);
     absl::StatusOr<Instance> changed = change(known);
@@ -133,8 +136,9 @@ void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tr
     call.set_if_unchanged(true);
     *call.add_instances() = *changed;
     self->options_.registry->Register(
-        std::move(call), [self, place, change, tries, changed = *std::move(changed), done = std::move(done)](
-                             absl::StatusOr<cairn::v1::RegisterResponse> registered) mutable {
+        caller, std::move(call),
+        [caller, self, place, change, tries, changed = *std::move(changed),
+         done = std::move(done)](absl::StatusOr<cairn::v1::RegisterResponse> registered) mutable {
           if (!registered.ok()) return done(registered.status());
           const cairn::v1::RegisterResult& result = registered->results(0);
           if (result.code() == 0) {
@@ -142,7 +146,7 @@ void ConsulDoor::ChangeInstance(const Place& place, const Change& change, int tr
             return done(std::move(changed));
           }
           if (IsChanged(result) && tries > 1) {
-            return self->ChangeInstance(place, change, tries - 1, std::move(done));
+            return self->ChangeInstance(caller, place, change, tries - 1, std::move(done));
           }
           done(absl::Status(static_cast<absl::StatusCode>(result.code()), result.error()));
         });
@@ -170,7 +174,8 @@ bool ConsulDoor::IsRegistered(const Instance& wanted, const Instances& known) co
                      [&](const std::string& check) { return WithCheck(NodeOf(one), check).size() == 1; });
 }
 
-void ConsulDoor::TakeNames(const Instance& owner, bool takes_service_id, Finished done) {
+void ConsulDoor::TakeNames(const Caller& caller, const Instance& owner, bool takes_service_id,
+                           Finished done) {
   const std::string node = NodeOf(owner);
   Instances moved;
   Instances former;
@@ -190,20 +195,22 @@ void ConsulDoor::TakeNames(const Instance& owner, bool takes_service_id, Finishe
   const bool is_set = owner.set_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED;
   const std::string maintenance = MaintenanceOf(node);
   if (takes_service_id && !maintenance.empty() && !is_set) {
-    done = [self = shared_from_this(), owner, maintenance,
+    done = [caller, self = shared_from_this(), owner, maintenance,
             done = std::move(done)](absl::Status status) mutable {
       if (!status.ok()) return done(status);
-      self->SetStates({owner}, cairn::v1::INSTANCE_STATE_CRITICAL, maintenance, std::move(done));
+      self->SetStates(caller, {owner}, cairn::v1::INSTANCE_STATE_CRITICAL, maintenance, std::move(done));
     };
   }
-  RemoveInstances(std::move(moved), [self = shared_from_this(), owner, former = std::move(former),
-                                     done = std::move(done)](absl::Status status) mutable {
-    if (!status.ok()) return done(status);
-    self->RenameChecks(owner, std::move(former), std::move(done));
-  });
+  RemoveInstances(caller, std::move(moved),
+                  [caller, self = shared_from_this(), owner, former = std::move(former),
+                   done = std::move(done)](absl::Status status) mutable {
+                    if (!status.ok()) return done(status);
+                    self->RenameChecks(caller, owner, std::move(former), std::move(done));
+                  });
 }
 
-void ConsulDoor::RenameChecks(const Instance& owner, Instances instances, Finished done) {
+void ConsulDoor::RenameChecks(const Caller& caller, const Instance& owner, Instances instances,
+                              Finished done) {
   if (instances.empty()) return done(absl::OkStatus());
   cairn::v1::RegisterRequest call;
   call.set_if_unchanged(true);
@@ -225,14 +232,15 @@ void ConsulDoor::RenameChecks(const Instance& owner, Instances instances, Finish
   }
   // One that somebody has changed meanwhile is as that says.
   options_.registry->Register(
-      std::move(call), [self = shared_from_this(), owner, instances = std::move(instances),
-                        done = std::move(done)](absl::StatusOr<cairn::v1::RegisterResponse> renamed) mutable {
+      caller, std::move(call),
+      [caller, self = shared_from_this(), owner, instances = std::move(instances),
+       done = std::move(done)](absl::StatusOr<cairn::v1::RegisterResponse> renamed) mutable {
         if (!renamed.ok()) return done(renamed.status());
-        self->RenameChecks(owner, std::move(instances), std::move(done));
+        self->RenameChecks(caller, owner, std::move(instances), std::move(done));
       });
 }
 
-void ConsulDoor::RemoveInstances(Instances instances, Finished done) {
+void ConsulDoor::RemoveInstances(const Caller& caller, Instances instances, Finished done) {
   if (instances.empty()) return done(absl::OkStatus());
   cairn::v1::DeregisterRequest call;
   while (!instances.empty() && call.instances_size() < registry_limits::kRemovals) {
@@ -244,15 +252,18 @@ void ConsulDoor::RemoveInstances(Instances instances, Finished done) {
     instances.pop_back();
   }
   options_.registry->Deregister(
-      std::move(call), [self = shared_from_this(), instances = std::move(instances),
-                        done = std::move(done)](absl::StatusOr<cairn::v1::DeregisterResponse> gone) mutable {
+      caller, std::move(call),
+      [caller, self = shared_from_this(), instances = std::move(instances),
+       done = std::move(done)](absl::StatusOr<cairn::v1::DeregisterResponse> gone) mutable {
         if (!gone.ok()) return done(gone.status());
-        self->RemoveInstances(std::move(instances), std::move(done));
+        self->RemoveInstances(caller, std::move(instances), std::move(done));
       });
 }
 
-void ConsulDoor::RemoveCheck(const std::string& node, const std::string& check, Finished done) {
-  WhenCurrent([self = shared_from_this(), node, check, done = std::move(done)](absl::Status status) mutable {
+void ConsulDoor::RemoveCheck(const Caller& caller, const std::string& node, const std::string& check,
+                             Finished done) {
+  WhenCurrent(caller, [caller, self = shared_from_this(), node, check,
+                       done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
     const Instances found = self->WithCheck(node, check);
     if (found.empty()) return done(UnknownConsulCheck(check));
@@ -263,19 +274,19 @@ void ConsulDoor::RemoveCheck(const std::string& node, const std::string& check, 
       if (!server::RemoveCheck(check, &instance)) return UnknownConsulCheck(check);
       return instance;
     };
-    self->ChangeInstance(place, change, kMostTries,
-                         [self, done = std::move(done)](absl::StatusOr<Instance> changed) mutable {
+    self->ChangeInstance(caller, place, change, kMostTries,
+                         [caller, self, done = std::move(done)](absl::StatusOr<Instance> changed) mutable {
                            if (!changed.ok()) return done(changed.status());
-                           self->RemoveIfBare(*changed, std::move(done));
+                           self->RemoveIfBare(caller, *changed, std::move(done));
                          });
   });
 }
 
-void ConsulDoor::RemoveIfBare(const Instance& instance, Finished done) {
+void ConsulDoor::RemoveIfBare(const Caller& caller, const Instance& instance, Finished done) {
   const bool is_bare = IsConsulNode(instance) && instance.checks().empty() &&
                        NodeMaintenanceOf(instance).empty() && !IsRegisteredNode(instance);
   if (!is_bare) return done(absl::OkStatus());
-  RemoveInstances({instance}, std::move(done));
+  RemoveInstances(caller, {instance}, std::move(done));
 }
 
 // --- The agent's registrations ---
@@ -305,10 +316,11 @@ void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
   if (!instance.ok()) return reply(ConsulError(instance.status()));
   const std::string* replace = request.Query("replace-existing-checks");
   const bool keep_checks = replace == nullptr || *replace == "false";
-  RegisterInstance(*std::move(instance), keep_checks, ReplyToConsul(std::move(reply)));
+  RegisterInstance(reply.caller(), *std::move(instance), keep_checks, ReplyToConsul(std::move(reply)));
 }
 
 void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
+  const Caller caller = reply.caller();
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCheck); !status.ok())
@@ -330,17 +342,18 @@ void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
     return instance;
   };
   const Place place{of_node ? kConsulNodes : "default", node.node, InstanceIdOf(node.node, service_id)};
-  ChangeInstance(place, change, kMostTries,
-                 [self = shared_from_this(),
+  ChangeInstance(reply.caller(), place, change, kMostTries,
+                 [caller, self = shared_from_this(),
                   done = ReplyToConsul(std::move(reply))](absl::StatusOr<Instance> changed) mutable {
                    if (!changed.ok()) return done(changed.status());
-                   self->TakeNames(*changed, /*takes_service_id=*/false, std::move(done));
+                   self->TakeNames(caller, *changed, /*takes_service_id=*/false, std::move(done));
                  });
 }
 
 // --- The catalog's ---
 
 void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) {
+  const Caller caller = reply.caller();
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
@@ -360,18 +373,18 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
   Finished done = [reply = std::move(reply)](absl::Status status) mutable {
     reply(status.ok() || absl::IsNotFound(status) ? ConsulAnswer(true) : ConsulError(status));
   };
-  if (service_id.empty() && !check.empty()) return RemoveCheck(node, check, std::move(done));
-  WhenCurrent(
-      [self = shared_from_this(), node, service_id, done = std::move(done)](absl::Status status) mutable {
-        if (!status.ok()) return done(status);
-        Instances found = self->ServicesOf(node);
-        if (service_id.empty()) {
-          for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
-        } else {
-          std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != service_id; });
-        }
-        self->RemoveInstances(std::move(found), std::move(done));
-      });
+  if (service_id.empty() && !check.empty()) return RemoveCheck(reply.caller(), node, check, std::move(done));
+  WhenCurrent(reply.caller(), [caller, self = shared_from_this(), node, service_id,
+                               done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return done(status);
+    Instances found = self->ServicesOf(node);
+    if (service_id.empty()) {
+      for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
+    } else {
+      std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != service_id; });
+    }
+    self->RemoveInstances(caller, std::move(found), std::move(done));
+  });
 }
 
 }  // namespace cairn::server

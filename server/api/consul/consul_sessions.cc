@@ -85,26 +85,29 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   absl::StatusOr<internal::ConsulSession> session = ParseSession(request.body);
   if (!session.ok()) return reply(ConsulError(session.status()));
-  const std::string caller = CallerOf(request.peer, options_.address).node;
-  options_.registry->Barrier({}, [self = shared_from_this(), session = *std::move(session), caller,
-                                  reply = std::move(reply)](
-                                     absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
-    if (!header.ok()) return reply(ConsulError(header.status()));
-    if (session.node().empty()) session.set_node(caller);
-    if (session.node() != caller && !self->IsNode(session.node())) {
-      return reply(HttpResponse::Text(500, "Missing node registration\n"));
-    }
-    if (absl::Status status = self->FindChecks(&session); !status.ok()) return reply(ConsulError(status));
-    internal::ConsulCommand command;
-    const std::string id = self->NewSessionId();
-    command.mutable_create_session()->set_id(id);
-    *command.mutable_create_session()->mutable_session() = std::move(session);
-    self->Propose(std::move(command), [id, reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
-      if (!done.ok()) return reply(ConsulError(done.status()));
-      if (!done->errors().empty()) return reply(HttpResponse::Text(500, done->errors(0).what() + "\n"));
-      reply(ConsulAnswer({{"ID", id}}));
-    });
-  });
+  const std::string node = CallerOf(request.peer, options_.address).node;
+  options_.registry->Barrier(
+      reply.caller(), {},
+      [self = shared_from_this(), session = *std::move(session), node,
+       reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+        if (!header.ok()) return reply(ConsulError(header.status()));
+        if (session.node().empty()) session.set_node(node);
+        if (session.node() != node && !self->IsNode(session.node())) {
+          return reply(HttpResponse::Text(500, "Missing node registration\n"));
+        }
+        if (absl::Status status = self->FindChecks(&session); !status.ok()) return reply(ConsulError(status));
+        internal::ConsulCommand command;
+        const std::string id = self->NewSessionId();
+        command.mutable_create_session()->set_id(id);
+        *command.mutable_create_session()->mutable_session() = std::move(session);
+        self->Propose(reply.caller(), std::move(command),
+                      [id, reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
+                        if (!done.ok()) return reply(ConsulError(done.status()));
+                        if (!done->errors().empty())
+                          return reply(HttpResponse::Text(500, done->errors(0).what() + "\n"));
+                        reply(ConsulAnswer({{"ID", id}}));
+                      });
+      });
 }
 
 void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
@@ -113,7 +116,7 @@ void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
   if (id.empty()) return reply(MissingSession());
   ++renewals_;
   reads_->Find(
-      {OneSession(id)}, /*stale=*/false,
+      reply.caller(), {OneSession(id)}, /*stale=*/false,
       [self = shared_from_this(), id, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
         if (!found.ok()) return reply(ConsulError(found.status()));
         if (found->rows.empty()) return reply(UnknownSession(id));
@@ -121,7 +124,8 @@ void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
         const storage::LeaseId lease(found->rows.front().value.lease);
         if (lease == storage::LeaseId()) return reply(std::move(shown));
         self->options_.kernel->LeaseKeepAlive(
-            lease, [id, shown = std::move(shown), reply = std::move(reply)](LeaseTime time) mutable {
+            reply.caller(), lease,
+            [id, shown = std::move(shown), reply = std::move(reply)](LeaseTime time) mutable {
               if (time.error != ClientError::kOk) return reply(ConsulError(ConsulStatusOf(time.error)));
               reply(time.ttl_s > 0 ? std::move(shown) : UnknownSession(id));
             });
@@ -144,9 +148,10 @@ void ConsulStore::AddSessions(HttpRouter& router) {
     if (!IsUtf8(request.below)) return reply(ConsulAnswer(true));
     internal::ConsulCommand command;
     command.mutable_end_session()->set_id(request.below);
-    self->Propose(std::move(command), [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
-      reply(done.ok() ? ConsulAnswer(true) : ConsulError(done.status()));
-    });
+    self->Propose(reply.caller(), std::move(command),
+                  [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
+                    reply(done.ok() ? ConsulAnswer(true) : ConsulError(done.status()));
+                  });
   });
   const auto show = [self](std::string prefix, bool single, const HttpRequest& request, HttpReply reply) {
     const size_t id_begins = single ? storage::ConsulSessionKey("").size() : prefix.size();

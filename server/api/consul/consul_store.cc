@@ -20,16 +20,18 @@ ConsulStoreStats ConsulStore::stats() const {
   return stats;
 }
 
-void ConsulStore::Propose(internal::ConsulCommand command, Done done) {
+void ConsulStore::Propose(const Caller& caller, internal::ConsulCommand command, Done done) {
   ++changes_;
   internal::Command proposed;
   *proposed.mutable_consul() = std::move(command);
-  options_.kernel->Propose(std::move(proposed), [done = std::move(done)](storage::Result&& result) mutable {
-    if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
-    Result parsed;
-    if (!parsed.ParseFromString(result.body)) return done(absl::InternalError("the answer does not parse"));
-    done(std::move(parsed));
-  });
+  options_.kernel->Propose(caller, std::move(proposed),
+                           [done = std::move(done)](storage::Result&& result) mutable {
+                             if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
+                             Result parsed;
+                             if (!parsed.ParseFromString(result.body))
+                               return done(absl::InternalError("the answer does not parse"));
+                             done(std::move(parsed));
+                           });
 }
 
 }  // namespace cairn::server

@@ -37,7 +37,7 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
   using Result = internal::ConsulResult;
   using Done = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
 
-  void Propose(internal::ConsulCommand command, Done done);
+  void Propose(const Caller& caller, internal::ConsulCommand command, Done done);
 
   // --- Keys (consul_kv.cc) ---
   void AddKeys(HttpRouter& router);

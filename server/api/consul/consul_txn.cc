@@ -121,7 +121,7 @@ void ConsulStore::Txn(const HttpRequest& request, HttpReply reply) {
     if (!status.ok()) return reply(ConsulError(status));
   }
   command.mutable_txn();  // of no operations is one too
-  Propose(std::move(command),
+  Propose(reply.caller(), std::move(command),
           [self = shared_from_this(), reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
             if (!done.ok()) return reply(ConsulError(done.status()));
             HttpResponse response = ConsulAnswer(ResultJson(*done));

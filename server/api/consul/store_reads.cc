@@ -17,6 +17,8 @@ constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 }  // namespace
 
 struct StoreReads::Read {
+  explicit Read(const Caller& of) : caller(of) {}
+  const Caller caller;
   HttpRequest request;
   ConsulQuery query;
   Scopes scopes;
@@ -130,7 +132,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
 
 StoreReads::StoreReads(const ConsulStoreOptions& options)
     : options_(options), waits_(options.kernel->loop()) {
-  options_.kernel->AddSystemListener(this);
+  options_.kernel->AddSystemListener(options_.listener, this);
 }
 
 StoreReads::~StoreReads() { options_.kernel->RemoveSystemListener(this); }
@@ -145,13 +147,13 @@ void StoreReads::OnApplied(std::span<const storage::RevisionEvents> events) {
   waits_.OnApplied(events);
 }
 
-void StoreReads::OnStateReplaced(storage::Store& store) {
-  keys_changed_ = store.revision();
+void StoreReads::OnStateReplaced() {
+  keys_changed_ = options_.kernel->store_status().revision();
   waits_.WakeAll();
 }
 
 void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply) {
-  auto read = std::make_shared<Read>();
+  auto read = std::make_shared<Read>(reply.caller());
   if (auto refused = ParseConsulQuery(request, options_.datacenter, *options_.random, &read->query)) {
     return reply(*std::move(refused));
   }
@@ -223,7 +225,7 @@ void StoreReads::TellSome(const std::shared_ptr<Answered>& answered) {
 
 void StoreReads::Look(const std::shared_ptr<Read>& read, bool stale, Done done) {
   stale = stale || (!read->query.consistent && options_.leader_is_lost());
-  Find(read->scopes, stale,
+  Find(read->caller, read->scopes, stale,
        [self = shared_from_this(), read, stale,
         done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
          const bool failed = absl::IsUnavailable(found.status()) || absl::IsDeadlineExceeded(found.status());
@@ -234,18 +236,19 @@ void StoreReads::Look(const std::shared_ptr<Read>& read, bool stale, Done done) 
        });
 }
 
-void StoreReads::Find(Scopes scopes, bool stale, Done done) {
+void StoreReads::Find(const Caller& caller, Scopes scopes, bool stale, Done done) {
   cairn::v1::ReadOptions options;
   options.set_stale(stale);
   options_.registry->Barrier(
-      options, [self = shared_from_this(), scopes = std::move(scopes),
-                done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
+      caller, options,
+      [caller, self = shared_from_this(), scopes = std::move(scopes),
+       done = std::move(done)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         if (!header.ok()) return done(header.status());
-        self->Scan(std::move(scopes), header->age_ms(), std::move(done));
+        self->Scan(caller, std::move(scopes), header->age_ms(), std::move(done));
       });
 }
 
-void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
+void StoreReads::Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done) {
   struct Progress {
     ConsulFound found;
     size_t bytes = 0;
@@ -254,16 +257,16 @@ void StoreReads::Scan(Scopes scopes, int64_t age_ms, Done done) {
   ++scans_;
   const auto progress = std::make_shared<Progress>();
   progress->found.age_ms = age_ms;
-  progress->found.revision = options_.kernel->store().revision();
+  progress->found.revision = options_.kernel->store_status().revision();
   if (keys_changed_ == Revision()) keys_changed_ = progress->found.revision;
   // Taken before the scan: a later value could hide a key that is created meanwhile.
   const Revision any_key = keys_changed_;
-  const Revision compacted = options_.kernel->store().compact_revision();
+  const Revision compacted = options_.kernel->store_status().compact_revision();
   const storage::Space asked = scopes.front().space;
   const bool one = scopes.front().single;
   const size_t max_bytes = options_.max_answer_bytes;
   options_.kernel->Scan(
-      std::move(scopes),
+      caller, std::move(scopes),
       [progress, max_bytes](storage::Space space, std::string_view key, const storage::TableValue& value) {
         progress->found.index = std::max(progress->found.index, value.mod_revision);
         if (value.version == 0) return true;

@@ -30,8 +30,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "server/api/consul/consul_query.h"
-#include "server/api/consul/scope_waits.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/scope_waits.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/services/registry/registry.h"
 #include "server/wire/http/http_reply.h"
@@ -40,6 +40,7 @@ namespace cairn::server {
 
 struct ConsulStoreOptions {
   Kernel* kernel = nullptr;
+  Caller listener = Caller::Anonymous();  // follows all changes, to wake the queries of all clients
   Registry* registry = nullptr;
   Random* random = nullptr;
   std::string address;  // MemberAddress
@@ -84,7 +85,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   void Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply);
 
   // Once. Linearizable, or what this member has.
-  void Find(Scopes scopes, bool stale, Done done);
+  void Find(const Caller& caller, Scopes scopes, bool stale, Done done);
 
   uint64_t reads() const { return scans_; }
   uint64_t wakes() const { return waits_.woken(); }  // looks that changes have caused
@@ -107,7 +108,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   void TellSome(const std::shared_ptr<Answered>& answered);
 
   void Look(const std::shared_ptr<Read>& read, bool stale, Done done);
-  void Scan(Scopes scopes, int64_t age_ms, Done done);
+  void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   static HttpResponse Render(const Read& read, const absl::StatusOr<ConsulFound>& found);
   // With the headers that all answers have.
   HttpResponse Complete(const Read& read, HttpResponse rendered,
@@ -116,7 +117,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   // --- SystemListener ---
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override {}
-  void OnStateReplaced(storage::Store& store) override;
+  void OnStateReplaced() override;
   void SetOutOfService(std::string_view /*reason*/) override { waits_.WakeAll(); }
 
   const ConsulStoreOptions options_;

@@ -17,8 +17,8 @@
 #include "boost/asio/post.hpp"
 #include "boost/asio/read.hpp"
 #include "boost/asio/write.hpp"
+#include "common/timer_queue.h"
 #include "server/api/dns/rate_limit.h"
-#include "server/wire/rpc/timer_queue.h"
 
 namespace cairn::server {
 namespace {
@@ -79,7 +79,7 @@ struct DnsServer::Core : std::enable_shared_from_this<DnsServer::Core> {
         options(options),
         responder(responder),
         limit(options.answers_per_second, options.max_networks),
-        timers(std::make_shared<rpc::TimerQueue>(loop)) {}
+        timers(std::make_shared<TimerQueue>(loop)) {}
 
   absl::StatusOr<uint16_t> Listen(const boost::asio::ip::address& address, uint16_t port,
                                   const rpc::TcpListener::OnTurnedAway& on_turned_away);
@@ -89,7 +89,7 @@ struct DnsServer::Core : std::enable_shared_from_this<DnsServer::Core> {
   const DnsServerOptions options;
   DnsResponder& responder;
   DnsRateLimit limit;
-  const std::shared_ptr<rpc::TimerQueue> timers;
+  const std::shared_ptr<TimerQueue> timers;
   std::vector<std::shared_ptr<UdpSocket>> sockets;
   std::vector<std::unique_ptr<rpc::TcpListener>> listeners;
   std::list<std::shared_ptr<TcpConnection>> connections;  // quiet for longest first
@@ -211,7 +211,7 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
 };
 
 // One query after the other; a client may send the next before it has the answer.
-class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnection>, private rpc::TimerEntry {
+class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnection>, private TimerEntry {
  public:
   TcpConnection(std::shared_ptr<Core> core, tcp::socket socket)
       : core_(std::move(core)), socket_(std::move(socket)) {}

@@ -12,7 +12,7 @@ void Authenticate(DoorContext& /*door*/, UnaryCall call, etcdserverpb::Authentic
 void AuthStatus(DoorContext& door, UnaryCall call, etcdserverpb::AuthStatusRequest& /*request*/) {
   etcdserverpb::AuthStatusResponse response;
   response.set_authrevision(1);  // etcd's revision before the first user or role
-  call.Answer(door.kernel().store().revision(), response.SerializeAsString());
+  call.Answer(door.kernel().store_status().revision(), response.SerializeAsString());
 }
 
 }  // namespace

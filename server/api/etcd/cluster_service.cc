@@ -42,7 +42,7 @@ void AnswerMembers(UnaryCall& call, Response response = Response()) {
 template <typename Response>
 void Change(UnaryCall call, MemberChange change, Response response = Response()) {
   Kernel& kernel = call.door().kernel();
-  kernel.ChangeMembers(std::move(change),
+  kernel.ChangeMembers(call.caller(), std::move(change),
                        [call = std::move(call), response = std::move(response)](ClientError error) mutable {
                          if (error != ClientError::kOk) return call.Fail(error);
                          AnswerMembers(call, std::move(response));
@@ -51,7 +51,7 @@ void Change(UnaryCall call, MemberChange change, Response response = Response())
 
 void MemberList(DoorContext& door, UnaryCall call, MemberListRequest& request) {
   if (!request.linearizable()) return AnswerMembers<MemberListResponse>(call);
-  door.kernel().LinearizableBarrier([call = std::move(call)](ClientError error) mutable {
+  door.kernel().LinearizableBarrier(call.caller(), [call = std::move(call)](ClientError error) mutable {
     if (error != ClientError::kOk) return call.Fail(error);
     AnswerMembers<MemberListResponse>(call);
   });

@@ -34,7 +34,7 @@ class ContendingCall final : public WaitingCall {
     internal::Command command;
     command.mutable_lease_grant()->set_id(contender_.lease);
     command.mutable_lease_grant()->set_ttl_s(kNewLeaseSeconds);
-    kernel().Propose(std::move(command), WhileAlive([this](const storage::Result& result) {
+    kernel().Propose(call().caller(), std::move(command), WhileAlive([this](const storage::Result& result) {
                        if (result.error != ClientError::kOk) return Finish(EtcdStatus(result.error));
                        Enqueue();
                      }));
@@ -62,7 +62,7 @@ class ContendingCall final : public WaitingCall {
     etcdserverpb::RangeRequest& first = *txn.add_success()->mutable_request_range();
     first = FirstInQueue(contender_.name);
     first.set_keys_only(true);
-    ProposeChecked(door(), std::move(txn),
+    door().Propose(call().caller(), CommandOf(std::move(txn)),
                    WhileAlive([this](const storage::Result& result) { OnEnqueued(result); }));
   }
 
@@ -88,7 +88,7 @@ class ContendingCall final : public WaitingCall {
     etcdserverpb::RangeRequest& own = *txn.add_success()->mutable_request_range();
     own.set_key(key_);
     own.set_keys_only(true);
-    kernel().ReadTxn(std::move(txn),
+    kernel().ReadTxn(call().caller(), std::move(txn),
                      WhileAlive([this](const storage::Result& result) { OnQueueRead(result); }));
   }
 
@@ -108,10 +108,11 @@ class ContendingCall final : public WaitingCall {
   }
 
   std::unique_ptr<KeyWatch> WatchForDeletion(const std::string& key, storage::Revision after) {
-    auto watch = std::make_unique<KeyWatch>(kernel(), [this](const etcdserverpb::WatchResponse& response) {
-      OnWatchResponse(response);
-      return true;
-    });
+    auto watch = std::make_unique<KeyWatch>(kernel(), call().caller(),
+                                            [this](const etcdserverpb::WatchResponse& response) {
+                                              OnWatchResponse(response);
+                                              return true;
+                                            });
     watch->Start(key, "", after.value() + 1);
     return watch;
   }
@@ -137,8 +138,9 @@ class ContendingCall final : public WaitingCall {
   void RemoveKey(int attempts) {
     etcdserverpb::TxnRequest txn = IfModifiedAt(key_, written_at_);
     txn.add_success()->mutable_request_delete_range()->set_key(key_);
-    ProposeChecked(
-        door(), std::move(txn), WhileAlive([this, attempts](const storage::Result& result) {
+    door().Propose(
+        call().caller(), CommandOf(std::move(txn)),
+        WhileAlive([this, attempts](const storage::Result& result) {
           const bool is_over = result.error == ClientError::kOk || result.error == ClientError::kStopped;
           if (is_over || attempts == 1) return Finish(end_);
           pause_ = kernel().loop().After(kRemovalPause, [this, attempts] { RemoveKey(attempts - 1); });

@@ -16,6 +16,28 @@ size_t WrappedSize(size_t bytes) {
   return size;
 }
 
+// A field that this build does not know must stay out of the log, because a later build might obey it on
+// replay. DiscardUnknownFields() would list every field of every put through reflection.
+template <typename Message>
+void DropUnknownFields(Message& message) {
+  const google::protobuf::Reflection& reflection = *Message::GetReflection();
+  if (!reflection.GetUnknownFields(message).empty()) reflection.MutableUnknownFields(&message)->Clear();
+}
+
+void DropUnknownFields(etcdserverpb::TxnRequest& txn) {
+  DropUnknownFields<etcdserverpb::TxnRequest>(txn);
+  for (etcdserverpb::Compare& compare : *txn.mutable_compare()) DropUnknownFields(compare);
+  for (auto* ops : {txn.mutable_success(), txn.mutable_failure()}) {
+    for (etcdserverpb::RequestOp& op : *ops) {
+      DropUnknownFields(op);
+      if (op.has_request_range()) DropUnknownFields(*op.mutable_request_range());
+      if (op.has_request_put()) DropUnknownFields(*op.mutable_request_put());
+      if (op.has_request_delete_range()) DropUnknownFields(*op.mutable_request_delete_range());
+      if (op.has_request_txn()) DropUnknownFields(*op.mutable_request_txn());
+    }
+  }
+}
+
 }  // namespace
 
 DoorContext::DoorContext(Kernel& kernel, const EtcdDoorOptions& options)
@@ -25,7 +47,24 @@ HeaderBytes DoorContext::Header(storage::Revision revision) const {
   return HeaderBytes(kernel_.cluster_id(), kernel_.self(), revision, kernel_.term());
 }
 
-bool DoorContext::TooLarge(size_t bytes) const { return WrappedSize(bytes) > options_.max_request_bytes; }
+void DoorContext::Propose(const Caller& caller, internal::Command command, Kernel::Done done) {
+  const storage::StoreStatus& store = kernel_.store_status();
+  const auto check = [&](auto& request) {
+    if constexpr (requires { store.Check(request); }) {
+      if (const ClientError error = store.Check(request); error != ClientError::kOk) return error;
+    }
+    if (WrappedSize(request.ByteSizeLong()) > options_.max_request_bytes)
+      return ClientError::kRequestTooLarge;
+    DropUnknownFields(request);
+    return ClientError::kOk;
+  };
+  const ClientError error = command.has_put()            ? check(*command.mutable_put())
+                            : command.has_delete_range() ? check(*command.mutable_delete_range())
+                            : command.has_txn()          ? check(*command.mutable_txn())
+                                                         : check(*command.mutable_compact());
+  if (error != ClientError::kOk) return done({.error = error});
+  kernel_.Propose(caller, std::move(command), std::move(done));
+}
 
 bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner) const {
   return Refused(call, on_learner, !kernel_.leader());

@@ -45,8 +45,8 @@ class DoorContext : public boost::intrusive_ref_counter<DoorContext, boost::thre
   // With today's term.
   HeaderBytes Header(storage::Revision revision) const;
 
-  // Is a request of `bytes` too large once etcd wrapped it for its log?
-  bool TooLarge(size_t bytes) const;
+  // Checks the form and the size of a put, deletion, transaction or compaction as etcd does, and proposes it.
+  void Propose(const Caller& caller, internal::Command command, Kernel::Done done);
 
   // Registers `handle` behind what every call goes through: the rule for learners, metadata `hasleader` and
   // the slow request report.
@@ -77,7 +77,10 @@ using DoorContextPtr = boost::intrusive_ptr<DoorContext>;
 class UnaryCall {
  public:
   UnaryCall(DoorContextPtr door, rpc::CallPtr call)
-      : door_(std::move(door)), call_(std::move(call)), arrived_(door_->kernel().loop().Now()) {}
+      : door_(std::move(door)),
+        call_(std::move(call)),
+        caller_(call_->caller()),
+        arrived_(door_->kernel().loop().Now()) {}
 
   UnaryCall(UnaryCall&&) = default;
   UnaryCall& operator=(UnaryCall&&) = default;
@@ -85,6 +88,7 @@ class UnaryCall {
   UnaryCall& operator=(const UnaryCall&) = delete;
 
   DoorContext& door() { return *door_; }
+  const Caller& caller() const { return caller_; }
   bool cancelled() const { return call_->cancelled(); }
 
   // The error, or the header of `result.revision` and the body.
@@ -104,6 +108,7 @@ class UnaryCall {
 
   DoorContextPtr door_;
   rpc::CallPtr call_;
+  Caller caller_;
   absl::Duration arrived_;
 };
 

@@ -39,28 +39,34 @@ void Proclaim(DoorContext& door, UnaryCall call, v3electionpb::ProclaimRequest& 
   put.set_key(leader.key());
   put.set_value(request.value());
   put.set_ignore_lease(true);  // The key keeps its lease, even if the client has left the lease out.
-  ProposeChecked(door, std::move(txn), [call = std::move(call)](const storage::Result& result) mutable {
-    if (result.error == ClientError::kKeyNotFound) return call.Fail(ClientError::kElectionNotLeader);
-    if (result.error != ClientError::kOk) return call.Fail(result.error);
-    etcdserverpb::TxnResponse response;
-    CAIRN_CHECK(response.ParseFromString(result.body));
-    if (!response.succeeded()) return call.Fail(ClientError::kElectionNotLeader);
-    call.Answer(result.revision, "");
-  });
+  const Caller caller = call.caller();
+  door.Propose(caller, CommandOf(std::move(txn)),
+               [call = std::move(call)](const storage::Result& result) mutable {
+                 if (result.error == ClientError::kKeyNotFound)
+                   return call.Fail(ClientError::kElectionNotLeader);
+                 if (result.error != ClientError::kOk) return call.Fail(result.error);
+                 etcdserverpb::TxnResponse response;
+                 CAIRN_CHECK(response.ParseFromString(result.body));
+                 if (!response.succeeded()) return call.Fail(ClientError::kElectionNotLeader);
+                 call.Answer(result.revision, "");
+               });
 }
 
 void Resign(DoorContext& door, UnaryCall call, v3electionpb::ResignRequest& request) {
   if (!request.has_leader()) return call.Fail(ClientError::kElectionLeaderMissing);
   etcdserverpb::TxnRequest txn = IfCreatedAt(request.leader().key(), request.leader().rev());
   txn.add_success()->mutable_request_delete_range()->set_key(request.leader().key());
-  ProposeChecked(door, std::move(txn), [call = std::move(call)](const storage::Result& result) mutable {
-    if (result.error != ClientError::kOk) return call.Fail(result.error);
-    call.Answer(result.revision, "");
-  });
+  const Caller caller = call.caller();
+  door.Propose(caller, CommandOf(std::move(txn)),
+               [call = std::move(call)](const storage::Result& result) mutable {
+                 if (result.error != ClientError::kOk) return call.Fail(result.error);
+                 call.Answer(result.revision, "");
+               });
 }
 
 void AnswerLeader(DoorContext& door, UnaryCall call, v3electionpb::LeaderRequest& request) {
-  door.kernel().Range(FirstInQueue(request.name()),
+  const Caller caller = call.caller();
+  door.kernel().Range(caller, FirstInQueue(request.name()),
                       [call = std::move(call)](const storage::Result& result) mutable {
                         if (result.error != ClientError::kOk) return call.Fail(result.error);
                         etcdserverpb::RangeResponse first;

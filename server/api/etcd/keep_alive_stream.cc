@@ -24,8 +24,8 @@ class Renewals {
   static void Start(const std::shared_ptr<Renewals>& self, storage::LeaseId id) {
     Kernel& kernel = self->door_->kernel();
     const uint64_t number = self->first_ + self->waiting_.size();
-    self->waiting_.push_back({id, self->door_->Header(kernel.store().revision()), std::nullopt});
-    kernel.LeaseKeepAlive(LeaseOfClient(id.value()),
+    self->waiting_.push_back({id, self->door_->Header(kernel.store_status().revision()), std::nullopt});
+    kernel.LeaseKeepAlive(self->call_->caller(), LeaseOfClient(id.value()),
                           [self, number](LeaseTime time) { self->OnRenewed(number, time); });
     self->ReadOnIfRoom();
   }

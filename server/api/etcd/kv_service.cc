@@ -20,42 +20,16 @@ Kernel::Done AnswerTo(UnaryCall call) {
   return [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); };
 }
 
-// A field that this build does not know must stay out of the log, because a later build might obey it on
-// replay. DiscardUnknownFields() would list every field of every put through reflection.
-template <typename Message>
-void DropUnknownFields(Message& message) {
-  const google::protobuf::Reflection& reflection = *Message::GetReflection();
-  if (!reflection.GetUnknownFields(message).empty()) reflection.MutableUnknownFields(&message)->Clear();
-}
-
-void DropUnknownFields(TxnRequest& txn) {
-  DropUnknownFields<TxnRequest>(txn);
-  for (etcdserverpb::Compare& compare : *txn.mutable_compare()) DropUnknownFields(compare);
-  for (auto* ops : {txn.mutable_success(), txn.mutable_failure()}) {
-    for (RequestOp& op : *ops) {
-      DropUnknownFields(op);
-      if (op.has_request_range()) DropUnknownFields(*op.mutable_request_range());
-      if (op.has_request_put()) DropUnknownFields(*op.mutable_request_put());
-      if (op.has_request_delete_range()) DropUnknownFields(*op.mutable_request_delete_range());
-      if (op.has_request_txn()) DropUnknownFields(*op.mutable_request_txn());
-    }
-  }
-}
-
-// Submits `request` as the field of the command that `mutable_field` gives, unless it is too large.
-template <typename Request>
-void Propose(DoorContext& door, UnaryCall call, Request& request,
-             Request* (internal::Command::*mutable_field)()) {
-  if (door.TooLarge(request.ByteSizeLong())) return call.Fail(ClientError::kRequestTooLarge);
-  DropUnknownFields(request);
+template <typename Request, Request* (internal::Command::*kField)()>
+void Write(DoorContext& door, UnaryCall call, Request& request) {
   internal::Command command;
-  (command.*mutable_field)()->Swap(&request);
-  door.kernel().Propose(std::move(command), AnswerTo(std::move(call)));
+  (command.*kField)()->Swap(&request);
+  door.Propose(call.caller(), std::move(command), AnswerTo(std::move(call)));
 }
 
 template <typename Request>
 bool Refused(DoorContext& door, UnaryCall& call, const Request& request) {
-  const ClientError error = door.kernel().store().Check(request);
+  const ClientError error = door.kernel().store_status().Check(request);
   if (error == ClientError::kOk) return false;
   call.Fail(error);
   return true;
@@ -74,41 +48,30 @@ void Range(DoorContext& door, UnaryCall call, RangeRequest& request) {
     return call.Fail(ClientError::kNotSupportedForLearner);
   }
   if (Refused(door, call, request)) return;
-  door.kernel().Range(std::move(request), AnswerTo(std::move(call)));
-}
-
-void Put(DoorContext& door, UnaryCall call, PutRequest& request) {
-  if (Refused(door, call, request)) return;
-  Propose(door, std::move(call), request, &internal::Command::mutable_put);
-}
-
-void DeleteRange(DoorContext& door, UnaryCall call, DeleteRangeRequest& request) {
-  if (Refused(door, call, request)) return;
-  Propose(door, std::move(call), request, &internal::Command::mutable_delete_range);
+  door.kernel().Range(call.caller(), std::move(request), AnswerTo(std::move(call)));
 }
 
 // A transaction that cannot write is a read. One with a transaction inside goes through the log whatever it
 // holds, as in etcd.
 void Txn(DoorContext& door, UnaryCall call, TxnRequest& request) {
-  if (Refused(door, call, request)) return;
-  if (OnlyRanges(request.success()) && OnlyRanges(request.failure())) {
-    return door.kernel().ReadTxn(std::move(request), AnswerTo(std::move(call)));
+  if (!OnlyRanges(request.success()) || !OnlyRanges(request.failure())) {
+    return Write<TxnRequest, &internal::Command::mutable_txn>(door, std::move(call), request);
   }
-  Propose(door, std::move(call), request, &internal::Command::mutable_txn);
-}
-
-void Compact(DoorContext& door, UnaryCall call, CompactionRequest& request) {
-  Propose(door, std::move(call), request, &internal::Command::mutable_compact);
+  if (Refused(door, call, request)) return;
+  door.kernel().ReadTxn(call.caller(), std::move(request), AnswerTo(std::move(call)));
 }
 
 }  // namespace
 
 void RegisterKvService(rpc::Server& server, const DoorContextPtr& door) {
   door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", Range, OnLearner::kServed);
-  door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put", Put);
-  door->AddUnary<DeleteRangeRequest>(server, "/etcdserverpb.KV/DeleteRange", DeleteRange);
+  door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put",
+                             Write<PutRequest, &internal::Command::mutable_put>);
+  door->AddUnary<DeleteRangeRequest>(server, "/etcdserverpb.KV/DeleteRange",
+                                     Write<DeleteRangeRequest, &internal::Command::mutable_delete_range>);
   door->AddUnary<TxnRequest>(server, "/etcdserverpb.KV/Txn", Txn);
-  door->AddUnary<CompactionRequest>(server, "/etcdserverpb.KV/Compact", Compact);
+  door->AddUnary<CompactionRequest>(server, "/etcdserverpb.KV/Compact",
+                                    Write<CompactionRequest, &internal::Command::mutable_compact>);
 }
 
 }  // namespace cairn::server

@@ -32,37 +32,37 @@ void Grant(DoorContext& door, UnaryCall call, LeaseGrantRequest& request) {
   internal::LeaseGrant& grant = *command.mutable_lease_grant();
   grant.set_id(request.id() != 0 ? request.id() : PickLeaseId(*door.options().random));
   grant.set_ttl_s(std::max(request.ttl(), MinTtlSeconds(door.options().election_timeout)));
-  door.kernel().Propose(std::move(command), [call = std::move(call)](storage::Result&& result) mutable {
-    call.Answer(std::move(result));
-  });
+  door.kernel().Propose(
+      call.caller(), std::move(command),
+      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
 }
 
 void Revoke(DoorContext& door, UnaryCall call, LeaseRevokeRequest& request) {
   internal::Command command;
   command.mutable_lease_revoke()->set_id(request.id());
-  door.kernel().Propose(std::move(command), [call = std::move(call)](storage::Result&& result) mutable {
-    call.Answer(std::move(result));
-  });
+  door.kernel().Propose(
+      call.caller(), std::move(command),
+      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
 }
 
 void AnswerTimeToLive(UnaryCall& call, storage::LeaseId id, const LeaseTime& time, bool with_keys) {
   if (time.error != ClientError::kOk) return call.Fail(time.error);
-  storage::Store& store = call.door().kernel().store();
+  Kernel& kernel = call.door().kernel();
   LeaseTimeToLiveResponse response;
   response.set_id(id.value());
   response.set_ttl(time.ttl_s);
   if (time.ttl_s >= 0) {
     response.set_grantedttl(time.granted_ttl_s);
     if (with_keys) {
-      for (std::string& key : store.KeysOfLease(id)) response.add_keys(std::move(key));
+      for (std::string& key : kernel.KeysOfLease(call.caller(), id)) response.add_keys(std::move(key));
     }
   }
-  call.Answer(store.revision(), response.SerializeAsString());
+  call.Answer(kernel.store_status().revision(), response.SerializeAsString());
 }
 
 void AskTimeToLive(UnaryCall call, storage::LeaseId id, bool with_keys) {
   Kernel& kernel = call.door().kernel();
-  kernel.LeaseTimeToLive(LeaseOfClient(id.value()),
+  kernel.LeaseTimeToLive(call.caller(), LeaseOfClient(id.value()),
                          [call = std::move(call), id, with_keys](LeaseTime time) mutable {
                            AnswerTimeToLive(call, id, time, with_keys);
                          });
@@ -73,19 +73,20 @@ void AskTimeToLive(UnaryCall call, storage::LeaseId id, bool with_keys) {
 void TimeToLive(DoorContext& door, UnaryCall call, LeaseTimeToLiveRequest& request) {
   const storage::LeaseId id(request.id());
   if (!request.keys()) return AskTimeToLive(std::move(call), id, false);
-  door.kernel().LinearizableBarrier([call = std::move(call), id](ClientError error) mutable {
+  door.kernel().LinearizableBarrier(call.caller(), [call = std::move(call), id](ClientError error) mutable {
     if (error != ClientError::kOk) return call.Fail(error);
     AskTimeToLive(std::move(call), id, true);
   });
 }
 
 void Leases(DoorContext& door, UnaryCall call, LeaseLeasesRequest&) {
-  door.kernel().LinearizableBarrier([call = std::move(call)](ClientError error) mutable {
+  door.kernel().LinearizableBarrier(call.caller(), [call = std::move(call)](ClientError error) mutable {
     if (error != ClientError::kOk) return call.Fail(error);
-    storage::Store& store = call.door().kernel().store();
+    Kernel& kernel = call.door().kernel();
     LeaseLeasesResponse response;
-    for (const storage::LeaseInfo& lease : store.Leases()) response.add_leases()->set_id(lease.id.value());
-    call.Answer(store.revision(), response.SerializeAsString());
+    for (const storage::LeaseInfo& lease : kernel.ListLeases(call.caller()))
+      response.add_leases()->set_id(lease.id.value());
+    call.Answer(kernel.store_status().revision(), response.SerializeAsString());
   });
 }
 

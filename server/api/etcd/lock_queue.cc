@@ -56,14 +56,10 @@ etcdserverpb::TxnRequest IfModifiedAt(const std::string& key, int64_t revision) 
   return txn;
 }
 
-void ProposeChecked(DoorContext& door, etcdserverpb::TxnRequest txn, Kernel::Done done) {
-  storage::Result refused;
-  refused.error =
-      door.TooLarge(txn.ByteSizeLong()) ? ClientError::kRequestTooLarge : door.kernel().store().Check(txn);
-  if (refused.error != ClientError::kOk) return done(std::move(refused));
+internal::Command CommandOf(etcdserverpb::TxnRequest txn) {
   internal::Command command;
   *command.mutable_txn() = std::move(txn);
-  door.kernel().Propose(std::move(command), std::move(done));
+  return command;
 }
 
 }  // namespace cairn::server

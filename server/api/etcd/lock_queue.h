@@ -10,7 +10,7 @@
 #include <string>
 
 #include "proto/etcd/rpc.pb.h"
-#include "server/api/etcd/door_context.h"
+#include "proto/internal/command.pb.h"
 #include "server/core/kernel/kernel.h"
 
 namespace cairn::server {
@@ -26,8 +26,7 @@ etcdserverpb::RangeRequest AheadInQueue(const std::string& name, int64_t create_
 etcdserverpb::TxnRequest IfCreatedAt(const std::string& key, int64_t revision);
 etcdserverpb::TxnRequest IfModifiedAt(const std::string& key, int64_t revision);
 
-// Proposes the transaction after the checks that a client's transaction gets.
-void ProposeChecked(DoorContext& door, etcdserverpb::TxnRequest txn, Kernel::Done done);
+internal::Command CommandOf(etcdserverpb::TxnRequest txn);
 
 }  // namespace cairn::server
 

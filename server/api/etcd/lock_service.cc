@@ -27,10 +27,12 @@ Contender ContenderForLock(const v3lockpb::LockRequest& request) {
 void Unlock(DoorContext& door, UnaryCall call, v3lockpb::UnlockRequest& request) {
   etcdserverpb::TxnRequest txn;
   txn.add_success()->mutable_request_delete_range()->set_key(request.key());
-  ProposeChecked(door, std::move(txn), [call = std::move(call)](const storage::Result& result) mutable {
-    if (result.error != ClientError::kOk) return call.Fail(result.error);
-    call.Answer(result.revision, "");
-  });
+  const Caller caller = call.caller();
+  door.Propose(caller, CommandOf(std::move(txn)),
+               [call = std::move(call)](const storage::Result& result) mutable {
+                 if (result.error != ClientError::kOk) return call.Fail(result.error);
+                 call.Answer(result.revision, "");
+               });
 }
 
 }  // namespace

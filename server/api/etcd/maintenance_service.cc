@@ -41,19 +41,19 @@ void Status(DoorContext& door, UnaryCall call, StatusRequest&) {
   response.set_raftappliedindex(status.applied_index.value());
   response.set_islearner(status.is_learner);
   for (const std::string& problem : status.problems) response.add_errors(problem);
-  for (const AlarmMember& alarm : kernel.store().Alarms()) response.add_errors(AlarmText(alarm));
-  call.Answer(kernel.store().revision(), response.SerializeAsString());
+  for (const AlarmMember& alarm : kernel.store_status().Alarms()) response.add_errors(AlarmText(alarm));
+  call.Answer(kernel.store_status().revision(), response.SerializeAsString());
 }
 
 void HashKv(DoorContext& door, UnaryCall call, HashKVRequest& request) {
   door.kernel().HashKv(
-      storage::Revision(request.revision()),
+      call.caller(), storage::Revision(request.revision()),
       [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
 }
 
 // Its answer has no header.
 void MoveLeader(DoorContext& door, UnaryCall call, MoveLeaderRequest& request) {
-  door.kernel().MoveLeader(raft::NodeId(request.targetid()),
+  door.kernel().MoveLeader(call.caller(), raft::NodeId(request.targetid()),
                            [call = std::move(call)](ClientError error) mutable {
                              if (error != ClientError::kOk) return call.Fail(error);
                              call.AnswerWhole(MoveLeaderResponse());
@@ -67,10 +67,10 @@ void Defragment(DoorContext&, UnaryCall call, DefragmentRequest&) { call.AnswerW
 
 void AnswerAlarms(UnaryCall& call, AlarmType of_type) {
   AlarmResponse response;
-  for (const AlarmMember& alarm : call.door().kernel().store().Alarms()) {
+  for (const AlarmMember& alarm : call.door().kernel().store_status().Alarms()) {
     if (of_type == AlarmType::NONE || alarm.alarm() == of_type) *response.add_alarms() = alarm;
   }
-  call.Answer(call.door().kernel().store().revision(), response.SerializeAsString());
+  call.Answer(call.door().kernel().store_status().revision(), response.SerializeAsString());
 }
 
 void ChangeAlarm(UnaryCall call, bool clear, const AlarmRequest& request) {
@@ -80,9 +80,9 @@ void ChangeAlarm(UnaryCall call, bool clear, const AlarmRequest& request) {
   change.set_member_id(request.memberid());
   change.set_type(request.alarm());
   Kernel& kernel = call.door().kernel();
-  kernel.Propose(std::move(command), [call = std::move(call)](storage::Result&& result) mutable {
-    call.Answer(std::move(result));
-  });
+  kernel.Propose(
+      call.caller(), std::move(command),
+      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
 }
 
 void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {
@@ -93,7 +93,7 @@ void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {
   switch (request.action()) {
     case AlarmRequest::GET:
       return door.kernel().LinearizableBarrier(
-          [call = std::move(call), type = request.alarm()](ClientError error) mutable {
+          call.caller(), [call = std::move(call), type = request.alarm()](ClientError error) mutable {
             if (error != ClientError::kOk) return call.Fail(error);
             AnswerAlarms(call, type);
           });

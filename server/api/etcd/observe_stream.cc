@@ -41,7 +41,8 @@ class ObservingCall final : public WaitingCall {
   void ReadLeader() {
     watch_.reset();
     if (ended_) return;
-    kernel().Range(queue_, WhileAlive([this](const storage::Result& result) { OnLeaderRead(result); }));
+    kernel().Range(call().caller(), queue_,
+                   WhileAlive([this](const storage::Result& result) { OnLeaderRead(result); }));
   }
 
   void OnLeaderRead(const storage::Result& result) {
@@ -51,10 +52,11 @@ class ObservingCall final : public WaitingCall {
     leader_key_.clear();
     if (!first.kvs().empty()) Announce(first.kvs(0), result.revision);
     watching_ = true;
-    watch_ = std::make_unique<KeyWatch>(kernel(), [this](const etcdserverpb::WatchResponse& response) {
-      OnWatchResponse(response);
-      return call().writable();
-    });
+    watch_ = std::make_unique<KeyWatch>(kernel(), call().caller(),
+                                        [this](const etcdserverpb::WatchResponse& response) {
+                                          OnWatchResponse(response);
+                                          return call().writable();
+                                        });
     watch_->Start(queue_.key(), queue_.range_end(), result.revision.value() + 1);
   }
 

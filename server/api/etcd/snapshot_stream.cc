@@ -38,6 +38,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
     if (std::exchange(started_, true)) return;
     busy_ = true;
     door_->kernel().TakeSnapshot(
+        call_->caller(),
         [self = shared_from_this()](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> source) {
           self->busy_ = false;
           if (self->closed_) return self->LetGo();

@@ -32,7 +32,6 @@ class WatchStreams : public std::enable_shared_from_this<WatchStreams> {
   void End();
 
   LeaderNeeds& needs() { return needs_; }
-  WatchHub& hub() { return door_->kernel().watches(); }
   // For parsing; one for all streams.
   etcdserverpb::WatchRequest& request() { return request_; }
 
@@ -48,9 +47,9 @@ namespace {
 
 class Stream final : public rpc::StreamHandler, public WatchSink {
  public:
-  Stream(std::shared_ptr<WatchStreams> streams, rpc::CallPtr call)
-      : streams_(std::move(streams)), call_(std::move(call)) {
-    id_ = streams_->hub().OpenStream(this);
+  Stream(std::shared_ptr<WatchStreams> streams, WatchHub& hub, rpc::CallPtr call)
+      : streams_(std::move(streams)), hub_(hub), call_(std::move(call)) {
+    id_ = hub_.OpenStream(this);
     if (NeedsLeader(*call_)) need_ = streams_->needs().Add([this] { End(ClientError::kNoLeader); });
   }
   ~Stream() override { Close(); }
@@ -63,7 +62,7 @@ class Stream final : public rpc::StreamHandler, public WatchSink {
     if (!ParseRequest(message, &request)) {
       return End(GrpcCode::kInternal, "the message is no etcdserverpb.WatchRequest");
     }
-    streams_->hub().Handle(id_, request);
+    hub_.Handle(id_, request);
     if (!call_->writable() && !reading_paused_) {
       reading_paused_ = true;
       call_->PauseReading();
@@ -82,7 +81,7 @@ class Stream final : public rpc::StreamHandler, public WatchSink {
   void OnWritable() override {
     if (closed_) return;
     if (std::exchange(reading_paused_, false)) call_->ResumeReading();
-    streams_->hub().OnWritable(id_);
+    hub_.OnWritable(id_);
   }
 
   void Send(WatchMessage message) override {
@@ -105,11 +104,12 @@ class Stream final : public rpc::StreamHandler, public WatchSink {
   void Close() {
     if (std::exchange(closed_, true)) return;
     need_.reset();
-    streams_->hub().CloseStream(id_);
+    hub_.CloseStream(id_);
     streams_->Remove(id_);
   }
 
   const std::shared_ptr<WatchStreams> streams_;
+  WatchHub& hub_;
   const rpc::CallPtr call_;
   WatchStreamId id_ = 0;
   std::unique_ptr<LeaderNeeds::Need> need_;
@@ -128,7 +128,8 @@ std::unique_ptr<rpc::StreamHandler> WatchStreams::Open(rpc::CallPtr call) {
   }
   // Also on a learner, which etcd refuses: its events are as good as any member's.
   if (door_->RefusedStream(*call, OnLearner::kServed)) return nullptr;
-  auto stream = std::make_unique<Stream>(shared_from_this(), std::move(call));
+  WatchHub& hub = door_->kernel().watches(call->caller());
+  auto stream = std::make_unique<Stream>(shared_from_this(), hub, std::move(call));
   streams_.emplace(stream->id(), stream.get());
   return stream;
 }

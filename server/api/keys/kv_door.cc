@@ -89,18 +89,20 @@ void KvDoor::Read(KvRead read, HttpReply reply) {
   range.set_key(read.range.key);
   range.set_serializable(read.stale);
   range.set_revision(read.revision);
-  kernel().Range(std::move(range), [self = shared_from_this(), read = std::move(read),
-                                    reply = std::move(reply)](storage::Result&& result) mutable {
-    if (result.error != ClientError::kOk) return reply(AnswerOfError(result.error));
-    etcdserverpb::RangeResponse found;
-    CAIRN_CHECK(found.ParseFromString(result.body)) << "a range is answered with a RangeResponse";
-    const mvccpb::KeyValue* kv = found.kvs().empty() ? nullptr : &found.kvs(0);
-    const int64_t revision = result.revision.value();
-    if (read.kind == KvRead::Kind::kValue) return reply(AnswerOfKey(read, kv, revision));
-    auto place = self->BeginWaiting();
-    if (!place) return reply(TooManyWaiting());
-    WaitForKey(self->kernel(), std::move(read), kv, revision, std::move(place), std::move(reply));
-  });
+  kernel().Range(
+      reply.caller(), std::move(range),
+      [self = shared_from_this(), read = std::move(read),
+       reply = std::move(reply)](storage::Result&& result) mutable {
+        if (result.error != ClientError::kOk) return reply(AnswerOfError(result.error));
+        etcdserverpb::RangeResponse found;
+        CAIRN_CHECK(found.ParseFromString(result.body)) << "a range is answered with a RangeResponse";
+        const mvccpb::KeyValue* kv = found.kvs().empty() ? nullptr : &found.kvs(0);
+        const int64_t revision = result.revision.value();
+        if (read.kind == KvRead::Kind::kValue) return reply(AnswerOfKey(read, kv, revision));
+        auto place = self->BeginWaiting();
+        if (!place) return reply(TooManyWaiting());
+        WaitForKey(self->kernel(), std::move(read), kv, revision, std::move(place), std::move(reply));
+      });
 }
 
 void KvDoor::AddTo(HttpRouter& router) {

@@ -55,7 +55,8 @@ class EventStream final : public std::enable_shared_from_this<EventStream> {
     });
     after_ = read.after;
     watch_ = std::make_unique<KeyWatch>(
-        kernel_, [this](const etcdserverpb::WatchResponse& response) { return OnResponse(response); });
+        kernel_, reply.caller(),
+        [this](const etcdserverpb::WatchResponse& response) { return OnResponse(response); });
     watch_->Start(read.range.key, read.range.range_end, after_ ? *after_ + 1 : 0);
   }
 
@@ -64,7 +65,7 @@ class EventStream final : public std::enable_shared_from_this<EventStream> {
     if (!stream_) return true;
     if (response.canceled()) {
       // A browser reconnects with the last id. Without a new id it would get the same error forever.
-      const int64_t id = response.compact_revision() > 0 ? kernel_.store().revision().value() : 0;
+      const int64_t id = response.compact_revision() > 0 ? kernel_.store_status().revision().value() : 0;
       stream_->Send(
           EventText(id, "error",
                     JsonOfError(StatusOfCanceled(response),

@@ -33,7 +33,7 @@ class Listing final : public std::enable_shared_from_this<Listing> {
     request.set_count_only(true);
     request.set_serializable(read_.stale);
     request.set_revision(read_.revision);
-    kernel_.Range(std::move(request), [self = shared_from_this()](storage::Result&& result) {
+    kernel_.Range(reply_.caller(), std::move(request), [self = shared_from_this()](storage::Result&& result) {
       if (result.error != ClientError::kOk) return self->reply_(AnswerOfError(result.error));
       etcdserverpb::RangeResponse response;
       CAIRN_CHECK(response.ParseFromString(result.body)) << "a range is answered with a RangeResponse";
@@ -52,7 +52,7 @@ class Listing final : public std::enable_shared_from_this<Listing> {
     request.set_limit(std::min(read_.limit - listed_ + 1, names_ ? kNamesARead : kKeysARead));
     request.set_serializable(true);  // this member has that revision
     request.set_revision(read_.revision);
-    kernel_.Range(std::move(request), [self = shared_from_this()](storage::Result&& result) {
+    kernel_.Range(reply_.caller(), std::move(request), [self = shared_from_this()](storage::Result&& result) {
       if (result.error != ClientError::kOk) return self->reply_(AnswerOfError(result.error));
       etcdserverpb::RangeResponse response;
       CAIRN_CHECK(response.ParseFromString(result.body)) << "a range is answered with a RangeResponse";

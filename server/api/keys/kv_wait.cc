@@ -27,10 +27,11 @@ class HeldRead final : public std::enable_shared_from_this<HeldRead> {
     timer_ = kernel_.loop().After(read_.wait, [self = weak_from_this()] {
       if (const auto held = self.lock()) held->OnTimeout();
     });
-    watch_ = std::make_unique<KeyWatch>(kernel_, [this](const etcdserverpb::WatchResponse& response) {
-      OnResponse(response);
-      return true;
-    });
+    watch_ = std::make_unique<KeyWatch>(kernel_, reply_->caller(),
+                                        [this](const etcdserverpb::WatchResponse& response) {
+                                          OnResponse(response);
+                                          return true;
+                                        });
     watch_->Start(read_.range.key, "", from_revision);
   }
 

@@ -83,18 +83,18 @@ HttpResponse Changed(int status, const KvJson& json, int64_t revision) {
 // Proposes the transaction; `answer` is given its response and revision.
 void Propose(KvDoor& door, TxnRequest txn, HttpReply reply,
              std::function<HttpResponse(const TxnResponse&, int64_t revision)> answer) {
-  if (door.kernel().is_learner()) return reply(AnswerOfError(ClientError::kNotSupportedForLearner));
-  const ClientError error = door.kernel().store().Check(txn);
+  const ClientError error = door.kernel().store_status().Check(txn);
   if (error != ClientError::kOk) return reply(AnswerOfError(error));
   internal::Command command;
   command.mutable_txn()->Swap(&txn);
-  door.kernel().Propose(std::move(command), [reply = std::move(reply),
-                                             answer = std::move(answer)](storage::Result&& result) mutable {
-    if (result.error != ClientError::kOk) return reply(AnswerOfError(result.error));
-    TxnResponse response;
-    CAIRN_CHECK(response.ParseFromString(result.body)) << "a transaction is answered with a TxnResponse";
-    reply(answer(response, result.revision.value()));
-  });
+  door.kernel().Propose(
+      reply.caller(), std::move(command),
+      [reply = std::move(reply), answer = std::move(answer)](storage::Result&& result) mutable {
+        if (result.error != ClientError::kOk) return reply(AnswerOfError(result.error));
+        TxnResponse response;
+        CAIRN_CHECK(response.ParseFromString(result.body)) << "a transaction is answered with a TxnResponse";
+        reply(answer(response, result.revision.value()));
+      });
 }
 
 absl::Status ParseLease(const HttpRequest& request, int64_t* lease) {

@@ -32,9 +32,11 @@ void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
   request.set_key("health");
   request.set_keys_only(true);
   request.set_serializable(serializable);
-  kernel.Range(std::move(request), [done = std::move(done)](storage::Result&& result) mutable {
-    done(result.error == ClientError::kOk ? std::string_view() : InfoOf(result.error).text);
-  });
+  // A probe needs no login, and learns only whether the read works.
+  kernel.Range(Caller::Anonymous(), std::move(request),
+               [done = std::move(done)](storage::Result&& result) mutable {
+                 done(result.error == ClientError::kOk ? std::string_view() : InfoOf(result.error).text);
+               });
 }
 
 // --- /health ---
@@ -47,9 +49,9 @@ void AnswerHealth(HttpReply& reply, HealthStats& stats, const std::string& probl
 
 void Health(Kernel& kernel, const std::shared_ptr<HealthStats>& stats, const HttpRequest& request,
             HttpReply reply) {
-  for (const AlarmMember& alarm : kernel.store().Alarms()) {
+  for (const AlarmMember& alarm : kernel.store_status().Alarms()) {
     // A minority whose data differs stops only itself: its own reads fail.
-    if (alarm.alarm() == AlarmType::CORRUPT && !kernel.store().corrupt()) continue;
+    if (alarm.alarm() == AlarmType::CORRUPT && !kernel.store_status().corrupt()) continue;
     const std::string& name = AlarmType_Name(alarm.alarm());
     if (!request.QueryHas("exclude", name)) return AnswerHealth(reply, *stats, "ALARM " + name);
   }
@@ -69,7 +71,7 @@ struct Check {
 };
 
 constexpr Check kDataCorruption = {"data_corruption", [](Kernel& kernel, ReadDone done) {
-                                     done(kernel.store().corrupt() ? "alarm activated: CORRUPT" : "");
+                                     done(kernel.store_status().corrupt() ? "alarm activated: CORRUPT" : "");
                                    }};
 constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, ReadDone done) {
                                        TryRead(kernel, /*serializable=*/true, std::move(done));

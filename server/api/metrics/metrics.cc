@@ -79,7 +79,7 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
 }
 
 void AddState(Kernel& kernel, const KernelStatus& status, const KernelStats& stats, MetricFamilies* out) {
-  const storage::Store& store = kernel.store();
+  const storage::StoreStatus& store = kernel.store_status();
   out->Gauge("cairn_feature_level", "The cluster's feature level, as this member has applied it.",
              storage::NumberOf(store.level()));
   out->Gauge("cairn_newest_feature_level", "The highest feature level that this build knows.",
@@ -245,7 +245,7 @@ MetricFamilies CollectMetrics(const MetricsSources& sources, const std::optional
   out.Histogram("etcd_disk_wal_fsync_duration_seconds", "Writing and syncing a batch of the log.",
                 sources.syncs->all);
   AddState(kernel, status, stats, &out);
-  AddWatches(kernel.watches().stats(), &out);
+  AddWatches(kernel.watches(Caller::Anonymous()).stats(), &out);
   AddRpc(*sources.rpc, &out);
   AddHttp(sources.http, *sources.health, &out);
   for (const auto& add : sources.more) add(&out);

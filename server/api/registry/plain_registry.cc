@@ -70,16 +70,16 @@ void ServeRegister(Registry& registry, const HttpRequest& request, HttpReply rep
   const Json answer = {{"name", instance->service()}, {"address", AddressOfInstance(*instance)}};
   RegisterRequest call;
   *call.add_instances() = *instance;
-  registry.Register(
-      std::move(call), [answer, reply = std::move(reply)](absl::StatusOr<RegisterResponse> done) mutable {
-        absl::Status status = done.status();
-        if (done.ok() && done->results_size() == 1 && done->results(0).code() != 0) {
-          status =
-              absl::Status(static_cast<absl::StatusCode>(done->results(0).code()), done->results(0).error());
-        }
-        if (!status.ok()) return reply(JsonError(status));
-        reply(JsonAnswer(answer));
-      });
+  registry.Register(reply.caller(), std::move(call),
+                    [answer, reply = std::move(reply)](absl::StatusOr<RegisterResponse> done) mutable {
+                      absl::Status status = done.status();
+                      if (done.ok() && done->results_size() == 1 && done->results(0).code() != 0) {
+                        status = absl::Status(static_cast<absl::StatusCode>(done->results(0).code()),
+                                              done->results(0).error());
+                      }
+                      if (!status.ok()) return reply(JsonError(status));
+                      reply(JsonAnswer(answer));
+                    });
 }
 
 // --- GET /discover/NAME ---
@@ -105,7 +105,7 @@ void AnswerDiscover(const std::string& name, const absl::StatusOr<PickResponse>&
 void ServeStale(Registry& registry, const std::string& name, HttpReply reply) {
   PickRequest call;
   call.set_service(name);
-  registry.Pick(std::move(call),
+  registry.Pick(reply.caller(), std::move(call),
                 [name, reply = std::move(reply)](absl::StatusOr<PickResponse> picked) mutable {
                   AnswerDiscover(name, picked, std::move(reply));
                 });
@@ -116,13 +116,14 @@ void ServeDiscover(Registry& registry, const std::function<bool()>& has_leader, 
   PickRequest call;
   call.set_service(name);
   call.set_linearizable(true);
-  registry.Pick(std::move(call), [&registry, has_leader, name,
-                                  reply = std::move(reply)](absl::StatusOr<PickResponse> picked) mutable {
-    const bool failed = absl::IsUnavailable(picked.status()) || absl::IsDeadlineExceeded(picked.status());
-    // Where there is a leader, this member is behind: what it has is no answer.
-    if (!failed || has_leader()) return AnswerDiscover(name, picked, std::move(reply));
-    ServeStale(registry, name, std::move(reply));
-  });
+  registry.Pick(
+      reply.caller(), std::move(call),
+      [&registry, has_leader, name, reply = std::move(reply)](absl::StatusOr<PickResponse> picked) mutable {
+        const bool failed = absl::IsUnavailable(picked.status()) || absl::IsDeadlineExceeded(picked.status());
+        // Where there is a leader, this member is behind: what it has is no answer.
+        if (!failed || has_leader()) return AnswerDiscover(name, picked, std::move(reply));
+        ServeStale(registry, name, std::move(reply));
+      });
 }
 
 // --- DELETE /unregister/NAME ---
@@ -136,15 +137,16 @@ class Unregistering : public std::enable_shared_from_this<Unregistering> {
   void Start() {
     DiscoverRequest call;
     call.set_service(name_);
-    registry_.Discover(std::move(call), [self = shared_from_this()](absl::StatusOr<DiscoverResponse> found) {
-      if (!found.ok()) return self->reply_(JsonError(found.status()));
-      for (const Instance& instance : found->instances()) {
-        if (self->address_.empty() || AddressOfInstance(instance) == self->address_) {
-          self->ids_.emplace_back(instance.id(), instance.generation());
-        }
-      }
-      self->RemoveSome();
-    });
+    registry_.Discover(reply_.caller(), std::move(call),
+                       [self = shared_from_this()](absl::StatusOr<DiscoverResponse> found) {
+                         if (!found.ok()) return self->reply_(JsonError(found.status()));
+                         for (const Instance& instance : found->instances()) {
+                           if (self->address_.empty() || AddressOfInstance(instance) == self->address_) {
+                             self->ids_.emplace_back(instance.id(), instance.generation());
+                           }
+                         }
+                         self->RemoveSome();
+                       });
   }
 
  private:
@@ -159,7 +161,7 @@ class Unregistering : public std::enable_shared_from_this<Unregistering> {
       ids_.pop_back();
     }
     const int asked = call.instances_size();
-    registry_.Deregister(std::move(call),
+    registry_.Deregister(reply_.caller(), std::move(call),
                          [self = shared_from_this(), asked](absl::StatusOr<DeregisterResponse> done) {
                            if (!done.ok()) return self->reply_(JsonError(done.status()));
                            self->removed_ += asked - done->not_found_size();

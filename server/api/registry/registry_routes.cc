@@ -1,9 +1,36 @@
 #include "server/api/registry/registry_routes.h"
 
-#include "server/api/registry/registry_events.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "server/api/shared/watch_events.h"
 #include "server/wire/http/message_routes.h"
 
 namespace cairn::server {
+namespace {
+
+// The id of an event is a revision. docs/http.md describes the events.
+absl::Status ResumeRegistryWatch(const std::string& last_id, cairn::v1::WatchRequest* watch) {
+  int64_t revision = 0;
+  if (!absl::SimpleAtoi(last_id, &revision) || revision < 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Last-Event-ID: \"", last_id, "\" is none of this watch's revisions"));
+  }
+  watch->set_after_revision(revision);
+  return absl::OkStatus();
+}
+
+std::string HeadOfRegistryEvent(const cairn::v1::WatchResponse& response) {
+  // A watch cannot resume between the parts of a full state.
+  const bool has_id = !response.full_state() || response.full_state_end();
+  const bool state = response.full_state() || response.full_state_end();
+  return absl::StrCat(has_id ? absl::StrCat("id: ", response.header().revision(), "\n") : "", "event: ",
+                      state                        ? "state"
+                      : response.changes().empty() ? "progress"
+                                                   : "changes",
+                      "\n");
+}
+
+}  // namespace
 
 void RegisterRegistryRoutes(HttpRouter& router, Registry& registry) {
   MessageRoutes<Registry> routes(router, registry, "/v1/registry/",
@@ -17,7 +44,7 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry) {
   routes.Read("pick", &Registry::Pick);
   routes.Read("services", &Registry::ListServices);
   routes.Read("subscribers", &Registry::Subscribers);
-  router.Add("GET", "/v1/registry/watch", RegistryEvents(registry));
+  router.Add("GET", "/v1/registry/watch", WatchEvents(registry, ResumeRegistryWatch, HeadOfRegistryEvent));
 }
 
 }  // namespace cairn::server

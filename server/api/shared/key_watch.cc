@@ -7,10 +7,10 @@
 
 namespace cairn::server {
 
-KeyWatch::KeyWatch(Kernel& kernel, OnResponse on_response)
-    : kernel_(kernel), on_response_(std::move(on_response)), stream_(kernel.watches().OpenStream(this)) {}
+KeyWatch::KeyWatch(Kernel& kernel, const Caller& caller, OnResponse on_response)
+    : hub_(kernel.watches(caller)), on_response_(std::move(on_response)), stream_(hub_.OpenStream(this)) {}
 
-KeyWatch::~KeyWatch() { kernel_.watches().CloseStream(stream_); }
+KeyWatch::~KeyWatch() { hub_.CloseStream(stream_); }
 
 void KeyWatch::Start(const std::string& key, const std::string& range_end, int64_t start_revision) {
   etcdserverpb::WatchRequest request;
@@ -19,12 +19,12 @@ void KeyWatch::Start(const std::string& key, const std::string& range_end, int64
   create->set_range_end(range_end);
   create->set_start_revision(start_revision);
   create->set_progress_notify(true);
-  kernel_.watches().Handle(stream_, request);
+  hub_.Handle(stream_, request);
 }
 
 void KeyWatch::Resume() {
   if (std::exchange(writable_, true)) return;
-  kernel_.watches().OnWritable(stream_);
+  hub_.OnWritable(stream_);
 }
 
 void KeyWatch::Send(WatchMessage message) {

@@ -22,7 +22,7 @@ class KeyWatch final : private WatchSink {
   // more for now; after a false, Resume.
   using OnResponse = std::function<bool(const etcdserverpb::WatchResponse& response)>;
 
-  KeyWatch(Kernel& kernel, OnResponse on_response);
+  KeyWatch(Kernel& kernel, const Caller& caller, OnResponse on_response);
   ~KeyWatch() override;
   KeyWatch(const KeyWatch&) = delete;
   KeyWatch& operator=(const KeyWatch&) = delete;
@@ -36,7 +36,7 @@ class KeyWatch final : private WatchSink {
   void OnOutOfService(const std::string& reason) override;
   bool writable() const override { return writable_; }
 
-  Kernel& kernel_;
+  WatchHub& hub_;
   const OnResponse on_response_;
   WatchStreamId stream_ = 0;
   bool writable_ = true;

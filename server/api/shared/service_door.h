@@ -35,7 +35,7 @@ inline void Respond(rpc::Call& call, const google::protobuf::MessageLite& messag
 inline bool NeedsLeader(const rpc::Call& call) { return call.metadata().Find("hasleader") == "true"; }
 
 template <typename Service, typename Request, typename Response>
-using ServiceMethod = void (Service::*)(Request request,
+using ServiceMethod = void (Service::*)(const Caller& caller, Request request,
                                         absl::AnyInvocable<void(absl::StatusOr<Response>)> done);
 
 // `Response` is a message, or std::string: one that stands encoded. `service` outlives the server.
@@ -45,14 +45,15 @@ void AddMethod(rpc::Server& server, Service& service, std::string_view path,
   server.AddUnary<Request>(path, [&service, method](rpc::CallPtr call, Request& request) {
     Request taken;
     taken.Swap(&request);
-    (service.*method)(std::move(taken), [call = std::move(call)](absl::StatusOr<Response> response) {
+    const Caller caller = call->caller();
+    (service.*method)(caller, std::move(taken), [call = std::move(call)](absl::StatusOr<Response> response) {
       if (!response.ok()) return Fail(*call, response.status());
       Respond(*call, *std::move(response));
     });
   });
 }
 
-// One watch, from its request to the end of the call: service.Watch(request, peer, sink) begins it.
+// One watch, from its request to the end of the call: service.Watch(caller, request, peer, sink) begins it.
 template <typename Service, typename Request>
 class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
  public:
@@ -69,7 +70,7 @@ class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
     }
     if (watch_ != nullptr) return OnEnd(absl::InvalidArgumentError("a watch has one request only"));
     absl::StatusOr<std::unique_ptr<TableWatch>> watch =
-        service_.Watch(std::move(request), std::string(call_->peer()), this);
+        service_.Watch(call_->caller(), std::move(request), std::string(call_->peer()), this);
     if (!watch.ok()) return OnEnd(watch.status());
     watch_ = *std::move(watch);
   }

@@ -15,7 +15,9 @@
 
 #include "absl/status/status.h"
 #include "server/core/kernel/table_watch.h"
-#include "server/wire/http/http_reply.h"
+#include "server/wire/http/http_error.h"
+#include "server/wire/http/http_router.h"
+#include "server/wire/http/message_json.h"
 
 namespace cairn::server {
 
@@ -59,6 +61,30 @@ class WatchEventStream final : public TableWatchSink, public std::enable_shared_
   std::string early_;
   bool over_ = false;
 };
+
+// Returns the handler of a route that streams service.Watch(). `resume` reads the header Last-Event-ID into
+// the request. `head` returns the lines "id" and "event" for a response. `service` is borrowed.
+template <typename Service, typename Request, typename Response>
+HttpHandler WatchEvents(Service& service,
+                        absl::Status (*resume)(const std::string& last_id, Request* request),
+                        std::string (*head)(const Response& response)) {
+  const auto texts = std::make_shared<EventTexts>([head](const std::string& serialized) {
+    Response response;
+    if (response.ParseFromString(serialized)) return head(response) + "data: " + ToJson(response) + "\n\n";
+    return ErrorEvent(absl::InternalError("a change cannot be shown: it is malformed"));
+  });
+  return [&service, resume, texts](const HttpRequest& http, HttpReply reply) {
+    Request request;
+    absl::Status status = FromQuery(http, &request);
+    const std::string* last_id = http.Header("last-event-id");
+    if (status.ok() && last_id != nullptr) status = resume(*last_id, &request);
+    if (!status.ok()) return reply(JsonError(status));
+    const auto stream = std::make_shared<WatchEventStream>(texts);
+    auto watch = service.Watch(reply.caller(), std::move(request), http.peer, stream.get());
+    if (!watch.ok()) return reply(JsonError(watch.status()));
+    stream->Begin(*std::move(watch), std::move(reply));
+  };
+}
 
 }  // namespace cairn::server
 

@@ -75,7 +75,7 @@ HttpResponse V2Head(Kernel& kernel, int64_t index) {
   response.content_type = "application/json";
   response.headers = {{"X-Etcd-Cluster-Id", absl::StrCat(absl::Hex(kernel.cluster_id()))},
                       {"X-Etcd-Index", std::to_string(index)},
-                      {"X-Raft-Index", std::to_string(kernel.store().applied_index().value())},
+                      {"X-Raft-Index", std::to_string(kernel.store_status().applied_index().value())},
                       {"X-Raft-Term", std::to_string(kernel.term().value())}};
   return response;
 }
@@ -96,7 +96,7 @@ HttpResponse V2ErrorAnswer(Kernel& kernel, const V2Error& error, int64_t index) 
 }
 
 HttpResponse V2ErrorAnswer(Kernel& kernel, ClientError error) {
-  const int64_t index = kernel.store().revision().value();
+  const int64_t index = kernel.store_status().revision().value();
   const std::string_view text = InfoOf(error).text;
   return V2ErrorAnswer(kernel, V2Error{error == ClientError::kNoLeader ? 301 : 300, std::string(text)},
                        index);

@@ -42,7 +42,7 @@ HttpResponse AnswerOfChange(Kernel& kernel, const internal::V2Result& result, bo
 }  // namespace
 
 V2Door::V2Door(const V2DoorOptions& options)
-    : options_(options), kernel_(*options.kernel), reader_(kernel_), events_(kernel_) {
+    : options_(options), kernel_(*options.kernel), reader_(kernel_), events_(kernel_, options.listener) {
   events_.SetOnStateLeaving([this] { reader_.LetGo(); });
   for (const char* what :
        {"gets", "sets", "delete", "update", "create", "compareAndSwap", "compareAndDelete"}) {
@@ -74,20 +74,20 @@ void V2Door::Read(const V2Request& request, HttpReply reply) {
                reply = std::move(reply)](ClientError error) mutable {
     if (alive.expired()) return;
     if (error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, error));
-    reader_.Read(path, recursive, [this, reply = std::move(reply)](V2ReadResult result) mutable {
-      Count("gets", result.error == ClientError::kOk && result.refused.code == 0);
-      if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
-      if (result.refused.code != 0) return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
-      reply(V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}}, result.revision));
-    });
+    reader_.Read(
+        reply.caller(), path, recursive, [this, reply = std::move(reply)](V2ReadResult result) mutable {
+          Count("gets", result.error == ClientError::kOk && result.refused.code == 0);
+          if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
+          if (result.refused.code != 0) return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
+          reply(
+              V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}}, result.revision));
+        });
   };
   if (!request.quorum) return read(ClientError::kOk);
-  if (kernel_.is_learner()) return read(ClientError::kNotSupportedForLearner);
-  kernel_.LinearizableBarrier(std::move(read));
+  kernel_.LinearizableBarrier(reply.caller(), std::move(read));
 }
 
 void V2Door::Change(V2Request request, HttpReply reply) {
-  if (kernel_.is_learner()) return reply(V2ErrorAnswer(kernel_, ClientError::kNotSupportedForLearner));
   auto done = [this, alive = std::weak_ptr<bool>(alive_), counted = CountedAs(request.command),
                without_nodes = request.without_nodes,
                reply = std::move(reply)](storage::Result&& done) mutable {
@@ -105,7 +105,7 @@ void V2Door::Change(V2Request request, HttpReply reply) {
   };
   internal::Command command;
   *command.mutable_v2() = std::move(request.command);
-  kernel_.Propose(std::move(command), std::move(done));
+  kernel_.Propose(reply.caller(), std::move(command), std::move(done));
 }
 
 void V2Door::AddTo(HttpRouter& router) {

@@ -26,7 +26,8 @@ namespace cairn::server {
 
 struct V2DoorOptions {
   Kernel* kernel = nullptr;
-  std::string name;  // of this member
+  Caller listener = Caller::Anonymous();  // follows all changes, for the watches of all clients
+  std::string name;                       // of this member
   size_t max_request_bytes = 1536 << 10;
   size_t max_waiting = 4'000;  // watches; one more is refused
 };

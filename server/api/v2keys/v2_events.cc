@@ -108,9 +108,9 @@ std::vector<V2Event> V2EventsOf(const RevisionEvents& revision) {
   return events;
 }
 
-V2Events::V2Events(Kernel& kernel) : kernel_(kernel) {
-  kernel_.AddSystemListener(this);
-  BeginHistory(kernel_.store());
+V2Events::V2Events(Kernel& kernel, const Caller& caller) : kernel_(kernel), caller_(caller) {
+  kernel_.AddSystemListener(caller_, this);
+  BeginHistory();
 }
 
 V2Events::~V2Events() {
@@ -199,7 +199,7 @@ void V2Events::OnStateLeaving() {
   ClearWatchers();
 }
 
-void V2Events::OnStateReplaced(storage::Store& store) { BeginHistory(store); }
+void V2Events::OnStateReplaced() { BeginHistory(); }
 
 void V2Events::SetOutOfService(std::string_view reason) {
   in_service_ = reason.empty();
@@ -208,7 +208,8 @@ void V2Events::SetOutOfService(std::string_view reason) {
 
 // --- What there was before ---
 
-void V2Events::BeginHistory(storage::Store& store) {
+void V2Events::BeginHistory() {
+  const storage::StoreStatus& store = kernel_.store_status();
   history_end_ = store.revision();
   known_from_ = Revision(history_end_.value() + 1);
   const int64_t oldest = store.compact_revision().value() + 1;
@@ -231,8 +232,8 @@ void V2Events::ReadHistory(uint64_t reading) {
   const auto go_on = [this, alive = alive_, reading] {
     if (*alive) ReadHistory(reading);
   };
-  const absl::StatusOr<Revision> next = kernel_.store().ScanEvents(
-      history_next_, history_end_, kHistorySlice,
+  const absl::StatusOr<Revision> next = kernel_.ScanEvents(
+      caller_, history_next_, history_end_, kHistorySlice,
       [this](RevisionEvents&& revision) {
         for (V2Event& event : V2EventsOf(revision)) {
           history_bytes_ += BytesOf(event);

@@ -57,7 +57,7 @@ class V2Events final : public SystemListener {
     virtual void OnCleared() = 0;
   };
 
-  explicit V2Events(Kernel& kernel);
+  V2Events(Kernel& kernel, const Caller& caller);
   ~V2Events() override;
 
   // Calls `visit` for what is known to concern the path from `from` on, in order, until it answers false.
@@ -87,11 +87,11 @@ class V2Events final : public SystemListener {
 
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override;
-  void OnStateReplaced(storage::Store& store) override;
+  void OnStateReplaced() override;
   void SetOutOfService(std::string_view reason) override;
 
   // --- What there was before this member started ---
-  void BeginHistory(storage::Store& store);
+  void BeginHistory();
   void ReadHistory(uint64_t reading);
 
   void Keep(V2Event event);
@@ -100,6 +100,7 @@ class V2Events final : public SystemListener {
   void ClearWatchers();
 
   Kernel& kernel_;
+  const Caller caller_;
   std::function<void()> on_state_leaving_;
   std::deque<V2Event> events_;
   size_t bytes_ = 0;

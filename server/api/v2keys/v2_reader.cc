@@ -36,8 +36,10 @@ etcdserverpb::RangeRequest LocalRange(std::string key, int64_t revision) {
 }  // namespace
 
 struct V2Reader::Job {
-  Job(const std::string& path, bool recursive) : path(path), recursive(recursive), tree(path, recursive) {}
+  Job(const Caller& caller, const std::string& path, bool recursive)
+      : caller(caller), path(path), recursive(recursive), tree(path, recursive) {}
 
+  const Caller caller;
   const std::string path;
   const bool recursive;
   int64_t revision = 0;
@@ -65,32 +67,32 @@ void V2Reader::LetGo() {
   }
 }
 
-void V2Reader::Read(const std::string& path, bool recursive, Done done) {
-  const auto job = std::make_shared<Job>(path, recursive);
+void V2Reader::Read(const Caller& caller, const std::string& path, bool recursive, Done done) {
+  const auto job = std::make_shared<Job>(caller, path, recursive);
   job->place = jobs_.insert(jobs_.end(), job);
   job->done = std::move(done);
   // All of it is begun in one turn, and so is of one revision.
-  storage::Store& store = kernel_.store();
-  job->revision = store.revision().value();
+  job->revision = kernel_.store_status().revision().value();
   job->next = storage::BelowV2Path(path);
   job->end = job->next;
   ++job->end.back();
-  auto mark = store.FindSystem(storage::V2DirectoryKey(path));
-  auto ttl = store.FindSystem(storage::V2TtlKey(path));
+  auto mark = kernel_.FindSystem(caller, storage::V2DirectoryKey(path));
+  auto ttl = kernel_.FindSystem(caller, storage::V2TtlKey(path));
   if (!mark.ok() || !ttl.ok()) return Fail(job, ClientError::kCorrupt);
   job->mark = *std::move(mark);
   job->ttl = *std::move(ttl);
   V2Tree* tree = &job->tree;  // the run is the job's, as is the tree
-  job->scans[0] = store.StartSystemScan(
-      storage::V2DirectoryKey(job->next), [tree](std::string_view key, const storage::TableValue& value) {
-        tree->AddMark(key.substr(storage::V2DirectoryKey("").size()), value);
-      });
-  job->scans[1] = store.StartSystemScan(storage::V2TtlKey(job->next),
-                                        [tree](std::string_view key, const storage::TableValue& value) {
-                                          tree->AddTtl(key.substr(storage::V2TtlKey("").size()), value);
-                                        });
+  job->scans[0] =
+      kernel_.StartSystemScan(caller, storage::V2DirectoryKey(job->next),
+                              [tree](std::string_view key, const storage::TableValue& value) {
+                                tree->AddMark(key.substr(storage::V2DirectoryKey("").size()), value);
+                              });
+  job->scans[1] = kernel_.StartSystemScan(caller, storage::V2TtlKey(job->next),
+                                          [tree](std::string_view key, const storage::TableValue& value) {
+                                            tree->AddTtl(key.substr(storage::V2TtlKey("").size()), value);
+                                          });
   if (path == "/") return ScanMarks(job);
-  kernel_.Range(LocalRange(path, job->revision),
+  kernel_.Range(caller, LocalRange(path, job->revision),
                 [this, weak = std::weak_ptr<Job>(job)](storage::Result&& result) {
                   if (const JobPtr still = weak.lock()) OnKey(still, std::move(result));
                 });
@@ -144,9 +146,10 @@ void V2Reader::ReadKeys(const JobPtr& job) {
   etcdserverpb::RangeRequest request = LocalRange(job->next, job->revision);
   request.set_range_end(job->end);
   request.set_limit(kKeysARead);
-  kernel_.Range(std::move(request), [this, weak = std::weak_ptr<Job>(job)](storage::Result&& result) {
-    if (const JobPtr still = weak.lock()) OnKeys(still, std::move(result));
-  });
+  kernel_.Range(job->caller, std::move(request),
+                [this, weak = std::weak_ptr<Job>(job)](storage::Result&& result) {
+                  if (const JobPtr still = weak.lock()) OnKeys(still, std::move(result));
+                });
 }
 
 void V2Reader::OnKeys(const JobPtr& job, storage::Result&& result) {

@@ -35,7 +35,7 @@ class V2Reader {
   explicit V2Reader(Kernel& kernel) : kernel_(kernel) {}
   ~V2Reader();
 
-  void Read(const std::string& path, bool recursive, Done done);
+  void Read(const Caller& caller, const std::string& path, bool recursive, Done done);
   // The store goes: reads under way are answered with kTimeoutWaitApplied.
   void LetGo();
 

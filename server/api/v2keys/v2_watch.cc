@@ -28,25 +28,26 @@ internal::V2Node NodeOf(const V2Event& event, bool dir, const mvccpb::KeyValue& 
 }
 
 // When what stood there before would have expired; 0: it would have stayed.
-int64_t FormerExpiry(Kernel& kernel, const V2Event& event, const mvccpb::KeyValue& former) {
+int64_t FormerExpiry(Kernel& kernel, const Caller& caller, const V2Event& event,
+                     const mvccpb::KeyValue& former) {
   if (event.previous_mark.main.value() == 0) return 0;
   const std::shared_ptr<const std::string> bytes =
-      kernel.store().KeyValueAt(storage::Space::kSystem, event.previous_mark);
+      kernel.KeyValueAt(caller, storage::Space::kSystem, event.previous_mark);
   mvccpb::KeyValue record;
   internal::V2Mark mark;
   if (bytes == nullptr || !record.ParseFromString(*bytes) || !mark.ParseFromString(record.value())) return 0;
   return mark.lease() == former.lease() ? mark.expires_ms() : 0;
 }
 
-V2Json EventJson(Kernel& kernel, const V2Event& event) {
+V2Json EventJson(Kernel& kernel, const Caller& caller, const V2Event& event) {
   V2Json previous;
   mvccpb::KeyValue former;
   if (event.previous.main.value() != 0) {
     const storage::Space space = event.previous_dir ? storage::Space::kSystem : storage::Space::kEtcd;
-    const std::shared_ptr<const std::string> bytes = kernel.store().KeyValueAt(space, event.previous);
+    const std::shared_ptr<const std::string> bytes = kernel.KeyValueAt(caller, space, event.previous);
     if (bytes != nullptr && former.ParseFromString(*bytes)) {
       internal::V2Node node = NodeOf(event, event.previous_dir, former);
-      node.set_expires_ms(FormerExpiry(kernel, event, former));
+      node.set_expires_ms(FormerExpiry(kernel, caller, event, former));
       previous = V2NodeJson(node, WallMs());
     }
   }
@@ -72,6 +73,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
  public:
   Waiting(Kernel& kernel, V2Events& events, const V2Request& request, int64_t began, HttpReply reply)
       : kernel_(kernel),
+        caller_(reply.caller()),
         events_(events),
         path_(request.path),
         recursive_(request.recursive),
@@ -94,10 +96,10 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 
   void OnEvent(const V2Event& event, std::string* text) override {
     if (behind_ || event.revision < next_) return;
-    if (!stream_) return Answer(V2Answer(kernel_, 200, EventJson(kernel_, event), began_));
+    if (!stream_) return Answer(V2Answer(kernel_, 200, EventJson(kernel_, caller_, event), began_));
     sent_there_ = event.revision == next_ ? sent_there_ + 1 : 1;
     next_ = event.revision;
-    if (text->empty()) *text = V2Text(EventJson(kernel_, event));
+    if (text->empty()) *text = V2Text(EventJson(kernel_, caller_, event));
     const auto self = shared_from_this();  // the connection may go while it is sent
     behind_ = !stream_->Send(*text);
     if (one_) End();
@@ -146,6 +148,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
   }
 
   Kernel& kernel_;
+  const Caller caller_;
   V2Events& events_;
   const std::string path_;
   const bool recursive_;
@@ -162,7 +165,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 }  // namespace
 
 void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, HttpReply reply) {
-  const int64_t now = kernel.store().revision().value();
+  const int64_t now = kernel.store_status().revision().value();
   const auto from =
       static_cast<int64_t>(std::min<uint64_t>(request.wait_index, std::numeric_limits<int64_t>::max()));
   if (from != 0 && storage::Revision(from) < events.known_from()) {

@@ -24,7 +24,7 @@ absl::Duration TurnOf(const AutoCompaction& options) {
 
 }  // namespace
 
-AutoCompactor::AutoCompactor(const AutoCompaction& options, Kernel& kernel, Logger& log)
+AutoCompactor::AutoCompactor(const AutoCompaction& options, MemberKernel& kernel, Logger& log)
     : options_(options), kernel_(kernel), log_(log), interval_(IntervalOf(options)), turn_(TurnOf(options)) {}
 
 void AutoCompactor::Start() {
@@ -78,18 +78,19 @@ void AutoCompactor::Compact(storage::Revision at) {
   internal::Command command;
   command.mutable_compact()->set_revision(at.value());
   const absl::Duration now = kernel_.loop().Now();
-  kernel_.Propose(std::move(command), [this, at, now, alive = alive_](storage::Result&& result) {
-    if (!*alive) return;
-    proposing_ = false;
-    if (result.error == ClientError::kOk) {
-      compacted_ = at;
-      compacted_at_ = now;
-      log_.Info("compacted by itself", {{"revision", at.value()}});
-    } else if (result.error != ClientError::kCompacted) {
-      log_.Warn("automatic compaction failed and is tried again",
-                {{"revision", at.value()}, {"reason", InfoOf(result.error).text}});
-    }
-  });
+  kernel_.Propose(kernel_.own(), std::move(command),
+                  [this, at, now, alive = alive_](storage::Result&& result) {
+                    if (!*alive) return;
+                    proposing_ = false;
+                    if (result.error == ClientError::kOk) {
+                      compacted_ = at;
+                      compacted_at_ = now;
+                      log_.Info("compacted by itself", {{"revision", at.value()}});
+                    } else if (result.error != ClientError::kCompacted) {
+                      log_.Warn("automatic compaction failed and is tried again",
+                                {{"revision", at.value()}, {"reason", InfoOf(result.error).text}});
+                    }
+                  });
 }
 
 }  // namespace cairn::server

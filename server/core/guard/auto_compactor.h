@@ -20,7 +20,7 @@
 
 #include "absl/time/time.h"
 #include "server/core/guard/auto_compaction.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log.h"
 
@@ -28,7 +28,7 @@ namespace cairn::server {
 
 class AutoCompactor {
  public:
-  AutoCompactor(const AutoCompaction& options, Kernel& kernel, Logger& log);
+  AutoCompactor(const AutoCompaction& options, MemberKernel& kernel, Logger& log);
   AutoCompactor(const AutoCompactor&) = delete;
   AutoCompactor& operator=(const AutoCompactor&) = delete;
   ~AutoCompactor() { *alive_ = false; }
@@ -49,7 +49,7 @@ class AutoCompactor {
   void Compact(storage::Revision at);
 
   const AutoCompaction options_;
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   Logger& log_;
   const absl::Duration interval_;  // between two compactions
   const absl::Duration turn_;      // between two looks

@@ -10,7 +10,7 @@ constexpr uint64_t kBesideState = uint64_t{1} << 30;  // the log, snapshots on t
 
 }  // namespace
 
-Guard::Guard(GuardOptions options, Kernel& kernel, std::shared_ptr<Volume> volume, Logger& log)
+Guard::Guard(GuardOptions options, MemberKernel& kernel, std::shared_ptr<Volume> volume, Logger& log)
     : kernel_(kernel),
       log_(log),
       alarm_(kernel, log),

@@ -19,7 +19,7 @@
 #include "server/core/guard/space_alarm.h"
 #include "server/core/guard/volume.h"
 #include "server/core/kernel/admission.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
 
 namespace cairn::server {
@@ -32,7 +32,7 @@ struct GuardOptions {
 
 class Guard final : public Admission {
  public:
-  Guard(GuardOptions options, Kernel& kernel, std::shared_ptr<Volume> volume, Logger& log);
+  Guard(GuardOptions options, MemberKernel& kernel, std::shared_ptr<Volume> volume, Logger& log);
 
   void Start();
   // The engine takes no write: perhaps the disk is full.
@@ -51,7 +51,7 @@ class Guard final : public Admission {
   // Once, when its size is known: warns of one that the quota may fill for good.
   void JudgeVolume();
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   Logger& log_;
   SpaceAlarm alarm_;
   Quota quota_;

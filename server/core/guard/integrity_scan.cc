@@ -44,19 +44,21 @@ void IntegrityScan::OnChecked(const storage::CheckedEvents& found) {
 
 void IntegrityScan::Hash() {
   timer_.reset();  // it always answers, however long a large store takes
-  kernel_.HashKv(storage::Revision(0), [this, look = ++awaited_, alive = alive_](storage::Result&& result) {
-    if (!*alive || look != awaited_) return;
-    // A member in quarantine answers the same, and is looked at again when it has another state.
-    if (result.error == ClientError::kCorrupt && kernel_.GetIntegrity().quarantine.empty()) {
-      return EndPass(absl::DataLossError("the value of a key that can still be read is gone or damaged"));
-    }
-    etcdserverpb::HashKVResponse response;
-    if (result.error == ClientError::kOk && response.ParseFromString(result.body)) {
-      report_.hash = response.hash();
-      report_.revision = storage::Revision(response.hash_revision());
-    }
-    CheckLog();
-  });
+  kernel_.HashKv(
+      kernel_.own(), storage::Revision(0),
+      [this, look = ++awaited_, alive = alive_](storage::Result&& result) {
+        if (!*alive || look != awaited_) return;
+        // A member in quarantine answers the same, and is looked at again when it has another state.
+        if (result.error == ClientError::kCorrupt && kernel_.GetIntegrity().quarantine.empty()) {
+          return EndPass(absl::DataLossError("the value of a key that can still be read is gone or damaged"));
+        }
+        etcdserverpb::HashKVResponse response;
+        if (result.error == ClientError::kOk && response.ParseFromString(result.body)) {
+          report_.hash = response.hash();
+          report_.revision = storage::Revision(response.hash_revision());
+        }
+        CheckLog();
+      });
 }
 
 void IntegrityScan::CheckLog() {

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log.h"
 
@@ -30,7 +30,7 @@ struct IntegrityScanOptions {
 
 class IntegrityScan {
  public:
-  IntegrityScan(IntegrityScanOptions options, Kernel& kernel, Logger& log)
+  IntegrityScan(IntegrityScanOptions options, MemberKernel& kernel, Logger& log)
       : options_(std::move(options)), kernel_(kernel), log_(log) {}
   IntegrityScan(const IntegrityScan&) = delete;
   IntegrityScan& operator=(const IntegrityScan&) = delete;
@@ -53,7 +53,7 @@ class IntegrityScan {
   void EndPass(const absl::Status& status);
 
   const IntegrityScanOptions options_;
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   Logger& log_;
   ScanReport report_;
   // The pass under way.

@@ -20,7 +20,7 @@
 #include <string>
 
 #include "server/core/guard/space_alarm.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
 
 namespace cairn::server {
@@ -37,7 +37,7 @@ uint64_t SpaceCost(const internal::Command& command);
 class Quota {
  public:
   // `quota_bytes` 0: none.
-  Quota(uint64_t quota_bytes, Kernel& kernel, SpaceAlarm& alarm, Logger& log)
+  Quota(uint64_t quota_bytes, MemberKernel& kernel, SpaceAlarm& alarm, Logger& log)
       : quota_(quota_bytes), kernel_(kernel), alarm_(alarm), log_(log) {}
 
   // Before a command is proposed: kOk or kNoSpace.
@@ -61,7 +61,7 @@ class Quota {
   void NoteMarks();
 
   const uint64_t quota_;
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   SpaceAlarm& alarm_;
   Logger& log_;
   uint64_t on_disk_ = 0;

@@ -46,17 +46,18 @@ void SpaceAlarm::Propose(bool raise) {
   command.mutable_alarm_change()->set_clear(!raise);
   command.mutable_alarm_change()->set_member_id(kernel_.self().value());
   command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
-  kernel_.Propose(std::move(command), [this, raise, stood, alive = alive_](storage::Result&& result) {
-    if (!*alive) return;
-    proposing_ = false;
-    if (result.error != ClientError::kOk) return;  // the next Reconcile tries again
-    ours_ = raise;
-    if (raise) {
-      log_.Warn("alarm raised: no space; the cluster takes no puts until there is room again");
-    } else if (stood) {
-      log_.Info("alarm cleared: there is space again");
-    }
-  });
+  kernel_.Propose(
+      kernel_.own(), std::move(command), [this, raise, stood, alive = alive_](storage::Result&& result) {
+        if (!*alive) return;
+        proposing_ = false;
+        if (result.error != ClientError::kOk) return;  // the next Reconcile tries again
+        ours_ = raise;
+        if (raise) {
+          log_.Warn("alarm raised: no space; the cluster takes no puts until there is room again");
+        } else if (stood) {
+          log_.Info("alarm cleared: there is space again");
+        }
+      });
 }
 
 }  // namespace cairn::server

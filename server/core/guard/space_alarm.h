@@ -14,7 +14,7 @@
 #include <memory>
 #include <optional>
 
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
 
 namespace cairn::server {
@@ -23,7 +23,7 @@ class SpaceAlarm {
  public:
   enum class Cause : size_t { kQuota, kVolume };
 
-  SpaceAlarm(Kernel& kernel, Logger& log) : kernel_(kernel), log_(log) {}
+  SpaceAlarm(MemberKernel& kernel, Logger& log) : kernel_(kernel), log_(log) {}
   SpaceAlarm(const SpaceAlarm&) = delete;
   SpaceAlarm& operator=(const SpaceAlarm&) = delete;
   ~SpaceAlarm() { *alive_ = false; }
@@ -39,7 +39,7 @@ class SpaceAlarm {
  private:
   void Propose(bool raise);
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   Logger& log_;
   std::array<std::optional<bool>, 2> causes_;
   bool proposing_ = false;

@@ -49,7 +49,7 @@ absl::StatusOr<Freshness> FreshReads::Now(const ReadOptions& read) const {
   return Freshness{table_.revision(), age_ms};
 }
 
-void FreshReads::Ask(const ReadOptions& read, Done done) {
+void FreshReads::Ask(const Caller& caller, const ReadOptions& read, Done done) {
   if (absl::Status status = table_.CheckServing(); !status.ok()) return done(status);
   if (read.min_revision() < 0) {
     return done(absl::InvalidArgumentError(
@@ -57,7 +57,7 @@ void FreshReads::Ask(const ReadOptions& read, Done done) {
   }
   if (read.stale()) return WaitForRevision(read, std::move(done));
   kernel_.LinearizableBarrier(
-      [this, alive = alive_, read, done = std::move(done)](ClientError error) mutable {
+      caller, [this, alive = alive_, read, done = std::move(done)](ClientError error) mutable {
         if (error != ClientError::kOk) {
           absl::Status status = StatusOf(error);
           if (absl::IsUnavailable(status)) {

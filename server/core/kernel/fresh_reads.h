@@ -66,7 +66,7 @@ class FreshReads {
   FreshReads& operator=(const FreshReads&) = delete;
 
   // INVALID_ARGUMENT, UNAVAILABLE, RESOURCE_EXHAUSTED.
-  void Ask(const cairn::v1::ReadOptions& read, Done done);
+  void Ask(const Caller& caller, const cairn::v1::ReadOptions& read, Done done);
   // The table has moved on: answers those that waited for it, in a turn of their own.
   void OnAdvanced();
   void FailAll(const absl::Status& why);

@@ -29,7 +29,7 @@ struct ScanReport {
 };
 
 // Whether the member waits for another state: until then it votes, and does nothing else.
-inline bool IsInQuarantine(const storage::Store& store, raft::NodeId member) {
+inline bool IsInQuarantine(const storage::StoreStatus& store, raft::NodeId member) {
   const std::vector<etcdserverpb::AlarmMember> alarms = store.Alarms();
   return std::any_of(alarms.begin(), alarms.end(), [member](const etcdserverpb::AlarmMember& alarm) {
     return alarm.memberid() == member.value() && alarm.alarm() == etcdserverpb::CORRUPT;

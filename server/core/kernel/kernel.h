@@ -1,6 +1,7 @@
-// What the doors know of the server: propose a change, read, watch, leases, members. Nothing else.
+// What the APIs know of a member. Every call that reads or changes users' data or the cluster takes the
+// caller first. MemberKernel adds what only the member's own work needs.
 //
-// Thread safety: all calls and all callbacks on the core loop's thread.
+// Thread safety: all calls and callbacks run on the core loop.
 // Every callback is called exactly once, also when the member stops (kStopped) or the time limit passes.
 #ifndef CAIRN_SERVER_CORE_KERNEL_KERNEL_H_
 #define CAIRN_SERVER_CORE_KERNEL_KERNEL_H_
@@ -8,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,10 +18,10 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
 #include "raft/raft.h"
+#include "server/access/caller.h"
 #include "server/core/kernel/integrity_status.h"
 #include "server/core/kernel/kernel_stats.h"
 #include "storage/mvcc/store.h"
-#include "storage/ports/log_store.h"
 #include "storage/ports/snapshot.h"
 #include "storage/ports/types.h"
 
@@ -71,78 +73,77 @@ class Kernel {
   using Done = absl::AnyInvocable<void(storage::Result&&)>;
   using LeaseDone = absl::AnyInvocable<void(LeaseTime)>;
   using ErrorDone = absl::AnyInvocable<void(ClientError)>;
+  using SnapshotDone = absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<storage::SnapshotSource>>)>;
 
-  // --- Identity (constant) ---
+  // --- Facts about this member, for headers, probes and metrics ---
   virtual uint64_t cluster_id() const = 0;
   virtual raft::NodeId self() const = 0;
   virtual Loop& loop() = 0;
+  virtual raft::Term term() const = 0;
+  virtual raft::NodeId leader() const = 0;  // 0 = none known
+  virtual bool is_learner() const = 0;
+  virtual std::vector<MemberInfo> Members() const = 0;  // by id
+  virtual KernelStatus GetStatus() const = 0;
+  virtual KernelStats GetStats() const = 0;
+  virtual IntegrityStatus GetIntegrity() const = 0;
+  // Valid only in this turn of the loop, because a snapshot can replace the store.
+  virtual const storage::StoreStatus& store_status() const = 0;
+  // 0 while a leader is known.
+  virtual absl::Duration TimeWithoutLeader() const = 0;
+  // 0 while this member is in step with a leader. Otherwise the time since it last was, or since its start.
+  virtual absl::Duration StateAge() const = 0;
+  // True if even a stale read must not be answered: the state is empty, or has not caught up with a known
+  // leader since the start.
+  virtual bool IsCatchingUp() const = 0;
 
-  // --- Writing ---
-  // Replicates and applies `command` (origin and request_id are filled in here), then answers from this
-  // member's own apply. State-independent checks are the caller's (store().Check). kTooManyRequests,
-  // kNoLeader, kRequestTooLarge: nothing happened; the timeouts and kLeaderChanged: unknown.
-  virtual void Propose(internal::Command command, Done done) = 0;
+  // --- Writes ---
+  // Replicates `command`, and answers when this member has applied it. The API checks the form first
+  // (StoreStatus::Check). After a timeout or kLeaderChanged, the outcome is unknown.
+  virtual void Propose(const Caller& caller, internal::Command command, Done done) = 0;
 
-  // --- Reading ---
-  // Linearizable unless request.serializable.
-  virtual void Range(etcdserverpb::RangeRequest request, Done done) = 0;
-  // A transaction without writes and without nested transactions; local when every operation is serializable.
-  virtual void ReadTxn(etcdserverpb::TxnRequest request, Done done) = 0;
-  // Calls back when this member has applied everything that was committed when the call came (ReadIndex).
-  virtual void LinearizableBarrier(ErrorDone done) = 0;
-  virtual void HashKv(storage::Revision at, Done done) = 0;
-  // What this member has of these scopes now (Store::StartScan), without asking anybody: after a barrier it
-  // is linearizable. `visit` is called until `done` is; the result has no body.
-  virtual void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Done done) = 0;
+  // --- Reads ---
+  // Linearizable unless request.serializable is set.
+  virtual void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) = 0;
+  // Runs a transaction without writes or nested transactions.
+  virtual void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) = 0;
+  // Calls `done` when this member has applied everything that was committed before the call.
+  virtual void LinearizableBarrier(const Caller& caller, ErrorDone done) = 0;
+  virtual void HashKv(const Caller& caller, storage::Revision at, Done done) = 0;
+  // Runs Store::StartScan on this member's state. The result has no body.
+  virtual void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
+                    storage::Store::ScanVisitor visit, Done done) = 0;
 
-  // --- Leases (grants and revokes are proposals) ---
-  virtual void LeaseKeepAlive(storage::LeaseId id, LeaseDone done) = 0;
-  virtual void LeaseTimeToLive(storage::LeaseId id, LeaseDone done) = 0;
+  // --- Reads of this member's state that work as in storage::Store ---
+  virtual std::vector<storage::LeaseInfo> ListLeases(const Caller& caller) = 0;
+  virtual std::vector<std::string> KeysOfLease(const Caller& caller, storage::LeaseId id) = 0;
+  virtual absl::StatusOr<std::optional<storage::TableValue>> FindSystem(const Caller& caller,
+                                                                        std::string_view key) = 0;
+  virtual std::unique_ptr<storage::ReadRun> StartSystemScan(const Caller& caller, std::string prefix,
+                                                            storage::Store::SystemVisitor visit) = 0;
+  virtual std::shared_ptr<const std::string> KeyValueAt(const Caller& caller, storage::Space space,
+                                                        storage::EventPosition position) = 0;
+  virtual absl::StatusOr<storage::Revision> ScanEvents(const Caller& caller, storage::Revision from,
+                                                       storage::Revision to, absl::Duration budget,
+                                                       std::function<bool(storage::RevisionEvents&&)> visit,
+                                                       std::function<void()> wake) = 0;
 
-  // --- Watching ---
-  virtual WatchHub& watches() = 0;
-  // Of the server's own tables. The listener lives until it is removed; it hears of what is applied from now
-  // on.
-  virtual void AddSystemListener(SystemListener* listener) = 0;
+  // --- Leases. Grants and revocations are writes. ---
+  virtual void LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) = 0;
+  virtual void LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) = 0;
+
+  // --- Watches ---
+  virtual WatchHub& watches(const Caller& caller) = 0;
+  // The listener hears of every later change of all keys and tables, and must live until it is removed.
+  virtual void AddSystemListener(const Caller& caller, SystemListener* listener) = 0;
   virtual void RemoveSystemListener(SystemListener* listener) = 0;
 
   // --- The cluster ---
-  virtual std::vector<MemberInfo> Members() const = 0;  // by id
-  virtual KernelStatus GetStatus() const = 0;
-  // KernelStatus::is_learner, cheap enough to be asked for every call.
-  virtual bool is_learner() const = 0;
-  virtual KernelStats GetStats() const = 0;
-  virtual IntegrityStatus GetIntegrity() const = 0;
-  // What this member has stored was read and found damaged. OK: it serves nothing until its state has been
-  // replaced by the leader's. FAILED_PRECONDITION: why that cannot be; it goes on as it is.
-  virtual absl::Status ReportDamage(const absl::Status& damage) = 0;
-  // Reads stored entries of the Raft log that are committed, from `from` on, about `bytes` of them, and
-  // verifies each. A log that is damaged is cut behind the damage as soon as the state can do without it.
-  virtual void CheckLog(raft::LogIndex from, size_t bytes,
-                        absl::AnyInvocable<void(storage::CheckedEntries)> done) = 0;
-  // Adds, removes, … a member (the id of a new one is chosen by the caller), checked as etcd does, by the
-  // leader too. Answers when the configuration has followed, or with kTimeout: then the outcome is seen in
-  // Members().
-  virtual void ChangeMembers(internal::MemberChange change, ErrorDone done) = 0;
-  // A copy of this member's state, for a backup. FAILED_PRECONDITION, RESOURCE_EXHAUSTED, UNAVAILABLE with
-  // text.
-  using SnapshotDone = absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<storage::SnapshotSource>>)>;
-  virtual void TakeSnapshot(SnapshotDone done) = 0;
-  virtual raft::Term term() const = 0;
-  virtual raft::NodeId leader() const = 0;  // 0 = none known
-  // kNotLeader, kBadLeaderTransferee, kTimeout.
-  virtual void MoveLeader(raft::NodeId to, ErrorDone done) = 0;
-  // Time since this member last knew of a leader; 0 while it does. For calls with metadata `hasleader`.
-  virtual absl::Duration TimeWithoutLeader() const = 0;
-  // How old what this member has may be: 0 while it is in step with a leader, else the time since it last
-  // was, or since its start.
-  virtual absl::Duration StateAge() const = 0;
-  // What this member has is no answer, however old an answer may be: there is a leader, and since its start
-  // the member has not come to what that leader had; or it has nothing at all yet.
-  virtual bool IsCatchingUp() const = 0;
-
-  // --- The store, for reading positions, leases and checks ---
-  virtual storage::Store& store() = 0;
+  // Answers when Raft's configuration has followed the change. After kTimeout, Members() shows the outcome.
+  virtual void ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) = 0;
+  // Fails with kNotLeader, kBadLeaderTransferee or kTimeout.
+  virtual void MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) = 0;
+  // Makes a copy of this member's state for a backup.
+  virtual void TakeSnapshot(const Caller& caller, SnapshotDone done) = 0;
 };
 
 }  // namespace cairn::server

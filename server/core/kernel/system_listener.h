@@ -25,7 +25,7 @@ class SystemListener {
   virtual void OnStateLeaving() = 0;
   // Another store took its place, with a later state or, after a quarantine, a sound one: the view has to be
   // read from it anew (Store::StartSystemScan).
-  virtual void OnStateReplaced(storage::Store& store) = 0;
+  virtual void OnStateReplaced() = 0;
 
   // This member serves nothing, because of `reason`, until it is called with an empty one.
   virtual void SetOutOfService(std::string_view reason) = 0;

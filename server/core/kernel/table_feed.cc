@@ -16,9 +16,9 @@ constexpr absl::Duration kScanRetry = absl::Seconds(1);
 
 }  // namespace
 
-TableFeed::TableFeed(Kernel& kernel, std::string prefix, Owner& owner)
+TableFeed::TableFeed(MemberKernel& kernel, std::string prefix, Owner& owner)
     : kernel_(kernel), prefix_(std::move(prefix)), owner_(owner) {
-  kernel_.AddSystemListener(this);
+  kernel_.AddSystemListener(kernel_.own(), this);
   BeginScan(kernel_.store());
 }
 
@@ -109,6 +109,6 @@ void TableFeed::OnStateLeaving() {
   owner_.OnLeaving(std::exchange(ready_, false));
 }
 
-void TableFeed::OnStateReplaced(storage::Store& store) { BeginScan(store); }
+void TableFeed::OnStateReplaced() { BeginScan(kernel_.store()); }
 
 }  // namespace cairn::server

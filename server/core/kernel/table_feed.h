@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
 
@@ -41,7 +41,7 @@ class TableFeed final : private SystemListener {
     virtual void OnOutOfService(std::string_view reason) = 0;
   };
 
-  TableFeed(Kernel& kernel, std::string prefix, Owner& owner);
+  TableFeed(MemberKernel& kernel, std::string prefix, Owner& owner);
   ~TableFeed() override;
   TableFeed(const TableFeed&) = delete;
   TableFeed& operator=(const TableFeed&) = delete;
@@ -52,7 +52,7 @@ class TableFeed final : private SystemListener {
  private:
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override;
-  void OnStateReplaced(storage::Store& store) override;
+  void OnStateReplaced() override;
   void SetOutOfService(std::string_view reason) override { owner_.OnOutOfService(reason); }
 
   void BeginScan(storage::Store& store);
@@ -61,7 +61,7 @@ class TableFeed final : private SystemListener {
   bool IsOurs(const storage::Event& event) const;
   void Apply(std::span<const storage::RevisionEvents> events);
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   const std::string prefix_;
   Owner& owner_;
   bool ready_ = false;

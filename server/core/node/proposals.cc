@@ -20,56 +20,20 @@ void AppendCommand(std::string_view command, std::string* batch) {
   batch->append(command);
 }
 
-storage::Result ErrorResult(ClientError error) {
-  storage::Result result;
-  result.error = error;
-  return result;
-}
-
-// Keys and values are bytes, everything else with words in it is text: protobuf writes a text that is not
-// UTF-8, but no member could read it again. What comes over gRPC has been checked, what stands
-// percent-encoded in a URL has not.
-bool CanBeRead(const internal::Command& command, const std::string& bytes) {
-  switch (command.request_case()) {
-    case internal::Command::kPut:
-    case internal::Command::kDeleteRange:
-    case internal::Command::kTxn:
-    case internal::Command::kCompact:
-    case internal::Command::kLeaseGrant:
-    case internal::Command::kLeaseRevoke:
-    case internal::Command::kLeaseExpire:
-    case internal::Command::kLeaseCheckpoint:
-      return true;  // no text in them, and many of them
-    default:
-      return internal::Command().ParseFromString(bytes);
-  }
-}
-
 }  // namespace
 
 Proposals::Proposals(raft::NodeId self, uint64_t first_request_id, const Limits& limits)
     : self_(self), limits_(limits), first_id_(first_request_id == 0 ? 1 : first_request_id) {}
 
-void Proposals::Add(internal::Command& command, Kernel::Done done, absl::Duration now) {
-  if (waiting_ >= limits_.max_waiting || queued_bytes_ >= limits_.max_queued_bytes) {
-    done(ErrorResult(ClientError::kTooManyRequests));
-    return;
-  }
-  const uint64_t request_id = first_id_ + waiters_.size();
+std::string Proposals::Serialize(internal::Command& command) const {
   command.set_origin(self_.value());
-  command.set_request_id(request_id);
-  std::string bytes;
-  command.SerializeToString(&bytes);
-  if (bytes.size() > limits_.max_command_bytes) {
-    done(ErrorResult(ClientError::kRequestTooLarge));
-    return;
-  }
-  if (!CanBeRead(command, bytes)) {
-    done(ErrorResult(ClientError::kNotUtf8));
-    return;
-  }
+  command.set_request_id(first_id_ + waiters_.size());
+  return command.SerializeAsString();
+}
+
+void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now) {
   queued_bytes_ += bytes.size();
-  queued_.push_back({request_id, std::move(bytes)});
+  queued_.push_back({first_id_ + waiters_.size(), std::move(bytes)});
   waiters_.push_back({State::kQueued, raft::Term(), now + limits_.time_limit, std::move(done)});
   ++waiting_;
 }
@@ -109,7 +73,7 @@ void Proposals::Refused(uint64_t request_id, ClientError error) {
   const Waiter* waiter = Find(request_id);
   if (waiter == nullptr) return;
   if (error == ClientError::kLeaderChanged) resigned_in_ = std::max(resigned_in_, waiter->term);
-  Complete(request_id, ErrorResult(error));
+  Complete(request_id, {.error = error});
 }
 
 Kernel::Done Proposals::Take(uint64_t request_id) {
@@ -157,7 +121,7 @@ void Proposals::Expire(absl::Duration now, bool leader_known) {
   // Without a leader nobody takes them: what nobody waits for must not fill the queue.
   while (!queued_.empty() && Find(queued_.front().request_id) == nullptr) PopQueued();
   failed_ += late.size();
-  for (auto& [done, error] : late) done(ErrorResult(error));
+  for (auto& [done, error] : late) done({.error = error});
 }
 
 void Proposals::FailAll(ClientError error) {
@@ -199,7 +163,7 @@ void Proposals::FailIf(Predicate predicate, ClientError error) {
   }
   DropAnswered();
   failed_ += failed.size();
-  for (Kernel::Done& done : failed) done(ErrorResult(error));
+  for (Kernel::Done& done : failed) done({.error = error});
 }
 
 }  // namespace cairn::server

@@ -24,19 +24,17 @@ namespace cairn::server {
 class Proposals {
  public:
   struct Limits {
-    size_t max_waiting = 50'000;            // callers at once
-    size_t max_queued_bytes = 64 << 20;     // of commands not sent yet
-    size_t max_batch_bytes = 256 << 10;     // of one entry; a single command may be larger
-    size_t max_batch_commands = 1000;       // so that applying one entry takes a few milliseconds at most
-    size_t max_command_bytes = 1536 << 10;  // etcd's --max-request-bytes
+    size_t max_batch_bytes = 256 << 10;  // of one entry; a single command may be larger
+    size_t max_batch_commands = 1000;    // so that applying one entry takes a few milliseconds at most
     absl::Duration time_limit = absl::Seconds(7);
   };
 
   // `first_request_id`: random, so that a command of an earlier life of this process wakes nobody.
   Proposals(raft::NodeId self, uint64_t first_request_id, const Limits& limits);
 
-  // Queues a command; fills in its origin and request id. At a limit `done` is called at once with the error.
-  void Add(internal::Command& command, Kernel::Done done, absl::Duration now);
+  // Fills in the origin and the next request id. The result must go to the next call of Add().
+  std::string Serialize(internal::Command& command) const;
+  void Add(std::string bytes, Kernel::Done done, absl::Duration now);
 
   bool has_queued() const { return !queued_.empty(); }
 
@@ -77,6 +75,7 @@ class Proposals {
   void FailAll(ClientError error);
 
   size_t waiting() const { return waiting_; }
+  size_t queued_bytes() const { return queued_bytes_; }
   uint64_t failed() const { return failed_; }  // ended by something else than Complete
 
  private:

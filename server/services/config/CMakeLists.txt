@@ -4,10 +4,10 @@ cairn_library(cairn_config_validation COLD
   SOURCES documents.cc schema_cost.cc validation.cc
           exact_number.cc json_schema.cc key_parts.cc release_check.cc schema_check.cc schema_pattern.cc
           schema_references.cc schema_view.cc
-  LINK cairn_common cairn_proto PkgConfig::RE2 cairn_formats valijson nlohmann_json::nlohmann_json)
+  LINK cairn_names cairn_common cairn_proto PkgConfig::RE2 cairn_formats valijson nlohmann_json::nlohmann_json)
 
 cairn_library(cairn_config
   SOURCES catalog.cc check_queue.cc config_metrics.cc config_service.cc difference.cc names.cc publishing.cc reads.cc
           releases.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc shown.cc sweeper.cc system_reads.cc
           view.cc watch_steps.cc watches.cc writes.cc
-  LINK cairn_net cairn_config_validation cairn_kernel)
+  LINK cairn_names cairn_net cairn_config_validation cairn_kernel)

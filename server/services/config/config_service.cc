@@ -8,7 +8,7 @@
 
 namespace cairn::server {
 
-ConfigService::ConfigService(Kernel& kernel, MemberQueries& queries, ConfigOptions options)
+ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, ConfigOptions options)
     : kernel_(kernel),
       queries_(queries),
       options_(std::move(options)),
@@ -18,8 +18,9 @@ ConfigService::ConfigService(Kernel& kernel, MemberQueries& queries, ConfigOptio
       watches_(
           kernel.loop(), catalog_, views_,
           [this](std::function<void(bool)> done) {
-            kernel_.LinearizableBarrier(
-                [done = std::move(done)](ClientError error) { done(error == ClientError::kOk); });
+            kernel_.LinearizableBarrier(kernel_.own(), [done = std::move(done)](ClientError error) {
+              done(error == ClientError::kOk);
+            });
           },
           [this](storage::Revision revision) { return Header(revision, WatchAgeMs(kernel_)); }),
       reads_(kernel),

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "server/core/kernel/fresh_reads.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/core/kernel/serving.h"
 #include "server/core/kernel/table_feed.h"
@@ -65,7 +65,7 @@ struct ConfigStats {
 
 class ConfigService final : public Config, private TableFeed::Owner, private FreshReads::Table {
  public:
-  ConfigService(Kernel& kernel, MemberQueries& queries, ConfigOptions options);
+  ConfigService(MemberKernel& kernel, MemberQueries& queries, ConfigOptions options);
   ~ConfigService() override;
 
   // Ends all watches and answers all that waits; what comes later is refused.
@@ -74,34 +74,46 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   ConfigStats stats() const;
 
   // --- Config ---
-  void Get(cairn::v1::GetConfigRequest request, std::string peer_address,
+  void Get(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
            Done<cairn::v1::GetConfigResponse> done) override;
-  void GetEncoded(cairn::v1::GetConfigRequest request, std::string peer_address,
+  void GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
                   Done<std::string> done) override;
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchConfigRequest request,
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller,
+                                                    cairn::v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
-  void EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done) override;
-  void GetDraft(cairn::v1::GetDraftRequest request, Done<cairn::v1::GetDraftResponse> done) override;
-  void DiscardDraft(cairn::v1::DiscardDraftRequest request,
+  void EditDraft(const Caller& caller, cairn::v1::EditDraftRequest request,
+                 Done<cairn::v1::EditDraftResponse> done) override;
+  void GetDraft(const Caller& caller, cairn::v1::GetDraftRequest request,
+                Done<cairn::v1::GetDraftResponse> done) override;
+  void DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRequest request,
                     Done<cairn::v1::DiscardDraftResponse> done) override;
-  void Publish(cairn::v1::PublishRequest request, Done<cairn::v1::PublishResponse> done) override;
-  void Rollback(cairn::v1::RollbackRequest request, Done<cairn::v1::PublishResponse> done) override;
-  void List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::ListConfigsResponse> done) override;
-  void Describe(cairn::v1::DescribeConfigRequest request,
+  void Publish(const Caller& caller, cairn::v1::PublishRequest request,
+               Done<cairn::v1::PublishResponse> done) override;
+  void Rollback(const Caller& caller, cairn::v1::RollbackRequest request,
+                Done<cairn::v1::PublishResponse> done) override;
+  void List(const Caller& caller, cairn::v1::ListConfigsRequest request,
+            Done<cairn::v1::ListConfigsResponse> done) override;
+  void Describe(const Caller& caller, cairn::v1::DescribeConfigRequest request,
                 Done<cairn::v1::DescribeConfigResponse> done) override;
-  void SetRetention(cairn::v1::SetRetentionRequest request,
+  void SetRetention(const Caller& caller, cairn::v1::SetRetentionRequest request,
                     Done<cairn::v1::SetRetentionResponse> done) override;
-  void Delete(cairn::v1::DeleteConfigRequest request, Done<cairn::v1::DeleteConfigResponse> done) override;
-  void History(cairn::v1::HistoryRequest request, Done<cairn::v1::HistoryResponse> done) override;
-  void GetRelease(cairn::v1::GetReleaseRequest request, Done<cairn::v1::GetReleaseResponse> done) override;
-  void Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1::DiffReleasesResponse> done) override;
-  void GetRollout(cairn::v1::GetRolloutRequest request, Done<cairn::v1::GetRolloutResponse> done) override;
-  void PromoteRollout(cairn::v1::PromoteRolloutRequest request,
+  void Delete(const Caller& caller, cairn::v1::DeleteConfigRequest request,
+              Done<cairn::v1::DeleteConfigResponse> done) override;
+  void History(const Caller& caller, cairn::v1::HistoryRequest request,
+               Done<cairn::v1::HistoryResponse> done) override;
+  void GetRelease(const Caller& caller, cairn::v1::GetReleaseRequest request,
+                  Done<cairn::v1::GetReleaseResponse> done) override;
+  void Diff(const Caller& caller, cairn::v1::DiffReleasesRequest request,
+            Done<cairn::v1::DiffReleasesResponse> done) override;
+  void GetRollout(const Caller& caller, cairn::v1::GetRolloutRequest request,
+                  Done<cairn::v1::GetRolloutResponse> done) override;
+  void PromoteRollout(const Caller& caller, cairn::v1::PromoteRolloutRequest request,
                       Done<cairn::v1::GetRolloutResponse> done) override;
-  void AbortRollout(cairn::v1::AbortRolloutRequest request,
+  void AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRequest request,
                     Done<cairn::v1::GetRolloutResponse> done) override;
-  void Report(cairn::v1::ReportConfigRequest request, Done<cairn::v1::ReportConfigResponse> done) override;
-  void Clients(cairn::v1::ListConfigClientsRequest request,
+  void Report(const Caller& caller, cairn::v1::ReportConfigRequest request,
+              Done<cairn::v1::ReportConfigResponse> done) override;
+  void Clients(const Caller& caller, cairn::v1::ListConfigClientsRequest request,
                Done<cairn::v1::ListConfigClientsResponse> done) override;
 
  private:
@@ -125,13 +137,14 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   // Of a release that releases_ has not given.
   absl::Status WhyMissing(const std::string& name, uint64_t number) const;
   // Calls back when the catalog is as fresh as `read` asks for.
-  void Barrier(const cairn::v1::ReadOptions& read, Done<cairn::v1::ConfigHeader> done);
+  void Barrier(const Caller& caller, const cairn::v1::ReadOptions& read, Done<cairn::v1::ConfigHeader> done);
   // Of one namespace that must be there, fresh as asked.
   template <typename Response>
-  void ReadNamespace(const std::string& name, const cairn::v1::ReadOptions& read, Done<Response> done,
+  void ReadNamespace(const Caller& caller, const std::string& name, const cairn::v1::ReadOptions& read,
+                     Done<Response> done,
                      std::function<absl::Status(const ConfigNamespace&, Response*)> fill);
 
-  void FillHistory(const std::string& name, cairn::v1::HistoryResponse response,
+  void FillHistory(const Caller& caller, const std::string& name, cairn::v1::HistoryResponse response,
                    Done<cairn::v1::HistoryResponse> done);
 
   // --- What is shown (shown.cc) ---
@@ -153,19 +166,20 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   void FailWaitingPublications(const absl::Status& why);
 
   // --- Writes (writes.cc) ---
-  void Propose(internal::ConfigCommand command,
+  void Propose(const Caller& caller, internal::ConfigCommand command,
                absl::AnyInvocable<void(absl::StatusOr<internal::ConfigResult>, storage::Revision)> done);
   // The rules' errors are about the namespace; others (no leader, …) about the cluster.
   static absl::Status StatusFor(const std::string& name, ClientError error);
   // Of what is said again if it is lost.
   void ProposeUnwaited(internal::ConfigCommand command);
-  void ProposeEdit(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done);
-  void MoveRollout(const std::string& name, internal::ConfigRolloutMove move,
+  void ProposeEdit(const Caller& caller, cairn::v1::EditDraftRequest request,
+                   Done<cairn::v1::EditDraftResponse> done);
+  void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
                    Done<cairn::v1::GetRolloutResponse> done);
 
   std::string AnswerClients(std::string_view question) const;
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   MemberQueries& queries_;
   const ConfigOptions options_;
   Releases releases_;

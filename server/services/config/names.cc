@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/message_text.h"
+#include "common/names/names.h"
 #include "common/utf8.h"
 #include "server/services/config/level_refusal.h"
 #include "server/services/config/limits.h"
@@ -20,22 +21,16 @@ absl::Status Invalid(const Parts&... parts) {
   return absl::InvalidArgumentError(absl::StrCat(parts...));
 }
 
-absl::Status CheckName(const std::string& what, std::string_view value, size_t max_bytes,
-                       std::string_view marks) {
+absl::Status CheckNamePart(const std::string& what, std::string_view value,
+                           size_t max_bytes = config_limits::kNamePartBytes, const char* marks = "._-") {
   if (value.empty() || value.size() > max_bytes) {
     return Invalid(what, " ", QuotedInMessage(value), " has ", value.size(), " bytes: use 1 to ", max_bytes);
   }
-  if (!absl::ascii_isalnum(static_cast<unsigned char>(value[0]))) {
-    return Invalid(what, " ", QuotedInMessage(value), " must begin with a letter or digit");
-  }
-  for (size_t i = 0; i < value.size(); ++i) {
-    const char c = value[i];
-    if (absl::ascii_isalnum(static_cast<unsigned char>(c)) || marks.find(c) != std::string_view::npos)
-      continue;
-    return Invalid(what, " ", QuotedInMessage(value), " has a character at ", i,
-                   " that is not allowed: use letters, digits and any of ", std::string(marks));
-  }
-  return absl::OkStatus();
+  const size_t at = FirstNotPlain(value, marks);
+  if (at == std::string_view::npos) return absl::OkStatus();
+  if (at == 0) return Invalid(what, " ", QuotedInMessage(value), " must begin with a letter or digit");
+  return Invalid(what, " ", QuotedInMessage(value), " has a character at ", at,
+                 " that is not allowed: use letters, digits and any of ", marks);
 }
 
 bool AreDotsOfKey(const cairn::v1::ConfigItem& item) {
@@ -56,8 +51,8 @@ absl::Status CheckConfigNamespace(std::string_view name_space) {
     return Invalid("namespace ", QuotedInMessage(name_space), " must be tenant/environment/application");
   }
   for (const std::string& part : parts) {
-    absl::Status status = CheckName(absl::StrCat("in namespace ", QuotedInMessage(name_space), " the part"),
-                                    part, config_limits::kNamePartBytes, "._-");
+    absl::Status status =
+        CheckNamePart(absl::StrCat("in namespace ", QuotedInMessage(name_space), " the part"), part);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();
@@ -65,7 +60,7 @@ absl::Status CheckConfigNamespace(std::string_view name_space) {
 
 absl::Status CheckDraftName(std::string_view draft) {
   if (draft.empty()) return absl::OkStatus();
-  return CheckName("draft", draft, config_limits::kNamePartBytes, "._-");
+  return CheckNamePart("draft", draft);
 }
 
 absl::Status CheckConfigKey(std::string_view key) {
@@ -88,7 +83,7 @@ absl::Status CheckKeysAtLevel(const cairn::v1::ConfigEdit& edit, storage::Level 
   if (level >= storage::Level::kClientHabits) return absl::OkStatus();
   absl::Status status;
   const auto check = [&status](const std::string& key) {
-    if (status.ok()) status = CheckName("key", key, config_limits::kPlainKeyBytes, "._-/:@+~");
+    if (status.ok()) status = CheckNamePart("key", key, config_limits::kPlainKeyBytes, "._-/:@+~");
   };
   for (const cairn::v1::ConfigItem& item : edit.set()) check(item.key());
   for (const std::string& key : edit.remove()) check(key);

@@ -40,8 +40,12 @@ bool HaveSameParts(const internal::ConfigReleaseRecord& a, const internal::Confi
 // One call. Lives until it is answered.
 class ConfigService::Publishing : public std::enable_shared_from_this<Publishing> {
  public:
-  Publishing(ConfigService& service, std::string name, Done<PublishResponse> done)
-      : service_(service), alive_(service.alive_), name_(std::move(name)), done_(std::move(done)) {}
+  Publishing(ConfigService& service, const Caller& caller, std::string name, Done<PublishResponse> done)
+      : service_(service),
+        caller_(caller),
+        alive_(service.alive_),
+        name_(std::move(name)),
+        done_(std::move(done)) {}
 
   std::optional<uint64_t> base;  // that must be current
   std::string draft;             // not empty: `edit` is what it says
@@ -82,7 +86,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
 
   // Attempts on what was committed when this was called.
   void Refresh() {
-    service_.Barrier({}, [self = shared_from_this()](auto header) {
+    service_.Barrier(caller_, {}, [self = shared_from_this()](auto header) {
       if (!header.ok()) return self->Fail(header.status());
       self->fresh_ = true;
       self->Attempt();
@@ -93,7 +97,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     cairn::v1::GetDraftRequest request;
     request.set_namespace_(name_);
     request.set_draft(draft);
-    service_.GetDraft(std::move(request), [self = shared_from_this()](auto found) {
+    service_.GetDraft(caller_, std::move(request), [self = shared_from_this()](auto found) {
       if (!found.ok()) return self->Fail(found.status());
       self->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*found->mutable_edit()));
       self->checked_documents_ = false;
@@ -238,9 +242,10 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     } else {
       *publication->mutable_edit() = *edit;
     }
-    service_.Propose(std::move(proposed), [self = shared_from_this()](auto result, Revision revision) {
-      self->OnResult(std::move(result), revision);
-    });
+    service_.Propose(caller_, std::move(proposed),
+                     [self = shared_from_this()](auto result, Revision revision) {
+                       self->OnResult(std::move(result), revision);
+                     });
   }
 
   void OnResult(absl::StatusOr<internal::ConfigResult> result, Revision revision) {
@@ -354,6 +359,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   }
 
   ConfigService& service_;
+  const Caller caller_;
   const std::shared_ptr<bool> alive_;
   const std::string name_;
   Done<PublishResponse> done_;
@@ -440,7 +446,8 @@ void TakeDescription(const Request& request, ConfigPublication* command) {
 
 }  // namespace
 
-void ConfigService::Publish(cairn::v1::PublishRequest request, Done<PublishResponse> done) {
+void ConfigService::Publish(const Caller& caller, cairn::v1::PublishRequest request,
+                            Done<PublishResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckPublication(request);
   if (status.ok()) status = CheckDraftName(request.draft());
@@ -449,7 +456,7 @@ void ConfigService::Publish(cairn::v1::PublishRequest request, Done<PublishRespo
   }
   if (status.ok()) status = CheckConfigEdit(request.edit());
   if (!status.ok()) return done(status);
-  const auto publishing = std::make_shared<Publishing>(*this, request.namespace_(), std::move(done));
+  const auto publishing = std::make_shared<Publishing>(*this, caller, request.namespace_(), std::move(done));
   if (request.has_base()) publishing->base = request.base();
   publishing->draft = request.draft();
   publishing->force = request.force();
@@ -460,14 +467,15 @@ void ConfigService::Publish(cairn::v1::PublishRequest request, Done<PublishRespo
   Begin(publishing);
 }
 
-void ConfigService::Rollback(cairn::v1::RollbackRequest request, Done<PublishResponse> done) {
+void ConfigService::Rollback(const Caller& caller, cairn::v1::RollbackRequest request,
+                             Done<PublishResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckPublication(request);
   if (status.ok() && request.to() == 0) {
     status = absl::InvalidArgumentError("name the release to go back to: see the history");
   }
   if (!status.ok()) return done(status);
-  const auto publishing = std::make_shared<Publishing>(*this, request.namespace_(), std::move(done));
+  const auto publishing = std::make_shared<Publishing>(*this, caller, request.namespace_(), std::move(done));
   if (request.has_base()) publishing->base = request.base();
   publishing->restore = request.to();
   publishing->force = request.force();

@@ -55,18 +55,19 @@ absl::Status ConfigService::WhyMissing(const std::string& name, uint64_t number)
                                           " is not there (any more): see the history for those that are"));
 }
 
-void ConfigService::Barrier(const ReadOptions& read, Done<ConfigHeader> done) {
-  fresh_reads_.Ask(read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
+void ConfigService::Barrier(const Caller& caller, const ReadOptions& read, Done<ConfigHeader> done) {
+  fresh_reads_.Ask(caller, read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
     if (!now.ok()) return done(now.status());
     done(Header(now->revision, now->age_ms));
   });
 }
 
 template <typename Response>
-void ConfigService::ReadNamespace(const std::string& name, const ReadOptions& read, Done<Response> done,
+void ConfigService::ReadNamespace(const Caller& caller, const std::string& name, const ReadOptions& read,
+                                  Done<Response> done,
                                   std::function<absl::Status(const ConfigNamespace&, Response*)> fill) {
   if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
-  Barrier(read, [this, name, fill = std::move(fill), done = std::move(done)](auto header) mutable {
+  Barrier(caller, read, [this, name, fill = std::move(fill), done = std::move(done)](auto header) mutable {
     if (!header.ok()) return done(header.status());
     const ConfigNamespace* name_space = catalog_.Find(name);
     if (name_space == nullptr) return done(NoSuchNamespace(name));
@@ -79,9 +80,9 @@ void ConfigService::ReadNamespace(const std::string& name, const ReadOptions& re
 
 // --- Effective configurations ---
 
-void ConfigService::Get(cairn::v1::GetConfigRequest request, std::string peer_address,
+void ConfigService::Get(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
                         Done<cairn::v1::GetConfigResponse> done) {
-  GetEncoded(std::move(request), std::move(peer_address),
+  GetEncoded(caller, std::move(request), std::move(peer_address),
              [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
                if (!encoded.ok()) return done(encoded.status());
                cairn::v1::GetConfigResponse response;
@@ -90,8 +91,8 @@ void ConfigService::Get(cairn::v1::GetConfigRequest request, std::string peer_ad
              });
 }
 
-void ConfigService::GetEncoded(cairn::v1::GetConfigRequest request, std::string peer_address,
-                               Done<std::string> done) {
+void ConfigService::GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest request,
+                               std::string peer_address, Done<std::string> done) {
   absl::Status status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigClient(request.client());
   if (status.ok() && request.keys_size() > config_limits::kKeys) {
@@ -103,42 +104,44 @@ void ConfigService::GetEncoded(cairn::v1::GetConfigRequest request, std::string 
   ++counted_.gets;
   ReadOptions read;
   read.Swap(request.mutable_read());
-  Barrier(read, [this, request = std::move(request), peer_address = std::move(peer_address),
-                 done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    const ConfigChain chain =
-        catalog_.ChainFor(request.namespace_(), ConfigIdentity::Of(request.client(), peer_address));
-    const std::string version = chain.Version();
-    const ConfigViewPtr view = views_.Find(version, chain.releases);
-    if (view == nullptr) {
-      return done(absl::DataLossError("what this member has stored is damaged: use another"));
-    }
-    cairn::v1::GetConfigResponse around;
-    *around.mutable_header() = *std::move(header);
-    around.set_version(version);
-    around.set_release(view->release());
-    around.set_changed_revision(chain.changed.value());
-    std::string response = around.SerializeAsString();
-    if (request.keys().empty() && request.prefix().empty()) {
-      response.append(view->encoded());
-      return done(std::move(response));
-    }
-    if (request.keys().empty()) {
-      for (const ConfigView::Item& item : view->items()) {
-        if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
-      }
-      return done(std::move(response));
-    }
-    const std::set<std::string> keys(request.keys().begin(), request.keys().end());
-    for (const std::string& key : keys) {
-      const ConfigView::Item* item = key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
-      if (item != nullptr) AppendItem(*item, &response);
-    }
-    done(std::move(response));
-  });
+  Barrier(caller, read,
+          [this, request = std::move(request), peer_address = std::move(peer_address),
+           done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            const ConfigChain chain =
+                catalog_.ChainFor(request.namespace_(), ConfigIdentity::Of(request.client(), peer_address));
+            const std::string version = chain.Version();
+            const ConfigViewPtr view = views_.Find(version, chain.releases);
+            if (view == nullptr) {
+              return done(absl::DataLossError("what this member has stored is damaged: use another"));
+            }
+            cairn::v1::GetConfigResponse around;
+            *around.mutable_header() = *std::move(header);
+            around.set_version(version);
+            around.set_release(view->release());
+            around.set_changed_revision(chain.changed.value());
+            std::string response = around.SerializeAsString();
+            if (request.keys().empty() && request.prefix().empty()) {
+              response.append(view->encoded());
+              return done(std::move(response));
+            }
+            if (request.keys().empty()) {
+              for (const ConfigView::Item& item : view->items()) {
+                if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
+              }
+              return done(std::move(response));
+            }
+            const std::set<std::string> keys(request.keys().begin(), request.keys().end());
+            for (const std::string& key : keys) {
+              const ConfigView::Item* item = key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
+              if (item != nullptr) AppendItem(*item, &response);
+            }
+            done(std::move(response));
+          });
 }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(cairn::v1::WatchConfigRequest request,
+absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller&,
+                                                                 cairn::v1::WatchConfigRequest request,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
   absl::Status status = CheckServing();
@@ -162,11 +165,12 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(cairn::v1::Watc
 
 // --- What there is ---
 
-void ConfigService::List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::ListConfigsResponse> done) {
+void ConfigService::List(const Caller& caller, cairn::v1::ListConfigsRequest request,
+                         Done<cairn::v1::ListConfigsResponse> done) {
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kList); !status.ok())
     return done(status);
   const ReadOptions read = request.read();
-  Barrier(read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+  Barrier(caller, read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
     if (!header.ok()) return done(header.status());
     cairn::v1::ListConfigsResponse response;
     *response.mutable_header() = *std::move(header);
@@ -187,10 +191,10 @@ void ConfigService::List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::
   });
 }
 
-void ConfigService::Describe(cairn::v1::DescribeConfigRequest request,
+void ConfigService::Describe(const Caller& caller, cairn::v1::DescribeConfigRequest request,
                              Done<cairn::v1::DescribeConfigResponse> done) {
   ReadNamespace<cairn::v1::DescribeConfigResponse>(
-      request.namespace_(), request.read(), std::move(done),
+      caller, request.namespace_(), request.read(), std::move(done),
       [this](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
         *response->mutable_summary() = Summary(name_space);
         if (name_space.head.current() != 0) {
@@ -213,16 +217,17 @@ void ConfigService::Describe(cairn::v1::DescribeConfigRequest request,
       });
 }
 
-void ConfigService::History(cairn::v1::HistoryRequest request, Done<cairn::v1::HistoryResponse> done) {
+void ConfigService::History(const Caller& caller, cairn::v1::HistoryRequest request,
+                            Done<cairn::v1::HistoryResponse> done) {
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kHistory); !status.ok()) {
     return done(status);
   }
   const ReadOptions read = request.read();
   ReadNamespace<cairn::v1::HistoryResponse>(
-      request.namespace_(), read,
-      [this, name = request.namespace_(), done = std::move(done)](auto found) mutable {
+      caller, request.namespace_(), read,
+      [caller, this, name = request.namespace_(), done = std::move(done)](auto found) mutable {
         if (!found.ok()) return done(found.status());
-        FillHistory(name, *std::move(found), std::move(done));
+        FillHistory(caller, name, *std::move(found), std::move(done));
       },
       [request](const ConfigNamespace& name_space, cairn::v1::HistoryResponse* response) {
         const internal::ConfigHead& head = name_space.head;
@@ -241,34 +246,35 @@ void ConfigService::History(cairn::v1::HistoryRequest request, Done<cairn::v1::H
 }
 
 // The releases have their numbers so far. Their records are mostly on the disk.
-void ConfigService::FillHistory(const std::string& name, cairn::v1::HistoryResponse response,
-                                Done<cairn::v1::HistoryResponse> done) {
+void ConfigService::FillHistory(const Caller& caller, const std::string& name,
+                                cairn::v1::HistoryResponse response, Done<cairn::v1::HistoryResponse> done) {
   std::vector<storage::ScanScope> scopes;
   for (const cairn::v1::ConfigRelease& release : response.releases()) {
     scopes.push_back({.space = storage::Space::kSystem,
                       .prefix = storage::ConfigReleaseKey(name, release.number()),
                       .single = true});
   }
-  reads_.Read(std::move(scopes), [this, name, head = catalog_.HeadOf(name), response = std::move(response),
-                                  done = std::move(done)](auto records) mutable {
-    if (!records.ok()) return done(records.status());
-    for (int i = 0; i < response.releases_size(); ++i) {
-      const auto at = static_cast<size_t>(i);
-      internal::ConfigReleaseRecord record;
-      if (at >= records->size() || !record.ParseFromString(*(*records)[at].second)) {
-        return done(WhyMissing(name, response.releases(i).number()));
-      }
-      record.clear_schema_part();  // a thousand schemas would be hundreds of megabytes
-      *response.mutable_releases(i) = Shown(name, head, record);
-    }
-    done(std::move(response));
-  });
+  reads_.Read(caller, std::move(scopes),
+              [this, name, head = catalog_.HeadOf(name), response = std::move(response),
+               done = std::move(done)](auto records) mutable {
+                if (!records.ok()) return done(records.status());
+                for (int i = 0; i < response.releases_size(); ++i) {
+                  const auto at = static_cast<size_t>(i);
+                  internal::ConfigReleaseRecord record;
+                  if (at >= records->size() || !record.ParseFromString(*(*records)[at].second)) {
+                    return done(WhyMissing(name, response.releases(i).number()));
+                  }
+                  record.clear_schema_part();  // a thousand schemas would be hundreds of megabytes
+                  *response.mutable_releases(i) = Shown(name, head, record);
+                }
+                done(std::move(response));
+              });
 }
 
-void ConfigService::GetRelease(cairn::v1::GetReleaseRequest request,
+void ConfigService::GetRelease(const Caller& caller, cairn::v1::GetReleaseRequest request,
                                Done<cairn::v1::GetReleaseResponse> done) {
   ReadNamespace<cairn::v1::GetReleaseResponse>(
-      request.namespace_(), request.read(), std::move(done),
+      caller, request.namespace_(), request.read(), std::move(done),
       [this, number = request.number()](const ConfigNamespace& name_space,
                                         cairn::v1::GetReleaseResponse* response) {
         const ReleaseName name = {name_space.name, number == 0 ? name_space.head.current() : number};
@@ -282,7 +288,8 @@ void ConfigService::GetRelease(cairn::v1::GetReleaseRequest request,
       });
 }
 
-void ConfigService::Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1::DiffReleasesResponse> done) {
+void ConfigService::Diff(const Caller& caller, cairn::v1::DiffReleasesRequest request,
+                         Done<cairn::v1::DiffReleasesResponse> done) {
   if (!request.draft().empty()) {
     if (request.from() != 0 || request.to() != 0) {
       return done(absl::InvalidArgumentError("a draft is compared with its base: leave out from and to"));
@@ -291,23 +298,24 @@ void ConfigService::Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1:
     draft.set_namespace_(request.namespace_());
     draft.set_draft(request.draft());
     *draft.mutable_read() = request.read();
-    return GetDraft(std::move(draft), [this, done = std::move(done)](
-                                          absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
-      if (!found.ok()) return done(found.status());
-      const std::string& name = found->draft().namespace_();
-      const uint64_t base = found->draft().base();
-      const auto content = base == 0 ? nullptr : releases_.WithSchema({name, base});
-      if (base != 0 && content == nullptr) return done(WhyMissing(name, base));
-      cairn::v1::DiffReleasesResponse response;
-      *response.mutable_header() = found->header();
-      response.mutable_diff()->set_from(base);
-      const Candidate before = CandidateOf(content.get());
-      AddDifference(before, Edited(before, found->edit()), response.mutable_diff());
-      done(std::move(response));
-    });
+    return GetDraft(
+        caller, std::move(draft),
+        [this, done = std::move(done)](absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
+          if (!found.ok()) return done(found.status());
+          const std::string& name = found->draft().namespace_();
+          const uint64_t base = found->draft().base();
+          const auto content = base == 0 ? nullptr : releases_.WithSchema({name, base});
+          if (base != 0 && content == nullptr) return done(WhyMissing(name, base));
+          cairn::v1::DiffReleasesResponse response;
+          *response.mutable_header() = found->header();
+          response.mutable_diff()->set_from(base);
+          const Candidate before = CandidateOf(content.get());
+          AddDifference(before, Edited(before, found->edit()), response.mutable_diff());
+          done(std::move(response));
+        });
   }
   ReadNamespace<cairn::v1::DiffReleasesResponse>(
-      request.namespace_(), request.read(), std::move(done),
+      caller, request.namespace_(), request.read(), std::move(done),
       [this, request](const ConfigNamespace& name_space, cairn::v1::DiffReleasesResponse* response) {
         const uint64_t to = request.to() == 0 ? name_space.head.current() : request.to();
         const auto content = [&](uint64_t number) {
@@ -325,10 +333,10 @@ void ConfigService::Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1:
       });
 }
 
-void ConfigService::GetRollout(cairn::v1::GetRolloutRequest request,
+void ConfigService::GetRollout(const Caller& caller, cairn::v1::GetRolloutRequest request,
                                Done<cairn::v1::GetRolloutResponse> done) {
   ReadNamespace<cairn::v1::GetRolloutResponse>(
-      request.namespace_(), request.read(), std::move(done),
+      caller, request.namespace_(), request.read(), std::move(done),
       [this](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
         if (name_space.head.rollout().id() != 0) {
           *response->mutable_rollout() = Shown(name_space.name, name_space.head);
@@ -339,7 +347,7 @@ void ConfigService::GetRollout(cairn::v1::GetRolloutRequest request,
 
 // --- Clients ---
 
-void ConfigService::Clients(cairn::v1::ListConfigClientsRequest request,
+void ConfigService::Clients(const Caller&, cairn::v1::ListConfigClientsRequest request,
                             Done<cairn::v1::ListConfigClientsResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok() && !request.namespace_().empty()) status = CheckConfigNamespace(request.namespace_());

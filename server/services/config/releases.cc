@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kPlaceBytes = 100;  // in a map
 
 template <typename Record>
-std::shared_ptr<const Record> Read(Kernel& kernel, const std::string& key) {
+std::shared_ptr<const Record> Read(MemberKernel& kernel, const std::string& key) {
   const absl::StatusOr<std::optional<storage::TableValue>> value = kernel.store().FindSystem(key);
   auto record = std::make_shared<Record>();
   if (!value.ok() || !value->has_value() || !record->ParseFromString(*(*value)->bytes)) return nullptr;

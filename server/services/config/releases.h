@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "proto/internal/config.pb.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 
 namespace cairn::server {
 
@@ -42,7 +42,7 @@ struct ReleaseContent {
 class Releases {
  public:
   // Borrowed.
-  explicit Releases(Kernel& kernel) : kernel_(kernel) {}
+  explicit Releases(MemberKernel& kernel) : kernel_(kernel) {}
 
   // nullptr: it is not there (any more), or cannot be read.
   using RecordPtr = std::shared_ptr<const internal::ConfigReleaseRecord>;
@@ -59,7 +59,7 @@ class Releases {
  private:
   std::shared_ptr<const internal::ConfigPart> Part(const std::string& name_space, uint64_t id);
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   std::map<std::pair<std::string, uint64_t>, RecordPtr> records_;
   size_t records_bytes_ = 0;
   std::map<std::pair<std::string, uint64_t>, std::weak_ptr<const internal::ConfigPart>> parts_;

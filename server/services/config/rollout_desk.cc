@@ -40,7 +40,7 @@ std::optional<std::string> JudgeGuard(const cairn::v1::RolloutGuard& guard, cons
   return std::nullopt;
 }
 
-RolloutDesk::RolloutDesk(Kernel& kernel, const ConfigCatalog& catalog, const ConfigWatches& watches,
+RolloutDesk::RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, const ConfigWatches& watches,
                          Propose propose, TakeBack take_back)
     : kernel_(kernel),
       catalog_(catalog),
@@ -211,19 +211,20 @@ void RolloutDesk::Judge(const ConfigNamespace& name_space, Watched* watched) {
 // counts only when a quorum still takes it for the leader, and the rollout is where it was.
 void RolloutDesk::EndIfLeading(const ConfigNamespace& name_space, uint64_t term,
                                internal::ConfigCommand end) {
-  kernel_.LinearizableBarrier([this, alive = std::weak_ptr<int>(alive_), name = name_space.name, term,
-                               step = name_space.head.rollout().step(),
-                               end = std::move(end)](ClientError error) mutable {
-    if (alive.expired() || error != ClientError::kOk) return;
-    if (paused_ || kernel_.leader() != kernel_.self() || kernel_.term().value() != term) return;
-    const ConfigNamespace* now = catalog_.Find(name);
-    if (now == nullptr || !now->rolling_out() || now->head.rollout().id() != end.move_rollout().id() ||
-        now->head.rollout().step() != step) {
-      return;
-    }
-    if (!std::exchange(watched_[name].aborting, true)) ++aborts_;
-    propose_(std::move(end));
-  });
+  kernel_.LinearizableBarrier(
+      kernel_.own(),
+      [this, alive = std::weak_ptr<int>(alive_), name = name_space.name, term,
+       step = name_space.head.rollout().step(), end = std::move(end)](ClientError error) mutable {
+        if (alive.expired() || error != ClientError::kOk) return;
+        if (paused_ || kernel_.leader() != kernel_.self() || kernel_.term().value() != term) return;
+        const ConfigNamespace* now = catalog_.Find(name);
+        if (now == nullptr || !now->rolling_out() || now->head.rollout().id() != end.move_rollout().id() ||
+            now->head.rollout().step() != step) {
+          return;
+        }
+        if (!std::exchange(watched_[name].aborting, true)) ++aborts_;
+        propose_(std::move(end));
+      });
 }
 
 void RolloutDesk::NoteClock(const ConfigNamespace& name_space, uint64_t elapsed_ms, Watched* watched) {

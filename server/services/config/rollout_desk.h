@@ -25,7 +25,7 @@
 #include <string>
 
 #include "proto/internal/config.pb.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
 #include "server/services/config/catalog.h"
 #include "server/services/config/watches.h"
@@ -46,8 +46,8 @@ class RolloutDesk {
   using TakeBack = std::function<void(raft::NodeId member, const cairn::v1::ReportConfigRequest& back)>;
 
   // All are borrowed.
-  RolloutDesk(Kernel& kernel, const ConfigCatalog& catalog, const ConfigWatches& watches, Propose propose,
-              TakeBack take_back);
+  RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, const ConfigWatches& watches,
+              Propose propose, TakeBack take_back);
 
   // Whether nothing is to be proposed: the catalog is not whole, or the member stops. Rollouts that are first
   // seen meanwhile began under another leader.
@@ -86,7 +86,7 @@ class RolloutDesk {
                 bool leaving) const;
   void NoteClock(const ConfigNamespace& name_space, uint64_t elapsed_ms, Watched* watched);
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   const ConfigCatalog& catalog_;
   const ConfigWatches& watches_;
   const Propose propose_;

@@ -4,12 +4,12 @@
 
 namespace cairn::server {
 
-void SystemReads::Read(std::vector<storage::ScanScope> scopes, Done done) {
+void SystemReads::Read(const Caller& caller, std::vector<storage::ScanScope> scopes, Done done) {
   const uint64_t id = next_id_++;
   waiting_.emplace(id, std::move(done));
   const auto records = std::make_shared<Records>();
   kernel_.Scan(
-      std::move(scopes),
+      caller, std::move(scopes),
       [records](storage::Space /*space*/, std::string_view key, const storage::TableValue& value) {
         if (value.version != 0) records->emplace_back(key, value.bytes);
         return true;

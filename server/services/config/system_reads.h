@@ -27,7 +27,7 @@ class SystemReads {
   ~SystemReads() { *alive_ = false; }
 
   // All that there are in these scopes, in their order, as of the revision visible now.
-  void Read(std::vector<storage::ScanScope> scopes, Done done);
+  void Read(const Caller& caller, std::vector<storage::ScanScope> scopes, Done done);
   // The store goes, or the member stops: ends all that are under way.
   void FailAll(const absl::Status& why);
 

@@ -45,13 +45,13 @@ absl::Status ConfigService::StatusFor(const std::string& name, ClientError error
   return InfoOf(error).name.starts_with("kConfig") ? About(name, status) : status;
 }
 
-void ConfigService::Propose(ConfigCommand command,
+void ConfigService::Propose(const Caller& caller, ConfigCommand command,
                             absl::AnyInvocable<void(absl::StatusOr<ConfigResult>, Revision)> done) {
   command.set_now_ms(options_.wall_clock_ms());
   const std::string name = command.namespace_();
   internal::Command proposed;
   *proposed.mutable_config() = std::move(command);
-  kernel_.Propose(std::move(proposed),
+  kernel_.Propose(caller, std::move(proposed),
                   [name, alive = alive_, done = std::move(done)](storage::Result&& result) mutable {
                     if (result.error != ClientError::kOk) {
                       return done(StatusFor(name, result.error), result.revision);
@@ -68,12 +68,13 @@ void ConfigService::ProposeUnwaited(ConfigCommand command) {
   command.set_now_ms(options_.wall_clock_ms());
   internal::Command proposed;
   *proposed.mutable_config() = std::move(command);
-  kernel_.Propose(std::move(proposed), [](storage::Result&&) {});
+  kernel_.Propose(kernel_.own(), std::move(proposed), [](storage::Result&&) {});
 }
 
 // --- Drafts ---
 
-void ConfigService::EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done) {
+void ConfigService::EditDraft(const Caller& caller, cairn::v1::EditDraftRequest request,
+                              Done<cairn::v1::EditDraftResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
@@ -84,16 +85,16 @@ void ConfigService::EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v
   const bool has_documents = HasDocuments(request.edit());
   if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
   if (!status.ok()) return done(status);
-  if (!has_documents) return ProposeEdit(std::move(request), std::move(done));
+  if (!has_documents) return ProposeEdit(caller, std::move(request), std::move(done));
   const auto checked = std::make_shared<cairn::v1::EditDraftRequest>(std::move(request));
   checks_.Run([checked, level] { return CheckEditedDocuments(checked->edit(), level); },
-              [this, checked, done = std::move(done)](const absl::Status& status) mutable {
+              [caller, this, checked, done = std::move(done)](const absl::Status& status) mutable {
                 if (!status.ok()) return done(status);
-                ProposeEdit(std::move(*checked), std::move(done));
+                ProposeEdit(caller, std::move(*checked), std::move(done));
               });
 }
 
-void ConfigService::ProposeEdit(cairn::v1::EditDraftRequest request,
+void ConfigService::ProposeEdit(const Caller& caller, cairn::v1::EditDraftRequest request,
                                 Done<cairn::v1::EditDraftResponse> done) {
   ConfigCommand command;
   command.set_namespace_(request.namespace_());
@@ -103,17 +104,18 @@ void ConfigService::ProposeEdit(cairn::v1::EditDraftRequest request,
   NormalizeItems(kernel_.store().level(), edit->mutable_edit());
   edit->set_author(request.author());
   edit->set_restart(request.restart());
-  Propose(std::move(command), [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),
-                               done = std::move(done)](auto result, Revision revision) mutable {
-    if (!result.ok()) return done(result.status());
-    cairn::v1::EditDraftResponse response;
-    *response.mutable_header() = Header(revision);
-    *response.mutable_draft() = Shown(name, draft, result->draft(), revision);
-    done(std::move(response));
-  });
+  Propose(caller, std::move(command),
+          [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),
+           done = std::move(done)](auto result, Revision revision) mutable {
+            if (!result.ok()) return done(result.status());
+            cairn::v1::EditDraftResponse response;
+            *response.mutable_header() = Header(revision);
+            *response.mutable_draft() = Shown(name, draft, result->draft(), revision);
+            done(std::move(response));
+          });
 }
 
-void ConfigService::DiscardDraft(cairn::v1::DiscardDraftRequest request,
+void ConfigService::DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRequest request,
                                  Done<cairn::v1::DiscardDraftResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
@@ -122,7 +124,7 @@ void ConfigService::DiscardDraft(cairn::v1::DiscardDraftRequest request,
   ConfigCommand command;
   command.set_namespace_(request.namespace_());
   command.mutable_discard_draft()->set_draft(DraftOrDefault(request.draft()));
-  Propose(std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
+  Propose(caller, std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
     if (!result.ok()) return done(result.status());
     cairn::v1::DiscardDraftResponse response;
     *response.mutable_header() = Header(revision);
@@ -130,62 +132,67 @@ void ConfigService::DiscardDraft(cairn::v1::DiscardDraftRequest request,
   });
 }
 
-void ConfigService::GetDraft(cairn::v1::GetDraftRequest request, Done<cairn::v1::GetDraftResponse> done) {
+void ConfigService::GetDraft(const Caller& caller, cairn::v1::GetDraftRequest request,
+                             Done<cairn::v1::GetDraftResponse> done) {
   absl::Status status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (!status.ok()) return done(status);
   const cairn::v1::ReadOptions read = request.read();
-  Barrier(read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    const std::string draft = DraftOrDefault(request.draft());
-    const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
-    const auto found =
-        name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
-    if (name_space == nullptr || found == name_space->drafts.end()) {
-      return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
-    }
-    cairn::v1::GetDraftResponse response;
-    *response.mutable_header() = *std::move(header);
-    *response.mutable_draft() =
-        Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
-    const internal::ConfigDraftRecord& record = found->second.record;
-    response.mutable_edit()->set_clear(record.clear());
-    if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
-    const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
-    const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
-    reads_.Read({scope}, [this, at = prefix.size(), with_items = request.items(),
-                          response = std::move(response), done = std::move(done)](auto records) mutable {
-      if (!records.ok()) return done(records.status());
-      cairn::v1::ConfigEdit* edit = response.mutable_edit();
-      for (const auto& [key, value] : *records) {
-        internal::ConfigDraftItem item;
-        item.ParseFromString(*value);
-        if (key.size() == at) {
-          edit->set_schema(item.item().value());
-        } else if (item.removed()) {
-          edit->add_remove(item.item().key());
-        } else {
-          *edit->add_set() = std::move(*item.mutable_item());
-        }
-      }
-      if (with_items) {
-        const cairn::v1::ConfigDraft& draft = response.draft();
-        const auto base =
-            draft.base() == 0 ? nullptr : releases_.WithSchema({draft.namespace_(), draft.base()});
-        if (draft.base() != 0 && base == nullptr) {
-          return done(WhyMissing(draft.namespace_(), draft.base()));
-        }
-        const Candidate before = CandidateOf(base.get());
-        for (const auto& [key, item] : Edited(before, response.edit()).items) *response.add_items() = *item;
-      }
-      done(std::move(response));
-    });
-  });
+  Barrier(caller, read,
+          [caller, this, request = std::move(request), done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            const std::string draft = DraftOrDefault(request.draft());
+            const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
+            const auto found =
+                name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
+            if (name_space == nullptr || found == name_space->drafts.end()) {
+              return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
+            }
+            cairn::v1::GetDraftResponse response;
+            *response.mutable_header() = *std::move(header);
+            *response.mutable_draft() =
+                Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
+            const internal::ConfigDraftRecord& record = found->second.record;
+            response.mutable_edit()->set_clear(record.clear());
+            if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
+            const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
+            const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
+            reads_.Read(caller, {scope},
+                        [this, at = prefix.size(), with_items = request.items(),
+                         response = std::move(response), done = std::move(done)](auto records) mutable {
+                          if (!records.ok()) return done(records.status());
+                          cairn::v1::ConfigEdit* edit = response.mutable_edit();
+                          for (const auto& [key, value] : *records) {
+                            internal::ConfigDraftItem item;
+                            item.ParseFromString(*value);
+                            if (key.size() == at) {
+                              edit->set_schema(item.item().value());
+                            } else if (item.removed()) {
+                              edit->add_remove(item.item().key());
+                            } else {
+                              *edit->add_set() = std::move(*item.mutable_item());
+                            }
+                          }
+                          if (with_items) {
+                            const cairn::v1::ConfigDraft& draft = response.draft();
+                            const auto base = draft.base() == 0
+                                                  ? nullptr
+                                                  : releases_.WithSchema({draft.namespace_(), draft.base()});
+                            if (draft.base() != 0 && base == nullptr) {
+                              return done(WhyMissing(draft.namespace_(), draft.base()));
+                            }
+                            const Candidate before = CandidateOf(base.get());
+                            for (const auto& [key, item] : Edited(before, response.edit()).items)
+                              *response.add_items() = *item;
+                          }
+                          done(std::move(response));
+                        });
+          });
 }
 
 // --- Retention ---
 
-void ConfigService::SetRetention(cairn::v1::SetRetentionRequest request,
+void ConfigService::SetRetention(const Caller& caller, cairn::v1::SetRetentionRequest request,
                                  Done<cairn::v1::SetRetentionResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
@@ -203,7 +210,7 @@ void ConfigService::SetRetention(cairn::v1::SetRetentionRequest request,
   ConfigCommand command;
   command.set_namespace_(request.namespace_());
   *command.mutable_set_retention() = request.retention();
-  Propose(std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
+  Propose(caller, std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
     if (!result.ok()) return done(result.status());
     cairn::v1::SetRetentionResponse response;
     *response.mutable_header() = Header(revision);
@@ -214,7 +221,7 @@ void ConfigService::SetRetention(cairn::v1::SetRetentionRequest request,
 
 // --- Deletion ---
 
-void ConfigService::Delete(cairn::v1::DeleteConfigRequest request,
+void ConfigService::Delete(const Caller& caller, cairn::v1::DeleteConfigRequest request,
                            Done<cairn::v1::DeleteConfigResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
@@ -226,23 +233,24 @@ void ConfigService::Delete(cairn::v1::DeleteConfigRequest request,
   if (request.has_base()) deletion->set_base(request.base());
   deletion->set_author(request.author());
   deletion->set_abort_rollout(request.abort_rollout());
-  Propose(std::move(command), [this, name = request.namespace_(), author = request.author(),
-                               done = std::move(done)](auto result, Revision revision) mutable {
-    if (result.status() == StatusFor(name, ClientError::kConfigHasChildren)) {
-      return done(WithChildren(catalog_, name, result.status()));
-    }
-    if (!result.ok()) return done(result.status());
-    if (options_.on_deleted) options_.on_deleted({name, result->release().number(), author});
-    cairn::v1::DeleteConfigResponse response;
-    *response.mutable_header() = Header(revision);
-    response.set_was(result->release().number());
-    done(std::move(response));
-  });
+  Propose(caller, std::move(command),
+          [this, name = request.namespace_(), author = request.author(), done = std::move(done)](
+              auto result, Revision revision) mutable {
+            if (result.status() == StatusFor(name, ClientError::kConfigHasChildren)) {
+              return done(WithChildren(catalog_, name, result.status()));
+            }
+            if (!result.ok()) return done(result.status());
+            if (options_.on_deleted) options_.on_deleted({name, result->release().number(), author});
+            cairn::v1::DeleteConfigResponse response;
+            *response.mutable_header() = Header(revision);
+            response.set_was(result->release().number());
+            done(std::move(response));
+          });
 }
 
 // --- Rollouts ---
 
-void ConfigService::PromoteRollout(cairn::v1::PromoteRolloutRequest request,
+void ConfigService::PromoteRollout(const Caller& caller, cairn::v1::PromoteRolloutRequest request,
                                    Done<cairn::v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (!status.ok()) return done(status);
@@ -251,10 +259,10 @@ void ConfigService::PromoteRollout(cairn::v1::PromoteRolloutRequest request,
                                    : internal::ConfigRolloutMove::PROMOTE);
   move.set_id(request.id());
   move.set_author(request.author());
-  MoveRollout(request.namespace_(), std::move(move), std::move(done));
+  MoveRollout(caller, request.namespace_(), std::move(move), std::move(done));
 }
 
-void ConfigService::AbortRollout(cairn::v1::AbortRolloutRequest request,
+void ConfigService::AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRequest request,
                                  Done<cairn::v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("reason", request.reason(), config_limits::kReasonBytes);
@@ -264,36 +272,38 @@ void ConfigService::AbortRollout(cairn::v1::AbortRolloutRequest request,
   move.set_id(request.id());
   move.set_author(request.author());
   move.set_reason(request.reason());
-  MoveRollout(request.namespace_(), std::move(move), std::move(done));
+  MoveRollout(caller, request.namespace_(), std::move(move), std::move(done));
 }
 
-void ConfigService::MoveRollout(const std::string& name, internal::ConfigRolloutMove move,
-                                Done<cairn::v1::GetRolloutResponse> done) {
+void ConfigService::MoveRollout(const Caller& caller, const std::string& name,
+                                internal::ConfigRolloutMove move, Done<cairn::v1::GetRolloutResponse> done) {
   if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
   // Which rollout is under way, and in which step: a promotion is of what the caller could see.
-  Barrier({}, [this, name, move = std::move(move), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    const ConfigNamespace* name_space = catalog_.Find(name);
-    if (name_space == nullptr) return done(StatusFor(name, ClientError::kConfigNotFound));
-    if (!name_space->rolling_out()) return done(StatusFor(name, ClientError::kConfigNoRollout));
-    if (move.id() == 0) move.set_id(name_space->head.rollout().id());
-    move.set_step(name_space->head.rollout().step());
-    ConfigCommand command;
-    command.set_namespace_(name);
-    *command.mutable_move_rollout() = std::move(move);
-    Propose(std::move(command), [this, name, done = std::move(done)](auto result, Revision revision) mutable {
-      if (!result.ok()) return done(result.status());
-      cairn::v1::GetRolloutResponse response;
-      *response.mutable_header() = Header(revision);
-      *response.mutable_rollout() = Shown(name, result->head());
-      done(std::move(response));
-    });
-  });
+  Barrier(caller, {},
+          [caller, this, name, move = std::move(move), done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            const ConfigNamespace* name_space = catalog_.Find(name);
+            if (name_space == nullptr) return done(StatusFor(name, ClientError::kConfigNotFound));
+            if (!name_space->rolling_out()) return done(StatusFor(name, ClientError::kConfigNoRollout));
+            if (move.id() == 0) move.set_id(name_space->head.rollout().id());
+            move.set_step(name_space->head.rollout().step());
+            ConfigCommand command;
+            command.set_namespace_(name);
+            *command.mutable_move_rollout() = std::move(move);
+            Propose(caller, std::move(command),
+                    [this, name, done = std::move(done)](auto result, Revision revision) mutable {
+                      if (!result.ok()) return done(result.status());
+                      cairn::v1::GetRolloutResponse response;
+                      *response.mutable_header() = Header(revision);
+                      *response.mutable_rollout() = Shown(name, result->head());
+                      done(std::move(response));
+                    });
+          });
 }
 
 // --- Reports ---
 
-void ConfigService::Report(cairn::v1::ReportConfigRequest request,
+void ConfigService::Report(const Caller&, cairn::v1::ReportConfigRequest request,
                            Done<cairn::v1::ReportConfigResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());

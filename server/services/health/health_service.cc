@@ -37,7 +37,7 @@ HealthService::HealthService(const HealthOptions& options, const Dependencies& d
       random_(dependencies.random),
       targets_(dependencies.targets),
       prober_(dependencies.prober) {
-  kernel_.AddSystemListener(this);
+  kernel_.AddSystemListener(kernel_.own(), this);
   registry_.SetObserver(this);
   ReadPlan(kernel_.store());
   LearnMembers();
@@ -78,7 +78,7 @@ void HealthService::OnApplied(std::span<const storage::RevisionEvents> events) {
 }
 
 void HealthService::OnStateLeaving() { watched_.clear(); }
-void HealthService::OnStateReplaced(storage::Store& store) { ReadPlan(store); }
+void HealthService::OnStateReplaced() { ReadPlan(kernel_.store()); }
 void HealthService::SetOutOfService(std::string_view reason) {
   out_of_service_ = !reason.empty();
   ReconcileAll();
@@ -131,7 +131,7 @@ void HealthService::ProposePlan(internal::HealthPlan plan) {
   internal::Command command;
   *command.mutable_registry()->mutable_health_plan() = std::move(plan);
   // Whatever became of it: the next tick looks at the plan that there is then.
-  kernel_.Propose(std::move(command), [this, alive = alive_](storage::Result&&) {
+  kernel_.Propose(kernel_.own(), std::move(command), [this, alive = alive_](storage::Result&&) {
     if (*alive) proposing_plan_ = false;
   });
 }
@@ -310,14 +310,14 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   result->set_state(running->decided);
   result->set_note(running->note);
   result->set_epoch(plan_.epoch());
-  kernel_.Propose(
-      std::move(command), [this, alive = alive_, weak = std::weak_ptr(running)](storage::Result&& done) {
-        if (!*alive) return;
-        const bool dropped =
-            done.error == ClientError::kInstanceReplaced || done.error == ClientError::kHealthPlanOutdated;
-        if (dropped) ++counted_.reports_dropped;
-        if (const auto current = weak.lock()) current->proposing = false;
-      });
+  kernel_.Propose(kernel_.own(), std::move(command),
+                  [this, alive = alive_, weak = std::weak_ptr(running)](storage::Result&& done) {
+                    if (!*alive) return;
+                    const bool dropped = done.error == ClientError::kInstanceReplaced ||
+                                         done.error == ClientError::kHealthPlanOutdated;
+                    if (dropped) ++counted_.reports_dropped;
+                    if (const auto current = weak.lock()) current->proposing = false;
+                  });
 }
 
 HealthCheckStats HealthService::stats() const {

@@ -21,7 +21,7 @@
 
 #include "absl/time/time.h"
 #include "proto/internal/registry.pb.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
 #include "server/services/health/check_targets.h"
@@ -57,7 +57,7 @@ struct HealthCheckStats {
 class HealthService final : private RegistryService::Observer, private SystemListener {
  public:
   struct Dependencies {
-    Kernel& kernel;
+    MemberKernel& kernel;
     RegistryService& registry;
     Random& random;
     CheckTargets& targets;
@@ -104,7 +104,7 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   // --- SystemListener ---
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override;
-  void OnStateReplaced(storage::Store& store) override;
+  void OnStateReplaced() override;
   void SetOutOfService(std::string_view reason) override;
 
   // --- The plan ---
@@ -130,7 +130,7 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   absl::Duration Chance(absl::Duration below);
 
   const HealthOptions options_;
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   RegistryService& registry_;
   Random& random_;
   CheckTargets& targets_;

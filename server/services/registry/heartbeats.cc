@@ -28,8 +28,13 @@ absl::Status CheckReportOfCheck(const cairn::v1::Heartbeat& heartbeat) {
 // One call until its answer; kept alive by what is under way for it.
 class RegistryService::HeartbeatCall : public std::enable_shared_from_this<RegistryService::HeartbeatCall> {
  public:
-  HeartbeatCall(RegistryService& service, cairn::v1::HeartbeatRequest request, Done<HeartbeatResponse> done)
-      : service_(service), alive_(service.alive_), request_(std::move(request)), done_(std::move(done)) {
+  HeartbeatCall(RegistryService& service, const Caller& caller, cairn::v1::HeartbeatRequest request,
+                Done<HeartbeatResponse> done)
+      : service_(service),
+        caller_(caller),
+        alive_(service.alive_),
+        request_(std::move(request)),
+        done_(std::move(done)) {
     not_found_.resize(request_.heartbeats_size());
   }
 
@@ -89,7 +94,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
 
   void KeepAlive(int i, int64_t lease, int64_t generation) {
     Begin();
-    service_.kernel_.LeaseKeepAlive(LeaseId(lease),
+    service_.kernel_.LeaseKeepAlive(caller_, LeaseId(lease),
                                     [self = shared_from_this(), i, generation](LeaseTime time) {
                                       const bool gone = time.error == ClientError::kLeaseNotFound ||
                                                         (time.error == ClientError::kOk && time.ttl_s <= 0);
@@ -120,23 +125,24 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
     report->set_check(heartbeat.check());
     ++service_.counted_.reports;
     Begin();
-    service_.kernel_.Propose(std::move(command), [self = shared_from_this(), i,
-                                                  renew](storage::Result&& result) {
-      if (result.error == ClientError::kInstanceNotFound || result.error == ClientError::kInstanceReplaced) {
-        self->not_found_[i] = true;
-      } else if (result.error != ClientError::kOk) {
-        self->error_ = result.error;
-      } else if (renew && *self->alive_ && !self->Handle(i)) {
-        self->not_found_[i] = true;
-      }
-      self->End();
-    });
+    service_.kernel_.Propose(caller_, std::move(command),
+                             [self = shared_from_this(), i, renew](storage::Result&& result) {
+                               if (result.error == ClientError::kInstanceNotFound ||
+                                   result.error == ClientError::kInstanceReplaced) {
+                                 self->not_found_[i] = true;
+                               } else if (result.error != ClientError::kOk) {
+                                 self->error_ = result.error;
+                               } else if (renew && *self->alive_ && !self->Handle(i)) {
+                                 self->not_found_[i] = true;
+                               }
+                               self->End();
+                             });
   }
 
   void LookAgain() {
     Begin();
     cairn::v1::ReadOptions linearizable;
-    service_.Barrier(linearizable, [self = shared_from_this()](auto header) {
+    service_.Barrier(caller_, linearizable, [self = shared_from_this()](auto header) {
       if (!header.ok()) {
         self->status_ = header.status();
       } else {
@@ -162,6 +168,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   }
 
   RegistryService& service_;
+  const Caller caller_;
   const std::shared_ptr<bool> alive_;
   const cairn::v1::HeartbeatRequest request_;
   Done<HeartbeatResponse> done_;
@@ -172,7 +179,8 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   absl::Status status_;
 };
 
-void RegistryService::Heartbeat(cairn::v1::HeartbeatRequest request, Done<HeartbeatResponse> done) {
+void RegistryService::Heartbeat(const Caller& caller, cairn::v1::HeartbeatRequest request,
+                                Done<HeartbeatResponse> done) {
   absl::Status status = CheckServing();
   const int count = request.heartbeats_size();
   if (status.ok() && (count < 1 || count > registry_limits::kHeartbeats)) {
@@ -196,13 +204,14 @@ void RegistryService::Heartbeat(cairn::v1::HeartbeatRequest request, Done<Heartb
   cairn::v1::ReadOptions any;
   any.set_stale(true);
   if (!feed_->ready()) {
-    return Barrier(any, [this, alive = alive_, request = std::move(request),
-                         done = std::move(done)](auto header) mutable {
-      if (!header.ok()) return done(header.status());
-      std::make_shared<HeartbeatCall>(*this, std::move(request), std::move(done))->Start();
-    });
+    return Barrier(
+        caller, any,
+        [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+          if (!header.ok()) return done(header.status());
+          std::make_shared<HeartbeatCall>(*this, caller, std::move(request), std::move(done))->Start();
+        });
   }
-  std::make_shared<HeartbeatCall>(*this, std::move(request), std::move(done))->Start();
+  std::make_shared<HeartbeatCall>(*this, caller, std::move(request), std::move(done))->Start();
 }
 
 }  // namespace cairn::server

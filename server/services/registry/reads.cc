@@ -16,8 +16,8 @@ using storage::Revision;
 
 // --- How fresh ---
 
-void RegistryService::Barrier(ReadOptions read, Done<RegistryHeader> done) {
-  fresh_reads_.Ask(read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
+void RegistryService::Barrier(const Caller& caller, ReadOptions read, Done<RegistryHeader> done) {
+  fresh_reads_.Ask(caller, read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
     if (!now.ok()) return done(now.status());
     done(answerer_.Header(now->revision, now->age_ms));
   });
@@ -25,110 +25,121 @@ void RegistryService::Barrier(ReadOptions read, Done<RegistryHeader> done) {
 
 // --- What there is ---
 
-void RegistryService::Discover(cairn::v1::DiscoverRequest request, Done<cairn::v1::DiscoverResponse> done) {
-  DiscoverEncoded(std::move(request), [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
-    if (!encoded.ok()) return done(encoded.status());
-    cairn::v1::DiscoverResponse response;
-    response.ParseFromString(*encoded);
-    done(std::move(response));
-  });
+void RegistryService::Discover(const Caller& caller, cairn::v1::DiscoverRequest request,
+                               Done<cairn::v1::DiscoverResponse> done) {
+  DiscoverEncoded(caller, std::move(request),
+                  [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
+                    if (!encoded.ok()) return done(encoded.status());
+                    cairn::v1::DiscoverResponse response;
+                    response.ParseFromString(*encoded);
+                    done(std::move(response));
+                  });
 }
 
-void RegistryService::DiscoverEncoded(cairn::v1::DiscoverRequest request, Done<std::string> done) {
+void RegistryService::DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
+                                      Done<std::string> done) {
   absl::Status status = CheckNames(request.namespace_(), request.service());
   if (status.ok()) status = CheckSelector(request.selector());
   if (!status.ok()) return done(status);
   ++counted_.discovers;
   ReadOptions read;
   read.Swap(request.mutable_read());
-  Barrier(std::move(read), [this, request = std::move(request), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    CatalogService* service = catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
-    if (service == nullptr) return done(EncodeDiscover(*header, {}, /*more=*/false, /*degraded=*/false));
-    const bool degraded = service->held > 0;
-    const InstanceSelector selector(request.selector());
-    const CatalogService::Encoded selected = catalog_.EncodedOf(*service, selector);
-    if (request.limit() == 0 || selected.count <= request.limit()) {
-      return done(EncodeDiscover(*header, *selected.bytes, /*more=*/false, degraded));
-    }
-    std::string first;
-    uint32_t count = 0;
-    for (const auto& [id, instance] : service->instances) {
-      if (!selector.Matches(instance->shown)) continue;
-      AppendField(cairn::v1::DiscoverResponse::kInstancesFieldNumber, instance->encoded, &first);
-      if (++count == request.limit()) break;
-    }
-    done(EncodeDiscover(*header, first, /*more=*/true, degraded));
-  });
+  Barrier(caller, std::move(read),
+          [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            CatalogService* service =
+                catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
+            if (service == nullptr)
+              return done(EncodeDiscover(*header, {}, /*more=*/false, /*degraded=*/false));
+            const bool degraded = service->held > 0;
+            const InstanceSelector selector(request.selector());
+            const CatalogService::Encoded selected = catalog_.EncodedOf(*service, selector);
+            if (request.limit() == 0 || selected.count <= request.limit()) {
+              return done(EncodeDiscover(*header, *selected.bytes, /*more=*/false, degraded));
+            }
+            std::string first;
+            uint32_t count = 0;
+            for (const auto& [id, instance] : service->instances) {
+              if (!selector.Matches(instance->shown)) continue;
+              AppendField(cairn::v1::DiscoverResponse::kInstancesFieldNumber, instance->encoded, &first);
+              if (++count == request.limit()) break;
+            }
+            done(EncodeDiscover(*header, first, /*more=*/true, degraded));
+          });
 }
 
-void RegistryService::Pick(cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) {
+void RegistryService::Pick(const Caller& caller, cairn::v1::PickRequest request,
+                           Done<cairn::v1::PickResponse> done) {
   if (absl::Status status = CheckPick(request); !status.ok()) return done(status);
   ++counted_.picks;
   ReadOptions read;
   read.set_stale(!request.linearizable());
   read.set_max_age_ms(request.max_age_ms());
   read.set_min_revision(request.min_revision());
-  Barrier(std::move(read), [this, request = std::move(request), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    const CatalogService* service =
-        catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
-    InstancePicks::Picked picked;
-    if (service != nullptr && !service->instances.empty()) picked = picks_.Pick(*service, request);
-    if (picked.selected == 0) {
-      return done(absl::NotFoundError(absl::StrCat("no instance of \"", request.service(),
-                                                   "\" is registered that the selector selects")));
-    }
-    if (picked.instance == nullptr) {
-      return done(absl::FailedPreconditionError(absl::StrCat(
-          "none of the ", picked.selected, " instances of \"", request.service(), "\" can be used",
-          request.avoid_ids().empty() ? "" : " but those to be avoided", ": discover shows their states")));
-    }
-    cairn::v1::PickResponse response;
-    *response.mutable_header() = *std::move(header);
-    *response.mutable_instance() = picked.instance->shown;
-    done(std::move(response));
-  });
+  Barrier(caller, std::move(read),
+          [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            const CatalogService* service =
+                catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
+            InstancePicks::Picked picked;
+            if (service != nullptr && !service->instances.empty()) picked = picks_.Pick(*service, request);
+            if (picked.selected == 0) {
+              return done(absl::NotFoundError(absl::StrCat("no instance of \"", request.service(),
+                                                           "\" is registered that the selector selects")));
+            }
+            if (picked.instance == nullptr) {
+              return done(absl::FailedPreconditionError(absl::StrCat(
+                  "none of the ", picked.selected, " instances of \"", request.service(), "\" can be used",
+                  request.avoid_ids().empty() ? "" : " but those to be avoided",
+                  ": discover shows their states")));
+            }
+            cairn::v1::PickResponse response;
+            *response.mutable_header() = *std::move(header);
+            *response.mutable_instance() = picked.instance->shown;
+            done(std::move(response));
+          });
 }
 
-void RegistryService::ListServices(cairn::v1::ListServicesRequest request,
+void RegistryService::ListServices(const Caller& caller, cairn::v1::ListServicesRequest request,
                                    Done<cairn::v1::ListServicesResponse> done) {
   absl::Status status = CheckNamespace(request.namespace_());
   if (status.ok()) status = CheckNamespace(request.after_namespace());
   if (status.ok() && !request.after_service().empty()) status = CheckServiceName(request.after_service());
   if (!status.ok()) return done(status);
   ReadOptions read = request.read();
-  Barrier(std::move(read), [this, request = std::move(request), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    cairn::v1::ListServicesResponse response;
-    *response.mutable_header() = *std::move(header);
-    const std::string only(request.all_namespaces() ? std::string_view()
-                                                    : NamespaceOrDefault(request.namespace_()));
-    ServiceName from{only, {}};
-    const bool goes_on = !request.after_service().empty() || !request.after_namespace().empty();
-    if (goes_on) {
-      const std::string after =
-          request.all_namespaces() ? std::string(NamespaceOrDefault(request.after_namespace())) : only;
-      from = {after, request.after_service() + '\0'};
-    }
-    catalog_.VisitServices(from.name_space, from.service, [&](const CatalogService& service) {
-      if (!only.empty() && service.name.name_space != only) return false;
-      if (request.limit() != 0 && static_cast<uint32_t>(response.services_size()) == request.limit()) {
-        response.set_more(true);
-        return false;
-      }
-      cairn::v1::ServiceSummary* summary = response.add_services();
-      summary->set_namespace_(service.name.name_space);
-      summary->set_service(service.name.service);
-      summary->set_instances(static_cast<uint32_t>(service.instances.size()));
-      summary->set_healthy(static_cast<uint32_t>(service.healthy));
-      for (const std::string& tag : Catalog::TagsOf(service)) summary->add_tags(tag);
-      summary->set_degraded(service.held > 0);
-      summary->set_mod_revision(Catalog::ModRevisionOf(service).value());
-      return true;
-    });
-    done(std::move(response));
-  });
+  Barrier(
+      caller, std::move(read),
+      [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+        if (!header.ok()) return done(header.status());
+        cairn::v1::ListServicesResponse response;
+        *response.mutable_header() = *std::move(header);
+        const std::string only(request.all_namespaces() ? std::string_view()
+                                                        : NamespaceOrDefault(request.namespace_()));
+        ServiceName from{only, {}};
+        const bool goes_on = !request.after_service().empty() || !request.after_namespace().empty();
+        if (goes_on) {
+          const std::string after =
+              request.all_namespaces() ? std::string(NamespaceOrDefault(request.after_namespace())) : only;
+          from = {after, request.after_service() + '\0'};
+        }
+        catalog_.VisitServices(from.name_space, from.service, [&](const CatalogService& service) {
+          if (!only.empty() && service.name.name_space != only) return false;
+          if (request.limit() != 0 && static_cast<uint32_t>(response.services_size()) == request.limit()) {
+            response.set_more(true);
+            return false;
+          }
+          cairn::v1::ServiceSummary* summary = response.add_services();
+          summary->set_namespace_(service.name.name_space);
+          summary->set_service(service.name.service);
+          summary->set_instances(static_cast<uint32_t>(service.instances.size()));
+          summary->set_healthy(static_cast<uint32_t>(service.healthy));
+          for (const std::string& tag : Catalog::TagsOf(service)) summary->add_tags(tag);
+          summary->set_degraded(service.held > 0);
+          summary->set_mod_revision(Catalog::ModRevisionOf(service).value());
+          return true;
+        });
+        done(std::move(response));
+      });
 }
 
 void RegistryService::Visit(const RegistryScope& scope,
@@ -158,7 +169,7 @@ std::string RegistryService::AnswerSubscribers(std::string_view question) const 
   return response.SerializeAsString();
 }
 
-void RegistryService::Subscribers(cairn::v1::SubscribersRequest request,
+void RegistryService::Subscribers(const Caller&, cairn::v1::SubscribersRequest request,
                                   Done<cairn::v1::SubscribersResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckNamespace(request.namespace_());

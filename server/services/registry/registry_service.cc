@@ -19,9 +19,27 @@ uint32_t MinTtlSeconds(absl::Duration election_timeout) {
   return std::max(floor, registry_limits::kMinTtlS);
 }
 
+// The key of a namespace is a prefix of its services' keys. An empty name stands for all.
+std::string WaitKey(const std::string& name_space, const std::string& service) {
+  if (name_space.empty()) return "";
+  return name_space + '\0' + (service.empty() ? "" : service + '\0');
+}
+
+struct ChangeWait final : Registry::Wait {
+  void Finish(bool changed) {
+    wait.reset();
+    timer.reset();
+    std::exchange(done, nullptr)(changed);
+  }
+
+  absl::AnyInvocable<void(bool changed)> done;
+  std::unique_ptr<ScopeWaits::Wait> wait;
+  std::unique_ptr<Timer> timer;
+};
+
 }  // namespace
 
-RegistryService::RegistryService(Kernel& kernel, MemberQueries& queries, const RegistryOptions& options)
+RegistryService::RegistryService(MemberKernel& kernel, MemberQueries& queries, const RegistryOptions& options)
     : kernel_(kernel),
       queries_(queries),
       min_ttl_s_(MinTtlSeconds(options.election_timeout)),
@@ -30,11 +48,12 @@ RegistryService::RegistryService(Kernel& kernel, MemberQueries& queries, const R
       watches_(
           kernel.loop(), catalog_, answerer_,
           [this](std::function<void(bool)> done) {
-            kernel_.LinearizableBarrier(
-                [done = std::move(done)](ClientError error) { done(error == ClientError::kOk); });
+            kernel_.LinearizableBarrier(kernel_.own(), [done = std::move(done)](ClientError error) {
+              done(error == ClientError::kOk);
+            });
           },
           [this] { return WatchAgeMs(kernel_); }),
-      change_waits_(kernel.loop(), catalog_),
+      change_waits_(kernel.loop()),
       picks_(options.pick_seed),
       fresh_reads_(kernel, *this, {registry_limits::kWaitingReads, registry_limits::kReadTimeLimit}) {
   queries_.SetHandler(QueryKind::kRegistrySubscribers,
@@ -52,7 +71,7 @@ void RegistryService::Stop() {
   if (!serving_.Stop()) return;
   queries_.SetHandler(QueryKind::kRegistrySubscribers, nullptr);
   watches_.EndAll(Serving::Stopping());
-  change_waits_.EndAll();
+  change_waits_.WakeAllNow();
   fresh_reads_.FailAll(Serving::Stopping());
 }
 
@@ -69,7 +88,7 @@ void RegistryService::OnStored(std::string_view key, std::string_view value, Rev
 
 void RegistryService::OnRead() {
   watches_.OnRebuilt();
-  change_waits_.OnRebuilt();
+  change_waits_.WakeAll();
   if (observer_ != nullptr) observer_->OnInstancesRebuilt();
   fresh_reads_.OnAdvanced();
 }
@@ -87,7 +106,10 @@ void RegistryService::OnAdvanced(Revision revision) {
   // Not yet whole after a start, or a new state: OnRead follows.
   if (!ready()) return;
   watches_.OnChanged(before, changes);
-  change_waits_.OnChanged(changes);
+  for (const auto& [name, changed] : changes) {
+    if (change_waits_.size() > 0)
+      change_waits_.OnKey(storage::Space::kSystem, WaitKey(name.name_space, name.service));
+  }
   if (observer_ != nullptr && !changes.empty()) observer_->OnInstancesChanged(changes);
   fresh_reads_.OnAdvanced();
 }
@@ -102,7 +124,7 @@ void RegistryService::OnOutOfService(std::string_view reason) {
   serving_.SetOutOfService(reason);
   if (reason.empty()) return;
   watches_.EndAll(CheckServing());
-  change_waits_.EndAll();
+  change_waits_.WakeAllNow();
   fresh_reads_.FailAll(CheckServing());
 }
 
@@ -113,11 +135,24 @@ Revision RegistryService::ChangedAt(const RegistryScope& scope) const {
 std::unique_ptr<Registry::Wait> RegistryService::WaitForChange(const RegistryScope& scope, Revision after,
                                                                absl::Duration timeout,
                                                                absl::AnyInvocable<void(bool changed)> done) {
-  return change_waits_.Add(scope, after, CheckServing().ok() ? timeout : absl::ZeroDuration(),
-                           std::move(done));
+  auto handle = std::make_unique<ChangeWait>();
+  ChangeWait& wait = *handle;
+  wait.done = std::move(done);
+  const bool refused = !CheckServing().ok() || change_waits_.size() >= registry_limits::kChangeWaits;
+  const auto look = [this, &wait, scope, after, refused] {
+    if (refused || !CheckServing().ok()) return wait.Finish(false);
+    if (ChangedAt(scope) > after) wait.Finish(true);
+  };
+  wait.wait = change_waits_.Add(
+      {{.space = storage::Space::kSystem, .prefix = WaitKey(scope.name_space, scope.service)}}, look,
+      refused || ChangedAt(scope) > after);
+  wait.timer = kernel_.loop().After(std::min(timeout, registry_limits::kMaxChangeWait),
+                                    [&wait] { wait.Finish(false); });
+  return handle;
 }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(cairn::v1::WatchRequest request,
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller&,
+                                                                   cairn::v1::WatchRequest request,
                                                                    std::string peer_address,
                                                                    TableWatchSink* sink) {
   absl::Status status = CheckServing();

@@ -23,12 +23,12 @@
 #include "proto/internal/command.pb.h"
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/fresh_reads.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/member_queries.h"
+#include "server/core/kernel/scope_waits.h"
 #include "server/core/kernel/serving.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/registry/catalog.h"
-#include "server/services/registry/change_waits.h"
 #include "server/services/registry/encoding.h"
 #include "server/services/registry/picks.h"
 #include "server/services/registry/registry.h"
@@ -68,7 +68,7 @@ using CatalogChanges = RegistryWatches::Changes;
 
 class RegistryService final : public Registry, private TableFeed::Owner, private FreshReads::Table {
  public:
-  RegistryService(Kernel& kernel, MemberQueries& queries, const RegistryOptions& options);
+  RegistryService(MemberKernel& kernel, MemberQueries& queries, const RegistryOptions& options);
   ~RegistryService() override;
 
   // Ends all watches and answers all that waits; what comes later is refused.
@@ -91,20 +91,30 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   // --- Registry ---
   bool ready() const override { return feed_ != nullptr && feed_->ready(); }
   uint64_t rebuilds() const override { return rebuilds_; }
-  void Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) override;
-  void Heartbeat(cairn::v1::HeartbeatRequest request, Done<cairn::v1::HeartbeatResponse> done) override;
-  void Deregister(cairn::v1::DeregisterRequest request, Done<cairn::v1::DeregisterResponse> done) override;
-  void Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) override;
-  void SetStatus(cairn::v1::SetStatusRequest request, Done<cairn::v1::SetStatusResponse> done) override;
-  void Discover(cairn::v1::DiscoverRequest request, Done<cairn::v1::DiscoverResponse> done) override;
-  void DiscoverEncoded(cairn::v1::DiscoverRequest request, Done<std::string> done) override;
-  void Pick(cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) override;
-  void ListServices(cairn::v1::ListServicesRequest request,
+  void Register(const Caller& caller, cairn::v1::RegisterRequest request,
+                Done<cairn::v1::RegisterResponse> done) override;
+  void Heartbeat(const Caller& caller, cairn::v1::HeartbeatRequest request,
+                 Done<cairn::v1::HeartbeatResponse> done) override;
+  void Deregister(const Caller& caller, cairn::v1::DeregisterRequest request,
+                  Done<cairn::v1::DeregisterResponse> done) override;
+  void Drain(const Caller& caller, cairn::v1::DrainRequest request,
+             Done<cairn::v1::DrainResponse> done) override;
+  void SetStatus(const Caller& caller, cairn::v1::SetStatusRequest request,
+                 Done<cairn::v1::SetStatusResponse> done) override;
+  void Discover(const Caller& caller, cairn::v1::DiscoverRequest request,
+                Done<cairn::v1::DiscoverResponse> done) override;
+  void DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
+                       Done<std::string> done) override;
+  void Pick(const Caller& caller, cairn::v1::PickRequest request,
+            Done<cairn::v1::PickResponse> done) override;
+  void ListServices(const Caller& caller, cairn::v1::ListServicesRequest request,
                     Done<cairn::v1::ListServicesResponse> done) override;
-  void Subscribers(cairn::v1::SubscribersRequest request, Done<cairn::v1::SubscribersResponse> done) override;
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchRequest request, std::string peer_address,
-                                                    TableWatchSink* sink) override;
-  void Barrier(cairn::v1::ReadOptions read, Done<cairn::v1::RegistryHeader> done) override;
+  void Subscribers(const Caller& caller, cairn::v1::SubscribersRequest request,
+                   Done<cairn::v1::SubscribersResponse> done) override;
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, cairn::v1::WatchRequest request,
+                                                    std::string peer_address, TableWatchSink* sink) override;
+  void Barrier(const Caller& caller, cairn::v1::ReadOptions read,
+               Done<cairn::v1::RegistryHeader> done) override;
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override;
   void VisitNode(const std::string& name_space, const std::string& node,
@@ -131,10 +141,13 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   // --- Writes (writes.cc) ---
   using Results = std::vector<storage::Result>;
   // Proposes them together; `done` gets their results in the same order.
-  void ProposeAll(std::vector<internal::RegistryCommand> commands, absl::AnyInvocable<void(Results)> done);
-  void ProposeOne(const cairn::v1::InstanceId& instance, internal::RegistryCommand command,
+  void ProposeAll(const Caller& caller, std::vector<internal::RegistryCommand> commands,
+                  absl::AnyInvocable<void(Results)> done);
+  void ProposeOne(const Caller& caller, const cairn::v1::InstanceId& instance,
+                  internal::RegistryCommand command,
                   Done<std::pair<cairn::v1::RegistryHeader, cairn::v1::Instance>> done);
-  void RegisterAtKnownLevel(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done);
+  void RegisterAtKnownLevel(const Caller& caller, cairn::v1::RegisterRequest request,
+                            Done<cairn::v1::RegisterResponse> done);
   internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
 
   // --- Reads (reads.cc) ---
@@ -143,7 +156,7 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   storage::Revision revision() const override { return catalog_.revision(); }
   std::string AnswerSubscribers(std::string_view question) const;
 
-  Kernel& kernel_;
+  MemberKernel& kernel_;
   MemberQueries& queries_;
   const uint32_t min_ttl_s_;
   const std::function<absl::Status(const cairn::v1::Instance&)> allow_checks_;
@@ -152,7 +165,7 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   Catalog catalog_;
   CatalogChanges changes_;  // since the catalog's revision
   RegistryWatches watches_;
-  ChangeWaits change_waits_;
+  ScopeWaits change_waits_;
   InstancePicks picks_;
   Serving serving_;
   FreshReads fresh_reads_;

@@ -66,7 +66,7 @@ internal::RegistryResult ParseResult(const Result& result) {
 
 }  // namespace
 
-void RegistryService::ProposeAll(std::vector<RegistryCommand> commands,
+void RegistryService::ProposeAll(const Caller& caller, std::vector<RegistryCommand> commands,
                                  absl::AnyInvocable<void(Results)> done) {
   struct Waiting {
     Results results;
@@ -81,7 +81,7 @@ void RegistryService::ProposeAll(std::vector<RegistryCommand> commands,
   for (size_t i = 0; i < commands.size(); ++i) {
     internal::Command command;
     *command.mutable_registry() = std::move(commands[i]);
-    kernel_.Propose(std::move(command), [waiting, i](Result&& result) {
+    kernel_.Propose(caller, std::move(command), [waiting, i](Result&& result) {
       waiting->results[i] = std::move(result);
       if (--waiting->left == 0) waiting->done(std::move(waiting->results));
     });
@@ -128,7 +128,8 @@ RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unch
   return command;
 }
 
-void RegistryService::Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) {
+void RegistryService::Register(const Caller& caller, cairn::v1::RegisterRequest request,
+                               Done<cairn::v1::RegisterResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok())
     status = CheckCount("instances", request.instances_size(), registry_limits::kRegistrations);
@@ -136,18 +137,18 @@ void RegistryService::Register(cairn::v1::RegisterRequest request, Done<cairn::v
   const storage::Level level = kernel_.store().level();
   const auto needs_higher_level = [level](const Instance& one) { return !CheckLevelOf(one, level).ok(); };
   if (std::none_of(request.instances().begin(), request.instances().end(), needs_higher_level)) {
-    return RegisterAtKnownLevel(std::move(request), std::move(done));
+    return RegisterAtKnownLevel(caller, std::move(request), std::move(done));
   }
   // Clients do not retry after a refusal, and this member may not have applied a raise of the level yet.
-  kernel_.LinearizableBarrier([this, alive = alive_, request = std::move(request),
-                               done = std::move(done)](ClientError error) mutable {
+  kernel_.LinearizableBarrier(caller, [caller, this, alive = alive_, request = std::move(request),
+                                       done = std::move(done)](ClientError error) mutable {
     if (!*alive) return done(Serving::Stopping());
     if (error != ClientError::kOk) return done(StatusOf(error));
-    RegisterAtKnownLevel(std::move(request), std::move(done));
+    RegisterAtKnownLevel(caller, std::move(request), std::move(done));
   });
 }
 
-void RegistryService::RegisterAtKnownLevel(cairn::v1::RegisterRequest request,
+void RegistryService::RegisterAtKnownLevel(const Caller& caller, cairn::v1::RegisterRequest request,
                                            Done<cairn::v1::RegisterResponse> done) {
   cairn::v1::RegisterResponse response;
   std::vector<RegistryCommand> commands;
@@ -166,34 +167,36 @@ void RegistryService::RegisterAtKnownLevel(cairn::v1::RegisterRequest request,
     commands.push_back(RegistrationOf(instance, request.if_unchanged()));
   }
   counted_.registrations += commands.size();
-  ProposeAll(std::move(commands), [response = std::move(response), places = std::move(places),
-                                   done = std::move(done), this, alive = alive_](Results results) mutable {
-    if (!*alive) return done(Serving::Stopping());
-    Revision revision = results.empty() ? catalog_.revision() : Revision();
-    bool any = results.empty();
-    for (size_t i = 0; i < results.size(); ++i) {
-      cairn::v1::RegisterResult* result = response.mutable_results(places[i]);
-      if (results[i].error != ClientError::kOk) {
-        const absl::Status failed = StatusOf(results[i].error);
-        result->set_code(static_cast<int>(failed.code()));
-        result->set_error(std::string(failed.message()));
-        continue;
-      }
-      any = true;
-      revision = std::max(revision, results[i].revision);
-      const internal::RegistryResult applied = ParseResult(results[i]);
-      result->set_generation(applied.generation());
-      result->set_ttl_s(applied.ttl_s());
-    }
-    // Nothing was done, and not because of the instances: the call as a whole failed, as clients expect of a
-    // member that has no quorum.
-    if (!any && !IsOfTheInstance(results[0].error)) return done(StatusOf(results[0].error));
-    *response.mutable_header() = answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
-    done(std::move(response));
-  });
+  ProposeAll(caller, std::move(commands),
+             [response = std::move(response), places = std::move(places), done = std::move(done), this,
+              alive = alive_](Results results) mutable {
+               if (!*alive) return done(Serving::Stopping());
+               Revision revision = results.empty() ? catalog_.revision() : Revision();
+               bool any = results.empty();
+               for (size_t i = 0; i < results.size(); ++i) {
+                 cairn::v1::RegisterResult* result = response.mutable_results(places[i]);
+                 if (results[i].error != ClientError::kOk) {
+                   const absl::Status failed = StatusOf(results[i].error);
+                   result->set_code(static_cast<int>(failed.code()));
+                   result->set_error(std::string(failed.message()));
+                   continue;
+                 }
+                 any = true;
+                 revision = std::max(revision, results[i].revision);
+                 const internal::RegistryResult applied = ParseResult(results[i]);
+                 result->set_generation(applied.generation());
+                 result->set_ttl_s(applied.ttl_s());
+               }
+               // Nothing was done, and not because of the instances: the call as a whole failed, as clients
+               // expect of a member that has no quorum.
+               if (!any && !IsOfTheInstance(results[0].error)) return done(StatusOf(results[0].error));
+               *response.mutable_header() =
+                   answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
+               done(std::move(response));
+             });
 }
 
-void RegistryService::Deregister(cairn::v1::DeregisterRequest request,
+void RegistryService::Deregister(const Caller& caller, cairn::v1::DeregisterRequest request,
                                  Done<cairn::v1::DeregisterResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckCount("instances", request.instances_size(), registry_limits::kRemovals);
@@ -204,30 +207,32 @@ void RegistryService::Deregister(cairn::v1::DeregisterRequest request,
   }
   if (!status.ok()) return done(status);
   counted_.deregistrations += commands.size();
-  ProposeAll(std::move(commands), [done = std::move(done), this, alive = alive_](Results results) mutable {
-    if (!*alive) return done(Serving::Stopping());
-    cairn::v1::DeregisterResponse response;
-    Revision revision;
-    for (size_t i = 0; i < results.size(); ++i) {
-      const ClientError error = results[i].error;
-      if (error == ClientError::kOk) {
-        revision = std::max(revision, results[i].revision);
-      } else if (IsOfTheInstance(error)) {
-        response.add_not_found(static_cast<uint32_t>(i));
-      } else {
-        return done(StatusOf(error));
-      }
-    }
-    *response.mutable_header() = answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
-    done(std::move(response));
-  });
+  ProposeAll(caller, std::move(commands),
+             [done = std::move(done), this, alive = alive_](Results results) mutable {
+               if (!*alive) return done(Serving::Stopping());
+               cairn::v1::DeregisterResponse response;
+               Revision revision;
+               for (size_t i = 0; i < results.size(); ++i) {
+                 const ClientError error = results[i].error;
+                 if (error == ClientError::kOk) {
+                   revision = std::max(revision, results[i].revision);
+                 } else if (IsOfTheInstance(error)) {
+                   response.add_not_found(static_cast<uint32_t>(i));
+                 } else {
+                   return done(StatusOf(error));
+                 }
+               }
+               *response.mutable_header() =
+                   answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
+               done(std::move(response));
+             });
 }
 
-void RegistryService::ProposeOne(const InstanceId& instance, RegistryCommand command,
+void RegistryService::ProposeOne(const Caller& caller, const InstanceId& instance, RegistryCommand command,
                                  Done<std::pair<RegistryHeader, Instance>> done) {
   internal::Command proposed;
   *proposed.mutable_registry() = std::move(command);
-  kernel_.Propose(std::move(proposed),
+  kernel_.Propose(caller, std::move(proposed),
                   [instance, answerer = answerer_, done = std::move(done)](Result&& result) mutable {
                     if (result.error != ClientError::kOk) return done(StatusFor(instance, result.error));
                     Instance shown;
@@ -237,7 +242,8 @@ void RegistryService::ProposeOne(const InstanceId& instance, RegistryCommand com
                   });
 }
 
-void RegistryService::Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) {
+void RegistryService::Drain(const Caller& caller, cairn::v1::DrainRequest request,
+                            Done<cairn::v1::DrainResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckInstance(request.instance());
   if (status.ok()) status = CheckNote(request.note());
@@ -246,7 +252,7 @@ void RegistryService::Drain(cairn::v1::DrainRequest request, Done<cairn::v1::Dra
   FillKey(request.instance(), command.mutable_drain()->mutable_key());
   command.mutable_drain()->set_cancel(request.cancel());
   command.mutable_drain()->set_note(request.note());
-  ProposeOne(request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
+  ProposeOne(caller, request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
     if (!result.ok()) return done(result.status());
     cairn::v1::DrainResponse response;
     *response.mutable_header() = std::move(result->first);
@@ -255,7 +261,7 @@ void RegistryService::Drain(cairn::v1::DrainRequest request, Done<cairn::v1::Dra
   });
 }
 
-void RegistryService::SetStatus(cairn::v1::SetStatusRequest request,
+void RegistryService::SetStatus(const Caller& caller, cairn::v1::SetStatusRequest request,
                                 Done<cairn::v1::SetStatusResponse> done) {
   absl::Status status = CheckServing();
   if (status.ok()) status = CheckInstance(request.instance());
@@ -266,7 +272,7 @@ void RegistryService::SetStatus(cairn::v1::SetStatusRequest request,
   FillKey(request.instance(), command.mutable_set_status()->mutable_key());
   command.mutable_set_status()->set_state(request.state());
   command.mutable_set_status()->set_note(request.note());
-  ProposeOne(request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
+  ProposeOne(caller, request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
     if (!result.ok()) return done(result.status());
     cairn::v1::SetStatusResponse response;
     *response.mutable_header() = std::move(result->first);

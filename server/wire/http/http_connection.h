@@ -20,20 +20,17 @@
 #include "boost/beast/core/flat_buffer.hpp"
 #include "boost/beast/http/parser.hpp"
 #include "boost/beast/http/string_body.hpp"
+#include "common/timer_queue.h"
 #include "server/wire/http/http_reply.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/rpc/tcp_listener.h"
-#include "server/wire/rpc/timer_queue.h"
 
 namespace cairn::server {
 
 class HttpServer::Core {
  public:
   Core(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
-      : loop(loop),
-        options(options),
-        router(std::move(router)),
-        timers(std::make_shared<rpc::TimerQueue>(loop)) {}
+      : loop(loop), options(options), router(std::move(router)), timers(std::make_shared<TimerQueue>(loop)) {}
 
   using Connections = std::list<std::shared_ptr<Connection>>;
 
@@ -49,14 +46,14 @@ class HttpServer::Core {
   boost::asio::io_context& loop;
   const HttpServerOptions options;
   const HttpRouter router;
-  const std::shared_ptr<rpc::TimerQueue> timers;
+  const std::shared_ptr<TimerQueue> timers;
   std::vector<std::unique_ptr<rpc::TcpListener>> listeners;
   Connections connections;  // the one without a sign of life for longest first
   HttpStats stats;
   OnLimit on_limit;
   bool stopping = false;
   absl::AnyInvocable<void()> stopped;  // while somebody waits for it
-  struct GraceTimer final : rpc::TimerEntry {
+  struct GraceTimer final : TimerEntry {
     explicit GraceTimer(Core& core) : core(core) {}
     void OnTimer() override { core.CloseAll(); }
     Core& core;
@@ -69,8 +66,7 @@ class HttpServer::Core {
   std::string date_;
 };
 
-class HttpServer::Connection final : public std::enable_shared_from_this<Connection>,
-                                     private rpc::TimerEntry {
+class HttpServer::Connection final : public std::enable_shared_from_this<Connection>, private TimerEntry {
  public:
   Connection(std::shared_ptr<Core> core, boost::asio::ip::tcp::socket socket, std::string_view read_so_far);
 

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
+#include "server/access/caller.h"
 #include "server/wire/http/http_message.h"
 
 namespace cairn::server {
@@ -64,6 +65,8 @@ class HttpReply {
   HttpReply(HttpReply&&) = default;
   HttpReply& operator=(HttpReply&&) = delete;
 
+  const Caller& caller() const { return caller_; }
+
   // Once.
   void operator()(HttpResponse response);
   // Instead: `head` without its body, then what the stream is given.
@@ -75,6 +78,7 @@ class HttpReply {
 
  private:
   std::shared_ptr<HttpResponder> responder_;
+  Caller caller_ = Caller::Anonymous();
 };
 
 }  // namespace cairn::server

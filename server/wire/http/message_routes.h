@@ -34,7 +34,8 @@ template <typename Service>
 class MessageRoutes {
  public:
   template <typename Request, typename Response>
-  using Call = void (Service::*)(Request request, absl::AnyInvocable<void(absl::StatusOr<Response>)> done);
+  using Call = void (Service::*)(const Caller& caller, Request request,
+                                 absl::AnyInvocable<void(absl::StatusOr<Response>)> done);
 
   // Names of calls follow `prefix`; `hint` says where it is described what they take. The service outlives
   // the router.
@@ -69,7 +70,7 @@ class MessageRoutes {
   template <typename Request, typename Response>
   auto Calling(Call<Request, Response> call) {
     return [&service = service_, call](Request message, const HttpRequest&, HttpReply reply) {
-      (service.*call)(std::move(message), AnswerInJson<Response>(std::move(reply)));
+      (service.*call)(reply.caller(), std::move(message), AnswerInJson<Response>(std::move(reply)));
     };
   }
 

@@ -21,6 +21,7 @@
 #include "boost/smart_ptr/intrusive_ptr.hpp"
 #include "google/protobuf/message_lite.h"
 #include "proto/errors.h"
+#include "server/access/caller.h"
 #include "server/wire/rpc/metadata.h"
 
 namespace cairn::rpc {
@@ -45,6 +46,7 @@ class Call {
   // --- The request ---
   virtual std::string_view path() const = 0;  // "/package.Service/Method"
   virtual std::string_view peer() const = 0;  // "127.0.0.1:40312"; stays valid as long as this handle
+  Caller caller() const { return Caller::Anonymous(); }
   // Custom metadata, keys in lower case, values of "-bin" keys decoded.
   virtual const Metadata& metadata() const = 0;
   // Until the deadline; InfiniteDuration without one; not positive once it has passed.

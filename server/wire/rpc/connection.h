@@ -18,11 +18,11 @@
 
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/intrusive/list.hpp"
+#include "common/timer_queue.h"
 #include "server/wire/rpc/keepalive.h"
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/server_core.h"
 #include "server/wire/rpc/stream.h"
-#include "server/wire/rpc/timer_queue.h"
 
 namespace cairn::rpc {
 

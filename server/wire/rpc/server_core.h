@@ -12,12 +12,12 @@
 
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
+#include "common/timer_queue.h"
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/output_queue.h"
 #include "server/wire/rpc/router.h"
 #include "server/wire/rpc/server.h"
 #include "server/wire/rpc/tcp_listener.h"
-#include "server/wire/rpc/timer_queue.h"
 
 namespace cairn::rpc {
 

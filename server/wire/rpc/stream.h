@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "boost/intrusive/list.hpp"
+#include "common/timer_queue.h"
 #include "server/wire/rpc/call.h"
 #include "server/wire/rpc/framing.h"
 #include "server/wire/rpc/output_queue.h"
 #include "server/wire/rpc/request_rules.h"
 #include "server/wire/rpc/router.h"
 #include "server/wire/rpc/server_core.h"
-#include "server/wire/rpc/timer_queue.h"
 
 namespace cairn::rpc {
 

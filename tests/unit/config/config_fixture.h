@@ -126,12 +126,14 @@ class ConfigServiceTest : public testing::Test {
   }
 
   template <typename Response, typename Request>
-  absl::StatusOr<Response> Call(void (Config::*method)(Request, Config::Done<Response>), Request request) {
+  absl::StatusOr<Response> Call(void (Config::*method)(const Caller&, Request, Config::Done<Response>),
+                                Request request) {
     std::optional<absl::StatusOr<Response>> answer;
-    (service_.get()->*method)(std::move(request), [&](absl::StatusOr<Response> response) {
-      EXPECT_FALSE(answer.has_value()) << "answered twice";
-      answer = std::move(response);
-    });
+    (service_.get()->*method)(Caller::Anonymous(), std::move(request),
+                              [&](absl::StatusOr<Response> response) {
+                                EXPECT_FALSE(answer.has_value()) << "answered twice";
+                                answer = std::move(response);
+                              });
     kernel_.Settle();
     if (!answer.has_value()) return absl::DeadlineExceededError("no answer yet");
     return *std::move(answer);
@@ -208,7 +210,8 @@ class ConfigServiceTest : public testing::Test {
     request.set_namespace_(name);
     *request.mutable_client() = client;
     std::optional<absl::StatusOr<cairn::v1::GetConfigResponse>> answer;
-    service_->Get(request, std::move(peer), [&](auto response) { answer = std::move(response); });
+    service_->Get(Caller::Anonymous(), request, std::move(peer),
+                  [&](auto response) { answer = std::move(response); });
     kernel_.Settle();
     return *std::move(answer);
   }
@@ -227,7 +230,7 @@ class ConfigServiceTest : public testing::Test {
 
   void Watch(Client& client, cairn::v1::WatchConfigRequest request) {
     if (request.namespace_().empty()) request.set_namespace_(kShop);
-    auto watch = service_->Watch(std::move(request), "10.1.2.3:4000", &client);
+    auto watch = service_->Watch(Caller::Anonymous(), std::move(request), "10.1.2.3:4000", &client);
     ASSERT_TRUE(watch.ok()) << watch.status();
     client.watch = *std::move(watch);
     kernel_.Settle();

@@ -131,10 +131,11 @@ TEST_F(ConfigServiceTest, PublicationsWithoutABaseFollowEachOther) {
   const int proposals = kernel_.proposals();
   int published = 0;
   for (int i = 0; i < kMany; ++i) {
-    service_->Publish(Publication(kShop, Set({{absl::StrCat("k", i), "1"}})), [&](const auto& response) {
-      EXPECT_TRUE(response.ok()) << response.status();
-      ++published;
-    });
+    service_->Publish(Caller::Anonymous(), Publication(kShop, Set({{absl::StrCat("k", i), "1"}})),
+                      [&](const auto& response) {
+                        EXPECT_TRUE(response.ok()) << response.status();
+                        ++published;
+                      });
   }
   kernel_.Settle();
   EXPECT_EQ(published, kMany);
@@ -146,7 +147,8 @@ TEST_F(ConfigServiceTest, PublicationsThatWaitForOthersAreLimitedAndEndWithTheMe
   int refused = 0;
   int ended = 0;
   for (int i = 0; i < 105; ++i) {
-    service_->Publish(Publication(kShop, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
+    service_->Publish(Caller::Anonymous(),
+                      Publication(kShop, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
                       [&](const auto& response) {
                         refused += absl::IsResourceExhausted(response.status()) ? 1 : 0;
                         ended += absl::IsUnavailable(response.status()) ? 1 : 0;
@@ -164,8 +166,8 @@ TEST_F(ConfigServiceTest, APublicationThatWaitedForOthersTooLongNeverHappens) {
   absl::Status first = absl::UnknownError("no answer"), second = first;
   const cairn::v1::PublishRequest request =
       Publication(kShop, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON));
-  service_->Publish(request, [&](const auto& response) { first = response.status(); });
-  service_->Publish(request, [&](const auto& response) { second = response.status(); });
+  service_->Publish(Caller::Anonymous(), request, [&](const auto& response) { first = response.status(); });
+  service_->Publish(Caller::Anonymous(), request, [&](const auto& response) { second = response.status(); });
   kernel_.Settle();
   EXPECT_TRUE(first.ok()) << first;
   EXPECT_TRUE(absl::IsResourceExhausted(second)) << second;
@@ -275,7 +277,7 @@ TEST_F(ConfigServiceTest, HistorySurvivesCompactionOfTheStore) {
   MustPublish(Set({{"a", "2"}}));
   internal::Command compact;
   compact.mutable_compact()->set_revision(kernel_.store().revision().value());
-  kernel_.Propose(std::move(compact),
+  kernel_.Propose(Caller::Anonymous(), std::move(compact),
                   [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
   kernel_.Settle();
   Open();
@@ -369,7 +371,8 @@ TEST_F(ConfigServiceTest, ARollbackThatFailsTodaysSchemaNeedsForce) {
 
 TEST_F(ConfigServiceTest, ACheckOfDocumentsDoesNotHoldUpAPut) {
   const auto published = [this](bool* answered) {
-    service_->Publish(Publication(kShop, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
+    service_->Publish(Caller::Anonymous(),
+                      Publication(kShop, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
                       [answered](const auto& response) { *answered = response.ok(); });
   };
   bool publication = false;
@@ -379,10 +382,10 @@ TEST_F(ConfigServiceTest, ACheckOfDocumentsDoesNotHoldUpAPut) {
   cairn::v1::EditDraftRequest edit;
   edit.set_namespace_(kShop);
   *edit.mutable_edit() = Set({{"b", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON);
-  service_->EditDraft(edit, [&](const auto& response) { draft = response.ok(); });
+  service_->EditDraft(Caller::Anonymous(), edit, [&](const auto& response) { draft = response.ok(); });
   kernel_.fake_loop().RunUntilIdle();
   EXPECT_EQ(kernel_.proposals(), 0) << "the check is still under way";
-  kernel_.Propose(storage::PutCommand("k", "v"), [&](storage::Result&&) { put = true; });
+  kernel_.Propose(Caller::Anonymous(), storage::PutCommand("k", "v"), [&](storage::Result&&) { put = true; });
   EXPECT_TRUE(put);
   ASSERT_TRUE(kernel_.fake_loop().RunOffloaded());
   kernel_.fake_loop().RunUntilIdle();
@@ -398,7 +401,8 @@ TEST_F(ConfigServiceTest, ChecksThatWaitAreLimitedAndEndWithTheMember) {
   int ended = 0;
   for (int i = 0; i < 105; ++i) {
     const std::string name = absl::StrCat(kShop, i);
-    service_->Publish(Publication(name, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
+    service_->Publish(Caller::Anonymous(),
+                      Publication(name, Set({{"a", "{}"}}, cairn::v1::CONFIG_FORMAT_JSON)),
                       [&](const auto& response) {
                         refused += absl::IsResourceExhausted(response.status()) ? 1 : 0;
                         ended += absl::IsUnavailable(response.status()) ? 1 : 0;
@@ -536,7 +540,7 @@ class ConfigOnDiskTest : public ConfigServiceTest {
   ConfigOnDiskTest() : ConfigServiceTest({.hot_value_bytes = 0}) {}
 
   template <typename Response, typename Request>
-  absl::StatusCode CodeOf(void (Config::*method)(Request, Config::Done<Response>)) {
+  absl::StatusCode CodeOf(void (Config::*method)(const Caller&, Request, Config::Done<Response>)) {
     Request request;
     request.set_namespace_(kShop);
     return Call(method, request).status().code();

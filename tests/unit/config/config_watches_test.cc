@@ -201,7 +201,8 @@ TEST_F(ConfigServiceTest, WatchesThatCostMuchLeaveTimeForOthers) {
   for (int i = 0; i < 5; ++i) {
     cairn::v1::WatchConfigRequest request;
     request.set_namespace_(kShop);
-    watches.push_back(service_->Watch(std::move(request), "10.1.2.3:4000", &sink).value());
+    watches.push_back(
+        service_->Watch(Caller::Anonymous(), std::move(request), "10.1.2.3:4000", &sink).value());
   }
   kernel_.Settle();
   EXPECT_EQ(sink.sent(), 5);

@@ -195,7 +195,8 @@ TEST_F(ConfigServiceTest, ClientsOfAMemberThatRestartsStillCountInTheShareOfReje
   plan.mutable_guard()->set_max_rejected_percent(4);
   StartRollout(Set({{"a", "2"}}), plan);
   kernel_.set_connected({raft::NodeId(99)});
-  kernel_.Propose(TotalsOfMember99(Rollout(), /*selected=*/99, /*applied=*/99), [](storage::Result&&) {});
+  kernel_.Propose(Caller::Anonymous(), TotalsOfMember99(Rollout(), /*selected=*/99, /*applied=*/99),
+                  [](storage::Result&&) {});
   EXPECT_TRUE(Report("one", client.version, /*rejected=*/true));
   Pass(absl::Seconds(10));
   kernel_.set_connected({});
@@ -216,8 +217,9 @@ TEST_F(ConfigServiceTest, ClientsThatAMemberInQuarantineHadAreNotCountedTwice) {
   StartRollout(Set({{"a", "2"}}), plan);
   kernel_.set_connected({raft::NodeId(99)});
   // The same client, before it came here.
-  kernel_.Propose(TotalsOfMember99(Rollout(), /*selected=*/1, /*applied=*/0), [](storage::Result&&) {});
-  kernel_.Propose(storage::AlarmCommand(/*clear=*/false, 99, etcdserverpb::CORRUPT),
+  kernel_.Propose(Caller::Anonymous(), TotalsOfMember99(Rollout(), /*selected=*/1, /*applied=*/0),
+                  [](storage::Result&&) {});
+  kernel_.Propose(Caller::Anonymous(), storage::AlarmCommand(/*clear=*/false, 99, etcdserverpb::CORRUPT),
                   [](storage::Result&&) {});
   EXPECT_TRUE(Report("one", client.version));
   Pass(absl::Seconds(25));

@@ -169,7 +169,7 @@ TEST_F(ConfigServiceTest, AClientThatWatchesElsewhereByNowIsNotGone) {
   said.mutable_config()->mutable_totals()->set_rollout(id);
   said.mutable_config()->mutable_totals()->set_member_id(99);
   said.mutable_config()->mutable_totals()->add_leaving(ConfigClientHash(kShop, "comes"));
-  kernel_.Propose(said, [](const auto&) {});
+  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   Pass(absl::Seconds(1));
   EXPECT_THAT(queries_.asked, ElementsAre(99u));
 }
@@ -208,7 +208,7 @@ TEST_F(ConfigServiceTest, ARejectionIsTakenBackWhereverTheClientIsByThen) {
   totals->set_selected(1);
   totals->set_rejected(1);
   totals->add_rejected_by(ConfigClientHash(kShop, "one"));
-  kernel_.Propose(said, [](const auto&) {});
+  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   EXPECT_TRUE(Report("one", back.version, /*rejected=*/true));
   Pass(absl::Seconds(2));
   EXPECT_EQ(Rollout().rejected(), 1u) << "one client, though two members name it";
@@ -236,7 +236,7 @@ TEST_F(ConfigServiceTest, ARejectionElsewhereIsTakenBackAsLongAsItStands) {
     totals->set_selected(rejected);
     totals->set_rejected(rejected);
     if (rejected > 0) totals->add_rejected_by(ConfigClientHash(kShop, "one"));
-    kernel_.Propose(said, [](const auto&) {});
+    kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   };
   say(1);
   Pass(absl::Seconds(5));
@@ -320,7 +320,7 @@ TEST_F(ConfigServiceTest, WhatAMemberSaidWhomTheLeaderDoesNotReachIsForgotten) {
   totals->set_selected(2);
   totals->set_applied(2);
   kernel_.set_leader(raft::NodeId(8));  // which reaches that member, as far as this one knows
-  kernel_.Propose(said, [](const auto&) {});
+  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   Pass(absl::Seconds(2));
   EXPECT_EQ(Rollout().selected(), 3u);
   EXPECT_EQ(Rollout().applied(), 2u);

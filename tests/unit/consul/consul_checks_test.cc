@@ -165,7 +165,7 @@ TEST_F(ConsulTest, AnInstanceThatIsHeldIsGivenOutWithChecksThatSaySo) {
   instance->set_ttl_s(10);
   instance->set_expired(true);
   instance->set_held(true);
-  registry_.Register(request, [](auto) {});
+  registry_.Register(Caller::Anonymous(), request, [](auto) {});
   const Json entries = Get("/v1/health/service/web?passing");
   ASSERT_EQ(entries.size(), 1u);
   const Json check = entries[0]["Checks"][0];
@@ -307,7 +307,7 @@ TEST_F(ConsulTest, ARegistrationThatIsNoneOfAServiceInUseCounts) {
   cairn::v1::DrainRequest drain;
   drain.mutable_instance()->set_service("web");
   drain.mutable_instance()->set_id("10.1.1.1/x");
-  registry_.Drain(drain, [](auto) {});
+  registry_.Drain(Caller::Anonymous(), drain, [](auto) {});
   Put("/v1/agent/service/register", web);
   EXPECT_GT(generation(), before);
   EXPECT_FALSE(registry_.Find("web", "10.1.1.1/x")->draining());
@@ -316,7 +316,7 @@ TEST_F(ConsulTest, ARegistrationThatIsNoneOfAServiceInUseCounts) {
   cairn::v1::RegisterRequest other;
   *other.add_instances() = *registry_.Find("web", "10.1.1.1/x");
   other.mutable_instances(0)->set_id("10.1.1.1/y");
-  registry_.Register(other, [](auto) {});
+  registry_.Register(Caller::Anonymous(), other, [](auto) {});
   Put("/v1/agent/service/register", web);
   EXPECT_GT(generation(), before);
 }
@@ -372,7 +372,7 @@ TEST_F(ConsulTest, AReportAsAWholeIsForInstancesOfOtherDoors) {
   instance->set_id("10.1.1.1/x");
   instance->set_address("10.1.1.1");
   instance->set_ttl_s(10);
-  registry_.Register(request, [](auto) {});
+  registry_.Register(Caller::Anonymous(), request, [](auto) {});
   Put("/v1/agent/check/warn/service:x");
   EXPECT_EQ(registry_.Find("web", "10.1.1.1/x")->state(), cairn::v1::INSTANCE_STATE_WARNING);
   Put("/v1/agent/service/register", R"({"Name":"web","ID":"x"})");
@@ -555,7 +555,7 @@ TEST_F(ConsulTest, AChangeOfItsChecksPutsNoServiceBackIntoUse) {
   cairn::v1::DrainRequest drain;
   drain.mutable_instance()->set_service("web");
   drain.mutable_instance()->set_id("10.1.1.1/x");
-  registry_.Drain(drain, [](auto) {});
+  registry_.Drain(Caller::Anonymous(), drain, [](auto) {});
   Put("/v1/agent/check/register", R"({"ServiceID":"x","ID":"disk","TTL":"10s"})");
   Put("/v1/agent/check/deregister/disk");
   Put("/v1/agent/service/register", R"({"Name":"web","ID":"y",)" + alive);
@@ -572,7 +572,7 @@ TEST_F(ConsulTest, AChangeOfAServicesChecksTouchesNoOtherService) {
     instance->set_id("1");  // which only has to be unique within the service
     instance->set_address(service == std::string("db") ? "10.1.1.1" : "10.1.1.2");
     instance->set_ttl_s(10);
-    registry_.Register(request, [](auto) {});
+    registry_.Register(Caller::Anonymous(), request, [](auto) {});
   }
   Put("/v1/agent/check/deregister/service:1");
   ASSERT_NE(registry_.Find("db", "1"), nullptr);

@@ -78,7 +78,7 @@ class ConsulStoreTest : public ::testing::Test {
   // Another door's changes.
   int64_t Etcd(internal::Command command) {
     int64_t revision = 0;
-    kernel_.Propose(std::move(command), [&](storage::Result&& result) {
+    kernel_.Propose(Caller::Anonymous(), std::move(command), [&](storage::Result&& result) {
       EXPECT_EQ(result.error, ClientError::kOk);
       revision = result.revision.value();
     });
@@ -88,7 +88,8 @@ class ConsulStoreTest : public ::testing::Test {
     etcdserverpb::RangeRequest request;
     request.set_key(key);
     etcdserverpb::RangeResponse response;
-    kernel_.Range(request, [&](storage::Result&& result) { response.ParseFromString(result.body); });
+    kernel_.Range(Caller::Anonymous(), request,
+                  [&](storage::Result&& result) { response.ParseFromString(result.body); });
     return response;
   }
   std::string Session(const std::string& body = "") {
@@ -354,7 +355,7 @@ TEST_F(ConsulStoreTest, ASessionNamesChecksOfItsNodesServices) {
   instance->set_id("10.1.1.1/w");
   instance->set_address("10.1.1.1");
   instance->set_ttl_s(10);
-  registry_.Register(request, [](auto) {});
+  registry_.Register(Caller::Anonymous(), request, [](auto) {});
   // The registry's own record, which the store's rules look at.
   internal::RegistryCommand registration;
   internal::InstanceKey* key = registration.mutable_register_()->mutable_key();

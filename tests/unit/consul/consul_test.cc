@@ -187,7 +187,7 @@ TEST_F(ConsulTest, ANodeOfManyServicesIsRemovedInParts) {
     instance->set_service("web");
     instance->set_id("n1/" + std::to_string(i));
     instance->set_address("10.5.5.5");
-    registry_.Register(request, [](auto) {});
+    registry_.Register(Caller::Anonymous(), request, [](auto) {});
   }
   Put("/v1/agent/service/register", R"({"Name":"web"})");
   EXPECT_EQ(Call("PUT", "/v1/catalog/deregister", R"({"Node":"n1"})").body, "true");
@@ -231,7 +231,7 @@ TEST_F(ConsulTest, WhatOtherDoorsRegisterIsSeen) {
   instance->set_address("10.2.2.2");
   instance->set_ttl_s(10);
   (*instance->mutable_metadata())["consul-warning-weight"] = "not a number";
-  registry_.Register(request, [](auto) {});
+  registry_.Register(Caller::Anonymous(), request, [](auto) {});
   const Json entry = Get("/v1/health/service/web")[0];
   EXPECT_EQ(entry["Node"]["Node"], "10.2.2.2");
   EXPECT_EQ(entry["Service"]["ID"], "10.2.2.2:80");

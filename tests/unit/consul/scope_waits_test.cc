@@ -1,4 +1,4 @@
-#include "server/api/consul/scope_waits.h"
+#include "server/core/kernel/scope_waits.h"
 
 #include <memory>
 #include <string>

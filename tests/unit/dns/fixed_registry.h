@@ -66,27 +66,46 @@ class FixedRegistry final : public Registry {
     return storage::Revision(at == changed_.end() ? 1 : at->second);
   }
 
-  void Register(cairn::v1::RegisterRequest, Done<cairn::v1::RegisterResponse> done) override { No(&done); }
-  void Heartbeat(cairn::v1::HeartbeatRequest, Done<cairn::v1::HeartbeatResponse> done) override { No(&done); }
-  void Deregister(cairn::v1::DeregisterRequest, Done<cairn::v1::DeregisterResponse> done) override {
+  void Register(const Caller&, cairn::v1::RegisterRequest, Done<cairn::v1::RegisterResponse> done) override {
     No(&done);
   }
-  void Drain(cairn::v1::DrainRequest, Done<cairn::v1::DrainResponse> done) override { No(&done); }
-  void SetStatus(cairn::v1::SetStatusRequest, Done<cairn::v1::SetStatusResponse> done) override { No(&done); }
-  void Discover(cairn::v1::DiscoverRequest, Done<cairn::v1::DiscoverResponse> done) override { No(&done); }
-  void DiscoverEncoded(cairn::v1::DiscoverRequest, Done<std::string> done) override { No(&done); }
-  void Pick(cairn::v1::PickRequest, Done<cairn::v1::PickResponse> done) override { No(&done); }
-  void ListServices(cairn::v1::ListServicesRequest, Done<cairn::v1::ListServicesResponse> done) override {
+  void Heartbeat(const Caller&, cairn::v1::HeartbeatRequest,
+                 Done<cairn::v1::HeartbeatResponse> done) override {
     No(&done);
   }
-  void Subscribers(cairn::v1::SubscribersRequest, Done<cairn::v1::SubscribersResponse> done) override {
+  void Deregister(const Caller&, cairn::v1::DeregisterRequest,
+                  Done<cairn::v1::DeregisterResponse> done) override {
     No(&done);
   }
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchRequest, std::string,
+  void Drain(const Caller&, cairn::v1::DrainRequest, Done<cairn::v1::DrainResponse> done) override {
+    No(&done);
+  }
+  void SetStatus(const Caller&, cairn::v1::SetStatusRequest,
+                 Done<cairn::v1::SetStatusResponse> done) override {
+    No(&done);
+  }
+  void Discover(const Caller&, cairn::v1::DiscoverRequest, Done<cairn::v1::DiscoverResponse> done) override {
+    No(&done);
+  }
+  void DiscoverEncoded(const Caller&, cairn::v1::DiscoverRequest, Done<std::string> done) override {
+    No(&done);
+  }
+  void Pick(const Caller&, cairn::v1::PickRequest, Done<cairn::v1::PickResponse> done) override { No(&done); }
+  void ListServices(const Caller&, cairn::v1::ListServicesRequest,
+                    Done<cairn::v1::ListServicesResponse> done) override {
+    No(&done);
+  }
+  void Subscribers(const Caller&, cairn::v1::SubscribersRequest,
+                   Done<cairn::v1::SubscribersResponse> done) override {
+    No(&done);
+  }
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchRequest, std::string,
                                                     TableWatchSink*) override {
     return absl::UnimplementedError("not in this test");
   }
-  void Barrier(cairn::v1::ReadOptions, Done<cairn::v1::RegistryHeader> done) override { No(&done); }
+  void Barrier(const Caller&, cairn::v1::ReadOptions, Done<cairn::v1::RegistryHeader> done) override {
+    No(&done);
+  }
   std::unique_ptr<Wait> WaitForChange(const RegistryScope&, storage::Revision, absl::Duration,
                                       absl::AnyInvocable<void(bool)>) override {
     return nullptr;

@@ -219,7 +219,7 @@ TEST_F(EtcdDoorTest, TheRegistrysRecordsAndLeasesAreNotThereForClients) {
     registration.mutable_key()->set_service("web");
     registration.mutable_key()->set_id("1");
     registration.set_ttl_s(10);
-    kernel_->Propose(std::move(command),
+    kernel_->Propose(Caller::Anonymous(), std::move(command),
                      [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
     ASSERT_EQ(kernel_->store().AllLeases().size(), 1u);
     own = kernel_->store().AllLeases()[0].id.value();

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/core/watch/watch_hub.h"
 #include "tests/unit/fake_loop.h"
@@ -19,7 +19,7 @@
 
 namespace cairn::server {
 
-class LocalKernel final : public Kernel {
+class LocalKernel final : public MemberKernel {
  public:
   static constexpr uint64_t kCluster = 0xc1;
   static constexpr uint64_t kTerm = 5;
@@ -77,7 +77,8 @@ class LocalKernel final : public Kernel {
   raft::NodeId self() const override { return raft::NodeId(storage::kSelf); }
   Loop& loop() override { return loop_; }
 
-  void Propose(internal::Command command, Done done) override {
+  void Propose(const Caller&, internal::Command command, Done done) override {
+    if (learner_) return done({.error = ClientError::kNotSupportedForLearner});
     ++proposals_;
     last_command_ = command;
     loop_.Advance(proposal_time_);
@@ -90,33 +91,37 @@ class LocalKernel final : public Kernel {
     if (outcome.compacted != storage::Revision(0)) hub_->OnCompacted(outcome.compacted);
     done(std::move(outcome.results.at(0).result));
   }
-  void Range(etcdserverpb::RangeRequest request, Done done) override {
+  void Range(const Caller&, etcdserverpb::RangeRequest request, Done done) override {
     if (!request.serializable() && failure_ != ClientError::kOk) return done({failure_, {}, {}});
     done(harness_.Run(store().StartRange(request)));
   }
-  void ReadTxn(etcdserverpb::TxnRequest request, Done done) override {
+  void ReadTxn(const Caller&, etcdserverpb::TxnRequest request, Done done) override {
     ++read_txns_;
     done(harness_.Run(store().StartReadTxn(request)));
   }
-  void LinearizableBarrier(ErrorDone done) override {
+  void LinearizableBarrier(const Caller&, ErrorDone done) override {
+    if (learner_) return done(ClientError::kNotSupportedForLearner);
     ++barriers_;
     done(failure_);
   }
-  void HashKv(storage::Revision at, Done done) override { done(harness_.Run(store().StartHashKv(at))); }
-  void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Done done) override {
+  void HashKv(const Caller&, storage::Revision at, Done done) override {
+    done(harness_.Run(store().StartHashKv(at)));
+  }
+  void Scan(const Caller&, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
+            Done done) override {
     done(harness_.Run(store().StartScan(std::move(scopes), std::move(visit))));
   }
-  void LeaseKeepAlive(storage::LeaseId id, LeaseDone done) override {
+  void LeaseKeepAlive(const Caller&, storage::LeaseId id, LeaseDone done) override {
     if (hold_renewals_) return held_.push_back(std::move(done));
     done(TimeOf(id, 0));
   }
-  void LeaseTimeToLive(storage::LeaseId id, LeaseDone done) override { done(TimeOf(id, -1)); }
-  WatchHub& watches() override { return *hub_; }
-  void AddSystemListener(SystemListener* listener) override { listeners_.push_back(listener); }
+  void LeaseTimeToLive(const Caller&, storage::LeaseId id, LeaseDone done) override { done(TimeOf(id, -1)); }
+  WatchHub& watches(const Caller&) override { return *hub_; }
+  void AddSystemListener(const Caller&, SystemListener* listener) override { listeners_.push_back(listener); }
   void RemoveSystemListener(SystemListener* listener) override { std::erase(listeners_, listener); }
   std::vector<MemberInfo> Members() const override { return members_; }
   // As the store and the leader would change the list, with fewer rules.
-  void ChangeMembers(internal::MemberChange change, ErrorDone done) override {
+  void ChangeMembers(const Caller&, internal::MemberChange change, ErrorDone done) override {
     member_changes_.push_back(change);
     if (failure_ != ClientError::kOk) return done(failure_);
     const raft::NodeId id(change.member_id());
@@ -147,7 +152,7 @@ class LocalKernel final : public Kernel {
   void set_snapshot(absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> snapshot) {
     snapshot_ = std::move(snapshot);
   }
-  void TakeSnapshot(SnapshotDone done) override { done(snapshot_); }
+  void TakeSnapshot(const Caller&, SnapshotDone done) override { done(snapshot_); }
   bool is_learner() const override { return learner_; }
   KernelStatus GetStatus() const override {
     KernelStatus status;
@@ -193,12 +198,13 @@ class LocalKernel final : public Kernel {
   }
   raft::Term term() const override { return raft::Term(kTerm); }
   raft::NodeId leader() const override { return leader_; }
-  void MoveLeader(raft::NodeId to, ErrorDone done) override {
+  void MoveLeader(const Caller&, raft::NodeId to, ErrorDone done) override {
     done(to == raft::NodeId(8) ? ClientError::kOk : ClientError::kBadLeaderTransferee);
   }
   absl::Duration TimeWithoutLeader() const override { return time_without_leader_; }
   absl::Duration StateAge() const override { return time_without_leader_; }
   bool IsCatchingUp() const override { return catching_up_; }
+  const storage::StoreStatus& store_status() const override { return harness_.store(); }
   storage::Store& store() override { return harness_.store(); }
 
  private:

@@ -15,7 +15,7 @@
 
 #include "common/check.h"
 #include "server/core/guard/volume.h"
-#include "server/core/kernel/kernel.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
 #include "tests/unit/fake_loop.h"
 #include "tests/unit/watch/fake_store.h"
@@ -67,7 +67,7 @@ class GuardStore final : public FakeStore {
   }
 };
 
-class GuardKernel final : public Kernel {
+class GuardKernel final : public MemberKernel {
  public:
   GuardKernel() : store_(&loop_) {}
 
@@ -101,7 +101,7 @@ class GuardKernel final : public Kernel {
   uint64_t cluster_id() const override { return 7; }
   raft::NodeId self() const override { return raft::NodeId(1); }
   Loop& loop() override { return loop_; }
-  void Propose(internal::Command command, Done done) override {
+  void Propose(const Caller&, internal::Command command, Done done) override {
     proposed.push_back(command);
     if (holds) {
       held_.emplace_back(std::move(command), std::move(done));
@@ -109,10 +109,10 @@ class GuardKernel final : public Kernel {
       Finish(command, std::move(done));
     }
   }
-  void Range(etcdserverpb::RangeRequest, Done) override { Unexpected(); }
-  void ReadTxn(etcdserverpb::TxnRequest, Done) override { Unexpected(); }
-  void LinearizableBarrier(ErrorDone) override { Unexpected(); }
-  void HashKv(storage::Revision, Done done) override {
+  void Range(const Caller&, etcdserverpb::RangeRequest, Done) override { Unexpected(); }
+  void ReadTxn(const Caller&, etcdserverpb::TxnRequest, Done) override { Unexpected(); }
+  void LinearizableBarrier(const Caller&, ErrorDone) override { Unexpected(); }
+  void HashKv(const Caller&, storage::Revision, Done done) override {
     etcdserverpb::HashKVResponse response;
     response.set_hash(hash);
     response.set_hash_revision(store_.at.value());
@@ -121,15 +121,17 @@ class GuardKernel final : public Kernel {
                              done({hash_error, store_.at, std::move(body)});
                            });
   }
-  void Scan(std::vector<storage::ScanScope>, storage::Store::ScanVisitor, Done) override { Unexpected(); }
-  void LeaseKeepAlive(storage::LeaseId, LeaseDone) override { Unexpected(); }
-  void LeaseTimeToLive(storage::LeaseId, LeaseDone) override { Unexpected(); }
-  WatchHub& watches() override { Unexpected(); }
-  void AddSystemListener(SystemListener*) override { Unexpected(); }
+  void Scan(const Caller&, std::vector<storage::ScanScope>, storage::Store::ScanVisitor, Done) override {
+    Unexpected();
+  }
+  void LeaseKeepAlive(const Caller&, storage::LeaseId, LeaseDone) override { Unexpected(); }
+  void LeaseTimeToLive(const Caller&, storage::LeaseId, LeaseDone) override { Unexpected(); }
+  WatchHub& watches(const Caller&) override { Unexpected(); }
+  void AddSystemListener(const Caller&, SystemListener*) override { Unexpected(); }
   void RemoveSystemListener(SystemListener*) override { Unexpected(); }
   std::vector<MemberInfo> Members() const override { return {}; }
-  void ChangeMembers(internal::MemberChange, ErrorDone) override { Unexpected(); }
-  void TakeSnapshot(SnapshotDone) override { Unexpected(); }
+  void ChangeMembers(const Caller&, internal::MemberChange, ErrorDone) override { Unexpected(); }
+  void TakeSnapshot(const Caller&, SnapshotDone) override { Unexpected(); }
   bool is_learner() const override { return false; }
   KernelStats GetStats() const override {
     KernelStats stats;
@@ -166,10 +168,11 @@ class GuardKernel final : public Kernel {
   }
   raft::Term term() const override { return raft::Term(1); }
   raft::NodeId leader() const override { return leader_is; }
-  void MoveLeader(raft::NodeId, ErrorDone) override { Unexpected(); }
+  void MoveLeader(const Caller&, raft::NodeId, ErrorDone) override { Unexpected(); }
   absl::Duration TimeWithoutLeader() const override { return absl::ZeroDuration(); }
   absl::Duration StateAge() const override { return state_age; }
   bool IsCatchingUp() const override { return false; }
+  const storage::StoreStatus& store_status() const override { return store_; }
   storage::Store& store() override { return store_; }
 
  private:

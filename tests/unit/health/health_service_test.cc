@@ -94,10 +94,11 @@ class HealthServiceTest : public testing::Test {
     check->set_interval_ms(interval_ms);
     check->set_failing_after(failing_after);
     cairn::v1::RegisterResult result;
-    registry_.Register(request, [&](absl::StatusOr<cairn::v1::RegisterResponse> response) {
-      ASSERT_TRUE(response.ok()) << response.status();
-      result = response->results(0);
-    });
+    registry_.Register(Caller::Anonymous(), request,
+                       [&](absl::StatusOr<cairn::v1::RegisterResponse> response) {
+                         ASSERT_TRUE(response.ok()) << response.status();
+                         result = response->results(0);
+                       });
     kernel_.Settle();
     return result;
   }
@@ -117,7 +118,7 @@ class HealthServiceTest : public testing::Test {
     internal::HealthPlan* plan = command.mutable_registry()->mutable_health_plan();
     plan->set_epoch(health_->stats().epoch + 1);
     for (const uint64_t member : members) plan->add_member_ids(member);
-    kernel_.Propose(std::move(command),
+    kernel_.Propose(Caller::Anonymous(), std::move(command),
                     [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
     kernel_.Settle();
   }
@@ -166,11 +167,12 @@ TEST_F(HealthServiceTest, AMemberInQuarantineRunsNoChecks) {
   Register("1");
   Advance(absl::Seconds(1));
   EXPECT_EQ(health_->stats().members, 3u);
-  kernel_.Propose(storage::AlarmCommand(/*clear=*/false, 99, etcdserverpb::CORRUPT),
+  kernel_.Propose(Caller::Anonymous(), storage::AlarmCommand(/*clear=*/false, 99, etcdserverpb::CORRUPT),
                   [](storage::Result&&) {});
   Advance(absl::Seconds(5));
   EXPECT_EQ(health_->stats().members, 2u) << "it votes, and is heard";
-  kernel_.Propose(storage::AlarmCommand(/*clear=*/true, 99, etcdserverpb::CORRUPT), [](storage::Result&&) {});
+  kernel_.Propose(Caller::Anonymous(), storage::AlarmCommand(/*clear=*/true, 99, etcdserverpb::CORRUPT),
+                  [](storage::Result&&) {});
   Advance(absl::Seconds(7));
   EXPECT_EQ(health_->stats().members, 3u);
 }
@@ -291,7 +293,7 @@ TEST_F(HealthServiceTest, AResultOfARemovedInstanceIsPassedOver) {
   cairn::v1::DeregisterRequest request;
   request.add_instances()->set_service("web");
   request.mutable_instances(0)->set_id("1");
-  registry_.Deregister(request, [](auto response) { EXPECT_TRUE(response.ok()); });
+  registry_.Deregister(Caller::Anonymous(), request, [](auto response) { EXPECT_TRUE(response.ok()); });
   kernel_.Settle();
   prober_.held[0](prober_.ResultNow());
   Advance(absl::Minutes(1));
@@ -347,7 +349,7 @@ TEST_F(HealthServiceTest, ARecoveryIsShownAtOnceAndAHeldResultIsNotReportedAgain
   Advance(absl::Seconds(20));
   EXPECT_EQ(kernel_.proposals(), proposals);
   for (const storage::LeaseInfo& window : kernel_.store().AllLeases()) {
-    kernel_.Propose(storage::ExpireCommand(window.id.value()), [](storage::Result&&) {});
+    kernel_.Propose(Caller::Anonymous(), storage::ExpireCommand(window.id.value()), [](storage::Result&&) {});
   }
   kernel_.Settle();
   EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
@@ -365,7 +367,8 @@ TEST_F(HealthServiceTest, HeadersOtherAddressesAndRedirectsWaitForLevelThree) {
   check->mutable_http()->add_headers()->set_name("Authorization");
   const auto code = [&] {
     int answered = -1;
-    registry_.Register(request, [&](auto response) { answered = response->results(0).code(); });
+    registry_.Register(Caller::Anonymous(), request,
+                       [&](auto response) { answered = response->results(0).code(); });
     kernel_.Settle();
     return static_cast<absl::StatusCode>(answered);
   };
@@ -387,7 +390,7 @@ TEST_F(HealthServiceTest, AServiceThatFailsAsAWholeIsDegradedUntilHalfOfItRecove
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
   request.set_service("web");
-  const auto watch = registry_.Watch(request, "10.0.0.9:4000", &sink);
+  const auto watch = registry_.Watch(Caller::Anonymous(), request, "10.0.0.9:4000", &sink);
   ASSERT_TRUE(watch.ok()) << watch.status();
   kernel_.Settle();
   const auto degraded = [&] {
@@ -396,9 +399,9 @@ TEST_F(HealthServiceTest, AServiceThatFailsAsAWholeIsDegradedUntilHalfOfItRecove
     std::optional<cairn::v1::DiscoverResponse> found;
     cairn::v1::DiscoverRequest discover;
     discover.set_service("web");
-    registry_.Discover(discover, [&](auto response) { found = *response; });
+    registry_.Discover(Caller::Anonymous(), discover, [&](auto response) { found = *response; });
     std::optional<cairn::v1::ListServicesResponse> listed;
-    registry_.ListServices({}, [&](auto response) { listed = *response; });
+    registry_.ListServices(Caller::Anonymous(), {}, [&](auto response) { listed = *response; });
     kernel_.Settle();
     EXPECT_EQ(found->degraded(), last.degraded());
     EXPECT_EQ(listed->services(0).degraded(), last.degraded());
@@ -414,7 +417,7 @@ TEST_F(HealthServiceTest, AServiceThatFailsAsAWholeIsDegradedUntilHalfOfItRecove
   Advance(absl::Seconds(3));
   EXPECT_TRUE(degraded()) << "they have just changed";
   for (const storage::LeaseInfo& quiet : kernel_.store().AllLeases()) {
-    kernel_.Propose(storage::ExpireCommand(quiet.id.value()), [](storage::Result&&) {});
+    kernel_.Propose(Caller::Anonymous(), storage::ExpireCommand(quiet.id.value()), [](storage::Result&&) {});
   }
   kernel_.Settle();
   EXPECT_FALSE(degraded());
@@ -445,7 +448,7 @@ TEST_F(HealthServiceTest, ForbiddenTargetsAreRefusedWithTheRegistration) {
   instance->mutable_checks(0)->set_port(80);
   instance->mutable_checks(0)->mutable_http();
   std::optional<cairn::v1::RegisterResponse> answer;
-  registry_.Register(request, [&](auto response) { answer = *response; });
+  registry_.Register(Caller::Anonymous(), request, [&](auto response) { answer = *response; });
   kernel_.Settle();
   ASSERT_TRUE(answer.has_value());
   EXPECT_EQ(answer->results(0).code(), static_cast<int>(absl::StatusCode::kInvalidArgument));

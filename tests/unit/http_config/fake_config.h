@@ -24,17 +24,17 @@ class FakeConfig final : public Config {
   std::shared_ptr<const std::string> at_once;  // sent from within Watch
 
   // --- Config ---
-  void Get(cairn::v1::GetConfigRequest request, std::string peer_address,
+  void Get(const Caller&, cairn::v1::GetConfigRequest request, std::string peer_address,
            Done<cairn::v1::GetConfigResponse> done) override {
     peer = std::move(peer_address);
     Answer(request, std::move(done));
   }
-  void GetEncoded(cairn::v1::GetConfigRequest request, std::string peer_address,
+  void GetEncoded(const Caller&, cairn::v1::GetConfigRequest request, std::string peer_address,
                   Done<std::string> done) override {
     peer = std::move(peer_address);
     Answer(request, std::move(done));
   }
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchConfigRequest request,
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override {
     if (!error.ok()) return error;
     peer = std::move(peer_address);
@@ -43,60 +43,71 @@ class FakeConfig final : public Config {
     if (at_once != nullptr) sink->OnResponse(at_once);
     return std::make_unique<OneWatch>(*this);
   }
-  void EditDraft(cairn::v1::EditDraftRequest request, Done<cairn::v1::EditDraftResponse> done) override {
+  void EditDraft(const Caller&, cairn::v1::EditDraftRequest request,
+                 Done<cairn::v1::EditDraftResponse> done) override {
     Answer(request, std::move(done));
   }
-  void GetDraft(cairn::v1::GetDraftRequest request, Done<cairn::v1::GetDraftResponse> done) override {
+  void GetDraft(const Caller&, cairn::v1::GetDraftRequest request,
+                Done<cairn::v1::GetDraftResponse> done) override {
     Answer(request, std::move(done));
   }
-  void DiscardDraft(cairn::v1::DiscardDraftRequest request,
+  void DiscardDraft(const Caller&, cairn::v1::DiscardDraftRequest request,
                     Done<cairn::v1::DiscardDraftResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Publish(cairn::v1::PublishRequest request, Done<cairn::v1::PublishResponse> done) override {
+  void Publish(const Caller&, cairn::v1::PublishRequest request,
+               Done<cairn::v1::PublishResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Rollback(cairn::v1::RollbackRequest request, Done<cairn::v1::PublishResponse> done) override {
+  void Rollback(const Caller&, cairn::v1::RollbackRequest request,
+                Done<cairn::v1::PublishResponse> done) override {
     Answer(request, std::move(done));
   }
-  void List(cairn::v1::ListConfigsRequest request, Done<cairn::v1::ListConfigsResponse> done) override {
+  void List(const Caller&, cairn::v1::ListConfigsRequest request,
+            Done<cairn::v1::ListConfigsResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Describe(cairn::v1::DescribeConfigRequest request,
+  void Describe(const Caller&, cairn::v1::DescribeConfigRequest request,
                 Done<cairn::v1::DescribeConfigResponse> done) override {
     Answer(request, std::move(done));
   }
-  void SetRetention(cairn::v1::SetRetentionRequest request,
+  void SetRetention(const Caller&, cairn::v1::SetRetentionRequest request,
                     Done<cairn::v1::SetRetentionResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Delete(cairn::v1::DeleteConfigRequest request, Done<cairn::v1::DeleteConfigResponse> done) override {
+  void Delete(const Caller&, cairn::v1::DeleteConfigRequest request,
+              Done<cairn::v1::DeleteConfigResponse> done) override {
     Answer(request, std::move(done));
   }
-  void History(cairn::v1::HistoryRequest request, Done<cairn::v1::HistoryResponse> done) override {
+  void History(const Caller&, cairn::v1::HistoryRequest request,
+               Done<cairn::v1::HistoryResponse> done) override {
     Answer(request, std::move(done));
   }
-  void GetRelease(cairn::v1::GetReleaseRequest request, Done<cairn::v1::GetReleaseResponse> done) override {
+  void GetRelease(const Caller&, cairn::v1::GetReleaseRequest request,
+                  Done<cairn::v1::GetReleaseResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Diff(cairn::v1::DiffReleasesRequest request, Done<cairn::v1::DiffReleasesResponse> done) override {
+  void Diff(const Caller&, cairn::v1::DiffReleasesRequest request,
+            Done<cairn::v1::DiffReleasesResponse> done) override {
     Answer(request, std::move(done));
   }
-  void GetRollout(cairn::v1::GetRolloutRequest request, Done<cairn::v1::GetRolloutResponse> done) override {
+  void GetRollout(const Caller&, cairn::v1::GetRolloutRequest request,
+                  Done<cairn::v1::GetRolloutResponse> done) override {
     Answer(request, std::move(done));
   }
-  void PromoteRollout(cairn::v1::PromoteRolloutRequest request,
+  void PromoteRollout(const Caller&, cairn::v1::PromoteRolloutRequest request,
                       Done<cairn::v1::GetRolloutResponse> done) override {
     Answer(request, std::move(done));
   }
-  void AbortRollout(cairn::v1::AbortRolloutRequest request,
+  void AbortRollout(const Caller&, cairn::v1::AbortRolloutRequest request,
                     Done<cairn::v1::GetRolloutResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Report(cairn::v1::ReportConfigRequest request, Done<cairn::v1::ReportConfigResponse> done) override {
+  void Report(const Caller&, cairn::v1::ReportConfigRequest request,
+              Done<cairn::v1::ReportConfigResponse> done) override {
     Answer(request, std::move(done));
   }
-  void Clients(cairn::v1::ListConfigClientsRequest request,
+  void Clients(const Caller&, cairn::v1::ListConfigClientsRequest request,
                Done<cairn::v1::ListConfigClientsResponse> done) override {
     Answer(request, std::move(done));
   }

@@ -74,7 +74,8 @@ class FakeRegistry final : public Registry {
   int64_t revision() const { return revision_; }
 
   // --- Registry ---
-  void Register(cairn::v1::RegisterRequest request, Done<cairn::v1::RegisterResponse> done) override {
+  void Register(const Caller&, cairn::v1::RegisterRequest request,
+                Done<cairn::v1::RegisterResponse> done) override {
     if (!writes.ok()) return done(writes);
     if (const auto others = std::exchange(meanwhile, nullptr)) others();
     cairn::v1::RegisterResponse response;
@@ -113,7 +114,8 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void Heartbeat(cairn::v1::HeartbeatRequest request, Done<cairn::v1::HeartbeatResponse> done) override {
+  void Heartbeat(const Caller&, cairn::v1::HeartbeatRequest request,
+                 Done<cairn::v1::HeartbeatResponse> done) override {
     if (!writes.ok()) return done(writes);
     cairn::v1::HeartbeatResponse response;
     for (int i = 0; i < request.heartbeats_size(); ++i) {
@@ -139,7 +141,8 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void Deregister(cairn::v1::DeregisterRequest request, Done<cairn::v1::DeregisterResponse> done) override {
+  void Deregister(const Caller&, cairn::v1::DeregisterRequest request,
+                  Done<cairn::v1::DeregisterResponse> done) override {
     if (!writes.ok()) return done(writes);
     ++removals;
     if (request.instances_size() > registry_limits::kRemovals) {
@@ -160,7 +163,7 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void Drain(cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) override {
+  void Drain(const Caller&, cairn::v1::DrainRequest request, Done<cairn::v1::DrainResponse> done) override {
     const auto found = instances_.find(KeyOf(request.instance()));
     if (found == instances_.end()) return done(absl::NotFoundError("there is no such instance"));
     found->second.set_draining(!request.cancel());
@@ -173,7 +176,8 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void SetStatus(cairn::v1::SetStatusRequest request, Done<cairn::v1::SetStatusResponse> done) override {
+  void SetStatus(const Caller&, cairn::v1::SetStatusRequest request,
+                 Done<cairn::v1::SetStatusResponse> done) override {
     const auto found = instances_.find(KeyOf(request.instance()));
     if (found == instances_.end()) return done(absl::NotFoundError("there is no such instance"));
     found->second.set_set_state(request.state());
@@ -188,7 +192,8 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void Discover(cairn::v1::DiscoverRequest request, Done<cairn::v1::DiscoverResponse> done) override {
+  void Discover(const Caller&, cairn::v1::DiscoverRequest request,
+                Done<cairn::v1::DiscoverResponse> done) override {
     if (!request.read().stale() && !linearizable_reads.ok()) return done(linearizable_reads);
     cairn::v1::DiscoverResponse response;
     *response.mutable_header() = Header();
@@ -203,12 +208,12 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void DiscoverEncoded(cairn::v1::DiscoverRequest, Done<std::string> done) override {
+  void DiscoverEncoded(const Caller&, cairn::v1::DiscoverRequest, Done<std::string> done) override {
     done(absl::UnimplementedError("for gRPC"));
   }
 
   // The first that can be used.
-  void Pick(cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) override {
+  void Pick(const Caller&, cairn::v1::PickRequest request, Done<cairn::v1::PickResponse> done) override {
     pick_requests.push_back(request);
     if (request.linearizable() && !linearizable_reads.ok()) return done(linearizable_reads);
     cairn::v1::PickResponse response;
@@ -225,7 +230,7 @@ class FakeRegistry final : public Registry {
     done(known ? absl::FailedPreconditionError("none can be used") : absl::NotFoundError("there is none"));
   }
 
-  void ListServices(cairn::v1::ListServicesRequest request,
+  void ListServices(const Caller&, cairn::v1::ListServicesRequest request,
                     Done<cairn::v1::ListServicesResponse> done) override {
     if (!request.read().stale() && !linearizable_reads.ok()) return done(linearizable_reads);
     cairn::v1::ListServicesResponse response;
@@ -247,14 +252,15 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
-  void Subscribers(cairn::v1::SubscribersRequest, Done<cairn::v1::SubscribersResponse> done) override {
+  void Subscribers(const Caller&, cairn::v1::SubscribersRequest,
+                   Done<cairn::v1::SubscribersResponse> done) override {
     cairn::v1::SubscribersResponse response;
     *response.mutable_header() = Header();
     done(std::move(response));
   }
 
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(cairn::v1::WatchRequest request, std::string,
-                                                    TableWatchSink* sink) override {
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchRequest request,
+                                                    std::string, TableWatchSink* sink) override {
     if (!watch_refusal.ok()) return watch_refusal;
     class Stands final : public TableWatch {
      public:
@@ -272,7 +278,7 @@ class FakeRegistry final : public Registry {
 
   bool ready() const override { return true; }
   uint64_t rebuilds() const override { return rebuilt; }
-  void Barrier(cairn::v1::ReadOptions read, Done<cairn::v1::RegistryHeader> done) override {
+  void Barrier(const Caller&, cairn::v1::ReadOptions read, Done<cairn::v1::RegistryHeader> done) override {
     if (!read.stale() && !linearizable_reads.ok()) return done(linearizable_reads);
     if (holds_barriers) return barriers_.push_back(std::move(done));
     done(Header());

@@ -144,7 +144,7 @@ TEST_F(MetricsTest, AnAlarmIsSeen) {
   internal::Command command;
   command.mutable_alarm_change()->set_member_id(storage::kSelf);
   command.mutable_alarm_change()->set_type(etcdserverpb::AlarmType::NOSPACE);
-  kernel_.Propose(std::move(command), [](storage::Result&&) {});
+  kernel_.Propose(Caller::Anonymous(), std::move(command), [](storage::Result&&) {});
   EXPECT_THAT(Scrape().body, HasSubstr("\ncairn_alarms{alarm=\"NOSPACE\"} 1\n"));
   EXPECT_THAT(Scrape().body, HasSubstr("\ncairn_states_disputed 0\n"));
 }

@@ -143,7 +143,7 @@ TEST_F(IntegrityScenesTest, AMemberIsRebuiltAlthoughItsLeaderIsDamagedToo) {
   damaged.wrap_keeper = [](storage::StateKeeper& real) { return std::make_unique<FullKeeper>(real); };
   damaged.Start();
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));
-  Leader()->node().MoveLeader(damaged.id(), [](ClientError) {});
+  Leader()->node().MoveLeader(Caller::Anonymous(), damaged.id(), [](ClientError) {});
   ASSERT_TRUE(RunUntil([&] { return damaged.leads(); }));
   Put(1);
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));

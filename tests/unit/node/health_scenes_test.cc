@@ -125,7 +125,7 @@ class HealthScenesTest : public ScenesTest {
     check->set_interval_ms(2'000);
     check->set_failing_after(1);
     bool done = false;
-    upper_[Leader()->id()]->registry.Register(request, [&](auto response) {
+    upper_[Leader()->id()]->registry.Register(Caller::Anonymous(), request, [&](auto response) {
       ASSERT_TRUE(response.ok()) << response.status();
       done = true;
     });

@@ -67,7 +67,8 @@ class IntegrityScenesTest : public ScenesTest {
 
   ClientError Propose(sim::Member& member, internal::Command command) {
     auto error = std::make_shared<std::optional<ClientError>>();
-    member.node().Propose(std::move(command), [error](storage::Result&& result) { *error = result.error; });
+    member.node().Propose(Caller::Anonymous(), std::move(command),
+                          [error](storage::Result&& result) { *error = result.error; });
     EXPECT_TRUE(RunUntil([&] { return error->has_value(); }));
     return error->value_or(ClientError::kOk);
   }
@@ -107,7 +108,7 @@ class IntegrityScenesTest : public ScenesTest {
     request.set_key(key);
     request.set_serializable(serializable);
     auto answer = std::make_shared<std::optional<storage::Result>>();
-    member.node().Range(std::move(request),
+    member.node().Range(Caller::Anonymous(), std::move(request),
                         [answer](storage::Result&& result) { *answer = std::move(result); });
     EXPECT_TRUE(RunUntil([&] { return answer->has_value(); }));
     etcdserverpb::RangeResponse response;
@@ -158,7 +159,7 @@ class IntegrityScenesTest : public ScenesTest {
   }
   ClientError ChangeMembers(const internal::MemberChange& change) {
     auto error = std::make_shared<std::optional<ClientError>>();
-    Leader()->node().ChangeMembers(change, [error](ClientError got) { *error = got; });
+    Leader()->node().ChangeMembers(Caller::Anonymous(), change, [error](ClientError got) { *error = got; });
     EXPECT_TRUE(RunUntil([&] { return error->has_value(); }));
     return error->value_or(ClientError::kTimeout);
   }

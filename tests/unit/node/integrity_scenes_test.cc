@@ -24,10 +24,10 @@ TEST_F(IntegrityScenesTest, AFollowerThatDiffersServesNothingIsRebuiltAndItsAlar
   Put(10);
   Member& wrong = Follower();
   FakeSink sink;
-  WatchStreamId stream = wrong.node().watches().OpenStream(&sink);
+  WatchStreamId stream = wrong.node().watches(Caller::Anonymous()).OpenStream(&sink);
   etcdserverpb::WatchRequest watch;
   watch.mutable_create_request()->set_key("watched");
-  wrong.node().watches().Handle(stream, watch);
+  wrong.node().watches(Caller::Anonymous()).Handle(stream, watch);
 
   MakeWrong(wrong);
   std::string value;
@@ -51,8 +51,8 @@ TEST_F(IntegrityScenesTest, AFollowerThatDiffersServesNothingIsRebuiltAndItsAlar
   EXPECT_EQ(wrong.node().GetStats().snapshots_installed, 1u);
   EXPECT_EQ(Read(wrong, /*serializable=*/true, &value), ClientError::kOk);
   EXPECT_EQ(value, "right");
-  stream = wrong.node().watches().OpenStream(&sink);
-  wrong.node().watches().Handle(stream, watch);
+  stream = wrong.node().watches(Caller::Anonymous()).OpenStream(&sink);
+  wrong.node().watches(Caller::Anonymous()).Handle(stream, watch);
   EXPECT_EQ(TryPut(*Leader(), "watched"), ClientError::kOk);
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));
   RunFor(absl::Seconds(1));
@@ -91,12 +91,12 @@ TEST_F(IntegrityScenesTest, ALeaderThatDiffersFailsNoRenewalOfOtherMembersClient
   size_t asked = 0;
   const auto renew = [&] {
     ++asked;
-    sound.node().LeaseKeepAlive(storage::LeaseId(77),
+    sound.node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(77),
                                 [&answers](LeaseTime time) { answers.push_back(time.error); });
   };
   while (!Quarantined(wrong)) {
     ASSERT_LT(asked, 10'000u);
-    wrong.node().Propose(PutOf("k", "right"), [](storage::Result&&) {});
+    wrong.node().Propose(Caller::Anonymous(), PutOf("k", "right"), [](storage::Result&&) {});
     renew();
     RunFor(absl::Microseconds(200));
   }
@@ -119,7 +119,7 @@ TEST_F(IntegrityScenesTest, WhatWasSentBeforeTheQuarantineIsNotCalledRefused) {
   while (!Quarantined(wrong)) {
     ASSERT_LT(asked, 10'000u);
     const std::string key = "u" + std::to_string(asked++);
-    wrong.node().Propose(PutOf(key, "sent"),
+    wrong.node().Propose(Caller::Anonymous(), PutOf(key, "sent"),
                          [&answers, key](storage::Result&& result) { answers[key] = result.error; });
     RunFor(absl::Microseconds(200));
   }
@@ -147,7 +147,7 @@ TEST_F(IntegrityScenesTest, EachNewLeaderBringsAComparison) {
                    })->get();
   std::optional<ClientError> moved;
   const raft::NodeId to = Follower(Follower(0).id() == wrong.id() ? 1 : 0).id();
-  Leader()->node().MoveLeader(to, [&](ClientError error) { moved = error; });
+  Leader()->node().MoveLeader(Caller::Anonymous(), to, [&](ClientError error) { moved = error; });
   ASSERT_TRUE(RunUntil([&] { return moved.has_value(); }));
   ASSERT_TRUE(RunUntil([&] { return wrong.node().GetStats().snapshots_installed == 1; }));
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));
@@ -274,7 +274,8 @@ TEST_F(IntegrityScenesTest, WhereWritesHaveStoppedARenewalThatNeedsOneSaysSo) {
   for (int i = 0; i < 100 && !StopsWrites(*Leader()); ++i) TryPut(*Leader());
   ASSERT_TRUE(RunUntil([&] { return StopsWrites(*members_[0]) && StopsWrites(*members_[1]); }));
   std::optional<ClientError> error;
-  Leader()->node().LeaseKeepAlive(storage::LeaseId(77), [&error](LeaseTime time) { error = time.error; });
+  Leader()->node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(77),
+                                  [&error](LeaseTime time) { error = time.error; });
   ASSERT_TRUE(RunUntil([&] { return error.has_value(); }, absl::Seconds(2)));
   EXPECT_EQ(*error, ClientError::kCorrupt);
 }

@@ -40,7 +40,7 @@ class MembershipScenesTest : public ScenesTest {
   }
   ClientError Change(const internal::MemberChange& change) {
     std::optional<ClientError> answer;
-    Leader()->node().ChangeMembers(change, [&](ClientError error) { answer = error; });
+    Leader()->node().ChangeMembers(Caller::Anonymous(), change, [&](ClientError error) { answer = error; });
     EXPECT_TRUE(RunUntil([&] { return answer.has_value(); }));
     return answer.value_or(ClientError::kTimeout);
   }
@@ -48,7 +48,8 @@ class MembershipScenesTest : public ScenesTest {
     internal::Command command;
     command.mutable_put()->set_key(key);
     std::optional<ClientError> answer;
-    Leader()->node().Propose(std::move(command), [&](storage::Result&& result) { answer = result.error; });
+    Leader()->node().Propose(Caller::Anonymous(), std::move(command),
+                             [&](storage::Result&& result) { answer = result.error; });
     EXPECT_TRUE(RunUntil([&] { return answer.has_value(); }));
     return answer.value_or(ClientError::kTimeout);
   }
@@ -123,7 +124,7 @@ TEST_F(MembershipScenesTest, ALeaderWithASlowDiskDoesNotBringBackWhoWasReplaced)
   change.set_replaces(old.value());
   change.add_peer_urls("http://127.0.0.1:2380");
   std::optional<ClientError> answer;
-  leader.node().ChangeMembers(change, [&](ClientError error) { answer = error; });
+  leader.node().ChangeMembers(Caller::Anonymous(), change, [&](ClientError error) { answer = error; });
   ASSERT_TRUE(RunUntil([&] { return answer.has_value(); }));
   ASSERT_EQ(*answer, ClientError::kOk);
   Add(4, 0).Start();
@@ -165,7 +166,7 @@ TEST_F(MembershipScenesTest, ALeaderWhoseStateIsRefusedDoesNotBringBackWhoWasRep
   leader.RefuseWrites(scheduler_.now() + absl::Milliseconds(400));
   internal::Command put;
   put.mutable_put()->set_key("k");
-  leader.node().Propose(std::move(put), [](storage::Result&&) {});
+  leader.node().Propose(Caller::Anonymous(), std::move(put), [](storage::Result&&) {});
   ASSERT_TRUE(RunUntil(
       [&] { return !configuration().Contains(NodeId(old)) && !leader.raft().configuration_pending(); }));
   // … and when it is taken, they are refused together.
@@ -204,7 +205,7 @@ TEST_F(MembershipScenesTest, AnAddedVoterThatIsFarOffVotesThoughTheOthersAreNeve
     if (Member* leader = Leader(); leader != nullptr) {
       internal::Command command;
       command.mutable_put()->set_key("k");
-      leader->node().Propose(std::move(command), [](storage::Result&&) {});
+      leader->node().Propose(Caller::Anonymous(), std::move(command), [](storage::Result&&) {});
     }
     scheduler_.After(absl::Microseconds(500), [&] { write(); });
   };
@@ -240,7 +241,8 @@ TEST_F(MembershipScenesTest, ALearnerTakesNoCommandsButSaysWhatItsClientsReporte
     command.mutable_config()->set_namespace_("a/b/c");
     fill(command.mutable_config());
     std::optional<ClientError> answer;
-    learner.node().Propose(std::move(command), [&](storage::Result&& result) { answer = result.error; });
+    learner.node().Propose(Caller::Anonymous(), std::move(command),
+                           [&](storage::Result&& result) { answer = result.error; });
     EXPECT_TRUE(RunUntil([&] { return answer.has_value(); }));
     return answer;
   };
@@ -298,7 +300,8 @@ TEST_F(MembershipScenesTest, AMemberThatIsAskedToRemoveItselfAnswersBeforeItEnds
     ends = true;
     EXPECT_EQ(answer, ClientError::kOk);
   };
-  gone.node().ChangeMembers(MakeChange(internal::MemberChange::REMOVE, gone.id().value()),
+  gone.node().ChangeMembers(Caller::Anonymous(),
+                            MakeChange(internal::MemberChange::REMOVE, gone.id().value()),
                             [&](ClientError error) { answer = error; });
   ASSERT_TRUE(RunUntil([&] { return ends; }));
 }

@@ -66,7 +66,7 @@ class NodeTest : public ScenesTest {
   using Result = std::shared_ptr<Answer<storage::Result>>;
   static Result Propose(Member& member, internal::Command command) {
     auto answer = std::make_shared<Answer<storage::Result>>();
-    member.node().Propose(std::move(command), [answer](storage::Result&& result) {
+    member.node().Propose(Caller::Anonymous(), std::move(command), [answer](storage::Result&& result) {
       answer->value = std::move(result);
       EXPECT_EQ(++answer->count, 1);
     });
@@ -77,7 +77,7 @@ class NodeTest : public ScenesTest {
     etcdserverpb::RangeRequest request;
     request.set_key("k");
     request.set_serializable(serializable);
-    member.node().Range(std::move(request), [answer](storage::Result&& result) {
+    member.node().Range(Caller::Anonymous(), std::move(request), [answer](storage::Result&& result) {
       answer->value = std::move(result);
       EXPECT_EQ(++answer->count, 1);
     });
@@ -85,7 +85,7 @@ class NodeTest : public ScenesTest {
   }
   static std::shared_ptr<Answer<ClientError>> MoveLeader(Member& member, raft::NodeId to) {
     auto answer = std::make_shared<Answer<ClientError>>();
-    member.node().MoveLeader(to, [answer](ClientError error) {
+    member.node().MoveLeader(Caller::Anonymous(), to, [answer](ClientError error) {
       answer->value = error;
       EXPECT_EQ(++answer->count, 1);
     });
@@ -93,7 +93,7 @@ class NodeTest : public ScenesTest {
   }
   static std::shared_ptr<Answer<LeaseTime>> KeepAlive(Member& member, int64_t lease) {
     auto answer = std::make_shared<Answer<LeaseTime>>();
-    member.node().LeaseKeepAlive(storage::LeaseId(lease), [answer](LeaseTime time) {
+    member.node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(lease), [answer](LeaseTime time) {
       answer->value = time;
       EXPECT_EQ(++answer->count, 1);
     });
@@ -226,7 +226,7 @@ TEST_F(NodeTest, CallbacksMayCallTheKernelAgain) {
   Begin();
   int done = 0;
   std::function<void()> put = [&] {
-    Leader()->node().Propose(PutOf("k"), [&](storage::Result&& result) {
+    Leader()->node().Propose(Caller::Anonymous(), PutOf("k"), [&](storage::Result&& result) {
       EXPECT_EQ(result.error, ClientError::kOk);
       if (++done < 50) put();
     });
@@ -559,7 +559,7 @@ TEST_F(NodeTest, ACallbackMayStopTheMember) {
   Begin();
   Member& leader = *Leader();
   bool stopped = false;
-  leader.node().Propose(PutOf("k"), [&](storage::Result&&) {
+  leader.node().Propose(Caller::Anonymous(), PutOf("k"), [&](storage::Result&&) {
     leader.node().Stop();
     stopped = true;
   });
@@ -592,7 +592,7 @@ TEST_F(NodeTest, AFollowersLargeCommandNeedNotWaitUntilTheLeadersOwnClientsRest)
   bool over = false;
   std::function<void()> put = [&] {
     if (over) return;
-    leader.node().Propose(PutOf("own"),
+    leader.node().Propose(Caller::Anonymous(), PutOf("own"),
                           [&](storage::Result&&) { scheduler_.After(absl::Microseconds(100), put); });
   };
   for (int i = 0; i < 8; ++i) scheduler_.After(absl::Microseconds(150 * i), put);
@@ -616,7 +616,7 @@ TEST_F(NodeTest, ATransactionOfComparisonsAloneIsLinearizable) {
   compare.set_result(etcdserverpb::Compare::EQUAL);
   compare.set_create_revision(0);
   auto answer = std::make_shared<Answer<storage::Result>>();
-  old.node().ReadTxn(std::move(request),
+  old.node().ReadTxn(Caller::Anonymous(), std::move(request),
                      [answer](storage::Result&& result) { answer->value = std::move(result); });
   RunFor(absl::Seconds(1));
   EXPECT_FALSE(answer->value.has_value()) << "answered from an old state";

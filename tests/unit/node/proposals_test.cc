@@ -38,7 +38,8 @@ class ProposalsTest : public ::testing::Test {
   void Add(const std::string& key, absl::Duration now = absl::ZeroDuration(), size_t value_bytes = 1) {
     internal::Command command = Put(key, value_bytes);
     proposals_.Add(
-        command, [this, key](storage::Result&& result) { answers_.push_back({key, result.error}); }, now);
+        proposals_.Serialize(command),
+        [this, key](storage::Result&& result) { answers_.push_back({key, result.error}); }, now);
   }
 
   struct Answer {
@@ -47,11 +48,7 @@ class ProposalsTest : public ::testing::Test {
     bool operator==(const Answer&) const = default;
   };
 
-  Proposals::Limits limits_{.max_waiting = 4,
-                            .max_queued_bytes = 4000,
-                            .max_batch_bytes = 1000,
-                            .max_command_bytes = 2000,
-                            .time_limit = absl::Seconds(7)};
+  Proposals::Limits limits_{.max_batch_bytes = 1000, .time_limit = absl::Seconds(7)};
   Proposals proposals_{raft::NodeId(9), 100, limits_};
   std::vector<Answer> answers_;
 };
@@ -95,31 +92,6 @@ TEST_F(ProposalsTest, BatchEndsAtItsByteLimitButHoldsAtLeastOne) {
   EXPECT_THAT(Keys(proposals_.TakeBatch(raft::Term(1), false)), ElementsAre("c"));
 }
 
-TEST_F(ProposalsTest, RefusesAboveTheLimitOfWaitingCallers) {
-  for (const char* key : {"a", "b", "c", "d"}) Add(key);
-  Add("e");
-  EXPECT_THAT(answers_, ElementsAre(Answer{"e", ClientError::kTooManyRequests}));
-}
-
-TEST_F(ProposalsTest, RefusesACommandThatIsTooLarge) {
-  Add("a", absl::ZeroDuration(), 2500);
-  EXPECT_THAT(answers_, ElementsAre(Answer{"a", ClientError::kRequestTooLarge}));
-  EXPECT_EQ(proposals_.TakeBatch(raft::Term(1), false), nullptr);
-}
-
-// Such a command would end every member that applies it, again at each start.
-TEST_F(ProposalsTest, RefusesATextThatNoMemberCouldReadAgain) {
-  internal::Command command;
-  command.mutable_v2()->set_path("/\xff");
-  ClientError answer = ClientError::kOk;
-  proposals_.Add(command, [&](storage::Result&& result) { answer = result.error; }, absl::ZeroDuration());
-  EXPECT_EQ(answer, ClientError::kNotUtf8);
-  EXPECT_FALSE(proposals_.has_queued());
-  command.mutable_v2()->set_path("/\xc3\xa4");
-  proposals_.Add(command, [](storage::Result&&) {}, absl::ZeroDuration());
-  EXPECT_TRUE(proposals_.has_queued());
-}
-
 // Protocol Buffers writes messages of any depth, and reads 100 levels.
 TEST_F(ProposalsTest, WhatTheDoorsTakeCanBeReadFromTheLog) {
   const auto nested_groups = [](int depth) {  // of a field that nobody knows
@@ -130,7 +102,7 @@ TEST_F(ProposalsTest, WhatTheDoorsTakeCanBeReadFromTheLog) {
   ASSERT_TRUE(ParseRequest(nested_groups(kMaxRequestDepth - 1), &put));
   internal::Command command;
   *command.mutable_put() = put;
-  proposals_.Add(command, [](storage::Result&&) {}, absl::ZeroDuration());
+  proposals_.Add(proposals_.Serialize(command), [](storage::Result&&) {}, absl::ZeroDuration());
   const auto batch = proposals_.TakeBatch(raft::Term(1), false);
   ASSERT_NE(batch, nullptr);
   EXPECT_TRUE(internal::CommandBatch().ParseFromString(*batch));
@@ -185,7 +157,7 @@ TEST_F(ProposalsTest, ABrokenConnectionFailsOnlyWhatWasForwarded) {
 
 TEST_F(ProposalsTest, AnAnswerMayAddTheNextCommand) {
   internal::Command first = Put("a");
-  proposals_.Add(first, [this](storage::Result&&) { Add("b"); }, absl::ZeroDuration());
+  proposals_.Add(proposals_.Serialize(first), [this](storage::Result&&) { Add("b"); }, absl::ZeroDuration());
   proposals_.TakeBatch(raft::Term(1), false);
   proposals_.Complete(100, {});
   EXPECT_THAT(Keys(proposals_.TakeBatch(raft::Term(1), false)), ElementsAre("b"));

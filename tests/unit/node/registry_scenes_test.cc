@@ -44,10 +44,11 @@ class RegistryScenesTest : public ScenesTest {
   void Do(const storage::RegistryCommand& command) {
     bool done = false;
     RunUntil([&] { return Leader() != nullptr; });
-    Running()->node().Propose(storage::Replicated(command), [&](storage::Result&& result) {
-      EXPECT_EQ(result.error, ClientError::kOk);
-      done = true;
-    });
+    Running()->node().Propose(Caller::Anonymous(), storage::Replicated(command),
+                              [&](storage::Result&& result) {
+                                EXPECT_EQ(result.error, ClientError::kOk);
+                                done = true;
+                              });
     RunUntil([&] { return done; });
   }
   // What a member knows of it; nullopt: nothing.
@@ -62,7 +63,7 @@ class RegistryScenesTest : public ScenesTest {
     if (member == nullptr) return;
     const auto record = Record(*member, id);
     if (!record.has_value()) return;
-    member->node().LeaseKeepAlive(storage::LeaseId(record->lease()), [](LeaseTime) {});
+    member->node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(record->lease()), [](LeaseTime) {});
   }
   bool AllShow(const std::string& id,
                const std::function<bool(const std::optional<internal::InstanceRecord>&)>& what) {
@@ -133,7 +134,7 @@ class Listener final : public SystemListener {
     }
   }
   void OnStateLeaving() override { ADD_FAILURE(); }
-  void OnStateReplaced(storage::Store&) override { ADD_FAILURE(); }
+  void OnStateReplaced() override { ADD_FAILURE(); }
   void SetOutOfService(std::string_view) override { ADD_FAILURE(); }
 
   std::vector<std::string> heard;
@@ -141,12 +142,12 @@ class Listener final : public SystemListener {
 
 TEST_F(RegistryScenesTest, EveryMemberHearsTheSameChangesAtTheSameRevisions) {
   Listener listeners[3];
-  for (size_t i = 0; i < 3; ++i) members_[i]->node().AddSystemListener(&listeners[i]);
+  for (size_t i = 0; i < 3; ++i) members_[i]->node().AddSystemListener(Caller::Anonymous(), &listeners[i]);
   for (int i = 0; i < 10; ++i) {
     Do(storage::RegisterCommand(std::to_string(i), kTtl));
     internal::Command put;
     put.mutable_put()->set_key("k");
-    Running()->node().Propose(std::move(put), [](storage::Result&&) {});
+    Running()->node().Propose(Caller::Anonymous(), std::move(put), [](storage::Result&&) {});
   }
   Do(storage::DeregisterCommand("3"));
   RunFor(absl::Seconds(5 * kTtl));

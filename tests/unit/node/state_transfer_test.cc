@@ -42,7 +42,7 @@ class StateTransferTest : public ScenesTest {
       command.mutable_put()->set_key("k" + std::to_string(i));
       command.mutable_put()->set_value(std::string(100, 'v'));
       std::optional<ClientError> error;
-      Leader()->node().Propose(std::move(command),
+      Leader()->node().Propose(Caller::Anonymous(), std::move(command),
                                [&error](storage::Result&& result) { error = result.error; });
       ASSERT_TRUE(RunUntil([&] { return error.has_value(); }));
       ASSERT_EQ(*error, ClientError::kOk);
@@ -174,7 +174,7 @@ TEST_F(StateTransferTest, ReadsAreAnsweredBeforeAndAfterTheSwitch) {
       etcdserverpb::RangeRequest request;
       request.set_key("k1");
       request.set_serializable(true);
-      behind.node().Range(std::move(request), [&](storage::Result&& result) {
+      behind.node().Range(Caller::Anonymous(), std::move(request), [&](storage::Result&& result) {
         if (result.error == ClientError::kOk) ++served;
         EXPECT_TRUE(result.error == ClientError::kOk || result.error == ClientError::kTimeoutWaitApplied);
         --waiting;
@@ -191,10 +191,11 @@ TEST_F(StateTransferTest, ACallersSnapshotIsOfTheStateThen) {
   Put(10);
   std::optional<raft::LogIndex> index;
   const raft::LogIndex applied = Leader()->store().applied_index();
-  Leader()->node().TakeSnapshot([&](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> taken) {
-    ASSERT_TRUE(taken.ok()) << taken.status().ToString();
-    index = (*taken)->manifest().meta.index;
-  });
+  Leader()->node().TakeSnapshot(Caller::Anonymous(),
+                                [&](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> taken) {
+                                  ASSERT_TRUE(taken.ok()) << taken.status().ToString();
+                                  index = (*taken)->manifest().meta.index;
+                                });
   ASSERT_TRUE(RunUntil([&] { return index.has_value(); }));
   EXPECT_GE(*index, applied);
 }
@@ -210,7 +211,7 @@ TEST_F(StateTransferTest, AFollowerWhoseLogReachesTheSnapshotNeedsWhatFollowsOnl
   for (auto& member : members_) network_.Cut(member->id(), leader);
   internal::Command command;
   command.mutable_put()->set_key("k");
-  Leader()->node().Propose(std::move(command), [](storage::Result&&) {});
+  Leader()->node().Propose(Caller::Anonymous(), std::move(command), [](storage::Result&&) {});
   const raft::LogIndex last = Leader()->node().raft().last_index() + 1;
   ASSERT_TRUE(RunUntil([&] { return follower.log().LastIndex() == last; }));
   ASSERT_LT(follower.node().raft().commit(), last);

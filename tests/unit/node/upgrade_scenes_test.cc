@@ -56,9 +56,9 @@ class UpgradeScenesTest : public IntegrityScenesTest {
              (member->store().level() == level && member->log_disk().durable_level() == level);
     });
   }
-  UpgradeStatus Status() { return Leader()->node().GetUpgrade(); }
+  UpgradeStatus Status() { return Leader()->node().upgrades().GetUpgrade(); }
   void Finish() {
-    Leader()->node().FinishUpgrade();
+    Leader()->node().upgrades().FinishUpgrade();
     RunFor(absl::Seconds(1));
   }
 
@@ -138,7 +138,7 @@ TEST_F(UpgradeScenesTest, NewLeaderContinuesTheWait) {
   RunFor(absl::Seconds(15));
   const absl::Duration due = scheduler_.now() + Status().rises_in;
   Member& next = Follower();
-  Leader()->node().MoveLeader(next.id(), [](ClientError) {});
+  Leader()->node().MoveLeader(Caller::Anonymous(), next.id(), [](ClientError) {});
   ASSERT_TRUE(RunUntil([&] { return next.leads(); }));
   RunFor(due - scheduler_.now() - absl::Seconds(1));
   EXPECT_TRUE(AllAt(kOld));
@@ -152,7 +152,7 @@ TEST_F(UpgradeScenesTest, OnlyFinishRaisesTheLevelIfTheWaitIsInfinite) {
   RunFor(2 * kWait);
   EXPECT_EQ(Status().state, State::kManual);
   EXPECT_EQ(Status().next_level, kNew);
-  Follower().node().FinishUpgrade();
+  Follower().node().upgrades().FinishUpgrade();
   RunFor(absl::Seconds(1));
   EXPECT_TRUE(AllAt(kOld));
   Finish();
@@ -220,9 +220,9 @@ TEST_F(UpgradeScenesTest, RaiseThatIsLostWithItsLeaderTakesTheStampBack) {
   Member& leader = *Leader();
   const std::vector<Member*> others = {&Follower(0), &Follower(1)};
   for (const Member* other : others) network_.Cut(leader.id(), other->id());
-  leader.node().FinishUpgrade();
+  leader.node().upgrades().FinishUpgrade();
   ASSERT_TRUE(RunUntil([&] { return leader.log_disk().durable_level() == kNew; }));
-  EXPECT_EQ(leader.node().GetUpgrade().state, State::kRising);
+  EXPECT_EQ(leader.node().upgrades().GetUpgrade().state, State::kRising);
 
   // The leader has the longest log, and must not give the raise to the others after they have gone back.
   for (Member* other : others) Restart(*other, kOld);
@@ -244,7 +244,7 @@ TEST_F(UpgradeScenesTest, MemberWithALostRaiseFetchesASnapshotFromAnOldLeader) {
   Member& stamped = *Leader();
   const std::vector<Member*> others = {&Follower(0), &Follower(1)};
   for (const Member* other : others) network_.Cut(stamped.id(), other->id());
-  stamped.node().FinishUpgrade();
+  stamped.node().upgrades().FinishUpgrade();
   ASSERT_TRUE(RunUntil([&] { return stamped.log_disk().durable_level() == kNew; }));
   const raft::LogIndex raise = stamped.raft().last_index();
   stamped.Crash(/*silent=*/false);

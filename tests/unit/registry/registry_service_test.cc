@@ -47,13 +47,14 @@ class RegistryServiceTest : public testing::Test {
   }
 
   template <typename Response, typename Request>
-  absl::StatusOr<Response> Call(void (Registry::*method)(Request, Registry::Done<Response>),
+  absl::StatusOr<Response> Call(void (Registry::*method)(const Caller&, Request, Registry::Done<Response>),
                                 Request request) {
     std::optional<absl::StatusOr<Response>> answer;
-    (service_.get()->*method)(std::move(request), [&](absl::StatusOr<Response> response) {
-      EXPECT_FALSE(answer.has_value()) << "answered twice";
-      answer = std::move(response);
-    });
+    (service_.get()->*method)(Caller::Anonymous(), std::move(request),
+                              [&](absl::StatusOr<Response> response) {
+                                EXPECT_FALSE(answer.has_value()) << "answered twice";
+                                answer = std::move(response);
+                              });
     kernel_.Settle();
     if (!answer.has_value()) return absl::DeadlineExceededError("no answer yet");
     return *std::move(answer);
@@ -121,7 +122,7 @@ class RegistryServiceTest : public testing::Test {
     for (const storage::LeaseInfo& lease : kernel_.store().AllLeases()) {
       command.mutable_lease_expire()->add_ids(lease.id.value());
     }
-    kernel_.Propose(std::move(command), [](storage::Result&&) {});
+    kernel_.Propose(Caller::Anonymous(), std::move(command), [](storage::Result&&) {});
     kernel_.Settle();
   }
 
@@ -272,11 +273,11 @@ TEST_F(RegistryServiceTest, LeaseThatHasEndedWithoutThisMemberKnowingIsDecidedBy
   *request.add_heartbeats()->mutable_instance() = IdOf("a");
   request.mutable_heartbeats(0)->mutable_instance()->set_generation(generation);
   std::optional<absl::StatusOr<cairn::v1::HeartbeatResponse>> answer;
-  service_->Heartbeat(request, [&](auto response) { answer = std::move(response); });
+  service_->Heartbeat(Caller::Anonymous(), request, [&](auto response) { answer = std::move(response); });
   kernel_.Settle();
   Expire();  // on its way while the leader says that the lease is gone
   // As is another heartbeat, which revives it: what this one promises is counted from its own time.
-  service_->Heartbeat(request, [](auto) {});
+  service_->Heartbeat(Caller::Anonymous(), request, [](auto) {});
   kernel_.Settle();
   EXPECT_FALSE(Shown("a").expired());
   ASSERT_EQ(kernel_.held_renewals(), 2u);
@@ -398,10 +399,10 @@ TEST_F(RegistryServiceTest, NothingIsSaidBeforeTheMemberHasCaughtUpAfterItsStart
   FakeWatchSink sink;
   cairn::v1::WatchRequest watch;
   watch.set_service("web");
-  EXPECT_TRUE(absl::IsUnavailable(service_->Watch(watch, "", &sink).status()));
+  EXPECT_TRUE(absl::IsUnavailable(service_->Watch(Caller::Anonymous(), watch, "", &sink).status()));
   kernel_.set_catching_up(false);
   EXPECT_TRUE(Discover(discover).ok());
-  EXPECT_TRUE(service_->Watch(watch, "", &sink).ok());
+  EXPECT_TRUE(service_->Watch(Caller::Anonymous(), watch, "", &sink).ok());
 }
 
 TEST_F(RegistryServiceTest, PickSaysWhyThereIsNothingToPick) {
@@ -432,7 +433,7 @@ TEST_F(RegistryServiceTest, ReadWaitsForItsRevision) {
   request.mutable_read()->set_stale(true);
   request.mutable_read()->set_min_revision(now + 1);
   std::optional<absl::StatusOr<cairn::v1::DiscoverResponse>> answer;
-  service_->Discover(request, [&](auto response) { answer = std::move(response); });
+  service_->Discover(Caller::Anonymous(), request, [&](auto response) { answer = std::move(response); });
   kernel_.Settle();
   EXPECT_FALSE(answer.has_value());
   Register(Instance("b"));
@@ -446,7 +447,7 @@ TEST_F(RegistryServiceTest, ReadOfARevisionThatDoesNotComeFailsInTheEnd) {
   request.set_service("web");
   request.mutable_read()->set_min_revision(1000);
   std::optional<absl::StatusOr<cairn::v1::DiscoverResponse>> answer;
-  service_->Discover(request, [&](auto response) { answer = std::move(response); });
+  service_->Discover(Caller::Anonymous(), request, [&](auto response) { answer = std::move(response); });
   kernel_.fake_loop().Advance(registry_limits::kReadTimeLimit);
   ASSERT_TRUE(answer.has_value());
   EXPECT_THAT(std::string(answer->status().message()),
@@ -520,7 +521,7 @@ TEST_F(RegistryServiceTest, WritesOfEtcdsSpaceWakeNobody) {
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
   request.set_service("web");
-  const auto watch = service_->Watch(request, "peer", &sink);
+  const auto watch = service_->Watch(Caller::Anonymous(), request, "peer", &sink);
   ASSERT_TRUE(watch.ok());
   kernel_.Settle();
   bool woken = false;
@@ -531,7 +532,7 @@ TEST_F(RegistryServiceTest, WritesOfEtcdsSpaceWakeNobody) {
   for (int i = 0; i < 100; ++i) {
     internal::Command put;
     put.mutable_put()->set_key("i" + std::to_string(i));
-    kernel_.Propose(std::move(put), [](storage::Result&&) {});
+    kernel_.Propose(Caller::Anonymous(), std::move(put), [](storage::Result&&) {});
   }
   kernel_.Settle();
   EXPECT_EQ(sink.responses, responses);
@@ -568,7 +569,7 @@ TEST_F(RegistryServiceTest, SubscribersAreGatheredAndWhoDoesNotAnswerIsNamed) {
   cairn::v1::WatchRequest request;
   request.set_service("web");
   request.set_client_name("here");
-  const auto watch = service_->Watch(request, "10.0.0.9:1", &sink);
+  const auto watch = service_->Watch(Caller::Anonymous(), request, "10.0.0.9:1", &sink);
   kernel_.Settle();
   auto response = Call(&Registry::Subscribers, cairn::v1::SubscribersRequest());
   ASSERT_TRUE(response.ok());
@@ -595,7 +596,7 @@ TEST_F(RegistryServiceTest, AnswersOtherMembersWhoAskForItsSubscribers) {
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
   request.set_service("web");
-  const auto watch = service_->Watch(request, "10.0.0.9:1", &sink);
+  const auto watch = service_->Watch(Caller::Anonymous(), request, "10.0.0.9:1", &sink);
   cairn::v1::SubscribersRequest question;
   question.set_limit(10);
   cairn::v1::SubscribersResponse answer;
@@ -607,7 +608,7 @@ TEST_F(RegistryServiceTest, StopEndsWatchesAndAnswersWhatWaits) {
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
   request.set_service("web");
-  const auto watch = service_->Watch(request, "peer", &sink);
+  const auto watch = service_->Watch(Caller::Anonymous(), request, "peer", &sink);
   std::optional<bool> changed;
   const auto wait =
       service_->WaitForChange({}, storage::Revision(1000), absl::Minutes(1), [&](bool c) { changed = c; });
@@ -615,7 +616,7 @@ TEST_F(RegistryServiceTest, StopEndsWatchesAndAnswersWhatWaits) {
   read.set_service("web");
   read.mutable_read()->set_min_revision(1000);
   std::optional<absl::StatusOr<cairn::v1::DiscoverResponse>> answer;
-  service_->Discover(read, [&](auto response) { answer = std::move(response); });
+  service_->Discover(Caller::Anonymous(), read, [&](auto response) { answer = std::move(response); });
   service_->Stop();
   EXPECT_TRUE(sink.end.has_value());
   EXPECT_EQ(changed, false);
@@ -653,10 +654,10 @@ TEST_F(RegistryServiceTest, WatchRefusesWhatNoServiceCanBeCalled) {
   FakeWatchSink sink;
   cairn::v1::WatchRequest request;
   request.set_service("a\tb");
-  EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(request, "peer", &sink).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(Caller::Anonymous(), request, "peer", &sink).status()));
   request.set_service("web");
   request.set_after_revision(-1);
-  EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(request, "peer", &sink).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(service_->Watch(Caller::Anonymous(), request, "peer", &sink).status()));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "server/wire/rpc/timer_queue.h"
+#include "common/timer_queue.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -6,95 +6,43 @@
 #include <thread>
 
 #include "server/loop/asio_loop.h"
-#include "server/loop/timer_heap.h"
 
 namespace cairn::server {
 namespace {
 
 using ::testing::ElementsAre;
 
-TEST(TimerHeapTest, RunsByDeadlineThenByInsertion) {
-  TimerHeap heap;
-  std::vector<int> ran;
-  auto add = [&](int at_ms, int id) {
-    return heap.Insert(absl::Milliseconds(at_ms), [&ran, id] { ran.push_back(id); });
-  };
-  const auto a = add(20, 1), b = add(10, 2), c = add(10, 3), d = add(30, 4);
-  EXPECT_EQ(heap.NextDeadline(), absl::Milliseconds(10));
-  heap.RunDue(absl::Milliseconds(20));
-  EXPECT_THAT(ran, ElementsAre(2, 3, 1));
-  EXPECT_EQ(heap.size(), 1u);
-}
-
-TEST(TimerHeapTest, TimerInsertedByATimerWaitsForTheNextCall) {
-  TimerHeap heap;
-  int runs = 0;
-  std::unique_ptr<Timer> second;
-  const auto first = heap.Insert(absl::ZeroDuration(), [&] {
-    ++runs;
-    second = heap.Insert(absl::ZeroDuration(), [&] { ++runs; });
-  });
-  heap.RunDue(absl::ZeroDuration());
-  EXPECT_EQ(runs, 1);
-  heap.RunDue(absl::ZeroDuration());
-  EXPECT_EQ(runs, 2);
-}
-
-TEST(TimerHeapTest, TimerMayDestroyItselfAndOthers) {
-  TimerHeap heap;
+TEST(AsioLoopTest, ATimerMayDestroyItselfAndOtherTimers) {
+  AsioLoop loop;
   std::unique_ptr<Timer> self, other;
-  bool other_ran = false;
-  self = heap.Insert(absl::ZeroDuration(), [&] {
+  self = loop.After(absl::ZeroDuration(), [&] {
     self.reset();
     other.reset();
   });
-  other = heap.Insert(absl::ZeroDuration(), [&] { other_ran = true; });
-  heap.RunDue(absl::ZeroDuration());
-  EXPECT_FALSE(other_ran);
-  EXPECT_EQ(heap.size(), 0u);
+  other = loop.After(absl::Milliseconds(1), [] { ADD_FAILURE() << "a destroyed timer fired"; });
+  const auto never = loop.After(absl::InfiniteDuration(), [] { ADD_FAILURE() << "an endless timer fired"; });
+  const auto last = loop.After(absl::Milliseconds(2), [&] { loop.Stop(); });
+  loop.Run();
+  EXPECT_EQ(self, nullptr);
 }
 
-TEST(TimerHeapTest, TimerMayOutliveTheHeap) {
+TEST(AsioLoopTest, ATimerThatRenewsItselfDoesNotStarvePosts) {
+  AsioLoop loop;
   std::unique_ptr<Timer> timer;
-  {
-    TimerHeap heap;
-    timer = heap.Insert(absl::ZeroDuration(), [] {});
-  }
-  timer.reset();
+  std::function<void()> renew = [&] {
+    loop.Post([&] { loop.Stop(); });
+    timer = loop.After(-absl::Seconds(1), renew);
+  };
+  timer = loop.After(absl::ZeroDuration(), renew);
+  loop.Run();
+  EXPECT_NE(timer, nullptr);
 }
 
-TEST(TimerHeapTest, AgreesWithASortedMapUnderRandomUse) {
-  TimerHeap heap;
-  std::mt19937_64 random(7);
-  std::multimap<int64_t, int> expected;
-  std::map<int, std::pair<std::unique_ptr<Timer>, std::multimap<int64_t, int>::iterator>> timers;
-  std::vector<int> ran;
-  int64_t now = 0;
-  for (int id = 0; id < 20'000; ++id) {
-    const int64_t at = now + static_cast<int64_t>(random() % 100);
-    timers[id] = {heap.Insert(absl::Microseconds(at), [&ran, id] { ran.push_back(id); }),
-                  expected.emplace(at, id)};
-    if (random() % 2 == 0) {
-      auto victim = timers.lower_bound(static_cast<int>(random() % (id + 1)));
-      if (victim != timers.end()) {
-        expected.erase(victim->second.second);
-        timers.erase(victim);
-      }
-    }
-    if (random() % 8 == 0) {
-      now += static_cast<int64_t>(random() % 20);
-      ran.clear();
-      heap.RunDue(absl::Microseconds(now));
-      std::vector<int> due;
-      while (!expected.empty() && expected.begin()->first <= now) {
-        due.push_back(expected.begin()->second);
-        timers.erase(due.back());
-        expected.erase(expected.begin());
-      }
-      ASSERT_EQ(ran, due);
-    }
-    ASSERT_EQ(heap.size(), expected.size());
-  }
+TEST(AsioLoopTest, ATimerMayOutliveTheLoop) {
+  const auto held = std::make_shared<int>();
+  std::unique_ptr<Timer> timer = AsioLoop().After(absl::ZeroDuration(), [held] {});
+  timer.reset();
+  EXPECT_EQ(held.use_count(), 1);
 }
 
 TEST(AsioLoopTest, RunsPostsInOrderInLaterTurns) {

@@ -35,7 +35,7 @@ class V2DoorTest : public ::testing::Test {
       put->set_key(before + std::to_string(i) + after);
       put->set_value("v");
     }
-    kernel_.Propose(std::move(command),
+    kernel_.Propose(Caller::Anonymous(), std::move(command),
                     [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
   }
 
@@ -72,7 +72,7 @@ TEST_F(V2DoorTest, TheFirstIndexBringsTheFirstEventUntilThatWasCompacted) {
   }
   internal::Command command;
   command.mutable_compact()->set_revision(second - 1);
-  kernel_.Propose(std::move(command),
+  kernel_.Propose(Caller::Anonymous(), std::move(command),
                   [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
   V2Door restarted({.kernel = &kernel_, .name = "m1"});
   HttpRouter router;

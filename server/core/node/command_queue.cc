@@ -1,0 +1,273 @@
+#include "server/core/node/command_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "server/core/node/member_changes.h"
+
+namespace cairn::server {
+namespace {
+
+// The longest time for which commands wait until a quorum has the previous entry.
+constexpr absl::Duration kShareEntry = absl::Milliseconds(1);
+// The limit for unsent commands of this member, and again for those that followers have forwarded.
+constexpr size_t kMaxQueuedBytes = 64 << 20;
+
+// A learner proposes only reports about itself and its clients.
+bool LearnerMayPropose(const internal::Command& command) {
+  return command.has_member_attributes() || command.has_alarm_change() || command.has_lease_expire() ||
+         command.has_lease_checkpoint() || command.config().has_totals();
+}
+
+// Protobuf serializes a string that is not UTF-8, but no member could parse it again. Such strings can come
+// from URLs.
+bool CanBeRead(const internal::Command& command, const std::string& bytes) {
+  switch (command.request_case()) {
+    case internal::Command::kPut:
+    case internal::Command::kDeleteRange:
+    case internal::Command::kTxn:
+    case internal::Command::kCompact:
+    case internal::Command::kLeaseGrant:
+    case internal::Command::kLeaseRevoke:
+    case internal::Command::kLeaseExpire:
+    case internal::Command::kLeaseCheckpoint:
+      return true;  // These frequent commands have no string fields.
+    default:
+      return internal::Command().ParseFromString(bytes);
+  }
+}
+
+}  // namespace
+
+CommandQueue::CommandQueue(NodeContext& context, Peers& peers, const LogWriter& log_writer,
+                           const UpgradeTracker& upgrades, uint64_t first_request_id)
+    : NodePart(context),
+      peers_(peers),
+      log_writer_(log_writer),
+      upgrades_(upgrades),
+      proposals_(self(), first_request_id, {.time_limit = options_.time_limit()}) {}
+
+ClientError CommandQueue::Refusal(Write& write) {
+  using enum ClientError;
+  if (context_.stopped) return kStopped;
+  if (write.source == Source::kFollower) {
+    if (!is_leader() || raft_.term() != write.term) return kLeaderChanged;
+    // A quarantined leader is about to hand over, so the caller may try again.
+    if (!GateAllows(write)) return gate_ == Gate::kQuarantined ? kNoLeader : kCorrupt;
+    // The follower has made the remaining checks.
+    return forwarded_bytes_ + write.batch->size() > kMaxQueuedBytes ? kTooManyRequests : kOk;
+  }
+  internal::Command& command = *write.command;
+  if (write.source == Source::kCaller) {
+    if (!GateAllows(write)) return kCorrupt;
+    if (learner_ && !LearnerMayPropose(command)) return kNotSupportedForLearner;
+    if (NeedsHigherLevel(command)) return kLevelTooLow;
+    if (const ClientError alarm = store().CheckAlarms(command); alarm != kOk) return alarm;
+    if (const ClientError full = admission_ ? admission_->Admit(command) : kOk; full != kOk) return full;
+    if (raft_.commit() - store().applied_index() > options_.max_unapplied_entries) return kTooManyRequests;
+  }
+  if (proposals_.waiting() >= options_.max_waiting) return kTooManyRequests;
+  if (proposals_.queued_bytes() >= kMaxQueuedBytes) return kTooManyRequests;
+  write.bytes = proposals_.Serialize(command);
+  if (write.bytes.size() > options_.max_request_bytes) return kRequestTooLarge;
+  return CanBeRead(command, write.bytes) ? kOk : kNotUtf8;
+}
+
+// An operator repairs stopped writes by changing members. A quarantined leader must accept alarms, or two
+// quarantined members could hand leadership to each other forever.
+bool CommandQueue::GateAllows(const Write& write) const {
+  if (gate_ == Gate::kOpen) return true;
+  const auto allows = [this](const internal::Command& command) {
+    const bool changes_members = command.has_member_change() || command.has_member_attributes();
+    return command.has_alarm_change() || (changes_members && gate_ == Gate::kWritesStopped);
+  };
+  if (write.command != nullptr) return allows(*write.command);
+  internal::CommandBatch batch;
+  return batch.ParseFromString(*write.batch) && std::ranges::all_of(batch.commands(), allows);
+}
+
+bool CommandQueue::NeedsHigherLevel(const internal::Command& command) {
+  const storage::Level level = store().level();
+  if (level == storage::kNewestLevel) return false;
+  // Reflection costs memory, so only a cluster below the newest level builds this table.
+  if (!levels_.has_value()) levels_.emplace(*internal::Command::descriptor());
+  return levels_->Of(command) > level;
+}
+
+void CommandQueue::ProposeRepair(internal::Command command, Kernel::Done done, absl::Duration now) {
+  Write write{.source = Source::kRepair, .command = &command};
+  if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
+  proposals_.Add(std::move(write.bytes), std::move(done), now);
+  context_.ScheduleDrive();
+}
+
+void CommandQueue::Propose(internal::Command command, Kernel::Done done) {
+  Write write{.source = Source::kCaller, .command = &command};
+  if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
+  proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now());
+  context_.ScheduleDrive();
+}
+
+bool CommandQueue::AppendNow(const internal::Command& command) {
+  internal::CommandBatch batch;
+  *batch.add_commands() = command;
+  return raft_.Propose({std::make_shared<const std::string>(batch.SerializeAsString())}) ==
+         raft::ProposeResult::kAccepted;
+}
+
+void CommandQueue::OnForwarded(raft::NodeId from, raft::Term term, std::vector<raft::Payload> batches) {
+  for (raft::Payload& batch : batches) {
+    Write write{.source = Source::kFollower, .batch = std::move(batch), .term = term};
+    if (const ClientError error = Refusal(write); error != ClientError::kOk) {
+      Refuse(from, write.batch, error);
+    } else {
+      forwarded_bytes_ += write.batch->size();
+      forwarded_.push_back({from, std::move(write.batch)});
+    }
+  }
+}
+
+void CommandQueue::Refuse(raft::NodeId origin, const raft::Payload& batch, ClientError error) {
+  internal::CommandBatch commands;
+  if (!commands.ParseFromString(*batch)) return;  // No correct peer waits for such a batch.
+  for (const internal::Command& command : commands.commands()) {
+    if (origin == self()) {
+      proposals_.Complete(command.request_id(), {.error = error});
+    } else {
+      peers_.OutboxOf(origin).refused.push_back({command.request_id(), error});
+    }
+  }
+}
+
+void CommandQueue::RefuseAllForwarded(ClientError error) {
+  for (const Forwarded& batch : std::exchange(forwarded_, {})) Refuse(batch.from, batch.commands, error);
+  forwarded_bytes_ = 0;
+}
+
+void CommandQueue::Drive() {
+  if (!proposals_.has_queued() && forwarded_.empty()) return;
+  if (raft_.leader() != self()) return ForwardQueued();
+  if (raft_.transferring()) return;
+  // A new cluster raises its level once the leader's first entry is applied. Commands follow the raise.
+  if (upgrades_.IsBelowFoundingLevel(log_writer_.directory_level()) && !TermIsApplied()) return;
+  if (!WaitsForPreviousEntry()) AppendQueued();
+}
+
+// Commands that arrive while an entry is in flight share the next entry, and its messages and syncs. The wait
+// for a distant quorum is bounded, so that distance costs no throughput.
+bool CommandQueue::WaitsForPreviousEntry() {
+  if (raft_.commit() >= appended_) return false;
+  if (log_writer_.persisted() < appended_) return true;
+  if (loop_.Now() - appended_at_ >= kShareEntry) return false;
+  if (batching_timer_ != nullptr) return true;
+  batching_timer_ = loop_.After(appended_at_ + kShareEntry - loop_.Now(), [this] {
+    batching_timer_.reset();
+    context_.ScheduleDrive();
+  });
+  return true;
+}
+
+void CommandQueue::AppendQueued() {
+  std::vector<Forwarded> batches;
+  if (raft::Payload own = proposals_.TakeBatch(raft_.term(), /*forwarded=*/false)) {
+    batches.push_back({self(), std::move(own)});
+  }
+  // Forwarded commands have room of their own, so that this member's callers cannot starve them.
+  const size_t max_bytes = Proposals::Limits().max_batch_bytes;
+  size_t bytes = 0;
+  while (!forwarded_.empty() && (bytes == 0 || bytes + forwarded_.front().commands->size() <= max_bytes)) {
+    bytes += forwarded_.front().commands->size();
+    batches.push_back(std::move(forwarded_.front()));
+    forwarded_.pop_front();
+  }
+  forwarded_bytes_ -= bytes;
+  if (batches.empty()) return;
+
+  // The concatenation of serialized CommandBatches is one CommandBatch.
+  raft::Payload entry = batches.front().commands;
+  if (batches.size() > 1) {
+    auto joined = std::make_shared<std::string>();
+    joined->reserve(entry->size() + bytes);
+    for (const Forwarded& batch : batches) joined->append(*batch.commands);
+    entry = std::move(joined);
+  }
+  const bool changes_members = HoldsMemberChange(*entry);
+  if (raft_.Propose({std::move(entry)}) != raft::ProposeResult::kAccepted) {
+    // Raft's limit on uncommitted bytes is the only possible reason.
+    for (const Forwarded& batch : batches) Refuse(batch.from, batch.commands, ClientError::kTooManyRequests);
+    return;
+  }
+  appended_ = raft_.last_index();
+  appended_at_ = loop_.Now();
+  if (!changes_members) return;
+  member_change_ = appended_;
+  member_change_term_ = raft_.term();
+}
+
+void CommandQueue::ForwardQueued() {
+  if (!peers_.IsUp(raft_.leader()) || proposals_.LeaderResigned(raft_.term())) return;
+  PeerBatch& outbox = peers_.OutboxOf(raft_.leader());
+  outbox.forward_term = raft_.term();
+  while (proposals_.has_queued()) {
+    raft::Payload batch = proposals_.TakeBatch(raft_.term(), /*forwarded=*/true);
+    if (batch != nullptr) outbox.forward.push_back(std::move(batch));
+  }
+}
+
+void CommandQueue::OnLeadershipChanged() {
+  // The log may be shorter now. Commands must not wait for an entry that no longer exists.
+  appended_ = raft::LogIndex();
+  if (!is_leader()) RefuseAllForwarded(ClientError::kLeaderChanged);
+}
+
+bool CommandQueue::OnApplied(std::vector<storage::CommandResult> results) {
+  const storage::Revision compacted = store().physically_compacted_revision();
+  for (storage::CommandResult& applied : results) {
+    if (applied.wait_for_physical_compaction <= compacted) {
+      proposals_.Complete(applied.request_id, std::move(applied.result));
+    } else if (compactions_.size() < options_.max_waiting) {  // Otherwise the call times out.
+      Kernel::Done done = proposals_.Take(applied.request_id);
+      if (done)
+        compactions_.push_back(
+            {applied.wait_for_physical_compaction, std::move(done), std::move(applied.result)});
+    }
+  }
+  if (store().applied_term() <= applied_term_) return false;
+  applied_term_ = store().applied_term();
+  proposals_.FailSentBefore(applied_term_);
+  return true;
+}
+
+void CommandQueue::AnswerCompactions() {
+  const storage::Revision compacted = store().physically_compacted_revision();
+  std::vector<Compaction> ready;
+  for (Compaction& one : std::exchange(compactions_, {})) {
+    (one.revision <= compacted ? ready : compactions_).push_back(std::move(one));
+  }
+  for (Compaction& one : ready) one.done(std::move(one.result));
+}
+
+void CommandQueue::OnStateReplaced() {
+  applied_term_ = store().applied_term();
+  // The snapshot may cover commands in flight, and this member will not see their results.
+  proposals_.FailSent(ClientError::kTimeout);
+}
+
+void CommandQueue::OnQuarantined() {
+  RefuseAllForwarded(ClientError::kNoLeader);
+  proposals_.FailSent(ClientError::kTimeout);  // The other members may still apply these commands.
+  proposals_.FailAll(ClientError::kCorrupt);
+}
+
+void CommandQueue::Stop() {
+  batching_timer_.reset();
+  RefuseAllForwarded(ClientError::kStopped);
+  for (Compaction& one : std::exchange(compactions_, {})) one.done({.error = ClientError::kStopped});
+  proposals_.FailAll(ClientError::kStopped);
+}
+
+bool CommandQueue::MemberChangeIsPending() const {
+  return member_change_term_ == raft_.term() && store().applied_index() < member_change_;
+}
+
+}  // namespace cairn::server

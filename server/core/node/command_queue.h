@@ -1,0 +1,107 @@
+// Takes commands to the log or to the leader, and answers their callers. Refusal() decides every refusal.
+#ifndef CAIRN_SERVER_CORE_NODE_COMMAND_QUEUE_H_
+#define CAIRN_SERVER_CORE_NODE_COMMAND_QUEUE_H_
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "server/core/kernel/admission.h"
+#include "server/core/node/command_level.h"
+#include "server/core/node/log_writer.h"
+#include "server/core/node/proposals.h"
+
+namespace cairn::server {
+
+class CommandQueue : NodePart {
+ public:
+  // Which commands the integrity of the states allows.
+  enum class Gate : uint8_t { kOpen, kWritesStopped, kQuarantined };
+
+  CommandQueue(NodeContext& context, Peers& peers, const LogWriter& log_writer,
+               const UpgradeTracker& upgrades, uint64_t first_request_id);
+
+  void SetAdmission(Admission* admission) { admission_ = admission; }
+  const Admission* admission() const { return admission_; }
+  void SetLearner(bool learner) { learner_ = learner; }
+  void SetGate(Gate gate) { gate_ = gate; }
+  Gate gate() const { return gate_; }
+
+  void Propose(internal::Command command, Kernel::Done done);
+  // Proposes a command that repairs the cluster, which only the limits of the queue can refuse.
+  void ProposeRepair(internal::Command command, Kernel::Done done, absl::Duration now);
+  // Appends a command of the leader to the log in this very term. Returns false if Raft refuses it.
+  bool AppendNow(const internal::Command& command);
+  void OnForwarded(raft::NodeId from, raft::Term term, std::vector<raft::Payload> batches);
+  // Fails all commands of a batch that has not entered any log.
+  void Refuse(raft::NodeId origin, const raft::Payload& batch, ClientError error);
+
+  // Moves queued commands into the log, or into the outbox for the leader.
+  void Drive();
+  void OnLeadershipChanged();
+  // Answers the callers. Returns true if the store has applied the first entry of a term.
+  bool OnApplied(std::vector<storage::CommandResult> results);
+  void AnswerCompactions();
+  void OnStateReplaced();
+  void OnQuarantined();
+  void Stop();
+
+  // True if this leader has appended a change of members that is not applied yet.
+  bool MemberChangeIsPending() const;
+  Proposals& proposals() { return proposals_; }
+  const Proposals& proposals() const { return proposals_; }
+
+ private:
+  enum class Source : uint8_t { kCaller, kRepair, kFollower };
+  struct Write {
+    Source source;
+    internal::Command* command = nullptr;  // not for kFollower
+    raft::Payload batch = nullptr;         // only for kFollower
+    raft::Term term = {};                  // only for kFollower
+    std::string bytes = {};                // Refusal() serializes an accepted command into this field.
+  };
+  struct Forwarded {
+    raft::NodeId from;
+    raft::Payload commands;
+  };
+  // A caller that waits until the compacted history is removed.
+  struct Compaction {
+    storage::Revision revision;
+    Kernel::Done done;
+    storage::Result result;
+  };
+
+  ClientError Refusal(Write& write);
+  bool GateAllows(const Write& write) const;
+  bool NeedsHigherLevel(const internal::Command& command);
+  bool WaitsForPreviousEntry();
+  void AppendQueued();
+  void ForwardQueued();
+  void RefuseAllForwarded(ClientError error);
+
+  Peers& peers_;
+  const LogWriter& log_writer_;
+  const UpgradeTracker& upgrades_;
+  Admission* admission_ = nullptr;
+  bool learner_ = false;
+  Gate gate_ = Gate::kOpen;
+  std::optional<CommandLevels> levels_;
+
+  Proposals proposals_;
+  std::deque<Forwarded> forwarded_;
+  size_t forwarded_bytes_ = 0;
+  std::vector<Compaction> compactions_;
+  raft::Term applied_term_ = store().applied_term();
+
+  // The newest entry that this leader has appended, and the newest one with a change of members.
+  raft::LogIndex appended_;
+  absl::Duration appended_at_;
+  raft::LogIndex member_change_;
+  raft::Term member_change_term_;
+  std::unique_ptr<Timer> batching_timer_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CORE_NODE_COMMAND_QUEUE_H_

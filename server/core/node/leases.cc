@@ -1,0 +1,139 @@
+#include "server/core/node/leases.h"
+
+#include <utility>
+#include <vector>
+
+namespace cairn::server {
+namespace {
+
+// Turns an error that concerns only this leader into kNotLeader, so that the caller asks the next leader.
+ClientError ForLeaseCallers(ClientError error) {
+  const bool only_here = error == ClientError::kCorrupt || error == ClientError::kNotSupportedForLearner ||
+                         error == ClientError::kLeaderChanged;
+  return only_here ? ClientError::kNotLeader : error;
+}
+
+}  // namespace
+
+Leases::Leases(NodeContext& context, Peers& peers, CommandQueue& commands, Reads& reads,
+               uint64_t first_call_id)
+    : NodePart(context),
+      peers_(peers),
+      commands_(commands),
+      reads_(reads),
+      calls_(first_call_id, {options_.max_waiting, options_.time_limit(), options_.election_timeout}) {}
+
+void Leases::Ask(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done) {
+  if (const ClientError error = reads_.BarrierRefusal(); error != ClientError::kOk)
+    return done({.error = error});
+  calls_.Add(id, keep_alive, std::move(done), loop_.Now());
+  context_.ScheduleDrive();
+}
+
+void Leases::Drive() {
+  const raft::NodeId leader = raft_.leader();
+  if (!calls_.has_unsent() || !peers_.IsSelfOrUp(leader)) return;
+  const std::vector<LeaseCall> calls = calls_.TakeUnsent(loop_.Now());
+  if (leader != self()) {
+    std::vector<LeaseCall>& outbox = peers_.OutboxOf(leader).lease_calls;
+    outbox.insert(outbox.end(), calls.begin(), calls.end());
+    return;
+  }
+  for (const LeaseCall& call : calls) {
+    AnswerAtLeader(call,
+                   context_.lifetime.Guard([this](const LeaseAnswer& answer) { calls_.OnAnswer(answer); }));
+  }
+  reads_.StartRound();
+}
+
+void Leases::AnswerAtLeader(const LeaseCall& call, Answer answer) {
+  if (!is_leader()) return answer({.call_id = call.call_id, .error = ClientError::kNotLeader});
+  reads_.Barrier([this, call, answer = std::move(answer)](ClientError error) mutable {
+    LeaseAnswer result{.call_id = call.call_id};
+    const storage::LeaseId id(call.lease_id);
+    // The term can end in the same turn that confirms the round.
+    if (error != ClientError::kOk || !CountsTime()) {
+      result.error = error != ClientError::kOk ? ForLeaseCallers(error) : ClientError::kNotLeader;
+      return answer(result);
+    }
+    if (call.keep_alive) return KeepAliveAtLeader(call.call_id, id, std::move(answer));
+    const Lessor::Time time = lessor_.TimeToLive(id);
+    result.ttl_s = time.ttl_s;
+    result.granted_ttl_s = time.granted_ttl_s;
+    answer(result);
+  });
+}
+
+void Leases::KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer answer) {
+  const Lessor::Renewal renewal = lessor_.Renew(id);
+  LeaseAnswer result{.call_id = call_id, .ttl_s = renewal.ttl_s, .granted_ttl_s = renewal.ttl_s};
+  if (!renewal.needs_clear) return answer(result);
+  // A new leader would count from the shorter remainder in the log. The answer waits until it is cleared.
+  const raft::Term term = lessor_.term();
+  internal::Command command;
+  command.mutable_lease_checkpoint()->set_term(term.value());
+  command.mutable_lease_checkpoint()->add_leases()->set_id(id.value());
+  commands_.Propose(std::move(command), [this, term, result,
+                                         answer = std::move(answer)](storage::Result&& applied) mutable {
+    // Stopped writes affect every leader.
+    const bool everywhere =
+        applied.error == ClientError::kCorrupt && commands_.gate() == CommandQueue::Gate::kWritesStopped;
+    result.error = everywhere ? applied.error : ForLeaseCallers(applied.error);
+    // The store ignores the checkpoint in a later term, so the caller must ask again.
+    const bool term_over = applied.error == ClientError::kOk && store().applied_term() != term;
+    if (term_over) result.error = ClientError::kNotLeader;
+    answer(result);
+  });
+}
+
+void Leases::Expire() {
+  if (!CountsTime() || lessor_.lease_count() == 0) return;
+  // Time counts only while a quorum keeps confirming this leader.
+  if (!reads_.barriers().wants_round()) reads_.Barrier([](ClientError) {});
+  if (raft_.transferring() || commands_.gate() == CommandQueue::Gate::kWritesStopped) return;
+  for (std::vector<storage::LeaseId> expired = lessor_.TakeExpired(); !expired.empty();
+       expired = lessor_.TakeExpired()) {
+    internal::Command command;
+    command.mutable_lease_expire()->set_term(raft_.term().value());
+    for (storage::LeaseId id : expired) command.mutable_lease_expire()->add_ids(id.value());
+    if (!commands_.AppendNow(command)) return lessor_.ExpiryRefused(expired);
+  }
+  for (std::vector<Lessor::Remaining> due = lessor_.TakeCheckpoints(); !due.empty();
+       due = lessor_.TakeCheckpoints()) {
+    internal::Command command;
+    command.mutable_lease_checkpoint()->set_term(raft_.term().value());
+    for (const Lessor::Remaining& lease : due) {
+      auto* remaining = command.mutable_lease_checkpoint()->add_leases();
+      remaining->set_id(lease.id.value());
+      remaining->set_remaining_ttl_s(lease.remaining_ttl_s);
+    }
+    if (!commands_.AppendNow(command)) return lessor_.CheckpointRefused(due);
+  }
+}
+
+void Leases::OnReadState(const raft::ReadState& state) {
+  const std::optional<absl::Duration> began = reads_.barriers().RoundBegan(state.context);
+  if (state.ok && began.has_value() && CountsTime()) lessor_.QuorumConfirmed(*began);
+}
+
+void Leases::OnApplied(std::span<const storage::LeaseChange> changes,
+                       std::optional<absl::Duration> led_until) {
+  for (const storage::LeaseChange& change : changes) {
+    if (IsInternal(change.id)) continue;
+    if (change.kind == storage::LeaseChange::Kind::kGranted) ++granted_;
+    if (change.kind == storage::LeaseChange::Kind::kRemoved) ++removed_;
+  }
+  if (!changes.empty()) lessor_.OnLeaseChanges(changes);
+  if (!is_leader() || lessor_.leading() || !TermIsApplied()) return;
+  lessor_.BecomeLeader(raft_.term(), store().AllLeases(),
+                       led_until ? loop_.Now() - *led_until : absl::InfiniteDuration());
+}
+
+void Leases::AddTo(KernelStats* stats) const {
+  stats->leases = store().lease_count();
+  stats->leases_granted = granted_;
+  stats->leases_removed = removed_;
+  stats->lease_calls_waiting = calls_.waiting();
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,53 @@
+// Takes keep-alives and time-to-live calls to the leader. On the leader, answers them and expires leases.
+#ifndef CAIRN_SERVER_CORE_NODE_LEASES_H_
+#define CAIRN_SERVER_CORE_NODE_LEASES_H_
+
+#include <optional>
+#include <span>
+
+#include "server/core/lease/lessor.h"
+#include "server/core/node/lease_desk.h"
+#include "server/core/node/reads.h"
+
+namespace cairn::server {
+
+class Leases : NodePart {
+ public:
+  using Answer = absl::AnyInvocable<void(const LeaseAnswer&)>;
+
+  Leases(NodeContext& context, Peers& peers, CommandQueue& commands, Reads& reads, uint64_t first_call_id);
+
+  void Ask(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done);
+  // Sends the calls that wait to the leader.
+  void Drive();
+  void AnswerAtLeader(const LeaseCall& call, Answer answer);
+  LeaseDesk& calls() { return calls_; }
+
+  // Proposes the expiries and checkpoints that are due. Called at each tick.
+  void Expire();
+  // Must be called before Reads::OnReadState().
+  void OnReadState(const raft::ReadState& state);
+  // `led_until` is Leadership::led_until().
+  void OnApplied(std::span<const storage::LeaseChange> changes, std::optional<absl::Duration> led_until);
+  // True if this member leads, and has taken over the leases in this term.
+  bool CountsTime() const { return is_leader() && lessor_.leading() && lessor_.term() == raft_.term(); }
+  void StopCounting() {
+    if (lessor_.leading()) lessor_.StepDown();
+  }
+  void AddTo(KernelStats* stats) const;
+
+ private:
+  void KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer answer);
+
+  Peers& peers_;
+  CommandQueue& commands_;
+  Reads& reads_;
+  LeaseDesk calls_;
+  Lessor lessor_{loop_, {.election_timeout = options_.election_timeout}};
+  uint64_t granted_ = 0;  // of clients' leases
+  uint64_t removed_ = 0;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CORE_NODE_LEASES_H_

@@ -1,0 +1,60 @@
+// Serves reads. A linearizable read first waits until a quorum confirms the leader, and this member has
+// applied the leader's commit index.
+#ifndef CAIRN_SERVER_CORE_NODE_READS_H_
+#define CAIRN_SERVER_CORE_NODE_READS_H_
+
+#include <vector>
+
+#include "server/core/node/membership.h"
+#include "server/core/node/read_barriers.h"
+#include "server/core/node/read_runner.h"
+#include "server/core/node/state_lag.h"
+
+namespace cairn::server {
+
+class Reads : NodePart {
+ public:
+  Reads(NodeContext& context, const Peers& peers, Integrity& integrity, const Membership& membership);
+
+  // As in Kernel.
+  void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
+  void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
+  void HashKv(storage::Revision at, Kernel::Done done);
+  void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
+  void Barrier(Kernel::ErrorDone done);
+  // Returns why this member cannot ask the leader on behalf of a caller, or kOk.
+  ClientError BarrierRefusal() const;
+
+  void Drive();
+  // Asks the leader for a confirmation if reads wait for one.
+  void StartRound();
+  void Tick(absl::Duration now);
+  void OnReadState(const raft::ReadState& state);
+  // The question to the leader or its answer was lost.
+  void AbandonRound();
+  // Allows another round after a refused one.
+  void Retry() { round_refused_ = false; }
+  // Runs the reads that waited for the applied index.
+  void OnApplied();
+  void FailAll(ClientError error);
+
+  const ReadBarriers& barriers() const { return barriers_; }
+  ReadRunner& runner() { return runner_; }
+  StateLag& lag() { return lag_; }
+  const StateLag& lag() const { return lag_; }
+
+ private:
+  bool RefusesLocalRead(Kernel::Done& done);
+
+  const Peers& peers_;
+  const Integrity& integrity_;
+  const Membership& membership_;
+  ReadBarriers barriers_{{.max_waiting = options_.max_waiting, .time_limit = options_.time_limit()}};
+  ReadRunner runner_;
+  StateLag lag_{loop_.Now()};
+  bool round_refused_ = false;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CORE_NODE_READS_H_

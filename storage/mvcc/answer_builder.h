@@ -1,0 +1,58 @@
+// Bounds the answer to one command. The state never depends on an answer: if the answer is too large or needs
+// a damaged value, the command is still applied, and only its caller gets an error.
+#ifndef CAIRN_STORAGE_MVCC_ANSWER_BUILDER_H_
+#define CAIRN_STORAGE_MVCC_ANSWER_BUILDER_H_
+
+#include <span>
+#include <string>
+
+#include "common/check.h"
+#include "storage/mvcc/value_fetcher.h"
+
+namespace cairn::storage {
+
+class AnswerBuilder {
+ public:
+  AnswerBuilder(ValueFetcher& values, size_t max_bytes) : values_(values), max_bytes_(max_bytes) {}
+
+  void Reset() {
+    bytes_ = 0;
+    error_ = ClientError::kOk;
+  }
+  ClientError error() const { return error_; }
+  bool ok() const { return error_ == ClientError::kOk; }
+  void SetDamaged() { error_ = ClientError::kAnswerDamaged; }
+
+  // Fails the answer unless `bytes` more fit. Returns ok().
+  bool HasRoom(size_t bytes) {
+    if (ok() && bytes_ + bytes > max_bytes_) error_ = ClientError::kAnswerTooLarge;
+    return ok();
+  }
+  void Count(size_t bytes) { bytes_ += HasRoom(bytes) ? bytes : 0; }
+  bool Fetch(std::span<Item> items) {
+    if (!values_.FetchAll(items).ok()) SetDamaged();
+    return ok();
+  }
+
+  // Appends the field prev_kvs of a DeleteRangeResponse.
+  void AppendPreviousValues(std::span<Item> items, std::string* body) {
+    size_t bytes = body->size();
+    for (const Item& item : items) bytes += item.record->key_bytes + item.version.value_bytes;
+    if (!HasRoom(bytes) || !Fetch(items)) return;
+    for (const Item& item : items) {
+      EventView event;
+      CAIRN_CHECK(ParseEventWire(*item.wire, &event)) << "stored event does not parse";
+      AppendMessageField(body, 3, event.key_value);
+    }
+  }
+
+ private:
+  ValueFetcher& values_;
+  const size_t max_bytes_;
+  size_t bytes_ = 0;  // of the finished operations of a transaction
+  ClientError error_ = ClientError::kOk;
+};
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_MVCC_ANSWER_BUILDER_H_
