@@ -17,6 +17,8 @@ class Lifetime {
   Lifetime& operator=(const Lifetime&) = delete;
 
   void End() { *alive_ = false; }
+  // Disables the callbacks that were guarded so far. Later callbacks work.
+  void Restart() { *std::exchange(alive_, std::make_shared<bool>(true)) = false; }
 
   // Returns a callback that calls `callback` only until the lifetime ends.
   template <typename Callback>
@@ -27,7 +29,7 @@ class Lifetime {
   }
 
  private:
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
 }  // namespace cairn

@@ -15,8 +15,6 @@ namespace cairn {
 template <typename Tag, typename Rep>
 class StrongInt {
  public:
-  using rep = Rep;
-
   constexpr StrongInt() = default;
   constexpr explicit StrongInt(Rep value) : value_(value) {}
 

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "server/api/admin/admin_service.h"
 #include "server/api/admin/upgrade_service.h"
@@ -155,22 +154,16 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
 }
 
 absl::Status Doors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away) {
-  for (const Url& url : options_.listen_client_urls) {
-    const std::string address = url.host == "localhost" ? "127.0.0.1" : url.host;
-    const absl::StatusOr<uint16_t> port = rpc_.Listen(address, url.port, on_turned_away);
-    if (port.ok()) continue;
-    return absl::Status(port.status().code(),
-                        absl::StrCat("cannot listen for clients on ", url.ToString(),
-                                     " (check --listen-client-urls): ", port.status().message()));
-  }
-  absl::Status status = http_doors_.Listen(on_turned_away);
+  absl::Status status =
+      ListenOn(rpc_, options_.listen_client_urls, "clients", "--listen-client-urls", on_turned_away);
+  if (status.ok()) status = http_doors_.Listen(on_turned_away);
   if (status.ok()) {
-    status = HttpDoors::ListenOn(*http_, options_.listen_client_http_urls, "HTTP clients",
-                                 "--listen-client-http-urls", on_turned_away);
+    status = ListenOn(*http_, options_.listen_client_http_urls, "HTTP clients", "--listen-client-http-urls",
+                      on_turned_away);
   }
   if (status.ok()) {
-    status = HttpDoors::ListenOn(*metrics_http_, options_.listen_metrics_urls, "metrics",
-                                 "--listen-metrics-urls", on_turned_away);
+    status = ListenOn(*metrics_http_, options_.listen_metrics_urls, "metrics", "--listen-metrics-urls",
+                      on_turned_away);
   }
   return status.ok() ? dns_.Listen(on_turned_away) : status;
 }

@@ -1,10 +1,7 @@
 #include "server/http_doors.h"
 
 #include <functional>
-#include <string>
-#include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "server/api/config/config_routes.h"
 #include "server/api/consul/consul_door.h"
 #include "server/api/metrics/health.h"
@@ -152,18 +149,6 @@ absl::Status HttpDoors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_a
   if (!status.ok()) return status;
   return ListenOn(consul_server_, options_.listen_consul_urls, "Consul's clients", "--listen-consul-urls",
                   on_turned_away);
-}
-
-absl::Status HttpDoors::ListenOn(HttpServer& server, const std::vector<Url>& urls, const char* what,
-                                 const char* flag, const rpc::TcpListener::OnTurnedAway& on_turned_away) {
-  for (const Url& url : urls) {
-    const std::string address = url.host == "localhost" ? "127.0.0.1" : url.host;
-    const absl::StatusOr<uint16_t> port = server.Listen(address, url.port, on_turned_away);
-    if (port.ok()) continue;
-    return absl::Status(port.status().code(), absl::StrCat("cannot listen for ", what, " on ", url.ToString(),
-                                                           " (check ", flag, "): ", port.status().message()));
-  }
-  return absl::OkStatus();
 }
 
 void HttpDoors::Stop(absl::Duration grace, const std::function<void()>& one_done) {

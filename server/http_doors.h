@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "boost/asio/io_context.hpp"
 #include "server/api/consul/consul_door.h"
@@ -55,9 +56,6 @@ class HttpDoors {
   // As HttpServer::Stop; `one_done` is called for each of the two servers.
   void Stop(absl::Duration grace, const std::function<void()>& one_done);
 
-  static absl::Status ListenOn(HttpServer& server, const std::vector<Url>& urls, const char* what,
-                               const char* flag, const rpc::TcpListener::OnTurnedAway& on_turned_away);
-
  private:
   const Options& options_;
   Kernel& kernel_;
@@ -70,6 +68,20 @@ class HttpDoors {
   HttpServer registry_server_;
   HttpServer consul_server_;
 };
+
+// Makes `server` listen on all URLs. An error names `what` is served and the `flag` that gave the URL.
+template <typename Server>
+absl::Status ListenOn(Server& server, const std::vector<Url>& urls, const char* what, const char* flag,
+                      const rpc::TcpListener::OnTurnedAway& on_turned_away) {
+  for (const Url& url : urls) {
+    const std::string address = url.host == "localhost" ? "127.0.0.1" : url.host;
+    const absl::StatusOr<uint16_t> port = server.Listen(address, url.port, on_turned_away);
+    if (port.ok()) continue;
+    return absl::Status(port.status().code(), absl::StrCat("cannot listen for ", what, " on ", url.ToString(),
+                                                           " (check ", flag, "): ", port.status().message()));
+  }
+  return absl::OkStatus();
+}
 
 }  // namespace cairn::server
 

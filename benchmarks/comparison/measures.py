@@ -132,6 +132,7 @@ def many_keys(cluster, plan):
     one_at_a_time = {"connections": 3, "outstanding": 1, **plan.length()}
     results["count_ms"] = cluster.load.run("count", **one_at_a_time, **keys)["p50_us"] / 1000
     results["page_ms"] = cluster.load.run("page", **one_at_a_time, **keys)["p50_us"] / 1000
+    results["range_ms"] = cluster.load.run("range", **one_at_a_time, **keys)["p50_us"] / 1000
     restarts = []
     for _ in range(1 if plan.rounds == 1 else 3):
         member = (cluster.leader() + 1) % len(cluster.processes)

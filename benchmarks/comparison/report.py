@@ -17,7 +17,7 @@ class Row:
 
     def goal(self):
         if self.share is not None:
-            return f"1/{round(1 / self.share)}"
+            return f"{self.share:g}" if self.share > 1 / 2 else f"1/{round(1 / self.share)}"
         return f"{self.most:g} {self.unit}" if self.most is not None else ""
 
 
@@ -43,11 +43,12 @@ ROWS = [
     Row("many keys: kill -9, restart, first linearizable get", "many-keys", "restart_s", "s", most=2),
     Row("many keys: count of all", "many-keys", "count_ms", "ms", most=2),
     Row("many keys: first 500 and count of all", "many-keys", "page_ms", "ms", most=3),
+    Row("many keys: a range of 500 values", "many-keys", "range_ms", "ms", 1 / 2),
     Row("kill -9 of the leader to the next acknowledged put", "failover", "median_ms", "ms median", most=300),
     Row("longest write gap, leader killed with -9: median", "gaps", "kill_gap_median_ms", "ms", most=300),
     Row("longest write gap, leader killed with -9: worst", "gaps", "kill_gap_worst_ms", "ms", most=600),
     Row("longest write gap, leader stopped with SIGTERM: worst", "gaps", "term_gap_worst_ms", "ms", most=50),
-    Row("a fourth, empty member has many keys", "join", "join_s", "s", most=4, statistic=statistics.median),
+    Row("a fourth, empty member has many keys", "join", "join_s", "s", 0.6, statistic=statistics.median),
     Row("  p99 of 500 puts/s meanwhile, against quiet", "join", "p99_ratio", "x", most=2, statistic=statistics.median),
     Row("snapshot save of many keys", "snapshot", "snapshot_s", "s", most=2, statistic=statistics.median),
     Row("  p99 of 500 puts/s meanwhile, against quiet", "snapshot", "p99_ratio", "x", most=1.5, statistic=statistics.median),
@@ -56,7 +57,7 @@ ROWS = [
     Row("  longest time without an acknowledgement", "compaction", "longest_gap_ms", "ms", most=20, statistic=statistics.median),
     Row("defragment: longest time without an acknowledgement", "compaction", "defragment_longest_gap_ms", "ms", statistic=statistics.median),
     Row("at rest, all three members: CPU", "rest", "cpu_percent", "% of a core", most=1),
-    Row("at rest, all three members: memory", "rest", "resident_mib", "MiB", most=90),
+    Row("at rest, all three members: memory", "rest", "resident_mib", "MiB", 0.9),
     _cpu("five members: put 256 B, 64 outstanding", "five-put-64"),
     _cpu("five members: get, linearizable, 64 outstanding", "five-get-linearizable"),
     Row("puts a second, 64 outstanding", "put-64", "per_second", "/s", statistic=max),
@@ -73,7 +74,7 @@ ROWS = [
 
 def best(row, rounds):
     """The least disturbed round's figure: neighbours and the host only ever make a figure worse."""
-    values = [measured[row.measure][row.value] for measured in rounds if row.measure in measured]
+    values = [measured[row.measure][row.value] for measured in rounds if row.value in measured.get(row.measure, {})]
     return row.statistic(values) if values else None
 
 

@@ -97,6 +97,30 @@ class WholeRange final : public Operation {
   etcdserverpb::RangeRequest request_;
 };
 
+// kPage consecutive keys, from a random key on.
+class BoundedRange final : public Operation {
+ public:
+  explicit BoundedRange(const Options& options)
+      : keys_(options), starts_(std::max<uint64_t>(options.keys, kPage) - kPage + 1) {}
+  std::string_view path() const override { return kRange; }
+  bool Next(size_t, std::string* message) override {
+    const uint64_t first = keys_.Any() % starts_;
+    request_.set_key(keys_.Name(first));
+    request_.set_range_end(keys_.Name(first + kPage));
+    return request_.SerializeToString(message);
+  }
+  bool Check(size_t, std::string_view reply) override {
+    return response_.ParseFromArray(reply.data(), static_cast<int>(reply.size())) &&
+           response_.kvs_size() == kPage;
+  }
+
+ private:
+  Keys keys_;
+  const uint64_t starts_;
+  etcdserverpb::RangeRequest request_;
+  etcdserverpb::RangeResponse response_;
+};
+
 // Puts every key once.
 class Fill final : public Operation {
  public:
@@ -194,6 +218,7 @@ std::unique_ptr<Operation> MakeOperation(const Options& options) {
   if (name == "get-linearizable") return std::make_unique<Get>(options, false);
   if (name == "count") return std::make_unique<WholeRange>(options, true);
   if (name == "page") return std::make_unique<WholeRange>(options, false);
+  if (name == "range") return std::make_unique<BoundedRange>(options);
   if (name == "fill") return std::make_unique<Fill>(options);
   if (name == "txn") return std::make_unique<CompareAndPut>(options);
   return std::make_unique<LeaseGrant>();

@@ -22,6 +22,7 @@ int main(int argc, char** argv) {
       {"fill", RunCalls},
       {"count", RunCalls},
       {"page", RunCalls},
+      {"range", RunCalls},
       {"keep-alive", RunKeepAlive},
       {"watch", RunWatch},
       {"failover", RunFailover},

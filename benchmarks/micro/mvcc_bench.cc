@@ -257,7 +257,7 @@ void BM_EngineWrite(benchmark::State& state) {
       batch->Put(Family::kEvents, {key, sizeof key}, value);
     }
     batch->Put(Family::kMeta, "state", std::string(52, 's'));
-    benchmark::DoNotOptimize(member.engine().Write(*batch, 1));
+    benchmark::DoNotOptimize(member.engine().Write(*batch));
   }
   state.SetItemsProcessed(state.iterations() * state.range(0));
 }

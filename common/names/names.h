@@ -5,7 +5,6 @@
 #ifndef CAIRN_COMMON_NAMES_NAMES_H_
 #define CAIRN_COMMON_NAMES_NAMES_H_
 
-#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"

@@ -1,13 +1,16 @@
 #include "server/loop/memory_trimmer.h"
 
 #include <gperftools/malloc_extension.h>
+#include <link.h>
 #include <malloc.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <memory>
+#include <span>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -70,24 +73,40 @@ void Trim() {
   }
 }
 
+// Most of the code and symbol tables that the start has mapped are never used again. The pages stay in the
+// page cache, where the kernel can reclaim them, and a page that is still in use returns with one minor
+// fault. A debugger loses the breakpoints that it has set until then.
+int UnmapReadOnlySegments(dl_phdr_info* object, size_t /*size*/, void* /*unused*/) {
+  const auto page = static_cast<uintptr_t>(sysconf(_SC_PAGESIZE));
+  for (const ElfW(Phdr) & segment : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+    if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0) continue;
+    // A partial page may be shared with a writable segment.
+    const uintptr_t begin = (object->dlpi_addr + segment.p_vaddr + page - 1) / page * page;
+    const uintptr_t end = (object->dlpi_addr + segment.p_vaddr + segment.p_filesz) / page * page;
+    if (begin < end) madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);
+  }
+  return 0;
+}
+
 }  // namespace
 
-MemoryTrimmer::Memory MemoryTrimmer::ProcessMemory() { return {&FreeBytes, &Trim}; }
+MemoryTrimmer::Memory MemoryTrimmer::ProcessMemory() {
+  return {&FreeBytes, &Trim, [] { dl_iterate_phdr(UnmapReadOnlySegments, nullptr); }};
+}
 
 MemoryTrimmer::MemoryTrimmer(Loop& loop, Memory memory)
     : loop_(loop), memory_(std::make_shared<const Memory>(std::move(memory))) {
-  LookLater();
+  LookLater(/*first=*/true);
 }
 
-void MemoryTrimmer::LookLater() {
-  timer_ = loop_.After(kInterval, [this] {
+void MemoryTrimmer::LookLater(bool first) {
+  timer_ = loop_.After(kInterval, [this, first] {
     loop_.Offload(
-        [memory = memory_] {
+        [memory = memory_, first] {
+          if (first) memory->after_start();
           if (memory->free_bytes() >= kWorthBytes) memory->trim();
         },
-        [this, alive = std::weak_ptr<bool>(alive_)] {
-          if (!alive.expired()) LookLater();
-        });
+        lifetime_.Guard([this] { LookLater(/*first=*/false); }));
   });
 }
 

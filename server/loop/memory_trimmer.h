@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 
+#include "common/lifetime.h"
 #include "server/loop/ports.h"
 
 namespace cairn::server {
@@ -19,6 +20,7 @@ class MemoryTrimmer {
   struct Memory {
     std::function<size_t()> free_bytes;  // in the heap, and not given back
     std::function<void()> trim;
+    std::function<void()> after_start = [] {};  // called once, at the first look
   };
   static Memory ProcessMemory();
 
@@ -29,12 +31,12 @@ class MemoryTrimmer {
   MemoryTrimmer(Loop& loop, Memory memory);
 
  private:
-  void LookLater();
+  void LookLater(bool first);
 
   Loop& loop_;
   const std::shared_ptr<const Memory> memory_;  // shared with the work under way
   std::unique_ptr<Timer> timer_;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // gone: work that ends late does nothing
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -27,6 +27,7 @@ constexpr uint64_t kSmallTableBytes = kTableBytes / 8;  // on average
 // Flushed tables stay on level 0 while a compaction is under way, and from 20 there on RocksDB refuses
 // writes.
 constexpr size_t kManyFlushedTables = 6;
+constexpr size_t kManyKeys = 16;  // of one MultiGet
 constexpr std::array<const char*, kFamilyCount> kFamilyNames = {"events", "meta", "lease"};
 
 rocksdb::Options DatabaseOptions(const RocksDbStateEngineOptions& options) {
@@ -124,6 +125,30 @@ rocksdb::ReadOptions ReadOptionsFor(ReadTier tier) {
   rocksdb::ReadOptions read;
   if (tier == ReadTier::kMemoryOnly) read.read_tier = rocksdb::kBlockCacheTier;
   return read;
+}
+
+// Reads ascending keys with one iterator while they lie close together, as keys that were written together
+// do. A step of the iterator costs far less than a lookup. Returns how many of the first keys it has read.
+size_t ReadNeighbours(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, ReadTier tier,
+                      std::span<const std::string_view> keys, std::string* values) {
+  constexpr int kMostSteps = 8;
+  constexpr size_t kFreeSeeks = 2;
+  rocksdb::ReadOptions read = ReadOptionsFor(tier);
+  read.ignore_range_deletions = true;
+  read.max_skippable_internal_keys = 64;  // Compacted history can be a long run of deletions.
+  const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(read, family));
+  size_t done = 0;
+  for (size_t seeks = 0; done < keys.size(); ++done) {
+    const rocksdb::Slice key = ToSlice(keys[done]);
+    for (int steps = 0; steps < kMostSteps && at->Valid() && at->key().compare(key) < 0; ++steps) at->Next();
+    if (!at->Valid() || at->key() != key) {
+      if (++seeks > kFreeSeeks + done / 2) break;  // Lookups are cheaper for scattered keys.
+      at->Seek(key);
+      if (!at->Valid() || at->key() != key) break;
+    }
+    values[done].assign(at->value().data(), at->value().size());
+  }
+  return done;
 }
 
 absl::Status ReadStatus(const rocksdb::Status& status) {
@@ -343,7 +368,7 @@ void RocksDbStateEngine::TouchAllFamilies(StateBatch* batch) const {
   writes.Delete(Family::kEvents, newest_event_ + std::string(serial.data(), serial.size()));
 }
 
-absl::Status RocksDbStateEngine::Write(StateBatch& batch, uint64_t entries) {
+absl::Status RocksDbStateEngine::Write(StateBatch& batch) {
   rocksdb::WriteOptions write;
   write.disableWAL = true;
   write.no_slowdown = true;
@@ -351,7 +376,6 @@ absl::Status RocksDbStateEngine::Write(StateBatch& batch, uint64_t entries) {
   TouchAllFamilies(&batch);
   const rocksdb::Status status = db_->Write(write, writes.batch());
   if (status.ok()) {
-    written_entries_ += entries;
     if (writes.newest_event() > newest_event_) newest_event_ = writes.newest_event();
     return absl::OkStatus();
   }
@@ -380,23 +404,29 @@ std::vector<absl::Status> RocksDbStateEngine::MultiGet(Family family, std::span<
                                                        ReadTier tier,
                                                        std::vector<std::string>* values) const {
   values->resize(keys.size());
-  std::vector<absl::Status> statuses;
+  const bool many = keys.size() >= kManyKeys;
+  const size_t first = many ? ReadNeighbours(*db_, handle(family), tier, keys, values->data()) : 0;
+  std::vector<absl::Status> statuses(first);
   statuses.reserve(keys.size());
   if (tier == ReadTier::kMemoryOnly) {
     // RocksDB's MultiGet reads blocks from the disk whatever the tier says (tried).
-    for (size_t i = 0; i < keys.size(); ++i) statuses.push_back(Get(family, keys[i], tier, &(*values)[i]));
+    for (size_t i = first; i < keys.size(); ++i) {
+      // After one miss, the caller reads from the disk anyway, and another thread can do the rest.
+      const bool missed = many && i > 0 && absl::IsUnavailable(statuses.back());
+      statuses.push_back(missed ? statuses.back() : Get(family, keys[i], tier, &(*values)[i]));
+    }
     return statuses;
   }
   std::vector<rocksdb::Slice> slices;
-  slices.reserve(keys.size());
-  for (std::string_view key : keys) slices.push_back(ToSlice(key));
-  std::vector<rocksdb::PinnableSlice> pinned(keys.size());
-  std::vector<rocksdb::Status> found(keys.size());
-  db_->MultiGet(ReadOptionsFor(tier), handle(family), keys.size(), slices.data(), pinned.data(), found.data(),
+  for (std::string_view key : keys.subspan(first)) slices.push_back(ToSlice(key));
+  std::vector<rocksdb::PinnableSlice> pinned(slices.size());
+  std::vector<rocksdb::Status> found(slices.size());
+  db_->MultiGet(ReadOptionsFor(tier), handle(family), slices.size(), slices.data(), pinned.data(),
+                found.data(),
                 /*sorted_input=*/true);
-  for (size_t i = 0; i < keys.size(); ++i) {
+  for (size_t i = 0; i < slices.size(); ++i) {
     statuses.push_back(ReadStatus(found[i]));
-    if (found[i].ok()) (*values)[i].assign(pinned[i].data(), pinned[i].size());
+    if (found[i].ok()) (*values)[first + i].assign(pinned[i].data(), pinned[i].size());
   }
   return statuses;
 }
@@ -470,13 +500,10 @@ rocksdb::CompactRangeOptions RocksDbStateEngine::ManualCompaction() const {
 }
 
 void RocksDbStateEngine::Flush(absl::AnyInvocable<void(absl::Status)> done) {
-  flusher_.Post([this, alive = std::weak_ptr<bool>(alive_), covered = written_entries_,
-                 done = std::move(done)]() mutable {
+  flusher_.Post([this, alive = std::weak_ptr<bool>(alive_), done = std::move(done)]() mutable {
     absl::Status status = FromRocksDb(FlushAll(), "flushing the state");
-    post_([this, alive, covered, done = std::move(done), status = std::move(status)]() mutable {
-      if (alive.expired()) return;
-      if (status.ok()) flushed_entries_ = std::max(flushed_entries_, covered);
-      done(std::move(status));
+    post_([alive, done = std::move(done), status = std::move(status)]() mutable {
+      if (!alive.expired()) done(std::move(status));
     });
   });
 }

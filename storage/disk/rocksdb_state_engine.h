@@ -63,7 +63,7 @@ class RocksDbStateEngine : public StateEngine {
   ~RocksDbStateEngine() override;
 
   std::unique_ptr<StateBatch> NewBatch() override;
-  absl::Status Write(StateBatch& batch, uint64_t entries) override;
+  absl::Status Write(StateBatch& batch) override;
   absl::Status Get(Family family, std::string_view key, ReadTier tier, std::string* value) const override;
   std::vector<absl::Status> MultiGet(Family family, std::span<const std::string_view> keys, ReadTier tier,
                                      std::vector<std::string>* values) const override;
@@ -81,9 +81,6 @@ class RocksDbStateEngine : public StateEngine {
   void Detach() { alive_.reset(); }
   // Reads every block of every table. Blocks.
   absl::Status VerifyChecksums() const;
-
-  // Log entries that a crash now might have to replay.
-  uint64_t unflushed_entries() const { return written_entries_ - flushed_entries_; }
 
  private:
   class BackgroundWatch;
@@ -110,8 +107,6 @@ class RocksDbStateEngine : public StateEngine {
   const size_t most_small_tables_;
   mutable std::atomic<bool> cancel_compaction_{false};
   mutable std::atomic<bool> merging_{false};
-  uint64_t written_entries_ = 0;  // log entries, since opening
-  uint64_t flushed_entries_ = 0;
   std::string newest_event_;  // the greatest key ever put there, or that of the newest one found at opening
 
   mutable std::mutex flushing_;  // held while the engine's threads flush; never on the loop

@@ -111,7 +111,7 @@ BackgroundWork Compactor::Slice(int64_t bound, bool checkpointing, WorkBudget* b
       if (ReclaimDue()) StartSpaceReclaim();
       return BackgroundWork::kNone;
     }
-    const absl::Status status = state_.engine.Write(*removal_, 0);
+    const absl::Status status = state_.engine.Write(*removal_);
     if (absl::IsUnavailable(status)) return BackgroundWork::kRefused;
     if (!status.ok()) {
       state_.fatal = status;

@@ -12,10 +12,7 @@ namespace cairn::storage {
 
 class FailedRun : public ReadRun {
  public:
-  FailedRun(ClientError error, Revision revision) {
-    result_.error = error;
-    result_.revision = revision;
-  }
+  FailedRun(ClientError error, Revision revision) : result_{error, revision} {}
   Step Resume(absl::Duration, std::function<void()>) override { return Step::kDone; }
   Result TakeResult() override { return std::move(result_); }
 

@@ -41,7 +41,7 @@ struct ReadTurn {
 };
 
 // Values are fetched, and held, for so many items at a time, and for fewer once these have so many bytes.
-inline constexpr size_t kBatchItems = 256;
+inline constexpr size_t kBatchItems = 512;
 inline constexpr size_t kBatchBytes = 1 << 20;
 
 // Fetches the wires of items across turns.

@@ -14,15 +14,9 @@ using etcdserverpb::TxnRequest;
 namespace {
 
 Result Answer(const absl::Status& status, int64_t revision, std::string body) {
-  Result result;
-  result.revision = Revision(revision);
-  if (status.ok()) {
-    result.body = std::move(body);
-  } else {
-    // The stored bytes are damaged: better no answer than a wrong one.
-    result.error = ClientError::kCorrupt;
-  }
-  return result;
+  // The stored bytes are damaged: better no answer than a wrong one.
+  if (!status.ok()) return {ClientError::kCorrupt, Revision(revision)};
+  return {ClientError::kOk, Revision(revision), std::move(body)};
 }
 
 class RangeRun : public ReadRun {
@@ -74,10 +68,7 @@ class TxnRun : public ReadRun {
 
   Result TakeResult() override {
     if (error_ == ClientError::kOk) return Answer(status_, current_, std::move(frames_.back().body));
-    Result result;
-    result.error = error_;
-    result.revision = Revision(current_);
-    return result;
+    return {error_, Revision(current_)};
   }
   size_t answer_bytes() const override {
     size_t bytes = op_body_.size() + (range_ == nullptr ? 0 : range_->held_bytes());

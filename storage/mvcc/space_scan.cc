@@ -11,14 +11,6 @@ namespace cairn::storage {
 
 namespace {
 
-// The first key that has not this prefix, as the end of a range: "\0" is the end of all.
-std::string EndOfPrefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::string(1, '\0');
-  prefix.back() = static_cast<char>(prefix.back() + 1);
-  return prefix;
-}
-
 // Without the value.
 TableValue MetaOf(const KeyVersion& version) {
   TableValue value;
@@ -52,10 +44,7 @@ class SpaceScanRun final : public ReadRun {
   }
 
   Result TakeResult() override {
-    Result result;
-    result.revision = Revision(revision_);
-    if (!status_.ok()) result.error = ClientError::kCorrupt;
-    return result;
+    return {status_.ok() ? ClientError::kOk : ClientError::kCorrupt, Revision(revision_)};
   }
 
  private:
@@ -151,15 +140,6 @@ absl::StatusOr<std::optional<TableValue>> StoreImpl::FindSystem(std::string_view
     return wire.status();
   }
   return ToTableValue(event);
-}
-
-std::unique_ptr<ReadRun> StoreImpl::StartSystemScan(std::string prefix, SystemVisitor visit) {
-  return StartScan(
-      {{.space = Space::kSystem, .prefix = std::move(prefix)}},
-      [visit = std::move(visit)](Space /*space*/, std::string_view key, const TableValue& value) {
-        if (value.version != 0) visit(key, value);
-        return true;
-      });
 }
 
 std::unique_ptr<ReadRun> StoreImpl::StartScan(std::vector<ScanScope> scopes, ScanVisitor visit) {

@@ -43,4 +43,11 @@ absl::Status DecodeStateRecord(std::string_view bytes, StateRecord* record) {
   return absl::OkStatus();
 }
 
+absl::Status ReadStateRecord(const StateEngine& engine, std::string_view key, StateRecord* record) {
+  std::string value;
+  const absl::Status status = engine.Get(Family::kMeta, key, ReadTier::kAll, &value);
+  if (absl::IsNotFound(status)) return absl::OkStatus();
+  return status.ok() ? DecodeStateRecord(value, record) : status;
+}
+
 }  // namespace cairn::storage

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "storage/ports/state_engine.h"
 
 namespace cairn::storage {
 
@@ -26,6 +27,8 @@ struct StateRecord {
 
 std::string EncodeStateRecord(const StateRecord& record);
 absl::Status DecodeStateRecord(std::string_view bytes, StateRecord* record);
+// Leaves `record` as it is if the engine has none.
+absl::Status ReadStateRecord(const StateEngine& engine, std::string_view key, StateRecord* record);
 
 }  // namespace cairn::storage
 

@@ -17,13 +17,6 @@ namespace {
 
 constexpr int64_t kMostRevision = int64_t{1} << 62;  // half of all stay for what the new cluster writes
 
-absl::Status ReadStateRecord(const StateEngine& engine, StateRecord* record) {
-  std::string bytes;
-  absl::Status status = engine.Get(Family::kMeta, kStateKey, ReadTier::kAll, &bytes);
-  if (absl::IsNotFound(status)) return absl::OkStatus();
-  return status.ok() ? DecodeStateRecord(bytes, record) : status;
-}
-
 // Writes into a batch and extends the state's hash chain by what it writes.
 class HashedBatch {
  public:
@@ -57,7 +50,7 @@ class HashedBatch {
 absl::StatusOr<StateMeta> ReadSnapshotMeta(const StateEngine& engine) {
   StateRecord record;
   ClusterMeta cluster;
-  absl::Status status = ReadStateRecord(engine, &record);
+  absl::Status status = ReadStateRecord(engine, kStateKey, &record);
   if (status.ok()) status = ReadClusterMeta(engine, &cluster);
   if (!status.ok()) return status;
   StateMeta meta;
@@ -77,7 +70,7 @@ absl::Status RewriteForRestore(const RestoreChanges& changes, StateEngine* engin
   absl::Status status = raft::CheckConfiguration(changes.configuration);
   if (!status.ok()) return status;
   StateRecord record;
-  status = ReadStateRecord(*engine, &record);
+  status = ReadStateRecord(*engine, kStateKey, &record);
   if (!status.ok()) return status;
   if (changes.revision_bump > kMostRevision - record.revision) {
     return absl::InvalidArgumentError(
@@ -99,7 +92,7 @@ absl::Status RewriteForRestore(const RestoreChanges& changes, StateEngine* engin
   batch.Add(EncodeStateRecord(record));
   record.state_hash = batch.hash();
   batch.batch().Put(Family::kMeta, kStateKey, EncodeStateRecord(record));
-  return engine->Write(batch.batch(), 0);
+  return engine->Write(batch.batch());
 }
 
 }  // namespace cairn::storage

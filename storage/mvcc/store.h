@@ -154,6 +154,14 @@ struct ScanScope {
   bool values = true;   // false: `bytes` is left out
 };
 
+// Returns the range_end that selects all keys with this prefix.
+inline std::string EndOfPrefix(std::string prefix) {
+  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
+  if (prefix.empty()) return std::string(1, '\0');
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
 struct StoreOptions {
   uint64_t self = 0;         // this member's id, compared with Command.origin
   uint64_t database_id = 0;  // names the data directory in index checkpoints: one of another is not used
@@ -242,16 +250,11 @@ class Store : public StoreStatus {
   // One record of the server's own tables (Space::kSystem); nullopt: there is none. May read the disk. An
   // error: there is one, and it cannot be read.
   virtual absl::StatusOr<std::optional<TableValue>> FindSystem(std::string_view key) = 0;
-  // Visits all records whose key begins with `prefix`, in order of keys, as of the revision visible now,
-  // which is the result's. `visit` is called from Resume; the result has no body. As every run it has to go
-  // before its store does.
-  using SystemVisitor = std::function<void(std::string_view key, const TableValue& value)>;
-  virtual std::unique_ptr<ReadRun> StartSystemScan(std::string prefix, SystemVisitor visit) = 0;
 
   // Visits what these scopes hold, in their order and in order of keys, as of the revision visible now, which
   // is the result's. Keys that are gone are visited too, where they are still known: until the revision in
   // which they went is compacted (then `version` is 0, `bytes` nullptr and `mod_revision` that one). False
-  // from `visit` ends the run.
+  // from `visit` ends the run. Resume calls `visit`, and the result has no body.
   using ScanVisitor = std::function<bool(Space space, std::string_view key, const TableValue& value)>;
   virtual std::unique_ptr<ReadRun> StartScan(std::vector<ScanScope> scopes, ScanVisitor visit) = 0;
 

@@ -4,23 +4,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "storage/mvcc/event_chunk.h"
-#include "storage/mvcc/wire.h"
 
 namespace cairn::storage {
-
-namespace {
-
-// Leaves `record` as it is if the engine has none.
-absl::Status ReadStateRecord(const StateEngine& engine, std::string_view key, StateRecord* record) {
-  std::string value;
-  const absl::Status status = engine.Get(Family::kMeta, key, ReadTier::kAll, &value);
-  if (absl::IsNotFound(status)) return absl::OkStatus();
-  return status.ok() ? DecodeStateRecord(value, record) : status;
-}
-
-}  // namespace
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StoreOptions& options, StateEngine* engine,
                                                    BlobStore* checkpoints, OffloadFn offload) {
@@ -95,10 +80,8 @@ std::vector<LeaseInfo> StoreImpl::AllLeases() const {
 }
 
 std::vector<LeaseInfo> StoreImpl::Leases() const {
-  std::vector<LeaseInfo> of_clients;
-  for (auto it = leases_.all().upper_bound(0); it != leases_.all().end(); ++it) {
-    of_clients.push_back({LeaseId(it->first), it->second.granted_ttl_s, it->second.remaining_ttl_s});
-  }
+  std::vector<LeaseInfo> of_clients = AllLeases();
+  std::erase_if(of_clients, [](const LeaseInfo& lease) { return lease.id.value() <= 0; });
   return of_clients;
 }
 
@@ -113,7 +96,7 @@ absl::Status StoreImpl::Commit() {
   if (batch_entries_ == 0) return absl::OkStatus();
   if (!batch_sealed_) batch_->Put(Family::kMeta, kStateKey, EncodeStateRecord(applied_));
   batch_sealed_ = true;
-  absl::Status status = state_.engine.Write(*batch_, batch_entries_);
+  absl::Status status = state_.engine.Write(*batch_);
   if (!status.ok()) return status;
   const bool compacted = applied_.compact_revision != state_.committed.compact_revision;
   state_.committed = applied_;

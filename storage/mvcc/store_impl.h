@@ -69,7 +69,6 @@ class StoreImpl : public Store {
   std::unique_ptr<ReadRun> StartReadTxn(const etcdserverpb::TxnRequest& request) override;
   std::unique_ptr<ReadRun> StartHashKv(Revision at) override;
   absl::StatusOr<std::optional<TableValue>> FindSystem(std::string_view key) override;
-  std::unique_ptr<ReadRun> StartSystemScan(std::string prefix, SystemVisitor visit) override;
   std::unique_ptr<ReadRun> StartScan(std::vector<ScanScope> scopes, ScanVisitor visit) override;
 
   ClientError Check(const etcdserverpb::RangeRequest& request) const override { return CheckRange(request); }

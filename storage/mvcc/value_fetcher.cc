@@ -18,12 +18,12 @@ SharedWire ValueFetcher::FindInMemory(EventPosition position) {
   return it != pending_.end() && it->first == position ? it->second : nullptr;
 }
 
-absl::Status ValueFetcher::Fill(EventPosition position, const std::string& bytes, bool remember,
-                                SharedWire* wire) {
+absl::Status ValueFetcher::Fill(EventPosition position, std::string bytes, bool remember, SharedWire* wire) {
   EventRecord record;
   absl::Status status = DecodeEventRecord(position, bytes, &record);
   if (!status.ok()) return status;
-  *wire = std::make_shared<const std::string>(record.wire);
+  bytes.erase(0, bytes.size() - record.wire.size());  // The event ends the record, so it can keep the buffer.
+  *wire = std::make_shared<const std::string>(std::move(bytes));
   if (remember) cache_.Insert(position, *wire);
   return status;
 }
@@ -41,7 +41,7 @@ absl::Status ValueFetcher::FetchFromEngine(std::span<Item> items, ReadTier tier)
     const EventKey key = EncodeEventKey(position);
     std::string value;
     absl::Status status = engine_->Get(Family::kEvents, View(key), tier, &value);
-    return status.ok() ? Fill(position, value, remember, &missing_[0]->wire) : status;
+    return status.ok() ? Fill(position, std::move(value), remember, &missing_[0]->wire) : status;
   }
   std::sort(missing_.begin(), missing_.end(),
             [](const Item* a, const Item* b) { return a->version.position() < b->version.position(); });
@@ -61,7 +61,8 @@ absl::Status ValueFetcher::FetchFromEngine(std::span<Item> items, ReadTier tier)
       continue;
     }
     absl::Status status = statuses[i];
-    if (status.ok()) status = Fill(missing_[i]->version.position(), values[i], remember, &missing_[i]->wire);
+    if (status.ok())
+      status = Fill(missing_[i]->version.position(), std::move(values[i]), remember, &missing_[i]->wire);
     if (!status.ok()) return status;
   }
   return result;
@@ -100,14 +101,14 @@ std::shared_ptr<ValueFetcher::ColdRead> ValueFetcher::StartCold(std::span<const 
   return cold;
 }
 
-absl::Status ValueFetcher::TakeCold(const ColdRead& cold, std::span<Item> items) {
+absl::Status ValueFetcher::TakeCold(ColdRead& cold, std::span<Item> items) {
   const bool remember = cold.positions.size() <= kFewItems;
   for (Item& item : items) {
     if (item.wire != nullptr) continue;
     auto it = std::lower_bound(cold.positions.begin(), cold.positions.end(), item.version.position());
     const auto i = static_cast<size_t>(it - cold.positions.begin());
     absl::Status status = cold.statuses[i];
-    if (status.ok()) status = Fill(item.version.position(), cold.values[i], remember, &item.wire);
+    if (status.ok()) status = Fill(item.version.position(), std::move(cold.values[i]), remember, &item.wire);
     if (!status.ok()) return status;
   }
   return absl::OkStatus();

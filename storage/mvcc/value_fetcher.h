@@ -45,7 +45,7 @@ class ValueFetcher {
   absl::Status FetchAll(std::span<Item> items);
   // Begins to read the items without a wire. `wake` is called on the core loop once `ready`.
   std::shared_ptr<ColdRead> StartCold(std::span<const Item> items, std::function<void()> wake);
-  absl::Status TakeCold(const ColdRead& cold, std::span<Item> items);
+  absl::Status TakeCold(ColdRead& cold, std::span<Item> items);
 
   // One event, from memory or the disk. NOT_FOUND; DATA_LOSS and others: it cannot be read.
   absl::StatusOr<SharedWire> FetchOne(EventPosition position);
@@ -59,7 +59,7 @@ class ValueFetcher {
 
   SharedWire FindInMemory(EventPosition position);
   absl::Status FetchFromEngine(std::span<Item> items, ReadTier tier);
-  absl::Status Fill(EventPosition position, const std::string& bytes, bool remember, SharedWire* wire);
+  absl::Status Fill(EventPosition position, std::string bytes, bool remember, SharedWire* wire);
 
   StateEngine* const engine_;
   const OffloadFn offload_;

@@ -30,8 +30,6 @@ uint32_t EventChecksum(EventPosition position, std::string_view header, std::str
 
 }  // namespace
 
-int VarintSize(uint64_t value) { return (70 - __builtin_clzll(value | 1)) / 7; }
-
 void AppendVarint(std::string* out, uint64_t value) {
   char bytes[10];
   size_t n = 0;

@@ -22,7 +22,7 @@ inline constexpr uint8_t BytesTag(int field) { return static_cast<uint8_t>(field
 
 void AppendVarint(std::string* out, uint64_t value);
 bool ReadVarint(std::string_view* in, uint64_t* value);
-int VarintSize(uint64_t value);
+inline int VarintSize(uint64_t value) { return (70 - __builtin_clzll(value | 1)) / 7; }
 
 // proto3: a zero or empty field is not written.
 void AppendIntField(std::string* out, int field, int64_t value);

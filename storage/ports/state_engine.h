@@ -57,13 +57,13 @@ class StateEngine {
 
   // Applies the batch, never waiting: UNAVAILABLE means refused for now, nothing applied, try again later.
   // DATA_LOSS: what is stored is damaged, and nothing will be written to it any more. Any other error is
-  // fatal to the member. `entries` = log entries the batch covers, counted towards the flush threshold.
-  virtual absl::Status Write(StateBatch& batch, uint64_t entries) = 0;
+  // fatal to the member.
+  virtual absl::Status Write(StateBatch& batch) = 0;
 
   // NOT_FOUND; UNAVAILABLE with kMemoryOnly when the disk would be needed.
   virtual absl::Status Get(Family family, std::string_view key, ReadTier tier, std::string* value) const = 0;
 
-  // `keys` sorted. One status a key, as Get.
+  // `keys` sorted. One status a key, as Get. With kMemoryOnly, keys after the first miss may count as misses.
   virtual std::vector<absl::Status> MultiGet(Family family, std::span<const std::string_view> keys,
                                              ReadTier tier, std::vector<std::string>* values) const = 0;
 

@@ -266,8 +266,10 @@ class BackupFile {
   Sha256 sha256_;
 };
 
-absl::StatusOr<BackupInfo> ReadBackup(const std::string& path, const std::string& directory,
-                                      const Progress& progress) {
+}  // namespace
+
+absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::string& directory,
+                                         const Progress& progress) {
   BackupFile file(path, progress);
   absl::Status status = file.Open();
   if (status.ok()) status = file.ReadHeader();
@@ -275,17 +277,6 @@ absl::StatusOr<BackupInfo> ReadBackup(const std::string& path, const std::string
   if (status.ok()) status = file.ReadEnd();
   if (!status.ok()) return status;
   return file.TakeInfo();
-}
-
-}  // namespace
-
-absl::StatusOr<BackupInfo> VerifyBackup(const std::string& path, const Progress& progress) {
-  return ReadBackup(path, "", progress);
-}
-
-absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::string& directory,
-                                         const Progress& progress) {
-  return ReadBackup(path, directory, progress);
 }
 
 }  // namespace cairn::storage

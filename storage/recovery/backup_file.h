@@ -56,11 +56,8 @@ struct BackupInfo {
   std::string sha256;  // of all before it, as the file has it
 };
 
-// Reads all of it. DATA_LOSS: not whole, or damaged. FAILED_PRECONDITION: of a newer format, or no backup of
-// cairn's.
-absl::StatusOr<BackupInfo> VerifyBackup(const std::string& path, const Progress& progress);
-
-// Does the same and writes the snapshot's files into `directory`, which exists and is empty, durably.
+// Checks the backup and durably writes its files into the empty `directory`, unless that is "". DATA_LOSS
+// means a damaged or incomplete file. FAILED_PRECONDITION means a newer or foreign format.
 absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::string& directory,
                                          const Progress& progress);
 

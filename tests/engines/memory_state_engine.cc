@@ -151,7 +151,7 @@ MemoryStateEngine::MemoryStateEngine(MemoryStateDisk* disk, MemoryStateEngineOpt
 
 std::unique_ptr<StateBatch> MemoryStateEngine::NewBatch() { return std::make_unique<MemoryStateBatch>(); }
 
-absl::Status MemoryStateEngine::Write(StateBatch& batch, uint64_t /*entries*/) {
+absl::Status MemoryStateEngine::Write(StateBatch& batch) {
   if (options_.refuse && options_.refuse()) return absl::UnavailableError("the disk takes no writes for now");
   std::vector<MemoryStateDisk::Undo>& undo = disk_->undo_.emplace_back();
   for (const MemoryStateBatch::Op& op : static_cast<MemoryStateBatch&>(batch).ops()) {

@@ -79,7 +79,7 @@ class MemoryStateEngine : public StateEngine {
   MemoryStateEngine(MemoryStateDisk* disk, MemoryStateEngineOptions options);
 
   std::unique_ptr<StateBatch> NewBatch() override;
-  absl::Status Write(StateBatch& batch, uint64_t entries) override;
+  absl::Status Write(StateBatch& batch) override;
   absl::Status Get(Family family, std::string_view key, ReadTier tier, std::string* value) const override;
   std::vector<absl::Status> MultiGet(Family family, std::span<const std::string_view> keys, ReadTier tier,
                                      std::vector<std::string>* values) const override;

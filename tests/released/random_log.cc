@@ -195,7 +195,7 @@ void WriteState(const std::string& path, const storage::StateEngine& state) {
   for (auto rows = state.Scan(storage::Family::kMeta, "", ""); rows->Valid(); rows->Next()) {
     batch->Put(storage::Family::kMeta, rows->key(), rows->value());
   }
-  CheckOk((*engine)->Write(*batch, 1));  // The engine's destructor flushes.
+  CheckOk((*engine)->Write(*batch));  // The engine's destructor flushes.
 }
 
 int Main(const std::vector<std::string>& arguments) {

@@ -104,9 +104,6 @@ class DifferingStore final : public storage::Store {
     return real_.FindSystem(key);
   }
   void SetOnDamage(std::function<void()> callback) override { real_.SetOnDamage(std::move(callback)); }
-  std::unique_ptr<storage::ReadRun> StartSystemScan(std::string prefix, SystemVisitor visit) override {
-    return real_.StartSystemScan(std::move(prefix), std::move(visit));
-  }
   std::unique_ptr<storage::ReadRun> StartScan(std::vector<storage::ScanScope> scopes,
                                               ScanVisitor visit) override {
     return real_.StartScan(std::move(scopes), std::move(visit));

@@ -5,7 +5,7 @@
 //   POST, GET get list describe history release diff draft rollout clients
 //   POST      edit-draft discard-draft publish rollback set-retention delete promote-rollout abort-rollout
 //             report
-//   GET       watch: server-sent events (config_events.h)
+//   GET       watch: server-sent events (watch_events.h)
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_CONFIG_CONFIG_ROUTES_H_

@@ -160,7 +160,7 @@ void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
   Finished done = [reply = std::move(reply)](const absl::Status& status) mutable {
     reply(status.ok() ? ConsulAnswer(true) : ConsulError(status));
   };
-  WhenCurrent(reply.caller(),
+  WhenCurrent(caller,
               [caller, self = shared_from_this(), body = std::make_unique<ConsulJson>(*std::move(body)),
                done = std::move(done)](const absl::Status& status) mutable {
                 if (!status.ok()) return done(status);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/api/consul/check_definition.h"
+#include "server/api/consul/consul_instance.h"
 #include "server/api/consul/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -24,18 +25,13 @@ constexpr char kNotes[] = "consul-check-notes-";
 constexpr char kOwnName[] = "consul-check-name";
 constexpr char kOwnNotes[] = "consul-check-notes";
 
-std::string CheckMetaOf(const Instance& instance, const std::string& key) {
-  const auto found = instance.metadata().find(key);
-  return found == instance.metadata().end() ? std::string() : found->second;
-}
-
 void SetMeta(const std::string& key, const std::string& text, Instance* instance) {
   if (!text.empty()) (*instance->mutable_metadata())[key] = text;
 }
 
 // As Consul's clients know it.
 std::string IdOf(const Instance& instance, const Check& check) {
-  const std::string id = CheckMetaOf(instance, kId + check.id());
+  const std::string id = MetaOf(instance, kId + check.id());
   return id.empty() ? check.id() : id;
 }
 
@@ -74,8 +70,8 @@ void CopyCheck(const Instance& from, const Check& check, const std::string& new_
   *copy = check;
   copy->set_id(storage::ConsulRunCheckId(new_id));
   if (copy->id() != new_id) SetMeta(kId + copy->id(), new_id, instance);
-  SetMeta(kName + copy->id(), CheckMetaOf(from, kName + check.id()), instance);
-  SetMeta(kNotes + copy->id(), CheckMetaOf(from, kNotes + check.id()), instance);
+  SetMeta(kName + copy->id(), MetaOf(from, kName + check.id()), instance);
+  SetMeta(kNotes + copy->id(), MetaOf(from, kNotes + check.id()), instance);
 }
 
 }  // namespace
@@ -156,8 +152,8 @@ void KeepChecks(const Instance& known, Instance* instance) {
   check.set_begin_state(TtlStateOf(known));
   CopyCheck(known, check, own, instance);
   const std::string& known_as = instance->checks().rbegin()->id();
-  SetMeta(kName + known_as, CheckMetaOf(known, kOwnName), instance);
-  SetMeta(kNotes + known_as, CheckMetaOf(known, kOwnNotes), instance);
+  SetMeta(kName + known_as, MetaOf(known, kOwnName), instance);
+  SetMeta(kNotes + known_as, MetaOf(known, kOwnNotes), instance);
 }
 
 std::vector<std::string> SharedChecks(const Instance& one, const Instance& other) {
@@ -223,12 +219,12 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   for (const Check& check : instance.checks()) {
     const cairn::v1::CheckStatus* status = FindStatus(check.id(), instance);
     if (status == nullptr) continue;
-    add(IdOf(instance, check), CheckMetaOf(instance, kName + check.id()), StatusOf(status->state()),
-        CheckMetaOf(instance, kNotes + check.id()), status->note(), TypeOf(check));
+    add(IdOf(instance, check), MetaOf(instance, kName + check.id()), StatusOf(status->state()),
+        MetaOf(instance, kNotes + check.id()), status->note(), TypeOf(check));
   }
   if (!own.empty()) {
-    add(own, CheckMetaOf(instance, kOwnName), StatusOf(TtlStateOf(instance)),
-        CheckMetaOf(instance, kOwnNotes), instance.expired() ? "TTL expired" : note, "ttl");
+    add(own, MetaOf(instance, kOwnName), StatusOf(TtlStateOf(instance)), MetaOf(instance, kOwnNotes),
+        instance.expired() ? "TTL expired" : note, "ttl");
   }
   return all;
 }

@@ -123,11 +123,6 @@ ConsulJson WithDescription(const Instance& instance, const std::string& prefix, 
   return service;
 }
 
-std::string MetaOf(const Instance& instance, const char* key) {
-  const auto found = instance.metadata().find(key);
-  return found == instance.metadata().end() ? std::string() : found->second;
-}
-
 ConsulJson MetaJson(const Instance& instance) {
   std::vector<std::pair<std::string, std::string>> pairs(instance.metadata().begin(),
                                                          instance.metadata().end());
@@ -391,6 +386,11 @@ ConsulJson CatalogServiceJson(const Instance& instance, const ConsulJson& node) 
                       {"CreateIndex", instance.create_revision()},
                       {"ModifyIndex", instance.mod_revision()}};
   return WithDescription(instance, "Service", std::move(entry));
+}
+
+std::string MetaOf(const Instance& instance, const std::string& key) {
+  const auto found = instance.metadata().find(key);
+  return found == instance.metadata().end() ? std::string() : found->second;
 }
 
 }  // namespace cairn::server

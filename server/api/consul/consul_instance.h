@@ -110,6 +110,9 @@ ConsulJson AgentServiceJson(const cairn::v1::Instance& instance, const std::stri
 // An entry of catalog/service. `node` is the instance's NodeJson.
 ConsulJson CatalogServiceJson(const cairn::v1::Instance& instance, const ConsulJson& node);
 
+// Returns "" if the instance has no such metadata.
+std::string MetaOf(const cairn::v1::Instance& instance, const std::string& key);
+
 }  // namespace cairn::server
 
 #endif  // CAIRN_SERVER_API_CONSUL_CONSUL_INSTANCE_H_

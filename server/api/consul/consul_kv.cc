@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_cat.h"
 #include "server/api/consul/consul_store.h"
 #include "server/api/consul/key_json.h"
 #include "storage/tables/consul/consul_records.h"
@@ -89,14 +88,6 @@ HttpResponse ShowNames(const HttpRequest& request, const std::vector<ConsulRow>&
   return ConsulAnswer(json);
 }
 
-// The end of the range of all keys with this prefix, as etcd's requests have it.
-std::string EndOfPrefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::string(1, '\0');
-  prefix.back() = static_cast<char>(prefix.back() + 1);
-  return prefix;
-}
-
 }  // namespace
 
 void ConsulStore::GetKey(const HttpRequest& request, HttpReply reply) {
@@ -171,7 +162,7 @@ void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
   internal::Command command;
   etcdserverpb::DeleteRangeRequest* range = command.mutable_delete_range();
   range->set_key(request.below.empty() ? std::string(1, '\0') : request.below);
-  if (recurse) range->set_range_end(EndOfPrefix(request.below));
+  if (recurse) range->set_range_end(storage::EndOfPrefix(request.below));
   options_.kernel->Propose(reply.caller(), std::move(command),
                            [reply = std::move(reply)](storage::Result&& result) mutable {
                              if (result.error != ClientError::kOk)

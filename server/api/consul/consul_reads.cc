@@ -3,7 +3,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "server/api/consul/consul_door.h"
 #include "server/services/registry/nodes.h"

@@ -1,5 +1,4 @@
 // /v1/session
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
 // /v1/txn
 #include <algorithm>
 #include <array>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>

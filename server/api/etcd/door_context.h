@@ -112,6 +112,11 @@ class UnaryCall {
   absl::Duration arrived_;
 };
 
+// Answers with whatever the kernel says.
+inline Kernel::Done AnswerTo(UnaryCall call) {
+  return [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); };
+}
+
 template <typename Request>
 void DoorContext::AddUnary(rpc::Server& server, std::string_view path,
                            std::function<void(DoorContext&, UnaryCall, Request&)> handle,

@@ -15,11 +15,6 @@ using etcdserverpb::RangeRequest;
 using etcdserverpb::RequestOp;
 using etcdserverpb::TxnRequest;
 
-// Answers with whatever the kernel says.
-Kernel::Done AnswerTo(UnaryCall call) {
-  return [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); };
-}
-
 template <typename Request, Request* (internal::Command::*kField)()>
 void Write(DoorContext& door, UnaryCall call, Request& request) {
   internal::Command command;

@@ -32,17 +32,13 @@ void Grant(DoorContext& door, UnaryCall call, LeaseGrantRequest& request) {
   internal::LeaseGrant& grant = *command.mutable_lease_grant();
   grant.set_id(request.id() != 0 ? request.id() : PickLeaseId(*door.options().random));
   grant.set_ttl_s(std::max(request.ttl(), MinTtlSeconds(door.options().election_timeout)));
-  door.kernel().Propose(
-      call.caller(), std::move(command),
-      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
+  door.kernel().Propose(call.caller(), std::move(command), AnswerTo(std::move(call)));
 }
 
 void Revoke(DoorContext& door, UnaryCall call, LeaseRevokeRequest& request) {
   internal::Command command;
   command.mutable_lease_revoke()->set_id(request.id());
-  door.kernel().Propose(
-      call.caller(), std::move(command),
-      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
+  door.kernel().Propose(call.caller(), std::move(command), AnswerTo(std::move(call)));
 }
 
 void AnswerTimeToLive(UnaryCall& call, storage::LeaseId id, const LeaseTime& time, bool with_keys) {

@@ -46,9 +46,7 @@ void Status(DoorContext& door, UnaryCall call, StatusRequest&) {
 }
 
 void HashKv(DoorContext& door, UnaryCall call, HashKVRequest& request) {
-  door.kernel().HashKv(
-      call.caller(), storage::Revision(request.revision()),
-      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
+  door.kernel().HashKv(call.caller(), storage::Revision(request.revision()), AnswerTo(std::move(call)));
 }
 
 // Its answer has no header.
@@ -80,9 +78,7 @@ void ChangeAlarm(UnaryCall call, bool clear, const AlarmRequest& request) {
   change.set_member_id(request.memberid());
   change.set_type(request.alarm());
   Kernel& kernel = call.door().kernel();
-  kernel.Propose(
-      call.caller(), std::move(command),
-      [call = std::move(call)](storage::Result&& result) mutable { call.Answer(std::move(result)); });
+  kernel.Propose(call.caller(), std::move(command), AnswerTo(std::move(call)));
 }
 
 void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {

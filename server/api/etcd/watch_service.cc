@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "absl/container/btree_map.h"
-#include "absl/time/time.h"
 #include "proto/errors.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/parse.h"

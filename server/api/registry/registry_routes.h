@@ -4,7 +4,7 @@
 //
 //   POST      register heartbeat deregister drain set-status
 //   POST, GET discover pick services subscribers
-//   GET       watch: server-sent events (registry_events.h)
+//   GET       watch: server-sent events (watch_events.h)
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_REGISTRY_REGISTRY_ROUTES_H_

@@ -42,8 +42,7 @@ HttpResponse AnswerOfChange(Kernel& kernel, const internal::V2Result& result, bo
 }  // namespace
 
 V2Door::V2Door(const V2DoorOptions& options)
-    : options_(options), kernel_(*options.kernel), reader_(kernel_), events_(kernel_, options.listener) {
-  events_.SetOnStateLeaving([this] { reader_.LetGo(); });
+    : options_(options), kernel_(*options.kernel), events_(kernel_, options.listener) {
   for (const char* what :
        {"gets", "sets", "delete", "update", "create", "compareAndSwap", "compareAndDelete"}) {
     counts_[absl::StrCat(what, "Success")] = 0;
@@ -70,39 +69,38 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
 }
 
 void V2Door::Read(const V2Request& request, HttpReply reply) {
-  auto read = [this, alive = std::weak_ptr<bool>(alive_), path = request.path, recursive = request.recursive,
-               reply = std::move(reply)](ClientError error) mutable {
-    if (alive.expired()) return;
+  auto read = lifetime_.Guard([this, path = request.path, recursive = request.recursive,
+                               reply = std::move(reply)](ClientError error) mutable {
     if (error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, error));
-    reader_.Read(
-        reply.caller(), path, recursive, [this, reply = std::move(reply)](V2ReadResult result) mutable {
-          Count("gets", result.error == ClientError::kOk && result.refused.code == 0);
-          if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
-          if (result.refused.code != 0) return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
-          reply(
-              V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}}, result.revision));
-        });
-  };
+    ReadV2Node(kernel_, reply.caller(), path, recursive,
+               lifetime_.Guard([this, reply = std::move(reply)](V2ReadResult result) mutable {
+                 Count("gets", result.error == ClientError::kOk && result.refused.code == 0);
+                 if (result.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, result.error));
+                 if (result.refused.code != 0)
+                   return reply(V2ErrorAnswer(kernel_, result.refused, result.revision));
+                 reply(V2Answer(kernel_, 200, {{"action", "get"}, {"node", std::move(result.node)}},
+                                result.revision));
+               }));
+  });
   if (!request.quorum) return read(ClientError::kOk);
   kernel_.LinearizableBarrier(reply.caller(), std::move(read));
 }
 
 void V2Door::Change(V2Request request, HttpReply reply) {
-  auto done = [this, alive = std::weak_ptr<bool>(alive_), counted = CountedAs(request.command),
-               without_nodes = request.without_nodes,
-               reply = std::move(reply)](storage::Result&& done) mutable {
-    if (alive.expired()) return;
-    internal::V2Result result;
-    const bool parsed = result.ParseFromString(done.body);
-    CAIRN_CHECK(parsed) << "a V2Command is answered with a V2Result";
-    Count(counted, done.error == ClientError::kOk && result.error() == 0);
-    if (done.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, done.error));
-    const int64_t index = done.revision.value();
-    if (result.error() != 0) {
-      return reply(V2ErrorAnswer(kernel_, V2Error{result.error(), result.cause()}, index));
-    }
-    reply(AnswerOfChange(kernel_, result, without_nodes, index));
-  };
+  auto done =
+      lifetime_.Guard([this, counted = CountedAs(request.command), without_nodes = request.without_nodes,
+                       reply = std::move(reply)](storage::Result&& done) mutable {
+        internal::V2Result result;
+        const bool parsed = result.ParseFromString(done.body);
+        CAIRN_CHECK(parsed) << "a V2Command is answered with a V2Result";
+        Count(counted, done.error == ClientError::kOk && result.error() == 0);
+        if (done.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, done.error));
+        const int64_t index = done.revision.value();
+        if (result.error() != 0) {
+          return reply(V2ErrorAnswer(kernel_, V2Error{result.error(), result.cause()}, index));
+        }
+        reply(AnswerOfChange(kernel_, result, without_nodes, index));
+      });
   internal::Command command;
   *command.mutable_v2() = std::move(request.command);
   kernel_.Propose(reply.caller(), std::move(command), std::move(done));

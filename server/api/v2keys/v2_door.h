@@ -13,9 +13,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string>
 
+#include "common/lifetime.h"
 #include "server/api/v2keys/v2_events.h"
 #include "server/api/v2keys/v2_reader.h"
 #include "server/api/v2keys/v2_request.h"
@@ -57,10 +57,8 @@ class V2Door {
   const V2DoorOptions options_;
   Kernel& kernel_;
   std::map<std::string, uint64_t> counts_;
-  V2Reader reader_;  // answers what is under way when it goes: before what that needs
   V2Events events_;
-  const std::shared_ptr<bool> alive_ =
-      std::make_shared<bool>(true);  // callbacks of the kernel hold it weakly
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

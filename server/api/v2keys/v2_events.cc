@@ -113,10 +113,7 @@ V2Events::V2Events(Kernel& kernel, const Caller& caller) : kernel_(kernel), call
   BeginHistory();
 }
 
-V2Events::~V2Events() {
-  *alive_ = false;
-  kernel_.RemoveSystemListener(this);
-}
+V2Events::~V2Events() { kernel_.RemoveSystemListener(this); }
 
 bool V2Events::Visit(const std::string& path, bool recursive, Revision from,
                      const std::function<bool(const V2Event&)>& visit) const {
@@ -195,7 +192,6 @@ void V2Events::OnStateLeaving() {
   history_.clear();
   events_.clear();  // positions of the store that goes
   bytes_ = 0;
-  if (on_state_leaving_) on_state_leaving_();
   ClearWatchers();
 }
 
@@ -222,16 +218,12 @@ void V2Events::BeginHistory() {
     return;
   }
   reading_ = ++readings_;
-  kernel_.loop().Post([this, alive = alive_, reading = reading_] {
-    if (*alive) ReadHistory(reading);
-  });
+  kernel_.loop().Post(lifetime_.Guard([this, reading = reading_] { ReadHistory(reading); }));
 }
 
 void V2Events::ReadHistory(uint64_t reading) {
   if (reading != reading_) return;
-  const auto go_on = [this, alive = alive_, reading] {
-    if (*alive) ReadHistory(reading);
-  };
+  const std::function<void()> go_on = lifetime_.Guard([this, reading] { ReadHistory(reading); });
   const absl::StatusOr<Revision> next = kernel_.ScanEvents(
       caller_, history_next_, history_end_, kHistorySlice,
       [this](RevisionEvents&& revision) {

@@ -17,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/lifetime.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "storage/mvcc/store.h"
@@ -75,9 +76,6 @@ class V2Events final : public SystemListener {
   uint64_t expired() const { return expired_; }
   bool in_service() const { return in_service_; }
 
-  // Called before the store goes.
-  void SetOnStateLeaving(std::function<void()> callback) { on_state_leaving_ = std::move(callback); }
-
  private:
   struct Entry {
     bool recursive = false;
@@ -101,7 +99,6 @@ class V2Events final : public SystemListener {
 
   Kernel& kernel_;
   const Caller caller_;
-  std::function<void()> on_state_leaving_;
   std::deque<V2Event> events_;
   size_t bytes_ = 0;
   storage::Revision known_from_;
@@ -116,7 +113,7 @@ class V2Events final : public SystemListener {
   storage::Revision history_from_;
   std::deque<V2Event> history_;
   size_t history_bytes_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

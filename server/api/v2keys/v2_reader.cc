@@ -15,7 +15,9 @@
 namespace cairn::server {
 namespace {
 
-constexpr absl::Duration kSlice = absl::Milliseconds(2);
+// What one answer may show.
+constexpr size_t kMaxNodes = 10'000;
+constexpr size_t kMaxBytes = 8 << 20;
 constexpr int64_t kKeysARead = 64;
 
 etcdserverpb::RangeResponse ParseRange(const storage::Result& result) {
@@ -33,181 +35,128 @@ etcdserverpb::RangeRequest LocalRange(std::string key, int64_t revision) {
   return request;
 }
 
-}  // namespace
+// Owned by the calls that it waits for.
+class NodeRead : public std::enable_shared_from_this<NodeRead> {
+ public:
+  NodeRead(Kernel& kernel, const Caller& caller, const std::string& path, bool recursive,
+           absl::AnyInvocable<void(V2ReadResult)> done)
+      : kernel_(kernel), caller_(caller), path_(path), recursive_(recursive), done_(std::move(done)) {}
 
-struct V2Reader::Job {
-  Job(const Caller& caller, const std::string& path, bool recursive)
-      : caller(caller), path(path), recursive(recursive), tree(path, recursive) {}
-
-  const Caller caller;
-  const std::string path;
-  const bool recursive;
-  int64_t revision = 0;
-  std::optional<storage::TableValue> mark;
-  std::optional<storage::TableValue> ttl;
-  V2Tree tree;
-  // Of the marks and the times to live below the path. They keep the revision from being compacted away in
-  // the index while they live.
-  std::unique_ptr<storage::ReadRun> scans[2];
-  size_t scan = 0;
-  std::string next;
-  std::string end;
-  size_t names = 0;  // that were read, hidden ones too; without `recursive` a directory is one
-  size_t bytes = 0;
-  Done done;  // null once it was answered
-  std::list<std::shared_ptr<Job>>::iterator place;
-};
-
-V2Reader::~V2Reader() { LetGo(); }
-
-void V2Reader::LetGo() {
-  while (!jobs_.empty()) {
-    const JobPtr job = jobs_.front();
-    Fail(job, ClientError::kTimeoutWaitApplied);
-  }
-}
-
-void V2Reader::Read(const Caller& caller, const std::string& path, bool recursive, Done done) {
-  const auto job = std::make_shared<Job>(caller, path, recursive);
-  job->place = jobs_.insert(jobs_.end(), job);
-  job->done = std::move(done);
-  // All of it is begun in one turn, and so is of one revision.
-  job->revision = kernel_.store_status().revision().value();
-  job->next = storage::BelowV2Path(path);
-  job->end = job->next;
-  ++job->end.back();
-  auto mark = kernel_.FindSystem(caller, storage::V2DirectoryKey(path));
-  auto ttl = kernel_.FindSystem(caller, storage::V2TtlKey(path));
-  if (!mark.ok() || !ttl.ok()) return Fail(job, ClientError::kCorrupt);
-  job->mark = *std::move(mark);
-  job->ttl = *std::move(ttl);
-  V2Tree* tree = &job->tree;  // the run is the job's, as is the tree
-  job->scans[0] =
-      kernel_.StartSystemScan(caller, storage::V2DirectoryKey(job->next),
-                              [tree](std::string_view key, const storage::TableValue& value) {
-                                tree->AddMark(key.substr(storage::V2DirectoryKey("").size()), value);
-                              });
-  job->scans[1] = kernel_.StartSystemScan(caller, storage::V2TtlKey(job->next),
-                                          [tree](std::string_view key, const storage::TableValue& value) {
-                                            tree->AddTtl(key.substr(storage::V2TtlKey("").size()), value);
-                                          });
-  if (path == "/") return ScanMarks(job);
-  kernel_.Range(caller, LocalRange(path, job->revision),
-                [this, weak = std::weak_ptr<Job>(job)](storage::Result&& result) {
-                  if (const JobPtr still = weak.lock()) OnKey(still, std::move(result));
-                });
-}
-
-void V2Reader::OnKey(const JobPtr& job, storage::Result&& result) {
-  if (!job->done) return;
-  if (result.error != ClientError::kOk) return Fail(job, result.error);
-  const etcdserverpb::RangeResponse found = ParseRange(result);
-  if (found.kvs().empty()) return ScanMarks(job);
-  const std::optional<internal::V2Mark> ttl = job->ttl ? std::optional(ParseV2Mark(*job->ttl)) : std::nullopt;
-  V2ReadResult answer;
-  answer.revision = job->revision;
-  answer.node = V2NodeJson(NodeOfKey(found.kvs(0), ttl ? &*ttl : nullptr), WallMs());
-  Finish(job, std::move(answer));
-}
-
-void V2Reader::ScanMarks(const JobPtr& job) {
-  if (!job->done) return;
-  const auto go_on = [this, weak = std::weak_ptr<Job>(job)] {
-    if (const JobPtr still = weak.lock()) ScanMarks(still);
-  };
-  while (job->scan < 2) {
-    const storage::ReadRun::Step step = job->scans[job->scan]->Resume(kSlice, go_on);
-    if (RefuseTooLarge(job)) return;
-    switch (step) {
-      case storage::ReadRun::Step::kWait:
-        return;
-      case storage::ReadRun::Step::kYield:
-        return kernel_.loop().Post(go_on);
-      case storage::ReadRun::Step::kDone:
-        if (const ClientError error = job->scans[job->scan]->TakeResult().error; error != ClientError::kOk) {
-          return Fail(job, error);
-        }
-        ++job->scan;
-    }
-  }
-  ReadKeys(job);
-}
-
-bool V2Reader::RefuseTooLarge(const JobPtr& job) {
-  if (std::max(job->tree.nodes(), job->names) <= kMaxNodes && job->bytes <= kMaxBytes) return false;
-  Refuse(job, storage::kV2InvalidField,
-         absl::StrCat(job->path, " has more than ", kMaxNodes, " nodes or ", kMaxBytes >> 20,
-                      " MiB: ask for its parts, or use the v3 API, which has pages"));
-  return true;
-}
-
-void V2Reader::ReadKeys(const JobPtr& job) {
-  if (RefuseTooLarge(job)) return;
-  etcdserverpb::RangeRequest request = LocalRange(job->next, job->revision);
-  request.set_range_end(job->end);
-  request.set_limit(kKeysARead);
-  kernel_.Range(job->caller, std::move(request),
-                [this, weak = std::weak_ptr<Job>(job)](storage::Result&& result) {
-                  if (const JobPtr still = weak.lock()) OnKeys(still, std::move(result));
-                });
-}
-
-void V2Reader::OnKeys(const JobPtr& job, storage::Result&& result) {
-  if (!job->done) return;
-  if (result.error != ClientError::kOk) return Fail(job, result.error);
-  const etcdserverpb::RangeResponse response = ParseRange(result);
-  const size_t below = storage::BelowV2Path(job->path).size();
-  for (const mvccpb::KeyValue& kv : response.kvs()) {
-    if (kv.key() < job->next) continue;  // in a directory that is known
-    job->tree.AddKey(kv);
-    ++job->names;
-    const size_t slash = kv.key().find('/', below);
-    // What is no v2 path shows no directory: that may be for the next key in it to do.
-    if (job->recursive || slash == std::string::npos || !storage::IsV2Path(kv.key())) {
-      job->bytes += kv.key().size() + kv.value().size();
-      job->next = kv.key() + '\0';
-    } else {
-      job->next = kv.key().substr(0, slash) + static_cast<char>('/' + 1);  // behind all in that directory
-    }
-  }
-  if (RefuseTooLarge(job)) return;
-  if (response.more()) {
-    // Not from here: where values are in memory that would be one stack for all pages.
-    return kernel_.loop().Post([this, weak = std::weak_ptr<Job>(job)] {
-      if (const JobPtr still = weak.lock()) ReadKeys(still);
+  // Both reads start in one turn, and so see one revision.
+  void Start() {
+    answer_.revision = kernel_.store_status().revision().value();
+    ++end_.back();
+    constexpr auto kSystem = storage::Space::kSystem;
+    const auto self = shared_from_this();
+    kernel_.Scan(
+        caller_,
+        {{kSystem, storage::V2DirectoryKey(path_), true},
+         {kSystem, storage::V2TtlKey(path_), true},
+         {kSystem, storage::V2DirectoryKey(next_)},
+         {kSystem, storage::V2TtlKey(next_)}},
+        [this](storage::Space, std::string_view key, const storage::TableValue& value) {
+          if (value.version != 0) OnRecord(key, value);
+          return tree_.nodes() <= kMaxNodes;
+        },
+        [self](const storage::Result& result) { self->OnStarted(result.error); });
+    kernel_.Range(caller_, LocalRange(path_, answer_.revision), [self](const storage::Result& result) {
+      self->file_ = ParseRange(result);
+      self->OnStarted(result.error);
     });
   }
-  if (!job->tree.found() && !job->mark && job->path != "/") {
-    return Refuse(job, storage::kV2KeyNotFound, job->path);
+
+ private:
+  void OnRecord(std::string_view key, const storage::TableValue& value) {
+    const bool is_mark = key.starts_with(storage::V2DirectoryKey(""));
+    const std::string_view path = key.substr(storage::V2DirectoryKey("").size());
+    if (path == path_) {
+      (is_mark ? mark_ : ttl_) = value;
+    } else {
+      is_mark ? tree_.AddMark(path, value) : tree_.AddTtl(path, value);
+    }
   }
-  internal::V2Node base;
-  base.set_path(job->path);
-  base.set_dir(true);
-  if (job->mark) base = NodeOfMark(job->path, *job->mark);
-  V2ReadResult answer;
-  answer.revision = job->revision;
-  answer.node = job->tree.ToJson(base, WallMs());
-  Finish(job, std::move(answer));
-}
 
-void V2Reader::Finish(const JobPtr& job, V2ReadResult result) {
-  for (auto& scan : job->scans) scan.reset();
-  jobs_.erase(job->place);
-  Done done = std::exchange(job->done, nullptr);
-  done(std::move(result));
-}
+  void OnStarted(ClientError error) {
+    if (error != ClientError::kOk) answer_.error = error;
+    if (++started_ < 2) return;
+    if (answer_.error != ClientError::kOk) return done_(std::move(answer_));
+    if (path_ == "/" || file_.kvs().empty()) return ReadKeys();
+    const std::optional<internal::V2Mark> ttl = ttl_ ? std::optional(ParseV2Mark(*ttl_)) : std::nullopt;
+    answer_.node = V2NodeJson(NodeOfKey(file_.kvs(0), ttl ? &*ttl : nullptr), WallMs());
+    done_(std::move(answer_));
+  }
 
-void V2Reader::Refuse(const JobPtr& job, int code, std::string cause) {
-  V2ReadResult result;
-  result.revision = job->revision;
-  result.refused = {code, std::move(cause)};
-  Finish(job, std::move(result));
-}
+  bool RefuseTooLarge() {
+    if (std::max(tree_.nodes(), names_) <= kMaxNodes && bytes_ <= kMaxBytes) return false;
+    answer_.refused = {storage::kV2InvalidField,
+                       absl::StrCat(path_, " has more than ", kMaxNodes, " nodes or ", kMaxBytes >> 20,
+                                    " MiB: ask for its parts, or use the v3 API, which has pages")};
+    done_(std::move(answer_));
+    return true;
+  }
 
-void V2Reader::Fail(const JobPtr& job, ClientError error) {
-  V2ReadResult result;
-  result.error = error;
-  Finish(job, std::move(result));
+  void ReadKeys() {
+    if (RefuseTooLarge()) return;
+    etcdserverpb::RangeRequest request = LocalRange(next_, answer_.revision);
+    request.set_range_end(end_);
+    request.set_limit(kKeysARead);
+    kernel_.Range(caller_, std::move(request),
+                  [self = shared_from_this()](const storage::Result& result) { self->OnKeys(result); });
+  }
+
+  void OnKeys(const storage::Result& result) {
+    answer_.error = result.error;
+    if (result.error != ClientError::kOk) return done_(std::move(answer_));
+    const etcdserverpb::RangeResponse response = ParseRange(result);
+    const size_t below = storage::BelowV2Path(path_).size();
+    for (const mvccpb::KeyValue& kv : response.kvs()) {
+      if (kv.key() < next_) continue;  // in a directory that is known
+      tree_.AddKey(kv);
+      ++names_;
+      const size_t slash = kv.key().find('/', below);
+      // What is no v2 path shows no directory: that may be for the next key in it to do.
+      if (recursive_ || slash == std::string::npos || !storage::IsV2Path(kv.key())) {
+        bytes_ += kv.key().size() + kv.value().size();
+        next_ = kv.key() + '\0';
+      } else {
+        next_ = kv.key().substr(0, slash) + static_cast<char>('/' + 1);  // behind all in that directory
+      }
+    }
+    if (RefuseTooLarge()) return;
+    // Not from here: where values are in memory that would be one stack for all pages.
+    if (response.more()) return kernel_.loop().Post([self = shared_from_this()] { self->ReadKeys(); });
+    if (tree_.found() || mark_ || path_ == "/") {
+      internal::V2Node base;
+      base.set_path(path_);
+      base.set_dir(true);
+      answer_.node = tree_.ToJson(mark_ ? NodeOfMark(path_, *mark_) : base, WallMs());
+    } else {
+      answer_.refused = {storage::kV2KeyNotFound, path_};
+    }
+    done_(std::move(answer_));
+  }
+
+  Kernel& kernel_;
+  const Caller caller_;
+  const std::string path_;
+  const bool recursive_;
+  absl::AnyInvocable<void(V2ReadResult)> done_;
+  V2ReadResult answer_;
+  int started_ = 0;
+  etcdserverpb::RangeResponse file_;
+  std::optional<storage::TableValue> mark_, ttl_;
+  V2Tree tree_{path_, recursive_};
+  std::string next_ = storage::BelowV2Path(path_);
+  std::string end_ = next_;
+  size_t names_ = 0;  // that were read, hidden ones too; without `recursive` a directory is one
+  size_t bytes_ = 0;
+};
+
+}  // namespace
+
+void ReadV2Node(Kernel& kernel, const Caller& caller, const std::string& path, bool recursive,
+                absl::AnyInvocable<void(V2ReadResult)> done) {
+  std::make_shared<NodeRead>(kernel, caller, path, recursive, std::move(done))->Start();
 }
 
 }  // namespace cairn::server

@@ -79,8 +79,7 @@ void AutoCompactor::Compact(storage::Revision at) {
   command.mutable_compact()->set_revision(at.value());
   const absl::Duration now = kernel_.loop().Now();
   kernel_.Propose(kernel_.own(), std::move(command),
-                  [this, at, now, alive = alive_](storage::Result&& result) {
-                    if (!*alive) return;
+                  lifetime_.Guard([this, at, now](storage::Result&& result) {
                     proposing_ = false;
                     if (result.error == ClientError::kOk) {
                       compacted_ = at;
@@ -90,7 +89,7 @@ void AutoCompactor::Compact(storage::Revision at) {
                       log_.Warn("automatic compaction failed and is tried again",
                                 {{"revision", at.value()}, {"reason", InfoOf(result.error).text}});
                     }
-                  });
+                  }));
 }
 
 }  // namespace cairn::server

@@ -14,11 +14,11 @@
 #ifndef CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTOR_H_
 #define CAIRN_SERVER_CORE_GUARD_AUTO_COMPACTOR_H_
 
-#include <cstdint>
 #include <deque>
 #include <memory>
 
 #include "absl/time/time.h"
+#include "common/lifetime.h"
 #include "server/core/guard/auto_compaction.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
@@ -31,7 +31,6 @@ class AutoCompactor {
   AutoCompactor(const AutoCompaction& options, MemberKernel& kernel, Logger& log);
   AutoCompactor(const AutoCompactor&) = delete;
   AutoCompactor& operator=(const AutoCompactor&) = delete;
-  ~AutoCompactor() { *alive_ = false; }
 
   void Start();
 
@@ -58,7 +57,7 @@ class AutoCompactor {
   absl::Duration compacted_at_;
   bool proposing_ = false;
   std::unique_ptr<Timer> timer_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

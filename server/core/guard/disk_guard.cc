@@ -28,12 +28,11 @@ void DiskGuard::Look() {
   busy_ = true;
   auto space = std::make_shared<absl::StatusOr<VolumeSpace>>(VolumeSpace());
   loop_.Offload([volume = volume_, space] { *space = volume->Measure(); },
-                [this, space, before = admitted_, alive = alive_] {
-                  if (!*alive) return;
+                lifetime_.Guard([this, space, before = admitted_] {
                   busy_ = false;
                   if (space->ok()) admitted_ -= before;
                   OnMeasured(*space);
-                });
+                }));
 }
 
 bool DiskGuard::Admit(uint64_t bytes) {
@@ -93,8 +92,7 @@ void DiskGuard::Change(uint64_t reserve_bytes) {
       [volume = volume_, reserve_bytes, status] {
         *status = reserve_bytes == 0 ? volume->DropReserve() : volume->MakeReserve(reserve_bytes);
       },
-      [this, reserve_bytes, status, alive = alive_] {
-        if (!*alive) return;
+      lifetime_.Guard([this, reserve_bytes, status] {
         busy_ = false;
         if (!status->ok()) {
           if (!std::exchange(reserve_failure_told_, true)) {
@@ -110,7 +108,7 @@ void DiskGuard::Change(uint64_t reserve_bytes) {
           log_.Info("disk space reserved", {{"bytes", reserve_bytes}});
         }
         space_.reserve_bytes = reserve_bytes;
-      });
+      }));
 }
 
 std::optional<std::string> DiskGuard::Problem() const {

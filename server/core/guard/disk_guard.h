@@ -22,6 +22,7 @@
 #include <optional>
 #include <string>
 
+#include "common/lifetime.h"
 #include "server/core/guard/space_alarm.h"
 #include "server/core/guard/volume.h"
 #include "server/loop/ports.h"
@@ -38,7 +39,6 @@ class DiskGuard {
       : volume_(std::move(volume)), loop_(loop), alarm_(alarm), log_(log) {}
   DiskGuard(const DiskGuard&) = delete;
   DiskGuard& operator=(const DiskGuard&) = delete;
-  ~DiskGuard() { *alive_ = false; }
 
   // Looks at the volume, unless a look is under way: about every second, and when a write was refused.
   void Look();
@@ -66,7 +66,7 @@ class DiskGuard {
   bool low_ = false;
   bool failure_told_ = false;
   bool reserve_failure_told_ = false;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -28,9 +28,9 @@ void IntegrityScan::BeginPass() {
 void IntegrityScan::Step() {
   After(kAnswerLimit, &IntegrityScan::BeginPass);
   kernel_.store().CheckEvents(next_, options_.step_bytes,
-                              [this, look = ++awaited_, alive = alive_](storage::CheckedEvents found) {
-                                if (*alive && look == awaited_) OnChecked(found);
-                              });
+                              lifetime_.Guard([this, look = ++awaited_](storage::CheckedEvents found) {
+                                if (look == awaited_) OnChecked(found);
+                              }));
 }
 
 void IntegrityScan::OnChecked(const storage::CheckedEvents& found) {
@@ -46,8 +46,8 @@ void IntegrityScan::Hash() {
   timer_.reset();  // it always answers, however long a large store takes
   kernel_.HashKv(
       kernel_.own(), storage::Revision(0),
-      [this, look = ++awaited_, alive = alive_](storage::Result&& result) {
-        if (!*alive || look != awaited_) return;
+      lifetime_.Guard([this, look = ++awaited_](storage::Result&& result) {
+        if (look != awaited_) return;
         // A member in quarantine answers the same, and is looked at again when it has another state.
         if (result.error == ClientError::kCorrupt && kernel_.GetIntegrity().quarantine.empty()) {
           return EndPass(absl::DataLossError("the value of a key that can still be read is gone or damaged"));
@@ -58,14 +58,14 @@ void IntegrityScan::Hash() {
           report_.revision = storage::Revision(response.hash_revision());
         }
         CheckLog();
-      });
+      }));
 }
 
 void IntegrityScan::CheckLog() {
   kernel_.CheckLog(next_entry_, options_.step_bytes,
-                   [this, look = ++awaited_, alive = alive_](const storage::CheckedEntries& found) {
-                     if (*alive && look == awaited_) OnLogChecked(found);
-                   });
+                   lifetime_.Guard([this, look = ++awaited_](const storage::CheckedEntries& found) {
+                     if (look == awaited_) OnLogChecked(found);
+                   }));
 }
 
 void IntegrityScan::OnLogChecked(const storage::CheckedEntries& found) {

@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "common/lifetime.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log.h"
@@ -34,7 +35,6 @@ class IntegrityScan {
       : options_(std::move(options)), kernel_(kernel), log_(log) {}
   IntegrityScan(const IntegrityScan&) = delete;
   IntegrityScan& operator=(const IntegrityScan&) = delete;
-  ~IntegrityScan() { *alive_ = false; }
 
   void Start() { After(options_.first_after, &IntegrityScan::BeginPass); }
   // From time to time: sees when the state has been replaced; what was found in the one before is then past.
@@ -65,7 +65,7 @@ class IntegrityScan {
   uint64_t awaited_ = 0;  // the number of the look whose answer counts
   uint64_t snapshots_installed_ = 0;
   std::unique_ptr<Timer> timer_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -47,8 +47,7 @@ void SpaceAlarm::Propose(bool raise) {
   command.mutable_alarm_change()->set_member_id(kernel_.self().value());
   command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
   kernel_.Propose(
-      kernel_.own(), std::move(command), [this, raise, stood, alive = alive_](storage::Result&& result) {
-        if (!*alive) return;
+      kernel_.own(), std::move(command), lifetime_.Guard([this, raise, stood](storage::Result&& result) {
         proposing_ = false;
         if (result.error != ClientError::kOk) return;  // the next Reconcile tries again
         ours_ = raise;
@@ -57,7 +56,7 @@ void SpaceAlarm::Propose(bool raise) {
         } else if (stood) {
           log_.Info("alarm cleared: there is space again");
         }
-      });
+      }));
 }
 
 }  // namespace cairn::server

@@ -11,9 +11,9 @@
 #define CAIRN_SERVER_CORE_GUARD_SPACE_ALARM_H_
 
 #include <array>
-#include <memory>
 #include <optional>
 
+#include "common/lifetime.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/telemetry/log.h"
 
@@ -26,7 +26,6 @@ class SpaceAlarm {
   SpaceAlarm(MemberKernel& kernel, Logger& log) : kernel_(kernel), log_(log) {}
   SpaceAlarm(const SpaceAlarm&) = delete;
   SpaceAlarm& operator=(const SpaceAlarm&) = delete;
-  ~SpaceAlarm() { *alive_ = false; }
 
   void Set(Cause cause, bool stands);
   bool standing() const;  // in the replicated state
@@ -45,7 +44,7 @@ class SpaceAlarm {
   bool proposing_ = false;
   // Whether an alarm that stands, or comes yet, is this class's to clear. At the start, too: who else would.
   bool ours_ = true;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

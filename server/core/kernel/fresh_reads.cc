@@ -6,18 +6,17 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/core/kernel/client_status.h"
-#include "server/core/kernel/serving.h"
 
 namespace cairn::server {
 
 using cairn::v1::ReadOptions;
 using storage::Revision;
 
-FreshReads::FreshReads(Kernel& kernel, const Table& table, Limits limits)
+FreshReads::FreshReads(Kernel& kernel, const TableFeed& table, Limits limits)
     : kernel_(kernel), table_(table), limits_(limits) {}
 
 FreshReads::~FreshReads() {
-  FailAll(Serving::Stopping());
+  FailAll(TableFeed::Stopping());
   *alive_ = false;
 }
 
@@ -66,7 +65,7 @@ void FreshReads::Ask(const Caller& caller, const ReadOptions& read, Done done) {
           }
           return done(std::move(status));
         }
-        if (!*alive) return done(Serving::Stopping());
+        if (!*alive) return done(TableFeed::Stopping());
         WaitForRevision(read, std::move(done));
       });
 }
@@ -116,7 +115,7 @@ void FreshReads::OnAdvanced() {
         // The table may have been emptied for another state meanwhile.
         WaitForRevision(read.read, std::move(read.done));
       } else {
-        read.done(Serving::Stopping());
+        read.done(TableFeed::Stopping());
       }
     }
   });

@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/table_feed.h"
 #include "server/loop/ports.h"
 #include "storage/ports/types.h"
 
@@ -44,23 +45,13 @@ class FreshReads {
  public:
   using Done = absl::AnyInvocable<void(absl::StatusOr<Freshness>)>;
 
-  // The table, as it stands at each moment.
-  class Table {
-   public:
-    virtual ~Table() = default;
-    // OK, or why nothing is served.
-    virtual absl::Status CheckServing() const = 0;
-    // It has been read since the start.
-    virtual bool ready() const = 0;
-    virtual storage::Revision revision() const = 0;
-  };
   struct Limits {
     size_t waiting = 0;  // for a revision
     absl::Duration time;
   };
 
   // Both are borrowed.
-  FreshReads(Kernel& kernel, const Table& table, Limits limits);
+  FreshReads(Kernel& kernel, const TableFeed& table, Limits limits);
   ~FreshReads();
   FreshReads(const FreshReads&) = delete;
   FreshReads& operator=(const FreshReads&) = delete;
@@ -84,7 +75,7 @@ class FreshReads {
   void OnLate(const Key& key);
 
   Kernel& kernel_;
-  const Table& table_;
+  const TableFeed& table_;
   const Limits limits_;
   std::map<Key, Waiting> waiting_;
   uint64_t next_ = 1;

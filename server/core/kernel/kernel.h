@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -116,10 +115,6 @@ class Kernel {
   // --- Reads of this member's state that work as in storage::Store ---
   virtual std::vector<storage::LeaseInfo> ListLeases(const Caller& caller) = 0;
   virtual std::vector<std::string> KeysOfLease(const Caller& caller, storage::LeaseId id) = 0;
-  virtual absl::StatusOr<std::optional<storage::TableValue>> FindSystem(const Caller& caller,
-                                                                        std::string_view key) = 0;
-  virtual std::unique_ptr<storage::ReadRun> StartSystemScan(const Caller& caller, std::string prefix,
-                                                            storage::Store::SystemVisitor visit) = 0;
   virtual std::shared_ptr<const std::string> KeyValueAt(const Caller& caller, storage::Space space,
                                                         storage::EventPosition position) = 0;
   virtual absl::StatusOr<storage::Revision> ScanEvents(const Caller& caller, storage::Revision from,

@@ -28,13 +28,6 @@ class MemberKernel : public Kernel {
   std::vector<std::string> KeysOfLease(const Caller&, storage::LeaseId id) final {
     return store().KeysOfLease(id);
   }
-  absl::StatusOr<std::optional<storage::TableValue>> FindSystem(const Caller&, std::string_view key) final {
-    return store().FindSystem(key);
-  }
-  std::unique_ptr<storage::ReadRun> StartSystemScan(const Caller&, std::string prefix,
-                                                    storage::Store::SystemVisitor visit) final {
-    return store().StartSystemScan(std::move(prefix), std::move(visit));
-  }
   std::shared_ptr<const std::string> KeyValueAt(const Caller&, storage::Space space,
                                                 storage::EventPosition position) final {
     return store().KeyValueAt(space, position);

@@ -9,15 +9,11 @@ using storage::ScanScope;
 
 class ScopeWaits::Handle final : public Wait {
  public:
-  Handle(ScopeWaits& waits, uint64_t id) : waits_(waits), id_(id), alive_(waits.alive_) {}
-  ~Handle() override {
-    if (*alive_) waits_.Remove(id_);
-  }
+  explicit Handle(std::function<void()> remove) : remove_(std::move(remove)) {}
+  ~Handle() override { remove_(); }
 
  private:
-  ScopeWaits& waits_;
-  const uint64_t id_;
-  const std::shared_ptr<bool> alive_;  // of waits_
+  const std::function<void()> remove_;
 };
 
 std::unique_ptr<ScopeWaits::Wait> ScopeWaits::Add(const std::vector<ScanScope>& scopes,
@@ -26,7 +22,7 @@ std::unique_ptr<ScopeWaits::Wait> ScopeWaits::Add(const std::vector<ScanScope>& 
   for (const ScanScope& scope : scopes) PlacesOf(scope)[scope.prefix].insert(id);
   waits_.emplace(id, Entry{scopes, std::move(wake), false});
   if (wake_now) Post({id});
-  return std::make_unique<Handle>(*this, id);
+  return std::make_unique<Handle>(lifetime_.Guard([this, id] { Remove(id); }));
 }
 
 void ScopeWaits::Remove(uint64_t id) {
@@ -75,9 +71,7 @@ void ScopeWaits::Post(const Ids& ids) {
     Entry& entry = waits_.at(id);
     if (std::exchange(entry.posted, true)) continue;
     ++woken_;
-    loop_.Post([this, id, alive = alive_] {
-      if (*alive) Wake(id);
-    });
+    loop_.Post(lifetime_.Guard([this, id] { Wake(id); }));
   }
 }
 

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/lifetime.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/store.h"
 
@@ -23,7 +24,6 @@ namespace cairn::server {
 class ScopeWaits {
  public:
   explicit ScopeWaits(Loop& loop) : loop_(loop) {}
-  ~ScopeWaits() { *alive_ = false; }
   ScopeWaits(const ScopeWaits&) = delete;
   ScopeWaits& operator=(const ScopeWaits&) = delete;
 
@@ -68,7 +68,7 @@ class ScopeWaits {
   std::array<Places, 2> single_;  // by space
   std::array<Places, 2> prefix_;
   uint64_t woken_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -24,7 +24,7 @@ class SystemListener {
   // The store goes: its runs have to go now. It is followed by OnStateReplaced.
   virtual void OnStateLeaving() = 0;
   // Another store took its place, with a later state or, after a quarantine, a sound one: the view has to be
-  // read from it anew (Store::StartSystemScan).
+  // read from it anew (Store::StartScan).
   virtual void OnStateReplaced() = 0;
 
   // This member serves nothing, because of `reason`, until it is called with an empty one.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "proto/etcd/kv.pb.h"
 
@@ -17,14 +18,30 @@ constexpr absl::Duration kScanRetry = absl::Seconds(1);
 }  // namespace
 
 TableFeed::TableFeed(MemberKernel& kernel, std::string prefix, Owner& owner)
-    : kernel_(kernel), prefix_(std::move(prefix)), owner_(owner) {
+    : kernel_(kernel), prefix_(std::move(prefix)), owner_(owner) {}
+
+void TableFeed::Start() {
   kernel_.AddSystemListener(kernel_.own(), this);
   BeginScan(kernel_.store());
 }
 
-TableFeed::~TableFeed() {
-  *alive_ = false;
-  kernel_.RemoveSystemListener(this);
+TableFeed::~TableFeed() { kernel_.RemoveSystemListener(this); }
+
+void TableFeed::Stop() {
+  stopped_ = true;
+  Refuse(Stopping());
+}
+
+void TableFeed::SetOutOfService(std::string_view reason) {
+  if (stopped_) return;
+  if (reason.empty()) return Refuse(absl::OkStatus());
+  Refuse(absl::UnavailableError(
+      absl::StrCat("this member serves nothing: ", std::string(reason), "; use another")));
+}
+
+void TableFeed::Refuse(const absl::Status& why) {
+  serving_ = why;
+  if (!why.ok()) owner_.FailAll(why);
 }
 
 // --- Reading it from the store ---
@@ -33,19 +50,17 @@ void TableFeed::BeginScan(storage::Store& store) {
   ready_ = false;
   applied_meanwhile_.clear();
   owner_.OnReading(store.revision());
-  scan_ = store.StartSystemScan(prefix_, [this](std::string_view key, const storage::TableValue& value) {
-    owner_.OnStored(key, *value.bytes, value.mod_revision);
-  });
-  kernel_.loop().Post([this, scan = ++scan_number_, alive = alive_] {
-    if (*alive) ScanSlice(scan);
-  });
+  scan_ = store.StartScan({{.space = storage::Space::kSystem, .prefix = prefix_}},
+                          [this](storage::Space, std::string_view key, const storage::TableValue& value) {
+                            if (value.version != 0) owner_.OnStored(key, *value.bytes, value.mod_revision);
+                            return true;
+                          });
+  kernel_.loop().Post(lifetime_.Guard([this, scan = ++scan_number_] { ScanSlice(scan); }));
 }
 
 void TableFeed::ScanSlice(uint64_t scan) {
   if (scan_ == nullptr || scan != scan_number_) return;  // the store has left
-  const auto go_on = [this, scan, alive = alive_] {
-    if (*alive) ScanSlice(scan);
-  };
+  const std::function<void()> go_on = lifetime_.Guard([this, scan] { ScanSlice(scan); });
   switch (scan_->Resume(kScanSlice, go_on)) {
     case storage::ReadRun::Step::kWait:
       return;

@@ -13,6 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "common/lifetime.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
@@ -37,8 +39,9 @@ class TableFeed final : private SystemListener {
     virtual void OnAdvanced(storage::Revision revision) = 0;
     // Nothing can be read until OnRead. `was_ready`: the view was whole.
     virtual void OnLeaving(bool was_ready) = 0;
-    // Nothing is to be served, because of `reason`; until an empty one comes.
-    virtual void OnOutOfService(std::string_view reason) = 0;
+    // The member stops or is out of service. All waiting requests must end with `why`.
+    virtual void FailAll(const absl::Status& why) = 0;
+    virtual storage::Revision revision() const = 0;
   };
 
   TableFeed(MemberKernel& kernel, std::string prefix, Owner& owner);
@@ -46,6 +49,14 @@ class TableFeed final : private SystemListener {
   TableFeed(const TableFeed&) = delete;
   TableFeed& operator=(const TableFeed&) = delete;
 
+  void Start();
+  void Stop();
+  bool stopped() const { return stopped_; }
+  static absl::Status Stopping() { return absl::UnavailableError("this member stops: use another"); }
+
+  // Returns OK, or the reason why the service refuses all requests.
+  absl::Status CheckServing() const { return serving_; }
+  storage::Revision revision() const { return owner_.revision(); }
   // Whether the view is whole.
   bool ready() const { return ready_; }
 
@@ -53,8 +64,9 @@ class TableFeed final : private SystemListener {
   void OnApplied(std::span<const storage::RevisionEvents> events) override;
   void OnStateLeaving() override;
   void OnStateReplaced() override;
-  void SetOutOfService(std::string_view reason) override { owner_.OnOutOfService(reason); }
+  void SetOutOfService(std::string_view reason) override;
 
+  void Refuse(const absl::Status& why);
   void BeginScan(storage::Store& store);
   void ScanSlice(uint64_t scan);
   void EndScan();
@@ -65,11 +77,13 @@ class TableFeed final : private SystemListener {
   const std::string prefix_;
   Owner& owner_;
   bool ready_ = false;
+  bool stopped_ = false;
+  absl::Status serving_;
   std::unique_ptr<storage::ReadRun> scan_;
   uint64_t scan_number_ = 0;  // so that what wakes an earlier one is passed over
   std::unique_ptr<Timer> retry_timer_;
   std::vector<storage::RevisionEvents> applied_meanwhile_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

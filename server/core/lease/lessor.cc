@@ -129,12 +129,6 @@ void Lessor::CheckpointRefused(std::span<const Remaining> leases) {
   }
 }
 
-std::optional<absl::Duration> Lessor::NextDeadline() const {
-  if (by_expiry_.empty()) return std::nullopt;  // by_checkpoint_ holds the same leases
-  const Point next = std::min(by_expiry_.begin()->first, by_checkpoint_.begin()->first);
-  return anchor_ + (next - counted_);
-}
-
 Lessor::Renewal Lessor::Renew(storage::LeaseId id) {
   CAIRN_CHECK(leading_) << "only a leader renews leases";
   const auto found = leases_.find(id);

@@ -27,7 +27,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -110,11 +109,6 @@ class Lessor {
   std::vector<Remaining> TakeCheckpoints();
   // The proposal was refused at once: they are tried again a step later.
   void CheckpointRefused(std::span<const Remaining> leases);
-
-  // When TakeExpired or TakeCheckpoints may have something: call them after the first confirmation whose
-  // round began at or after this time. A time in the past waits for such a confirmation, no timer helps.
-  // nullopt: nothing to wait for.
-  std::optional<absl::Duration> NextDeadline() const;
 
   // To be called after a quorum confirmation begun when the keep-alive had arrived.
   Renewal Renew(storage::LeaseId id);

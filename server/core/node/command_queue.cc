@@ -94,15 +94,8 @@ bool CommandQueue::NeedsHigherLevel(const internal::Command& command) {
   return levels_->Of(command) > level;
 }
 
-void CommandQueue::ProposeRepair(internal::Command command, Kernel::Done done, absl::Duration now) {
-  Write write{.source = Source::kRepair, .command = &command};
-  if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
-  proposals_.Add(std::move(write.bytes), std::move(done), now);
-  context_.ScheduleDrive();
-}
-
-void CommandQueue::Propose(internal::Command command, Kernel::Done done) {
-  Write write{.source = Source::kCaller, .command = &command};
+void CommandQueue::Add(Source source, internal::Command& command, Kernel::Done done) {
+  Write write{.source = source, .command = &command};
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
   proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now());
   context_.ScheduleDrive();

@@ -28,9 +28,13 @@ class CommandQueue : NodePart {
   void SetGate(Gate gate) { gate_ = gate; }
   Gate gate() const { return gate_; }
 
-  void Propose(internal::Command command, Kernel::Done done);
+  void Propose(internal::Command command, Kernel::Done done) {
+    Add(Source::kCaller, command, std::move(done));
+  }
   // Proposes a command that repairs the cluster, which only the limits of the queue can refuse.
-  void ProposeRepair(internal::Command command, Kernel::Done done, absl::Duration now);
+  void ProposeRepair(internal::Command command, Kernel::Done done) {
+    Add(Source::kRepair, command, std::move(done));
+  }
   // Appends a command of the leader to the log in this very term. Returns false if Raft refuses it.
   bool AppendNow(const internal::Command& command);
   void OnForwarded(raft::NodeId from, raft::Term term, std::vector<raft::Payload> batches);
@@ -72,6 +76,7 @@ class CommandQueue : NodePart {
     storage::Result result;
   };
 
+  void Add(Source source, internal::Command& command, Kernel::Done done);
   ClientError Refusal(Write& write);
   bool GateAllows(const Write& write) const;
   bool NeedsHigherLevel(const internal::Command& command);

@@ -187,8 +187,7 @@ void Integrity::TendAlarm() {
                           context_.lifetime.Guard([this, raise](const storage::Result& result) {
                             alarm_proposed_ = false;
                             if (!raise && result.error == ClientError::kOk) rebuilt_ = false;
-                          }),
-                          loop_.Now());
+                          }));
 }
 
 bool Integrity::StatesDiffer() const {

@@ -1,7 +1,5 @@
 // Decides how much of the front of the log to discard. Cuts are large, so that each cut removes whole files.
 // Entries that a member still needs are kept, up to max_held_bytes.
-//
-// Thread safety: none; a value type with rules.
 #ifndef CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_
 #define CAIRN_SERVER_CORE_NODE_LOG_CUTTER_H_
 
@@ -25,26 +23,18 @@ struct LogCutOptions {
   uint64_t max_held_bytes = 1 << 30;
 };
 
-class LogCutter {
- public:
-  explicit LogCutter(const LogCutOptions& options) : options_(options) {}
-
-  struct View {
-    raft::LogIndex first;    // in the log
-    raft::LogIndex last;     // in the log
-    raft::LogIndex flushed;  // what a crash leaves of the state
-    uint64_t log_bytes = 0;  // from first to last
-    // The last index that nobody needs any more, if somebody needs those behind it: a follower that is
-    // replicated to, or one that a snapshot is on its way to.
-    std::optional<raft::LogIndex> held;
-  };
-
-  // The last entry to let go, if a cut is due.
-  std::optional<raft::LogIndex> Cut(const View& view) const;
-
- private:
-  const LogCutOptions options_;
+struct LogExtent {
+  raft::LogIndex first;    // in the log
+  raft::LogIndex last;     // in the log
+  raft::LogIndex flushed;  // what a crash leaves of the state
+  uint64_t log_bytes = 0;  // from first to last
+  // The last index that nobody needs any more, if somebody needs those behind it: a follower that is
+  // replicated to, or one that a snapshot is on its way to.
+  std::optional<raft::LogIndex> held;
 };
+
+// The last entry to let go, if a cut is due.
+std::optional<raft::LogIndex> NextLogCut(const LogExtent& view, const LogCutOptions& options);
 
 }  // namespace cairn::server
 

@@ -53,6 +53,7 @@ void Membership::Tick() {
 void Membership::BeginFounding() {
   if (!options_.found_cluster || HasConfiguration() || raft_.last_index() != raft::LogIndex(0)) return;
   std::vector<raft::NodeId> initial;
+  initial.reserve(options_.members.size());
   for (const MemberInfo& member : options_.members) initial.push_back(member.id);
   founding_.emplace(self(), options_.incarnation, initial);
   founding_reported_at_ = loop_.Now() - kFoundingReportInterval + absl::Seconds(1);
@@ -143,7 +144,7 @@ void Membership::Record(raft::NodeId member, bool promise) {
   proposed_at = now;
   internal::Command command;
   *command.mutable_member_seen() = *std::move(seen);
-  commands_.ProposeRepair(std::move(command), [](storage::Result&&) {}, now);
+  commands_.ProposeRepair(std::move(command), [](storage::Result&&) {});
 }
 
 // --- The member table ---

@@ -2,16 +2,14 @@
 // waits to be sent to each.
 //
 // An older build must never store or apply a raise of the feature level that it does not know:
-// - The log store stamps the data directory in the batch that holds the raise. An older program refuses the
-// stamp.
+// - The batch that holds the raise also stamps the data directory. An older program refuses the stamp.
 // - A member with a raise in its log answers older members, but never leads them or asks for their votes. The
-// connection stays open, because an older leader may still replace an uncommitted raise.
+//   connection stays open, because an older leader may still replace an uncommitted raise.
 // - A member that has applied the raise refuses older members.
 #ifndef CAIRN_SERVER_CORE_NODE_PEERS_H_
 #define CAIRN_SERVER_CORE_NODE_PEERS_H_
 
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -3,17 +3,6 @@
 #include <utility>
 
 namespace cairn::server {
-namespace {
-
-storage::Result Refusal(ClientError error) {
-  storage::Result result;
-  result.error = error;
-  return result;
-}
-
-}  // namespace
-
-ReadRunner::~ReadRunner() { *alive_ = false; }
 
 void ReadRunner::Range(etcdserverpb::RangeRequest request, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
@@ -29,16 +18,9 @@ void ReadRunner::Txn(etcdserverpb::TxnRequest request, Kernel::Done done) {
   Begin(job);
 }
 
-void ReadRunner::HashKv(storage::Revision at, Kernel::Done done) {
+void ReadRunner::Run(std::unique_ptr<storage::ReadRun> run, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
-  job->run = store_->StartHashKv(at);
-  Begin(job);
-}
-
-void ReadRunner::Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
-                      Kernel::Done done) {
-  Job* job = NewJob(std::move(done));
-  job->run = store_->StartScan(std::move(scopes), std::move(visit));
+  job->run = std::move(run);
   Begin(job);
 }
 
@@ -55,12 +37,9 @@ ReadRunner::Job* ReadRunner::NewJob(Kernel::Done done) {
 }
 
 void ReadRunner::Resume(Job* job, absl::Duration slice) {
-  if (!HasRoom(job)) return Finish(job, Refusal(ClientError::kTooManyRequests));
+  if (!HasRoom(job)) return Finish(job, {.error = ClientError::kTooManyRequests});
   // The runner may be gone when a disk read comes back; then the job is, too.
-  auto wake = [this, job, alive = alive_] {
-    if (!*alive) return;
-    waiting_.empty() ? Resume(job, kSlice) : AwaitTurn(job);
-  };
+  auto wake = lifetime_.Guard([this, job] { waiting_.empty() ? Resume(job, kSlice) : AwaitTurn(job); });
   switch (job->run->Resume(slice, std::move(wake))) {
     case storage::ReadRun::Step::kWait:
       return;
@@ -78,13 +57,12 @@ void ReadRunner::AwaitTurn(Job* job) {
 }
 
 void ReadRunner::PostTurn() {
-  loop_.Post([this, alive = alive_] {
-    if (!*alive) return;
+  loop_.Post(lifetime_.Guard([this] {
     Job* const job = waiting_.front();
     waiting_.pop_front();
     if (!waiting_.empty()) PostTurn();
     Resume(job, kSlice);
-  });
+  }));
 }
 
 bool ReadRunner::HasRoom(Job* job) {
@@ -98,9 +76,7 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
   answer_bytes_ -= std::exchange(job->answer_bytes, 0);
   if (result.error == ClientError::kCorrupt) {
     // Not now: it may end all reads.
-    loop_.Post([this, alive = alive_] {
-      if (*alive) on_damage_();
-    });
+    loop_.Post(lifetime_.Guard([this] { on_damage_(); }));
   }
   Kernel::Done done = std::move(job->done);
   job->run.reset();
@@ -115,8 +91,7 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
 void ReadRunner::LetGo() {
   for (Job& job : jobs_) job.run.reset();
   waiting_.clear();
-  *alive_ = false;
-  alive_ = std::make_shared<bool>(true);
+  lifetime_.Restart();
 }
 
 void ReadRunner::Use(storage::Store& store) {
@@ -129,9 +104,8 @@ void ReadRunner::FailAll(ClientError error) {
   failed.swap(jobs_);
   waiting_.clear();
   answer_bytes_ = 0;
-  *alive_ = false;  // wake-ups under way are for jobs that are no more
-  alive_ = std::make_shared<bool>(true);
-  for (Job& job : failed) job.done(Refusal(error));
+  lifetime_.Restart();  // wake-ups under way are for jobs that are no more
+  for (Job& job : failed) job.done({.error = error});
 }
 
 }  // namespace cairn::server

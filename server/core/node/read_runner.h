@@ -10,6 +10,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/lifetime.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
@@ -31,12 +32,10 @@ class ReadRunner {
   // store has been let go by then.
   ReadRunner(Loop& loop, storage::Store& store, std::function<void()> on_damage)
       : loop_(loop), store_(&store), on_damage_(std::move(on_damage)) {}
-  ~ReadRunner();
 
   void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
   void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
-  void HashKv(storage::Revision at, Kernel::Done done);
-  void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
+  void Run(std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
 
   // The store is about to be replaced, in two steps: LetGo() leaves nothing that refers to it, Use() names
   // the new one and answers what was under way with kTimeoutWaitApplied, upon which a client asks again.
@@ -75,7 +74,7 @@ class ReadRunner {
   std::deque<Job*> waiting_;  // for their turn; it is posted while there are any
   size_t answer_bytes_ = 0;   // of all that were left
   std::list<Job> spare_;      // at most one: the common read is done in its first slice and allocates nothing
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -50,12 +50,13 @@ void Reads::Txn(etcdserverpb::TxnRequest request, Kernel::Done done) {
 }
 
 void Reads::HashKv(storage::Revision at, Kernel::Done done) {
-  if (!RefusesLocalRead(done)) runner_.HashKv(at, std::move(done));
+  if (!RefusesLocalRead(done)) runner_.Run(store().StartHashKv(at), std::move(done));
 }
 
 void Reads::Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
                  Kernel::Done done) {
-  if (!RefusesLocalRead(done)) runner_.Scan(std::move(scopes), std::move(visit), std::move(done));
+  if (!RefusesLocalRead(done))
+    runner_.Run(store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
 }
 
 ClientError Reads::BarrierRefusal() const {

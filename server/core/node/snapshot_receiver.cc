@@ -12,8 +12,6 @@ SnapshotReceiver::SnapshotReceiver(Loop& loop, storage::StateKeeper& keeper, Own
                                    const Limits& limits)
     : loop_(loop), keeper_(keeper), owner_(owner), limits_(limits) {}
 
-SnapshotReceiver::~SnapshotReceiver() { *alive_ = false; }
-
 void SnapshotReceiver::OnOffer(raft::NodeId from, const SnapshotMessage& offer) {
   if (offer.manifest == nullptr || offer.manifest->id != offer.snapshot_id) return;
   if (session_ != nullptr && session_->from == from && session_->manifest->id == offer.snapshot_id) return;
@@ -40,13 +38,14 @@ void SnapshotReceiver::Begin(raft::NodeId from, std::shared_ptr<const storage::S
   session_ = session;
   left_ = session->manifest->meta.index;
   working_ = true;
-  keeper_.Receive(*session->manifest, [this, alive = alive_,
-                                       session](absl::StatusOr<std::shared_ptr<storage::SnapshotSink>> sink) {
-    if (!*alive || !WorkEnded(session)) return;
-    if (!sink.ok()) return GiveUp(std::string(sink.status().message()));
-    session->sink = *std::move(sink);
-    FindPresent(session);
-  });
+  keeper_.Receive(
+      *session->manifest,
+      lifetime_.Guard([this, session](absl::StatusOr<std::shared_ptr<storage::SnapshotSink>> sink) {
+        if (!WorkEnded(session)) return;
+        if (!sink.ok()) return GiveUp(std::string(sink.status().message()));
+        session->sink = *std::move(sink);
+        FindPresent(session);
+      }));
 }
 
 // The sink knows what is here, off this thread; then it is pulled from there on.
@@ -57,8 +56,8 @@ void SnapshotReceiver::FindPresent(const SessionPtr& session) {
   working_ = true;
   auto present = std::make_shared<std::vector<uint64_t>>();
   loop_.Offload([sink = session->sink, present] { *present = sink->present(); },
-                [this, alive = alive_, session, present] {
-                  if (!*alive || !WorkEnded(session)) return;
+                lifetime_.Guard([this, session, present] {
+                  if (!WorkEnded(session)) return;
                   const std::vector<storage::SnapshotFile>& files = session->manifest->files;
                   CAIRN_CHECK(present->size() == files.size()) << present->size() << " of " << files.size();
                   session->present = std::move(*present);
@@ -67,7 +66,7 @@ void SnapshotReceiver::FindPresent(const SessionPtr& session) {
                   session->accepts = session->asks = FirstMissing(*session, 0);
                   Pull();
                   FinishIfWhole();
-                });
+                }));
 }
 
 SnapshotReceiver::Position SnapshotReceiver::FirstMissing(const Session& session, size_t file) const {
@@ -136,9 +135,9 @@ void SnapshotReceiver::WriteNext() {
   auto status = std::make_shared<absl::Status>();
   loop_.Offload([sink = session_->sink, part,
                  status] { *status = sink->Write(part.at.file, part.at.offset, *part.data); },
-                [this, alive = alive_, session = session_, part, status] {
-                  if (*alive && WorkEnded(session)) OnWritten(session, part, *status);
-                });
+                lifetime_.Guard([this, session = session_, part, status] {
+                  if (WorkEnded(session)) OnWritten(session, part, *status);
+                }));
 }
 
 void SnapshotReceiver::OnWritten(const SessionPtr& session, const Part& part, const absl::Status& status) {
@@ -158,19 +157,19 @@ void SnapshotReceiver::FinishIfWhole() {
   working_ = true;
   auto status = std::make_shared<absl::Status>();
   loop_.Offload([sink = session_->sink, status] { *status = sink->Finish(); },
-                [this, alive = alive_, session = session_, status] {
-                  if (!*alive || !WorkEnded(session)) return;
+                lifetime_.Guard([this, session = session_, status] {
+                  if (!WorkEnded(session)) return;
                   if (!status->ok()) return GiveUp(std::string(status->message()));
                   Load(session);
-                });
+                }));
 }
 
 void SnapshotReceiver::Load(const SessionPtr& session) {
   working_ = true;
   keeper_.Load(std::exchange(session->sink, nullptr),
-               [this, alive = alive_, session](const absl::StatusOr<std::string>& directory) {
-                 if (*alive && WorkEnded(session)) OnLoaded(session, directory);
-               });
+               lifetime_.Guard([this, session](const absl::StatusOr<std::string>& directory) {
+                 if (WorkEnded(session)) OnLoaded(session, directory);
+               }));
 }
 
 void SnapshotReceiver::OnLoaded(const SessionPtr& session, const absl::StatusOr<std::string>& directory) {
@@ -261,11 +260,8 @@ void SnapshotReceiver::GiveUp(const std::string& why) {
 }
 
 void SnapshotReceiver::SendEnd(raft::NodeId to, uint64_t snapshot_id, const std::string& why) {
-  SnapshotMessage end;
-  end.kind = SnapshotMessage::Kind::kEnd;
-  end.snapshot_id = snapshot_id;
-  end.reason = why;
-  owner_.SendSnapshotMessage(to, std::move(end));
+  owner_.SendSnapshotMessage(
+      to, {.kind = SnapshotMessage::Kind::kEnd, .snapshot_id = snapshot_id, .reason = why});
 }
 
 }  // namespace cairn::server

@@ -25,6 +25,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "common/lifetime.h"
 #include "raft/types.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/state_keeper.h"
@@ -66,7 +67,6 @@ class SnapshotReceiver {
 
   // All outlive the receiver.
   SnapshotReceiver(Loop& loop, storage::StateKeeper& keeper, Owner& owner, const Limits& limits);
-  ~SnapshotReceiver();
 
   void OnOffer(raft::NodeId from, const SnapshotMessage& offer);
   void OnPart(raft::NodeId from, const SnapshotMessage& part);
@@ -158,7 +158,7 @@ class SnapshotReceiver {
 
   uint64_t installed_ = 0;
   uint64_t bytes_received_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

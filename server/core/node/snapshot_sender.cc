@@ -17,8 +17,6 @@ constexpr absl::Duration kBurst = absl::Milliseconds(4);
 SnapshotSender::SnapshotSender(Loop& loop, storage::StateKeeper& keeper, Owner& owner, const Limits& limits)
     : loop_(loop), keeper_(keeper), owner_(owner), limits_(limits) {}
 
-SnapshotSender::~SnapshotSender() { *alive_ = false; }
-
 void SnapshotSender::Want(raft::NodeId peer, raft::LogIndex at_least) {
   auto [at, fresh] = sessions_.try_emplace(peer);
   if (!fresh) return;
@@ -41,10 +39,8 @@ bool SnapshotSender::Fits(const Session& session) const {
 void SnapshotSender::Take() {
   if (taking_) return;
   taking_ = true;
-  keeper_.TakeSnapshot(
-      [this, alive = alive_](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> taken) {
-        if (*alive) OnTaken(std::move(taken));
-      });
+  keeper_.TakeSnapshot(lifetime_.Guard(
+      [this](absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> taken) { OnTaken(std::move(taken)); }));
 }
 
 void SnapshotSender::OnTaken(absl::StatusOr<std::shared_ptr<storage::SnapshotSource>> taken) {
@@ -138,9 +134,9 @@ void SnapshotSender::Read() {
   auto status = std::make_shared<absl::Status>();
   loop_.Offload([source = source_, request, data,
                  status] { *status = source->Read(request.file, request.offset, request.bytes, data.get()); },
-                [this, alive = alive_, request, id = manifest_->id, data, status] {
-                  if (*alive) OnRead(request, id, *status, data);
-                });
+                lifetime_.Guard([this, request, id = manifest_->id, data, status] {
+                  OnRead(request, id, *status, data);
+                }));
 }
 
 void SnapshotSender::OnRead(const Request& request, uint64_t snapshot_id, const absl::Status& status,
@@ -244,11 +240,8 @@ void SnapshotSender::FailOffered(const std::string& why) {
 }
 
 void SnapshotSender::SendEnd(raft::NodeId peer, uint64_t snapshot_id, const std::string& why) {
-  SnapshotMessage end;
-  end.kind = SnapshotMessage::Kind::kEnd;
-  end.snapshot_id = snapshot_id;
-  end.reason = why;
-  owner_.SendSnapshotMessage(peer, std::move(end));
+  owner_.SendSnapshotMessage(
+      peer, {.kind = SnapshotMessage::Kind::kEnd, .snapshot_id = snapshot_id, .reason = why});
 }
 
 void SnapshotSender::DropSource() {

@@ -19,6 +19,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/lifetime.h"
 #include "raft/types.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/state_keeper.h"
@@ -28,9 +29,8 @@ namespace cairn::server {
 class SnapshotSender {
  public:
   struct Limits {
-    // Total for all receivers; 1 GiB takes 4 s. This is just over a quarter of a measured disk rate of 0.86
-    // GB/s, which leaves bandwidth for the writes of sender and receiver.
-    uint64_t bytes_per_second = 256 << 20;
+    // Total for all receivers. A slower disk or network slows the transfer through the receiver's window.
+    uint64_t bytes_per_second = 1 << 30;
     size_t max_part_bytes = 256 << 10;
     size_t max_requests = 8;                         // of one receiver, waiting to be read
     absl::Duration max_silence = absl::Seconds(10);  // without a word a receiver is given up
@@ -58,7 +58,6 @@ class SnapshotSender {
 
   // All outlive the sender. The limits' defaults are for production.
   SnapshotSender(Loop& loop, storage::StateKeeper& keeper, Owner& owner, const Limits& limits);
-  ~SnapshotSender();
 
   // The peer needs a snapshot, of an index not below `at_least`. Ends with OnSnapshotSent or OnSnapshotFailed
   // unless Stop comes first. Nothing new if it is being served already.
@@ -134,7 +133,7 @@ class SnapshotSender {
 
   uint64_t sent_ = 0;
   uint64_t bytes_sent_ = 0;
-  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

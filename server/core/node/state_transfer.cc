@@ -182,7 +182,7 @@ absl::StatusOr<storage::SnapshotManifest> StateTransfer::SwitchState() {
 
 void StateTransfer::CutLog() {
   if (received_.has_value()) return;  // The log must reach back to the received state.
-  LogCutter::View view;
+  LogExtent view;
   view.first = log_.FirstIndex();
   view.last = log_.LastIndex();
   view.flushed = std::min(store().flushed_index(), log_writer_.persisted());
@@ -198,7 +198,7 @@ void StateTransfer::CutLog() {
   // A disk loses whole blocks, so the cut goes beyond the damaged entry. Peers then get a snapshot.
   if (log_damaged_ >= view.first && view.flushed >= log_damaged_) return log_.Cut(log_damaged_);
   if (log_damaged_ >= view.first && store().applied_index() >= log_damaged_) store().Flush();
-  if (const std::optional<raft::LogIndex> last = LogCutter(options_.log_cut).Cut(view)) log_.Cut(*last);
+  if (const std::optional<raft::LogIndex> last = NextLogCut(view, options_.log_cut)) log_.Cut(*last);
 }
 
 void StateTransfer::CheckLog(raft::LogIndex from, size_t bytes,

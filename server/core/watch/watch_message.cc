@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "common/check.h"
+#include "storage/mvcc/wire.h"
 
 namespace cairn::server {
 namespace {
@@ -10,12 +11,6 @@ namespace {
 constexpr char kHeaderTag = (1 << 3) | 2;
 constexpr char kEventsTag = (11 << 3) | 2;
 constexpr char kPrevKvTag = (3 << 3) | 2;
-
-size_t VarintBytes(uint64_t value) {
-  size_t bytes = 1;
-  for (; value >= 0x80; value >>= 7) ++bytes;
-  return bytes;
-}
 
 // Writes to `out`, which has room; answers the end.
 char* WriteVarint(uint64_t value, char* out) {
@@ -31,7 +26,7 @@ void AppendVarint(uint64_t value, std::string* out) {
 
 size_t EventBytes(std::string_view event, const std::string* prev_kv) {
   if (prev_kv == nullptr) return event.size();
-  return event.size() + 1 + VarintBytes(prev_kv->size()) + prev_kv->size();
+  return event.size() + 1 + static_cast<size_t>(storage::VarintSize(prev_kv->size())) + prev_kv->size();
 }
 
 }  // namespace
@@ -76,7 +71,7 @@ void AppendEventField(std::string_view event, const std::string* prev_kv, std::s
 
 size_t EventFieldBytes(std::string_view event, const std::string* prev_kv) {
   const size_t bytes = EventBytes(event, prev_kv);
-  return 1 + VarintBytes(bytes) + bytes;
+  return 1 + static_cast<size_t>(storage::VarintSize(bytes)) + bytes;
 }
 
 }  // namespace cairn::server

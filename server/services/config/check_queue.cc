@@ -21,16 +21,14 @@ void CheckQueue::Next() {
   if (queue_.empty()) return;
   running_ = true;
   const std::shared_ptr<Pending> next = queue_.front();
-  loop_.Offload([next] { next->status = next->check(); },
-                [this, next, alive = alive_] {
-                  if (!*alive) return;
-                  running_ = false;
-                  // Unless FailAll has emptied the queue.
-                  if (!queue_.empty() && queue_.front() == next) queue_.pop_front();
-                  Done done = std::move(next->done);
-                  Next();
-                  if (done) done(std::move(next->status));
-                });
+  loop_.Offload([next] { next->status = next->check(); }, lifetime_.Guard([this, next] {
+    running_ = false;
+    // Unless FailAll has emptied the queue.
+    if (!queue_.empty() && queue_.front() == next) queue_.pop_front();
+    Done done = std::move(next->done);
+    Next();
+    if (done) done(std::move(next->status));
+  }));
 }
 
 void CheckQueue::FailAll(const absl::Status& why) {

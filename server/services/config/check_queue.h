@@ -11,6 +11,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "common/lifetime.h"
 #include "server/loop/ports.h"
 
 namespace cairn::server {
@@ -22,7 +23,6 @@ class CheckQueue {
 
   // Borrowed.
   explicit CheckQueue(Loop& loop) : loop_(loop) {}
-  ~CheckQueue() { *alive_ = false; }
   CheckQueue(const CheckQueue&) = delete;
   CheckQueue& operator=(const CheckQueue&) = delete;
 
@@ -43,7 +43,7 @@ class CheckQueue {
   Loop& loop_;
   std::deque<std::shared_ptr<Pending>> queue_;  // the first is under way
   bool running_ = false;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

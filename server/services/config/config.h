@@ -26,57 +26,55 @@ class Config {
   using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
 
   // --- Reading. `peer_address` is that of the connection, "host:port": rollouts may select by it.
-  virtual void Get(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
-                   Done<cairn::v1::GetConfigResponse> done) = 0;
+  virtual void Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
+                   Done<v1::GetConfigResponse> done) = 0;
   // The same as wire bytes, composed from parts that stand encoded already: for gRPC.
-  virtual void GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
+  virtual void GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                           Done<std::string> done) = 0;
   // The sink gets each cairn.v1.WatchConfigResponse, and outlives the watch. For one that is slow, releases
   // are merged into one change. INVALID_ARGUMENT, RESOURCE_EXHAUSTED (too many watches).
   virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller,
-                                                            cairn::v1::WatchConfigRequest request,
+                                                            v1::WatchConfigRequest request,
                                                             std::string peer_address,
                                                             TableWatchSink* sink) = 0;
 
   // --- Changing.
-  virtual void EditDraft(const Caller& caller, cairn::v1::EditDraftRequest request,
-                         Done<cairn::v1::EditDraftResponse> done) = 0;
-  virtual void GetDraft(const Caller& caller, cairn::v1::GetDraftRequest request,
-                        Done<cairn::v1::GetDraftResponse> done) = 0;
-  virtual void DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRequest request,
-                            Done<cairn::v1::DiscardDraftResponse> done) = 0;
-  virtual void Publish(const Caller& caller, cairn::v1::PublishRequest request,
-                       Done<cairn::v1::PublishResponse> done) = 0;
-  virtual void Rollback(const Caller& caller, cairn::v1::RollbackRequest request,
-                        Done<cairn::v1::PublishResponse> done) = 0;
+  virtual void EditDraft(const Caller& caller, v1::EditDraftRequest request,
+                         Done<v1::EditDraftResponse> done) = 0;
+  virtual void GetDraft(const Caller& caller, v1::GetDraftRequest request,
+                        Done<v1::GetDraftResponse> done) = 0;
+  virtual void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
+                            Done<v1::DiscardDraftResponse> done) = 0;
+  virtual void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done) = 0;
+  virtual void Rollback(const Caller& caller, v1::RollbackRequest request,
+                        Done<v1::PublishResponse> done) = 0;
 
   // --- Looking back.
-  virtual void List(const Caller& caller, cairn::v1::ListConfigsRequest request,
-                    Done<cairn::v1::ListConfigsResponse> done) = 0;
-  virtual void Describe(const Caller& caller, cairn::v1::DescribeConfigRequest request,
-                        Done<cairn::v1::DescribeConfigResponse> done) = 0;
-  virtual void SetRetention(const Caller& caller, cairn::v1::SetRetentionRequest request,
-                            Done<cairn::v1::SetRetentionResponse> done) = 0;
-  virtual void Delete(const Caller& caller, cairn::v1::DeleteConfigRequest request,
-                      Done<cairn::v1::DeleteConfigResponse> done) = 0;
-  virtual void History(const Caller& caller, cairn::v1::HistoryRequest request,
-                       Done<cairn::v1::HistoryResponse> done) = 0;
-  virtual void GetRelease(const Caller& caller, cairn::v1::GetReleaseRequest request,
-                          Done<cairn::v1::GetReleaseResponse> done) = 0;
-  virtual void Diff(const Caller& caller, cairn::v1::DiffReleasesRequest request,
-                    Done<cairn::v1::DiffReleasesResponse> done) = 0;
+  virtual void List(const Caller& caller, v1::ListConfigsRequest request,
+                    Done<v1::ListConfigsResponse> done) = 0;
+  virtual void Describe(const Caller& caller, v1::DescribeConfigRequest request,
+                        Done<v1::DescribeConfigResponse> done) = 0;
+  virtual void SetRetention(const Caller& caller, v1::SetRetentionRequest request,
+                            Done<v1::SetRetentionResponse> done) = 0;
+  virtual void Delete(const Caller& caller, v1::DeleteConfigRequest request,
+                      Done<v1::DeleteConfigResponse> done) = 0;
+  virtual void History(const Caller& caller, v1::HistoryRequest request, Done<v1::HistoryResponse> done) = 0;
+  virtual void GetRelease(const Caller& caller, v1::GetReleaseRequest request,
+                          Done<v1::GetReleaseResponse> done) = 0;
+  virtual void Diff(const Caller& caller, v1::DiffReleasesRequest request,
+                    Done<v1::DiffReleasesResponse> done) = 0;
 
   // --- Rollouts.
-  virtual void GetRollout(const Caller& caller, cairn::v1::GetRolloutRequest request,
-                          Done<cairn::v1::GetRolloutResponse> done) = 0;
-  virtual void PromoteRollout(const Caller& caller, cairn::v1::PromoteRolloutRequest request,
-                              Done<cairn::v1::GetRolloutResponse> done) = 0;
-  virtual void AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRequest request,
-                            Done<cairn::v1::GetRolloutResponse> done) = 0;
-  virtual void Report(const Caller& caller, cairn::v1::ReportConfigRequest request,
-                      Done<cairn::v1::ReportConfigResponse> done) = 0;
-  virtual void Clients(const Caller& caller, cairn::v1::ListConfigClientsRequest request,
-                       Done<cairn::v1::ListConfigClientsResponse> done) = 0;
+  virtual void GetRollout(const Caller& caller, v1::GetRolloutRequest request,
+                          Done<v1::GetRolloutResponse> done) = 0;
+  virtual void PromoteRollout(const Caller& caller, v1::PromoteRolloutRequest request,
+                              Done<v1::GetRolloutResponse> done) = 0;
+  virtual void AbortRollout(const Caller& caller, v1::AbortRolloutRequest request,
+                            Done<v1::GetRolloutResponse> done) = 0;
+  virtual void Report(const Caller& caller, v1::ReportConfigRequest request,
+                      Done<v1::ReportConfigResponse> done) = 0;
+  virtual void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
+                       Done<v1::ListConfigClientsResponse> done) = 0;
 };
 
 }  // namespace cairn::server

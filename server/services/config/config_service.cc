@@ -1,6 +1,5 @@
 #include "server/services/config/config_service.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "server/services/config/limits.h"
@@ -15,17 +14,12 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
       releases_(kernel),
       catalog_(releases_),
       views_(releases_),
-      watches_(
-          kernel.loop(), catalog_, views_,
-          [this](std::function<void(bool)> done) {
-            kernel_.LinearizableBarrier(kernel_.own(), [done = std::move(done)](ClientError error) {
-              done(error == ClientError::kOk);
-            });
-          },
-          [this](storage::Revision revision) { return Header(revision, WatchAgeMs(kernel_)); }),
+      watches_(TableWatches::PortsOf(kernel), catalog_, views_,
+               [this](storage::Revision revision, uint64_t age_ms) { return Header(revision, age_ms); }),
       reads_(kernel),
       checks_(kernel.loop()),
-      fresh_reads_(kernel, *this, {config_limits::kWaitingReads, config_limits::kReadTimeLimit}),
+      feed_(kernel, std::string(storage::kConfigInMemory), *this),
+      fresh_reads_(kernel, feed_, {config_limits::kWaitingReads, config_limits::kReadTimeLimit}),
       desk_(std::make_unique<RolloutDesk>(
           kernel, catalog_, watches_,
           [this](internal::ConfigCommand command) { ProposeUnwaited(std::move(command)); },
@@ -52,8 +46,7 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
     }
     return std::string();
   });
-  TableFeed::Owner& owner = *this;
-  feed_ = std::make_unique<TableFeed>(kernel_, std::string(storage::kConfigInMemory), owner);
+  feed_.Start();
 }
 
 ConfigService::~ConfigService() {
@@ -62,17 +55,13 @@ ConfigService::~ConfigService() {
 }
 
 void ConfigService::Stop() {
-  if (!serving_.Stop()) return;
+  if (feed_.stopped()) return;
   queries_.SetHandler(QueryKind::kConfigClients, nullptr);
   queries_.SetHandler(QueryKind::kConfigReport, nullptr);
   queries_.SetHandler(QueryKind::kConfigTakeBack, nullptr);
   desk_->SetPaused(true);
   sweeper_->SetPaused(true);
-  watches_.EndAll(Serving::Stopping());
-  reads_.FailAll(Serving::Stopping());
-  FailWaitingPublications(Serving::Stopping());
-  checks_.FailAll(Serving::Stopping());
-  fresh_reads_.FailAll(Serving::Stopping());
+  feed_.Stop();
 }
 
 // --- The catalog ---
@@ -91,8 +80,8 @@ void ConfigService::OnChanged(std::string_view key, const std::string_view* valu
 void ConfigService::OnRead() {
   catalog_.TakeChanged();
   desk_->OnChanged();  // these rollouts began before: while it is paused
-  desk_->SetPaused(serving_.stopped());
-  sweeper_->SetPaused(serving_.stopped());
+  desk_->SetPaused(feed_.stopped());
+  sweeper_->SetPaused(feed_.stopped());
   sweeper_->OnChanged();
   watches_.OnRead();
   fresh_reads_.OnAdvanced();
@@ -101,7 +90,7 @@ void ConfigService::OnRead() {
 void ConfigService::OnAdvanced(storage::Revision revision) {
   catalog_.Advance(revision);
   // Not yet whole after a start, or a new state: OnRead follows.
-  if (!ready()) return;
+  if (!feed_.ready()) return;
   const std::set<std::string> changed = catalog_.TakeChanged();
   watches_.OnChanged(changed);
   if (!changed.empty()) {
@@ -120,14 +109,12 @@ void ConfigService::OnLeaving(bool /*was_ready*/) {
   views_.Forget();
 }
 
-void ConfigService::OnOutOfService(std::string_view reason) {
-  serving_.SetOutOfService(reason);
-  if (reason.empty()) return;
-  watches_.EndAll(CheckServing());
-  reads_.FailAll(CheckServing());
-  FailWaitingPublications(CheckServing());
-  checks_.FailAll(CheckServing());
-  fresh_reads_.FailAll(CheckServing());
+void ConfigService::FailAll(const absl::Status& why) {
+  watches_.EndAll(why);
+  reads_.FailAll(why);
+  FailWaitingPublications(why);
+  checks_.FailAll(why);
+  fresh_reads_.FailAll(why);
 }
 
 ConfigStats ConfigService::stats() const {
@@ -137,7 +124,7 @@ ConfigStats ConfigService::stats() const {
     stats.namespaces += name_space.exists() ? 1 : 0;
     stats.rollouts += name_space.rolling_out() ? 1 : 0;
   }
-  stats.ready = ready();
+  stats.ready = feed_.ready();
   stats.watches = watches_.stats();
   return stats;
 }

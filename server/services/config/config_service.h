@@ -14,16 +14,13 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "server/core/kernel/fresh_reads.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/member_queries.h"
-#include "server/core/kernel/serving.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/config/catalog.h"
 #include "server/services/config/check_queue.h"
@@ -63,7 +60,7 @@ struct ConfigStats {
   ConfigWatchStats watches;
 };
 
-class ConfigService final : public Config, private TableFeed::Owner, private FreshReads::Table {
+class ConfigService final : public Config, private TableFeed::Owner {
  public:
   ConfigService(MemberKernel& kernel, MemberQueries& queries, ConfigOptions options);
   ~ConfigService() override;
@@ -74,47 +71,42 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   ConfigStats stats() const;
 
   // --- Config ---
-  void Get(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
-           Done<cairn::v1::GetConfigResponse> done) override;
-  void GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
+  void Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
+           Done<v1::GetConfigResponse> done) override;
+  void GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                   Done<std::string> done) override;
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller,
-                                                    cairn::v1::WatchConfigRequest request,
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
-  void EditDraft(const Caller& caller, cairn::v1::EditDraftRequest request,
-                 Done<cairn::v1::EditDraftResponse> done) override;
-  void GetDraft(const Caller& caller, cairn::v1::GetDraftRequest request,
-                Done<cairn::v1::GetDraftResponse> done) override;
-  void DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRequest request,
-                    Done<cairn::v1::DiscardDraftResponse> done) override;
-  void Publish(const Caller& caller, cairn::v1::PublishRequest request,
-               Done<cairn::v1::PublishResponse> done) override;
-  void Rollback(const Caller& caller, cairn::v1::RollbackRequest request,
-                Done<cairn::v1::PublishResponse> done) override;
-  void List(const Caller& caller, cairn::v1::ListConfigsRequest request,
-            Done<cairn::v1::ListConfigsResponse> done) override;
-  void Describe(const Caller& caller, cairn::v1::DescribeConfigRequest request,
-                Done<cairn::v1::DescribeConfigResponse> done) override;
-  void SetRetention(const Caller& caller, cairn::v1::SetRetentionRequest request,
-                    Done<cairn::v1::SetRetentionResponse> done) override;
-  void Delete(const Caller& caller, cairn::v1::DeleteConfigRequest request,
-              Done<cairn::v1::DeleteConfigResponse> done) override;
-  void History(const Caller& caller, cairn::v1::HistoryRequest request,
-               Done<cairn::v1::HistoryResponse> done) override;
-  void GetRelease(const Caller& caller, cairn::v1::GetReleaseRequest request,
-                  Done<cairn::v1::GetReleaseResponse> done) override;
-  void Diff(const Caller& caller, cairn::v1::DiffReleasesRequest request,
-            Done<cairn::v1::DiffReleasesResponse> done) override;
-  void GetRollout(const Caller& caller, cairn::v1::GetRolloutRequest request,
-                  Done<cairn::v1::GetRolloutResponse> done) override;
-  void PromoteRollout(const Caller& caller, cairn::v1::PromoteRolloutRequest request,
-                      Done<cairn::v1::GetRolloutResponse> done) override;
-  void AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRequest request,
-                    Done<cairn::v1::GetRolloutResponse> done) override;
-  void Report(const Caller& caller, cairn::v1::ReportConfigRequest request,
-              Done<cairn::v1::ReportConfigResponse> done) override;
-  void Clients(const Caller& caller, cairn::v1::ListConfigClientsRequest request,
-               Done<cairn::v1::ListConfigClientsResponse> done) override;
+  void EditDraft(const Caller& caller, v1::EditDraftRequest request,
+                 Done<v1::EditDraftResponse> done) override;
+  void GetDraft(const Caller& caller, v1::GetDraftRequest request, Done<v1::GetDraftResponse> done) override;
+  void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
+                    Done<v1::DiscardDraftResponse> done) override;
+  void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done) override;
+  void Rollback(const Caller& caller, v1::RollbackRequest request, Done<v1::PublishResponse> done) override;
+  void List(const Caller& caller, v1::ListConfigsRequest request,
+            Done<v1::ListConfigsResponse> done) override;
+  void Describe(const Caller& caller, v1::DescribeConfigRequest request,
+                Done<v1::DescribeConfigResponse> done) override;
+  void SetRetention(const Caller& caller, v1::SetRetentionRequest request,
+                    Done<v1::SetRetentionResponse> done) override;
+  void Delete(const Caller& caller, v1::DeleteConfigRequest request,
+              Done<v1::DeleteConfigResponse> done) override;
+  void History(const Caller& caller, v1::HistoryRequest request, Done<v1::HistoryResponse> done) override;
+  void GetRelease(const Caller& caller, v1::GetReleaseRequest request,
+                  Done<v1::GetReleaseResponse> done) override;
+  void Diff(const Caller& caller, v1::DiffReleasesRequest request,
+            Done<v1::DiffReleasesResponse> done) override;
+  void GetRollout(const Caller& caller, v1::GetRolloutRequest request,
+                  Done<v1::GetRolloutResponse> done) override;
+  void PromoteRollout(const Caller& caller, v1::PromoteRolloutRequest request,
+                      Done<v1::GetRolloutResponse> done) override;
+  void AbortRollout(const Caller& caller, v1::AbortRolloutRequest request,
+                    Done<v1::GetRolloutResponse> done) override;
+  void Report(const Caller& caller, v1::ReportConfigRequest request,
+              Done<v1::ReportConfigResponse> done) override;
+  void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
+               Done<v1::ListConfigClientsResponse> done) override;
 
  private:
   class Publishing;
@@ -126,26 +118,23 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   void OnChanged(std::string_view key, const std::string_view* value, storage::Revision revision) override;
   void OnAdvanced(storage::Revision revision) override;
   void OnLeaving(bool was_ready) override;
-  void OnOutOfService(std::string_view reason) override;
+  void FailAll(const absl::Status& why) override;
+  storage::Revision revision() const override { return catalog_.revision(); }
 
   // --- How fresh (reads.cc) ---
-  // FreshReads::Table
-  absl::Status CheckServing() const override { return serving_.Check(); }
-  bool ready() const override { return feed_ != nullptr && feed_->ready(); }
-  storage::Revision revision() const override { return catalog_.revision(); }
   cairn::v1::ConfigHeader Header(storage::Revision revision, uint64_t age_ms = 0) const;
   // Of a release that releases_ has not given.
   absl::Status WhyMissing(const std::string& name, uint64_t number) const;
   // Calls back when the catalog is as fresh as `read` asks for.
-  void Barrier(const Caller& caller, const cairn::v1::ReadOptions& read, Done<cairn::v1::ConfigHeader> done);
+  void Barrier(const Caller& caller, const v1::ReadOptions& read, Done<v1::ConfigHeader> done);
   // Of one namespace that must be there, fresh as asked.
   template <typename Response>
-  void ReadNamespace(const Caller& caller, const std::string& name, const cairn::v1::ReadOptions& read,
+  void ReadNamespace(const Caller& caller, const std::string& name, const v1::ReadOptions& read,
                      Done<Response> done,
                      std::function<absl::Status(const ConfigNamespace&, Response*)> fill);
 
-  void FillHistory(const Caller& caller, const std::string& name, cairn::v1::HistoryResponse response,
-                   Done<cairn::v1::HistoryResponse> done);
+  void FillHistory(const Caller& caller, const std::string& name, v1::HistoryResponse response,
+                   Done<v1::HistoryResponse> done);
 
   // --- What is shown (shown.cc) ---
   cairn::v1::ConfigRelease Shown(const ConfigNamespace& name_space,
@@ -172,10 +161,9 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   static absl::Status StatusFor(const std::string& name, ClientError error);
   // Of what is said again if it is lost.
   void ProposeUnwaited(internal::ConfigCommand command);
-  void ProposeEdit(const Caller& caller, cairn::v1::EditDraftRequest request,
-                   Done<cairn::v1::EditDraftResponse> done);
+  void ProposeEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
-                   Done<cairn::v1::GetRolloutResponse> done);
+                   Done<v1::GetRolloutResponse> done);
 
   std::string AnswerClients(std::string_view question) const;
 
@@ -188,15 +176,14 @@ class ConfigService final : public Config, private TableFeed::Owner, private Fre
   ConfigWatches watches_;
   SystemReads reads_;
   CheckQueue checks_;
+  TableFeed feed_;
   FreshReads fresh_reads_;
   std::set<std::string> publishing_;  // namespaces where a publication has its turn
   std::deque<std::shared_ptr<Publishing>> waiting_publications_;
-  Serving serving_;
   ConfigStats counted_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   std::unique_ptr<RolloutDesk> desk_;
   std::unique_ptr<Sweeper> sweeper_;
-  std::unique_ptr<TableFeed> feed_;
 };
 
 }  // namespace cairn::server

@@ -8,8 +8,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "server/core/kernel/client_status.h"
-#include "server/core/kernel/serving.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -69,7 +67,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     started_ = service_.kernel_.loop().Now();
     if (!draft.empty()) return TakeDraft();
     // What this member knows is new enough to begin with: if it is not, the command finds out.
-    if (!dry_run && restore == 0 && service_.feed_->ready() && service_.CheckServing().ok()) return Attempt();
+    if (!dry_run && restore == 0 && service_.feed_.ready() && service_.feed_.CheckServing().ok())
+      return Attempt();
     Refresh();
   }
   void Fail(const absl::Status& status) {
@@ -105,7 +104,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       if (!self->base.has_value()) self->base = found->draft().base();
       self->draft_base_ = found->draft().base();
       self->fresh_ = true;
-      if (!*self->alive_) return self->Fail(Serving::Stopping());
+      if (!*self->alive_) return self->Fail(TableFeed::Stopping());
       self->Attempt();
     });
   }
@@ -446,9 +445,8 @@ void TakeDescription(const Request& request, ConfigPublication* command) {
 
 }  // namespace
 
-void ConfigService::Publish(const Caller& caller, cairn::v1::PublishRequest request,
-                            Done<PublishResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::Publish(const Caller& caller, v1::PublishRequest request, Done<PublishResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckPublication(request);
   if (status.ok()) status = CheckDraftName(request.draft());
   if (status.ok() && request.draft().empty() == !request.has_edit()) {
@@ -467,9 +465,8 @@ void ConfigService::Publish(const Caller& caller, cairn::v1::PublishRequest requ
   Begin(publishing);
 }
 
-void ConfigService::Rollback(const Caller& caller, cairn::v1::RollbackRequest request,
-                             Done<PublishResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::Rollback(const Caller& caller, v1::RollbackRequest request, Done<PublishResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckPublication(request);
   if (status.ok() && request.to() == 0) {
     status = absl::InvalidArgumentError("name the release to go back to: see the history");

@@ -6,8 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/core/kernel/ask_members.h"
-#include "server/core/kernel/client_status.h"
-#include "server/loop/ports.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -80,8 +78,8 @@ void ConfigService::ReadNamespace(const Caller& caller, const std::string& name,
 
 // --- Effective configurations ---
 
-void ConfigService::Get(const Caller& caller, cairn::v1::GetConfigRequest request, std::string peer_address,
-                        Done<cairn::v1::GetConfigResponse> done) {
+void ConfigService::Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
+                        Done<v1::GetConfigResponse> done) {
   GetEncoded(caller, std::move(request), std::move(peer_address),
              [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
                if (!encoded.ok()) return done(encoded.status());
@@ -91,8 +89,8 @@ void ConfigService::Get(const Caller& caller, cairn::v1::GetConfigRequest reques
              });
 }
 
-void ConfigService::GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest request,
-                               std::string peer_address, Done<std::string> done) {
+void ConfigService::GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
+                               Done<std::string> done) {
   absl::Status status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigClient(request.client());
   if (status.ok() && request.keys_size() > config_limits::kKeys) {
@@ -141,10 +139,10 @@ void ConfigService::GetEncoded(const Caller& caller, cairn::v1::GetConfigRequest
 }
 
 absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller&,
-                                                                 cairn::v1::WatchConfigRequest request,
+                                                                 v1::WatchConfigRequest request,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
-  absl::Status status = CheckServing();
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckCaughtUp(kernel_);
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigClient(request.client());
@@ -165,8 +163,8 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller&,
 
 // --- What there is ---
 
-void ConfigService::List(const Caller& caller, cairn::v1::ListConfigsRequest request,
-                         Done<cairn::v1::ListConfigsResponse> done) {
+void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
+                         Done<v1::ListConfigsResponse> done) {
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kList); !status.ok())
     return done(status);
   const ReadOptions read = request.read();
@@ -191,8 +189,8 @@ void ConfigService::List(const Caller& caller, cairn::v1::ListConfigsRequest req
   });
 }
 
-void ConfigService::Describe(const Caller& caller, cairn::v1::DescribeConfigRequest request,
-                             Done<cairn::v1::DescribeConfigResponse> done) {
+void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest request,
+                             Done<v1::DescribeConfigResponse> done) {
   ReadNamespace<cairn::v1::DescribeConfigResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
       [this](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
@@ -217,8 +215,8 @@ void ConfigService::Describe(const Caller& caller, cairn::v1::DescribeConfigRequ
       });
 }
 
-void ConfigService::History(const Caller& caller, cairn::v1::HistoryRequest request,
-                            Done<cairn::v1::HistoryResponse> done) {
+void ConfigService::History(const Caller& caller, v1::HistoryRequest request,
+                            Done<v1::HistoryResponse> done) {
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kHistory); !status.ok()) {
     return done(status);
   }
@@ -246,8 +244,8 @@ void ConfigService::History(const Caller& caller, cairn::v1::HistoryRequest requ
 }
 
 // The releases have their numbers so far. Their records are mostly on the disk.
-void ConfigService::FillHistory(const Caller& caller, const std::string& name,
-                                cairn::v1::HistoryResponse response, Done<cairn::v1::HistoryResponse> done) {
+void ConfigService::FillHistory(const Caller& caller, const std::string& name, v1::HistoryResponse response,
+                                Done<v1::HistoryResponse> done) {
   std::vector<storage::ScanScope> scopes;
   for (const cairn::v1::ConfigRelease& release : response.releases()) {
     scopes.push_back({.space = storage::Space::kSystem,
@@ -271,8 +269,8 @@ void ConfigService::FillHistory(const Caller& caller, const std::string& name,
               });
 }
 
-void ConfigService::GetRelease(const Caller& caller, cairn::v1::GetReleaseRequest request,
-                               Done<cairn::v1::GetReleaseResponse> done) {
+void ConfigService::GetRelease(const Caller& caller, v1::GetReleaseRequest request,
+                               Done<v1::GetReleaseResponse> done) {
   ReadNamespace<cairn::v1::GetReleaseResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
       [this, number = request.number()](const ConfigNamespace& name_space,
@@ -288,8 +286,8 @@ void ConfigService::GetRelease(const Caller& caller, cairn::v1::GetReleaseReques
       });
 }
 
-void ConfigService::Diff(const Caller& caller, cairn::v1::DiffReleasesRequest request,
-                         Done<cairn::v1::DiffReleasesResponse> done) {
+void ConfigService::Diff(const Caller& caller, v1::DiffReleasesRequest request,
+                         Done<v1::DiffReleasesResponse> done) {
   if (!request.draft().empty()) {
     if (request.from() != 0 || request.to() != 0) {
       return done(absl::InvalidArgumentError("a draft is compared with its base: leave out from and to"));
@@ -333,8 +331,8 @@ void ConfigService::Diff(const Caller& caller, cairn::v1::DiffReleasesRequest re
       });
 }
 
-void ConfigService::GetRollout(const Caller& caller, cairn::v1::GetRolloutRequest request,
-                               Done<cairn::v1::GetRolloutResponse> done) {
+void ConfigService::GetRollout(const Caller& caller, v1::GetRolloutRequest request,
+                               Done<v1::GetRolloutResponse> done) {
   ReadNamespace<cairn::v1::GetRolloutResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
       [this](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
@@ -347,9 +345,9 @@ void ConfigService::GetRollout(const Caller& caller, cairn::v1::GetRolloutReques
 
 // --- Clients ---
 
-void ConfigService::Clients(const Caller&, cairn::v1::ListConfigClientsRequest request,
-                            Done<cairn::v1::ListConfigClientsResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::Clients(const Caller&, v1::ListConfigClientsRequest request,
+                            Done<v1::ListConfigClientsResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok() && !request.namespace_().empty()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckLimit(request.limit(), config_limits::kList);
   if (!status.ok()) return done(status);

@@ -213,9 +213,9 @@ void RolloutDesk::EndIfLeading(const ConfigNamespace& name_space, uint64_t term,
                                internal::ConfigCommand end) {
   kernel_.LinearizableBarrier(
       kernel_.own(),
-      [this, alive = std::weak_ptr<int>(alive_), name = name_space.name, term,
-       step = name_space.head.rollout().step(), end = std::move(end)](ClientError error) mutable {
-        if (alive.expired() || error != ClientError::kOk) return;
+      lifetime_.Guard([this, name = name_space.name, term, step = name_space.head.rollout().step(),
+                       end = std::move(end)](ClientError error) mutable {
+        if (error != ClientError::kOk) return;
         if (paused_ || kernel_.leader() != kernel_.self() || kernel_.term().value() != term) return;
         const ConfigNamespace* now = catalog_.Find(name);
         if (now == nullptr || !now->rolling_out() || now->head.rollout().id() != end.move_rollout().id() ||
@@ -224,7 +224,7 @@ void RolloutDesk::EndIfLeading(const ConfigNamespace& name_space, uint64_t term,
         }
         if (!std::exchange(watched_[name].aborting, true)) ++aborts_;
         propose_(std::move(end));
-      });
+      }));
 }
 
 void RolloutDesk::NoteClock(const ConfigNamespace& name_space, uint64_t elapsed_ms, Watched* watched) {

@@ -24,6 +24,7 @@
 #include <optional>
 #include <string>
 
+#include "common/lifetime.h"
 #include "proto/internal/config.pb.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/loop/ports.h"
@@ -98,7 +99,7 @@ class RolloutDesk {
       reached_;  // as leader: when each member that reported was last connected
   std::unique_ptr<Timer> timer_;
   uint64_t aborts_ = 0;
-  const std::shared_ptr<int> alive_ = std::make_shared<int>();
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -14,15 +14,14 @@ void SystemReads::Read(const Caller& caller, std::vector<storage::ScanScope> sco
         if (value.version != 0) records->emplace_back(key, value.bytes);
         return true;
       },
-      [this, id, records, alive = alive_](const storage::Result& result) {
-        if (!*alive) return;
+      lifetime_.Guard([this, id, records](const storage::Result& result) {
         auto waiting = waiting_.extract(id);
         if (waiting.empty()) return;
         if (result.error == ClientError::kOk) return waiting.mapped()(std::move(*records));
         waiting.mapped()(result.error == ClientError::kCorrupt
                              ? absl::DataLossError("what this member has stored is damaged: use another")
                              : StatusOf(result.error));
-      });
+      }));
 }
 
 void SystemReads::FailAll(const absl::Status& why) {

@@ -13,6 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "common/lifetime.h"
 #include "server/core/kernel/kernel.h"
 
 namespace cairn::server {
@@ -24,7 +25,6 @@ class SystemReads {
 
   // Borrowed.
   explicit SystemReads(Kernel& kernel) : kernel_(kernel) {}
-  ~SystemReads() { *alive_ = false; }
 
   // All that there are in these scopes, in their order, as of the revision visible now.
   void Read(const Caller& caller, std::vector<storage::ScanScope> scopes, Done done);
@@ -35,7 +35,7 @@ class SystemReads {
   Kernel& kernel_;
   uint64_t next_id_ = 1;
   std::map<uint64_t, Done> waiting_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -58,12 +58,6 @@ void AppendItem(const ConfigView::Item& item, std::string* out) {
   storage::AppendMessageField(out, cairn::v1::GetConfigResponse::kItemsFieldNumber, message);
 }
 
-cairn::v1::ConfigItem ToMessage(const ConfigView::Item& item) {
-  ConfigItem message = *item.item;
-  if (item.from != nullptr) message.set_from(*item.from);
-  return message;
-}
-
 const std::string& ConfigView::encoded() const {
   if (encoded_.empty()) {
     for (const Item& item : items_) AppendItem(item, &encoded_);

@@ -6,7 +6,6 @@
 #define CAIRN_SERVER_SERVICES_CONFIG_VIEW_H_
 
 #include <cstdint>
-#include <functional>
 #include <list>
 #include <map>
 #include <memory>
@@ -58,8 +57,6 @@ using ConfigViewPtr = std::shared_ptr<const ConfigView>;
 
 // Appends one item as field 2.
 void AppendItem(const ConfigView::Item& item, std::string* out);
-cairn::v1::ConfigItem ToMessage(const ConfigView::Item& item);
-
 // Views by version: shared while somebody holds them, and the last ones used for longer.
 class ConfigViews {
  public:

@@ -1,5 +1,4 @@
 // Drafts, retention, deletion, rollouts, reports: checked, then a command each.
-#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -73,9 +72,9 @@ void ConfigService::ProposeUnwaited(ConfigCommand command) {
 
 // --- Drafts ---
 
-void ConfigService::EditDraft(const Caller& caller, cairn::v1::EditDraftRequest request,
-                              Done<cairn::v1::EditDraftResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request,
+                              Done<v1::EditDraftResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (status.ok()) status = CheckConfigEdit(request.edit());
@@ -94,8 +93,8 @@ void ConfigService::EditDraft(const Caller& caller, cairn::v1::EditDraftRequest 
               });
 }
 
-void ConfigService::ProposeEdit(const Caller& caller, cairn::v1::EditDraftRequest request,
-                                Done<cairn::v1::EditDraftResponse> done) {
+void ConfigService::ProposeEdit(const Caller& caller, v1::EditDraftRequest request,
+                                Done<v1::EditDraftResponse> done) {
   ConfigCommand command;
   command.set_namespace_(request.namespace_());
   internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
@@ -115,9 +114,9 @@ void ConfigService::ProposeEdit(const Caller& caller, cairn::v1::EditDraftReques
           });
 }
 
-void ConfigService::DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRequest request,
-                                 Done<cairn::v1::DiscardDraftResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
+                                 Done<v1::DiscardDraftResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (!status.ok()) return done(status);
@@ -132,8 +131,8 @@ void ConfigService::DiscardDraft(const Caller& caller, cairn::v1::DiscardDraftRe
   });
 }
 
-void ConfigService::GetDraft(const Caller& caller, cairn::v1::GetDraftRequest request,
-                             Done<cairn::v1::GetDraftResponse> done) {
+void ConfigService::GetDraft(const Caller& caller, v1::GetDraftRequest request,
+                             Done<v1::GetDraftResponse> done) {
   absl::Status status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (!status.ok()) return done(status);
@@ -192,9 +191,9 @@ void ConfigService::GetDraft(const Caller& caller, cairn::v1::GetDraftRequest re
 
 // --- Retention ---
 
-void ConfigService::SetRetention(const Caller& caller, cairn::v1::SetRetentionRequest request,
-                                 Done<cairn::v1::SetRetentionResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::SetRetention(const Caller& caller, v1::SetRetentionRequest request,
+                                 Done<v1::SetRetentionResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok() && request.retention().releases() > config_limits::kReleases) {
     status = absl::InvalidArgumentError(absl::StrCat("releases ", request.retention().releases(),
@@ -221,9 +220,9 @@ void ConfigService::SetRetention(const Caller& caller, cairn::v1::SetRetentionRe
 
 // --- Deletion ---
 
-void ConfigService::Delete(const Caller& caller, cairn::v1::DeleteConfigRequest request,
-                           Done<cairn::v1::DeleteConfigResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::Delete(const Caller& caller, v1::DeleteConfigRequest request,
+                           Done<v1::DeleteConfigResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (!status.ok()) return done(status);
@@ -250,8 +249,8 @@ void ConfigService::Delete(const Caller& caller, cairn::v1::DeleteConfigRequest 
 
 // --- Rollouts ---
 
-void ConfigService::PromoteRollout(const Caller& caller, cairn::v1::PromoteRolloutRequest request,
-                                   Done<cairn::v1::GetRolloutResponse> done) {
+void ConfigService::PromoteRollout(const Caller& caller, v1::PromoteRolloutRequest request,
+                                   Done<v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (!status.ok()) return done(status);
   internal::ConfigRolloutMove move;
@@ -262,8 +261,8 @@ void ConfigService::PromoteRollout(const Caller& caller, cairn::v1::PromoteRollo
   MoveRollout(caller, request.namespace_(), std::move(move), std::move(done));
 }
 
-void ConfigService::AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRequest request,
-                                 Done<cairn::v1::GetRolloutResponse> done) {
+void ConfigService::AbortRollout(const Caller& caller, v1::AbortRolloutRequest request,
+                                 Done<v1::GetRolloutResponse> done) {
   absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (status.ok()) status = CheckConfigText("reason", request.reason(), config_limits::kReasonBytes);
   if (!status.ok()) return done(status);
@@ -276,7 +275,7 @@ void ConfigService::AbortRollout(const Caller& caller, cairn::v1::AbortRolloutRe
 }
 
 void ConfigService::MoveRollout(const Caller& caller, const std::string& name,
-                                internal::ConfigRolloutMove move, Done<cairn::v1::GetRolloutResponse> done) {
+                                internal::ConfigRolloutMove move, Done<v1::GetRolloutResponse> done) {
   if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
   // Which rollout is under way, and in which step: a promotion is of what the caller could see.
   Barrier(caller, {},
@@ -303,9 +302,9 @@ void ConfigService::MoveRollout(const Caller& caller, const std::string& name,
 
 // --- Reports ---
 
-void ConfigService::Report(const Caller&, cairn::v1::ReportConfigRequest request,
-                           Done<cairn::v1::ReportConfigResponse> done) {
-  absl::Status status = CheckServing();
+void ConfigService::Report(const Caller&, v1::ReportConfigRequest request,
+                           Done<v1::ReportConfigResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigText("client_id", request.client_id(), config_limits::kClientIdBytes);
   if (status.ok()) status = CheckConfigText("version", request.version(), config_limits::kVersionBytes);

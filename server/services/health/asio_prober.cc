@@ -16,15 +16,9 @@ namespace asio = boost::asio;
 AsioProber::AsioProber(Loop& loop, const CheckTargets& targets, size_t at_once)
     : loop_(loop),
       targets_(targets),
-      trusting_(asio::ssl::context::tls_client),
-      verifying_(asio::ssl::context::tls_client),
       answering_{at_once},
       silent_{std::max<size_t>(at_once / 2, 1)},
       keep_running_(io_.get_executor()) {
-  boost::system::error_code ignored;  // without the system's authorities nobody is trusted
-  verifying_.set_default_verify_paths(ignored);
-  verifying_.set_verify_mode(asio::ssl::verify_peer);
-  trusting_.set_verify_mode(asio::ssl::verify_none);
   thread_ = std::thread([this] { io_.run(); });
 }
 
@@ -44,6 +38,16 @@ void AsioProber::Probe(std::shared_ptr<const ProbeTarget> target,
   });
 }
 
+asio::ssl::context& AsioProber::Tls(bool verifies) {
+  std::optional<asio::ssl::context>& tls = tls_[verifies];
+  if (tls.has_value()) return *tls;
+  tls.emplace(asio::ssl::context::tls_client);
+  boost::system::error_code ignored;  // without the system's authorities nobody is trusted
+  if (verifies) tls->set_default_verify_paths(ignored);
+  tls->set_verify_mode(verifies ? asio::ssl::verify_peer : asio::ssl::verify_none);
+  return *tls;
+}
+
 void AsioProber::Begin(Lane& lane) {
   while (lane.under_way < lane.at_once && !lane.waiting.empty()) {
     Waiting next = std::move(lane.waiting.front());
@@ -56,7 +60,8 @@ void AsioProber::Start(Lane& lane, Waiting waiting) {
   ++lane.under_way;
   const auto began = std::chrono::steady_clock::now();
   const absl::Duration waited = absl::FromChrono(began - waiting.since);
-  const ProbeContext context{&targets_, &trusting_, &verifying_, &names_};
+  const ProbeContext context{&targets_,
+                             [this](bool verifies) -> asio::ssl::context& { return Tls(verifies); }, &names_};
   asio::co_spawn(io_, RunProbe(context, waiting.target),
                  [this, &lane, began, waited, timeout = waiting.target->timeout,
                   done = std::move(waiting.done)](std::exception_ptr failed, ProbeResult result) mutable {

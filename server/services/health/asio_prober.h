@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <thread>
 
 #include "boost/asio/executor_work_guard.hpp"
@@ -58,14 +59,15 @@ class AsioProber final : public Prober {
   // On the prober's thread.
   void Begin(Lane& lane);
   void Start(Lane& lane, Waiting waiting);
+  // Makes the context on first use, because the trusted authorities take megabytes of memory.
+  boost::asio::ssl::context& Tls(bool verifies);
 
   Loop& loop_;
   const CheckTargets& targets_;
-  boost::asio::ssl::context trusting_;  // takes any certificate
-  boost::asio::ssl::context verifying_;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);  // the core loop's thread
 
   // The prober's thread.
+  std::optional<boost::asio::ssl::context> tls_[2];  // by `verifies`
   Lane answering_;
   Lane silent_;
 

@@ -47,7 +47,6 @@ HealthService::HealthService(const HealthOptions& options, const Dependencies& d
 
 HealthService::~HealthService() {
   Stop();
-  *alive_ = false;
   registry_.SetObserver(nullptr);
   kernel_.RemoveSystemListener(this);
 }
@@ -131,9 +130,8 @@ void HealthService::ProposePlan(internal::HealthPlan plan) {
   internal::Command command;
   *command.mutable_registry()->mutable_health_plan() = std::move(plan);
   // Whatever became of it: the next tick looks at the plan that there is then.
-  kernel_.Propose(kernel_.own(), std::move(command), [this, alive = alive_](storage::Result&&) {
-    if (*alive) proposing_plan_ = false;
-  });
+  kernel_.Propose(kernel_.own(), std::move(command),
+                  lifetime_.Guard([this](storage::Result&&) { proposing_plan_ = false; }));
 }
 
 // --- Whose checks this member runs ---
@@ -235,15 +233,14 @@ void HealthService::Run(const std::string& key, const std::shared_ptr<Running>& 
     target->may_redirect = may_redirect;
     running->target = std::move(target);
   }
-  prober_.Probe(running->target, [this, alive = alive_, key, weak = std::weak_ptr(running), now,
-                                  late = now - running->due](ProbeResult result) {
-    if (!*alive) return;
+  prober_.Probe(running->target, lifetime_.Guard([this, key, weak = std::weak_ptr(running), now,
+                                                  late = now - running->due](ProbeResult result) {
     --counted_.under_way;
     counted_.lag.Add(late + result.waited);
     counted_.took.Add(result.took);
     // What belongs to another member by now, or is gone, is of no interest.
     if (const auto current = weak.lock()) OnResult(key, current, now, std::move(result));
-  });
+  }));
 }
 
 void HealthService::OnResult(const std::string& key, const std::shared_ptr<Running>& running,
@@ -311,13 +308,12 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   result->set_note(running->note);
   result->set_epoch(plan_.epoch());
   kernel_.Propose(kernel_.own(), std::move(command),
-                  [this, alive = alive_, weak = std::weak_ptr(running)](storage::Result&& done) {
-                    if (!*alive) return;
+                  lifetime_.Guard([this, weak = std::weak_ptr(running)](storage::Result&& done) {
                     const bool dropped = done.error == ClientError::kInstanceReplaced ||
                                          done.error == ClientError::kHealthPlanOutdated;
                     if (dropped) ++counted_.reports_dropped;
                     if (const auto current = weak.lock()) current->proposing = false;
-                  });
+                  }));
 }
 
 HealthCheckStats HealthService::stats() const {

@@ -17,9 +17,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/time/time.h"
+#include "common/lifetime.h"
 #include "proto/internal/registry.pb.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/system_listener.h"
@@ -143,7 +143,7 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   std::unique_ptr<Timer> tick_;
   std::map<std::string, Watched> watched_;  // by key of the record
   HealthCheckStats counted_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

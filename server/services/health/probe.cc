@@ -124,7 +124,7 @@ awaitable<ProbeResult> Ask(Stream& stream, const ProbeTarget& target, Hop& hop) 
 awaitable<ProbeResult> AskTls(const ProbeContext& context, beast::tcp_stream stream,
                               const ProbeTarget& target, Hop& hop) {
   const bool trusts = Trusts(target.check);
-  TlsStream tls(std::move(stream), trusts ? *context.trusting : *context.verifying);
+  TlsStream tls(std::move(stream), context.tls(!trusts));
   const std::string& name = hop.tls_server_name;
   error_code is_name;
   asio::ip::make_address(name, is_name);

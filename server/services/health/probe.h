@@ -4,6 +4,7 @@
 #ifndef CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_
 #define CAIRN_SERVER_SERVICES_HEALTH_PROBE_H_
 
+#include <functional>
 #include <memory>
 
 #include "boost/asio/awaitable.hpp"
@@ -16,8 +17,7 @@ namespace cairn::server {
 
 struct ProbeContext {  // all outlive the run
   const CheckTargets* targets;
-  boost::asio::ssl::context* trusting;
-  boost::asio::ssl::context* verifying;
+  std::function<boost::asio::ssl::context&(bool verifies)> tls;
   NameLookups* names;
 };
 

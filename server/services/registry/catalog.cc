@@ -9,6 +9,7 @@
 #include "common/names/checks.h"
 #include "proto/internal/registry.pb.h"
 #include "server/services/registry/registry.h"
+#include "storage/mvcc/wire.h"
 #include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
@@ -29,13 +30,6 @@ std::string KeyOf(std::string_view name_space, std::string_view service) {
   return key;
 }
 
-// What abseil's tree of strings finds by.
-size_t VarintBytes(size_t value) {
-  size_t bytes = 1;
-  for (; value >= 0x80; value >>= 7) ++bytes;
-  return bytes;
-}
-
 }  // namespace
 
 void AppendField(int number, std::string_view bytes, std::string* out) {
@@ -46,7 +40,7 @@ void AppendField(int number, std::string_view bytes, std::string* out) {
   out->append(bytes);
 }
 
-size_t FieldBytes(size_t bytes) { return 1 + VarintBytes(bytes) + bytes; }
+size_t FieldBytes(size_t bytes) { return 1 + static_cast<size_t>(storage::VarintSize(bytes)) + bytes; }
 
 CatalogInstancePtr DecodeInstance(std::string_view bytes, Revision mod_revision) {
   internal::InstanceRecord record;

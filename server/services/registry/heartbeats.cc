@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
-#include "server/core/kernel/serving.h"
 #include "server/services/registry/registry_service.h"
 
 namespace cairn::server {
@@ -155,7 +154,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   }
 
   void Answer() {
-    if (!*alive_) return done_(Serving::Stopping());
+    if (!*alive_) return done_(TableFeed::Stopping());
     if (status_.ok()) status_ = StatusOf(error_);
     if (!status_.ok()) return done_(status_);
     HeartbeatResponse response;
@@ -179,9 +178,9 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   absl::Status status_;
 };
 
-void RegistryService::Heartbeat(const Caller& caller, cairn::v1::HeartbeatRequest request,
+void RegistryService::Heartbeat(const Caller& caller, v1::HeartbeatRequest request,
                                 Done<HeartbeatResponse> done) {
-  absl::Status status = CheckServing();
+  absl::Status status = feed_.CheckServing();
   const int count = request.heartbeats_size();
   if (status.ok() && (count < 1 || count > registry_limits::kHeartbeats)) {
     status = absl::InvalidArgumentError(absl::StrCat("heartbeats has ", count, " elements: give 1 to ",
@@ -203,7 +202,7 @@ void RegistryService::Heartbeat(const Caller& caller, cairn::v1::HeartbeatReques
   // Until the catalog has been read nobody is known.
   cairn::v1::ReadOptions any;
   any.set_stale(true);
-  if (!feed_->ready()) {
+  if (!feed_.ready()) {
     return Barrier(
         caller, any,
         [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {

@@ -25,8 +25,8 @@ void RegistryService::Barrier(const Caller& caller, ReadOptions read, Done<Regis
 
 // --- What there is ---
 
-void RegistryService::Discover(const Caller& caller, cairn::v1::DiscoverRequest request,
-                               Done<cairn::v1::DiscoverResponse> done) {
+void RegistryService::Discover(const Caller& caller, v1::DiscoverRequest request,
+                               Done<v1::DiscoverResponse> done) {
   DiscoverEncoded(caller, std::move(request),
                   [done = std::move(done)](absl::StatusOr<std::string> encoded) mutable {
                     if (!encoded.ok()) return done(encoded.status());
@@ -36,7 +36,7 @@ void RegistryService::Discover(const Caller& caller, cairn::v1::DiscoverRequest 
                   });
 }
 
-void RegistryService::DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
+void RegistryService::DiscoverEncoded(const Caller& caller, v1::DiscoverRequest request,
                                       Done<std::string> done) {
   absl::Status status = CheckNames(request.namespace_(), request.service());
   if (status.ok()) status = CheckSelector(request.selector());
@@ -68,8 +68,7 @@ void RegistryService::DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverR
           });
 }
 
-void RegistryService::Pick(const Caller& caller, cairn::v1::PickRequest request,
-                           Done<cairn::v1::PickResponse> done) {
+void RegistryService::Pick(const Caller& caller, v1::PickRequest request, Done<v1::PickResponse> done) {
   if (absl::Status status = CheckPick(request); !status.ok()) return done(status);
   ++counted_.picks;
   ReadOptions read;
@@ -100,8 +99,8 @@ void RegistryService::Pick(const Caller& caller, cairn::v1::PickRequest request,
           });
 }
 
-void RegistryService::ListServices(const Caller& caller, cairn::v1::ListServicesRequest request,
-                                   Done<cairn::v1::ListServicesResponse> done) {
+void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest request,
+                                   Done<v1::ListServicesResponse> done) {
   absl::Status status = CheckNamespace(request.namespace_());
   if (status.ok()) status = CheckNamespace(request.after_namespace());
   if (status.ok() && !request.after_service().empty()) status = CheckServiceName(request.after_service());
@@ -169,9 +168,9 @@ std::string RegistryService::AnswerSubscribers(std::string_view question) const 
   return response.SerializeAsString();
 }
 
-void RegistryService::Subscribers(const Caller&, cairn::v1::SubscribersRequest request,
-                                  Done<cairn::v1::SubscribersResponse> done) {
-  absl::Status status = CheckServing();
+void RegistryService::Subscribers(const Caller&, v1::SubscribersRequest request,
+                                  Done<v1::SubscribersResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckNamespace(request.namespace_());
   if (status.ok() && !request.service().empty()) status = CheckServiceName(request.service());
   if (status.ok() && request.limit() > registry_limits::kSubscribers) {

@@ -46,39 +46,34 @@ class Registry {
   template <typename Response>
   using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
 
-  virtual void Register(const Caller& caller, cairn::v1::RegisterRequest request,
-                        Done<cairn::v1::RegisterResponse> done) = 0;
-  virtual void Heartbeat(const Caller& caller, cairn::v1::HeartbeatRequest request,
-                         Done<cairn::v1::HeartbeatResponse> done) = 0;
-  virtual void Deregister(const Caller& caller, cairn::v1::DeregisterRequest request,
-                          Done<cairn::v1::DeregisterResponse> done) = 0;
-  virtual void Drain(const Caller& caller, cairn::v1::DrainRequest request,
-                     Done<cairn::v1::DrainResponse> done) = 0;
-  virtual void SetStatus(const Caller& caller, cairn::v1::SetStatusRequest request,
-                         Done<cairn::v1::SetStatusResponse> done) = 0;
-  virtual void Discover(const Caller& caller, cairn::v1::DiscoverRequest request,
-                        Done<cairn::v1::DiscoverResponse> done) = 0;
+  virtual void Register(const Caller& caller, v1::RegisterRequest request,
+                        Done<v1::RegisterResponse> done) = 0;
+  virtual void Heartbeat(const Caller& caller, v1::HeartbeatRequest request,
+                         Done<v1::HeartbeatResponse> done) = 0;
+  virtual void Deregister(const Caller& caller, v1::DeregisterRequest request,
+                          Done<v1::DeregisterResponse> done) = 0;
+  virtual void Drain(const Caller& caller, v1::DrainRequest request, Done<v1::DrainResponse> done) = 0;
+  virtual void SetStatus(const Caller& caller, v1::SetStatusRequest request,
+                         Done<v1::SetStatusResponse> done) = 0;
+  virtual void Discover(const Caller& caller, v1::DiscoverRequest request,
+                        Done<v1::DiscoverResponse> done) = 0;
   // The same as wire bytes, composed from parts that stand encoded already: for gRPC.
-  virtual void DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
-                               Done<std::string> done) = 0;
-  virtual void Pick(const Caller& caller, cairn::v1::PickRequest request,
-                    Done<cairn::v1::PickResponse> done) = 0;
-  virtual void ListServices(const Caller& caller, cairn::v1::ListServicesRequest request,
-                            Done<cairn::v1::ListServicesResponse> done) = 0;
-  virtual void Subscribers(const Caller& caller, cairn::v1::SubscribersRequest request,
-                           Done<cairn::v1::SubscribersResponse> done) = 0;
+  virtual void DiscoverEncoded(const Caller& caller, v1::DiscoverRequest request, Done<std::string> done) = 0;
+  virtual void Pick(const Caller& caller, v1::PickRequest request, Done<v1::PickResponse> done) = 0;
+  virtual void ListServices(const Caller& caller, v1::ListServicesRequest request,
+                            Done<v1::ListServicesResponse> done) = 0;
+  virtual void Subscribers(const Caller& caller, v1::SubscribersRequest request,
+                           Done<v1::SubscribersResponse> done) = 0;
 
   // The sink gets each cairn.v1.WatchResponse, and outlives the watch. One that is slow costs one full state
   // at most. INVALID_ARGUMENT, RESOURCE_EXHAUSTED (too many watches). `peer_address` is for Subscribers.
-  virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller,
-                                                            cairn::v1::WatchRequest request,
+  virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                             std::string peer_address,
                                                             TableWatchSink* sink) = 0;
 
   // Calls back when this member's catalog is as fresh as `read` asks for. ChangedAt and Visit called within
   // `done` show the header's revision.
-  virtual void Barrier(const Caller& caller, cairn::v1::ReadOptions read,
-                       Done<cairn::v1::RegistryHeader> done) = 0;
+  virtual void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) = 0;
   // Whether this member's catalog is whole: not yet after a start, nor while its state is replaced. Until
   // then Visit shows a part, and ChangedAt does not tell that part from the whole.
   virtual bool ready() const = 0;

@@ -45,21 +45,14 @@ RegistryService::RegistryService(MemberKernel& kernel, MemberQueries& queries, c
       min_ttl_s_(MinTtlSeconds(options.election_timeout)),
       allow_checks_(options.allow_checks),
       answerer_{kernel.cluster_id(), kernel.self().value()},
-      watches_(
-          kernel.loop(), catalog_, answerer_,
-          [this](std::function<void(bool)> done) {
-            kernel_.LinearizableBarrier(kernel_.own(), [done = std::move(done)](ClientError error) {
-              done(error == ClientError::kOk);
-            });
-          },
-          [this] { return WatchAgeMs(kernel_); }),
+      watches_(TableWatches::PortsOf(kernel), catalog_, answerer_),
       change_waits_(kernel.loop()),
       picks_(options.pick_seed),
-      fresh_reads_(kernel, *this, {registry_limits::kWaitingReads, registry_limits::kReadTimeLimit}) {
+      feed_(kernel, std::string(1, storage::kInstanceTable), *this),
+      fresh_reads_(kernel, feed_, {registry_limits::kWaitingReads, registry_limits::kReadTimeLimit}) {
   queries_.SetHandler(QueryKind::kRegistrySubscribers,
                       [this](std::string_view question) { return AnswerSubscribers(question); });
-  TableFeed::Owner& owner = *this;
-  feed_ = std::make_unique<TableFeed>(kernel_, std::string(1, storage::kInstanceTable), owner);
+  feed_.Start();
 }
 
 RegistryService::~RegistryService() {
@@ -68,11 +61,9 @@ RegistryService::~RegistryService() {
 }
 
 void RegistryService::Stop() {
-  if (!serving_.Stop()) return;
+  if (feed_.stopped()) return;
   queries_.SetHandler(QueryKind::kRegistrySubscribers, nullptr);
-  watches_.EndAll(Serving::Stopping());
-  change_waits_.WakeAllNow();
-  fresh_reads_.FailAll(Serving::Stopping());
+  feed_.Stop();
 }
 
 // --- The catalog ---
@@ -120,12 +111,10 @@ void RegistryService::OnLeaving(bool was_ready) {
   picks_.Clear();
 }
 
-void RegistryService::OnOutOfService(std::string_view reason) {
-  serving_.SetOutOfService(reason);
-  if (reason.empty()) return;
-  watches_.EndAll(CheckServing());
+void RegistryService::FailAll(const absl::Status& why) {
+  watches_.EndAll(why);
   change_waits_.WakeAllNow();
-  fresh_reads_.FailAll(CheckServing());
+  fresh_reads_.FailAll(why);
 }
 
 Revision RegistryService::ChangedAt(const RegistryScope& scope) const {
@@ -138,9 +127,9 @@ std::unique_ptr<Registry::Wait> RegistryService::WaitForChange(const RegistrySco
   auto handle = std::make_unique<ChangeWait>();
   ChangeWait& wait = *handle;
   wait.done = std::move(done);
-  const bool refused = !CheckServing().ok() || change_waits_.size() >= registry_limits::kChangeWaits;
+  const bool refused = !feed_.CheckServing().ok() || change_waits_.size() >= registry_limits::kChangeWaits;
   const auto look = [this, &wait, scope, after, refused] {
-    if (refused || !CheckServing().ok()) return wait.Finish(false);
+    if (refused || !feed_.CheckServing().ok()) return wait.Finish(false);
     if (ChangedAt(scope) > after) wait.Finish(true);
   };
   wait.wait = change_waits_.Add(
@@ -151,11 +140,10 @@ std::unique_ptr<Registry::Wait> RegistryService::WaitForChange(const RegistrySco
   return handle;
 }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller&,
-                                                                   cairn::v1::WatchRequest request,
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller&, v1::WatchRequest request,
                                                                    std::string peer_address,
                                                                    TableWatchSink* sink) {
-  absl::Status status = CheckServing();
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckCaughtUp(kernel_);
   if (status.ok()) status = CheckNames(request.namespace_(), request.service());
   if (status.ok()) status = CheckSelector(request.selector());
@@ -176,7 +164,7 @@ RegistryStats RegistryService::stats() const {
   stats.change_waits = change_waits_.size();
   stats.pickers = picks_.kept();
   stats.picker_bytes = picks_.kept_bytes();
-  stats.ready = feed_->ready();
+  stats.ready = feed_.ready();
   for (const auto state : {cairn::v1::INSTANCE_STATE_STARTING, cairn::v1::INSTANCE_STATE_PASSING,
                            cairn::v1::INSTANCE_STATE_WARNING, cairn::v1::INSTANCE_STATE_CRITICAL,
                            cairn::v1::INSTANCE_STATE_DRAINING}) {

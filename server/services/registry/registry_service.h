@@ -26,7 +26,6 @@
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/core/kernel/scope_waits.h"
-#include "server/core/kernel/serving.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/registry/catalog.h"
 #include "server/services/registry/encoding.h"
@@ -66,7 +65,7 @@ struct RegistryStats {
 
 using CatalogChanges = RegistryWatches::Changes;
 
-class RegistryService final : public Registry, private TableFeed::Owner, private FreshReads::Table {
+class RegistryService final : public Registry, private TableFeed::Owner {
  public:
   RegistryService(MemberKernel& kernel, MemberQueries& queries, const RegistryOptions& options);
   ~RegistryService() override;
@@ -89,32 +88,26 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   void SetObserver(Observer* observer) { observer_ = observer; }
 
   // --- Registry ---
-  bool ready() const override { return feed_ != nullptr && feed_->ready(); }
+  bool ready() const override { return feed_.ready(); }
   uint64_t rebuilds() const override { return rebuilds_; }
-  void Register(const Caller& caller, cairn::v1::RegisterRequest request,
-                Done<cairn::v1::RegisterResponse> done) override;
-  void Heartbeat(const Caller& caller, cairn::v1::HeartbeatRequest request,
-                 Done<cairn::v1::HeartbeatResponse> done) override;
-  void Deregister(const Caller& caller, cairn::v1::DeregisterRequest request,
-                  Done<cairn::v1::DeregisterResponse> done) override;
-  void Drain(const Caller& caller, cairn::v1::DrainRequest request,
-             Done<cairn::v1::DrainResponse> done) override;
-  void SetStatus(const Caller& caller, cairn::v1::SetStatusRequest request,
-                 Done<cairn::v1::SetStatusResponse> done) override;
-  void Discover(const Caller& caller, cairn::v1::DiscoverRequest request,
-                Done<cairn::v1::DiscoverResponse> done) override;
-  void DiscoverEncoded(const Caller& caller, cairn::v1::DiscoverRequest request,
-                       Done<std::string> done) override;
-  void Pick(const Caller& caller, cairn::v1::PickRequest request,
-            Done<cairn::v1::PickResponse> done) override;
-  void ListServices(const Caller& caller, cairn::v1::ListServicesRequest request,
-                    Done<cairn::v1::ListServicesResponse> done) override;
-  void Subscribers(const Caller& caller, cairn::v1::SubscribersRequest request,
-                   Done<cairn::v1::SubscribersResponse> done) override;
-  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, cairn::v1::WatchRequest request,
+  void Register(const Caller& caller, v1::RegisterRequest request, Done<v1::RegisterResponse> done) override;
+  void Heartbeat(const Caller& caller, v1::HeartbeatRequest request,
+                 Done<v1::HeartbeatResponse> done) override;
+  void Deregister(const Caller& caller, v1::DeregisterRequest request,
+                  Done<v1::DeregisterResponse> done) override;
+  void Drain(const Caller& caller, v1::DrainRequest request, Done<v1::DrainResponse> done) override;
+  void SetStatus(const Caller& caller, v1::SetStatusRequest request,
+                 Done<v1::SetStatusResponse> done) override;
+  void Discover(const Caller& caller, v1::DiscoverRequest request, Done<v1::DiscoverResponse> done) override;
+  void DiscoverEncoded(const Caller& caller, v1::DiscoverRequest request, Done<std::string> done) override;
+  void Pick(const Caller& caller, v1::PickRequest request, Done<v1::PickResponse> done) override;
+  void ListServices(const Caller& caller, v1::ListServicesRequest request,
+                    Done<v1::ListServicesResponse> done) override;
+  void Subscribers(const Caller& caller, v1::SubscribersRequest request,
+                   Done<v1::SubscribersResponse> done) override;
+  absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
-  void Barrier(const Caller& caller, cairn::v1::ReadOptions read,
-               Done<cairn::v1::RegistryHeader> done) override;
+  void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) override;
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override;
   void VisitNode(const std::string& name_space, const std::string& node,
@@ -136,24 +129,22 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   void OnChanged(std::string_view key, const std::string_view* value, storage::Revision revision) override;
   void OnAdvanced(storage::Revision revision) override;
   void OnLeaving(bool was_ready) override;
-  void OnOutOfService(std::string_view reason) override;
+  void FailAll(const absl::Status& why) override;
+  storage::Revision revision() const override { return catalog_.revision(); }
 
   // --- Writes (writes.cc) ---
   using Results = std::vector<storage::Result>;
   // Proposes them together; `done` gets their results in the same order.
   void ProposeAll(const Caller& caller, std::vector<internal::RegistryCommand> commands,
                   absl::AnyInvocable<void(Results)> done);
-  void ProposeOne(const Caller& caller, const cairn::v1::InstanceId& instance,
-                  internal::RegistryCommand command,
-                  Done<std::pair<cairn::v1::RegistryHeader, cairn::v1::Instance>> done);
-  void RegisterAtKnownLevel(const Caller& caller, cairn::v1::RegisterRequest request,
-                            Done<cairn::v1::RegisterResponse> done);
+  template <typename Response>
+  void ProposeOne(const Caller& caller, const v1::InstanceId& instance, internal::RegistryCommand command,
+                  Done<Response> done);
+  void RegisterAtKnownLevel(const Caller& caller, v1::RegisterRequest request,
+                            Done<v1::RegisterResponse> done);
   internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
 
   // --- Reads (reads.cc) ---
-  // FreshReads::Table
-  absl::Status CheckServing() const override { return serving_.Check(); }
-  storage::Revision revision() const override { return catalog_.revision(); }
   std::string AnswerSubscribers(std::string_view question) const;
 
   MemberKernel& kernel_;
@@ -167,12 +158,11 @@ class RegistryService final : public Registry, private TableFeed::Owner, private
   RegistryWatches watches_;
   ScopeWaits change_waits_;
   InstancePicks picks_;
-  Serving serving_;
+  TableFeed feed_;
   FreshReads fresh_reads_;
   RegistryStats counted_;
   uint64_t rebuilds_ = 0;
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::unique_ptr<TableFeed> feed_;
 };
 
 }  // namespace cairn::server

@@ -6,8 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
-#include "server/core/kernel/fresh_reads.h"
-#include "server/core/kernel/serving.h"
+#include "server/core/kernel/table_feed.h"
 
 namespace cairn::server {
 
@@ -18,16 +17,12 @@ namespace {
 // What a group remembers of its responses.
 constexpr size_t kRecentResponses = 64;
 constexpr size_t kRecentBytes = 1 << 20;
-// A turn of the loop sends for about so long.
-constexpr absl::Duration kSlice = absl::Milliseconds(2);
-constexpr size_t kWatchersBetweenLooksAtClock = 32;
 
 }  // namespace
 
-struct RegistryWatches::Group {
+struct RegistryWatches::Selection : Group {
   ServiceName service;
   InstanceSelector selector;
-  std::vector<WatcherPtr> watchers;
   bool degraded = false;  // as its watchers were told
 
   // The responses first … first + recent.size() - 1.
@@ -57,74 +52,36 @@ struct RegistryWatches::Group {
   void KeepOnlyOfAge(uint64_t age_ms) {
     if (std::exchange(kept_age_ms, age_ms) != age_ms) ForgetKept();
   }
-
-  // Delivery under way.
-  bool pending = false;
-  bool again = false;  // from the beginning once more
-  size_t cursor = 0;
 };
 
-struct RegistryWatches::Watcher {
-  uint64_t number = 0;
-  GroupPtr group;
-  size_t place = 0;  // in group->watchers
-  TableWatchSink* sink = nullptr;
-  std::string client_name;
-  std::string peer_address;
-  absl::Duration since;
-
-  bool ended = false;
-  bool waiting = true;
-  bool behind = false;  // the sink takes no more
-  bool sent = false;    // … anything since the last look for idle ones
-  bool progress_due = false;
-  Revision after;  // waiting: where to go on; 0: full state
-  absl::Duration wait_until;
+struct RegistryWatches::Subscriber : Watcher {
   uint64_t next = 0;  // of the group's responses
-  Revision revision;  // everything up to it has been handed over
   WireParts parts;    // of a full state or a difference under way
   size_t next_part = 0;
   Revision parts_revision;
 
+  Selection& selection() const { return static_cast<Selection&>(*group); }
   bool has_parts() const { return next_part < parts.size(); }
-  bool live() const { return !waiting && !has_parts() && next == group->end(); }
+  void StartParts(const WireParts& all, Revision at) {
+    parts = all;
+    next_part = 0;
+    parts_revision = at;
+    next = selection().end();
+  }
 };
 
-class RegistryWatches::Handle final : public TableWatch {
- public:
-  Handle(RegistryWatches& watches, WatcherPtr watcher)
-      : watches_(watches), alive_(watches.alive_), watcher_(std::move(watcher)) {}
-  ~Handle() override {
-    if (*alive_) watches_.Remove(*watcher_);
-  }
-  void Resume() override {
-    if (*alive_) watches_.Resume(*watcher_);
-  }
-
- private:
-  RegistryWatches& watches_;
-  const std::shared_ptr<bool> alive_;
-  const WatcherPtr watcher_;
-};
-
-RegistryWatches::RegistryWatches(Loop& loop, Catalog& catalog, const Answerer& answerer, Barrier barrier,
-                                 AgeMs age_ms)
-    : loop_(loop),
+RegistryWatches::RegistryWatches(Ports ports, Catalog& catalog, const Answerer& answerer)
+    : TableWatches(std::move(ports),
+                   {registry_limits::kProgressInterval, registry_limits::kWatchAheadTimeLimit}),
       catalog_(catalog),
-      answerer_(answerer),
-      barrier_(std::move(barrier)),
-      age_ms_(std::move(age_ms)),
-      turns_(registry_limits::kProgressInterval, loop.Now()) {}
+      answerer_(answerer) {}
 
-RegistryWatches::~RegistryWatches() {
-  EndAll(Serving::Stopping());
-  *alive_ = false;
-}
+RegistryWatches::~RegistryWatches() { EndAll(TableFeed::Stopping()); }
 
 absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1::WatchRequest& request,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
-  if (watchers_.size() >= registry_limits::kWatches) {
+  if (watchers().size() >= registry_limits::kWatches) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "this member has ", registry_limits::kWatches,
         " watches of the registry already: use another member, or one watch for each service and "
@@ -139,63 +96,30 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1
         "\"", service.service, "\" is watched with ", registry_limits::kSelectors,
         " different selectors on this member already: use one of fewer kinds, and select among its answers"));
   }
-  auto watcher = std::make_shared<Watcher>();
-  watcher->number = next_number_++;
-  watcher->sink = sink;
-  watcher->client_name = request.client_name();
-  watcher->peer_address = std::move(peer_address);
-  watcher->since = loop_.Now();
-  watcher->after = Revision(request.after_revision());
-  watcher->wait_until = loop_.Now() + registry_limits::kWatchAheadTimeLimit;
-  watcher->group = GroupOf(service, std::move(selector));
-  watcher->place = watcher->group->watchers.size();
-  watcher->group->watchers.push_back(watcher);
-  watchers_.emplace(watcher->number, watcher);
-  if (progress_timer_ == nullptr) ArmProgress();
-  if (Place(*watcher)) {
-    Schedule(watcher->group);
-  } else {
-    waiting_.emplace(watcher->number, watcher);
-    AskBarrier();
-  }
-  return std::make_unique<Handle>(*this, std::move(watcher));
-}
-
-RegistryWatches::GroupPtr RegistryWatches::GroupOf(const ServiceName& service, InstanceSelector selector) {
-  GroupPtr& group = groups_[service][selector.key()];
+  std::shared_ptr<Selection>& group = groups_[service][selector.key()];
   if (group == nullptr) {
-    group = std::make_shared<Group>();
+    group = std::make_shared<Selection>();
     group->service = service;
     group->selector = std::move(selector);
     group->degraded = IsDegraded(service);
   }
-  return group;
+  const auto watcher = std::make_shared<Subscriber>();
+  watcher->group = group;
+  watcher->sink = sink;
+  watcher->client_name = request.client_name();
+  watcher->peer_address = std::move(peer_address);
+  watcher->after = Revision(request.after_revision());
+  return Open(watcher);
 }
 
-void RegistryWatches::Remove(Watcher& watcher) {
-  if (std::exchange(watcher.ended, true)) return;
-  const GroupPtr group = watcher.group;
-  std::vector<WatcherPtr>& watchers = group->watchers;
-  const WatcherPtr self = std::move(watchers[watcher.place]);
-  if (watcher.place + 1 != watchers.size()) {
-    watchers[watcher.place] = std::move(watchers.back());
-    watchers[watcher.place]->place = watcher.place;
-    group->again = true;  // it may have moved from before the cursor's end to behind it
-  }
-  watchers.pop_back();
+void RegistryWatches::OnRemoved(Watcher& removed, bool /*client_left*/) {
+  auto& watcher = static_cast<Subscriber&>(removed);
   watcher.parts.clear();
-  waiting_.erase(watcher.number);
-  watchers_.erase(watcher.number);
-  if (!watchers.empty()) return;
-  const auto service = groups_.find(group->service);
-  service->second.erase(group->selector.key());
+  const Selection& group = watcher.selection();
+  if (!group.watchers.empty()) return;
+  const auto service = groups_.find(group.service);
+  service->second.erase(group.selector.key());
   if (service->second.empty()) groups_.erase(service);
-}
-
-void RegistryWatches::Resume(Watcher& watcher) {
-  if (watcher.ended || !std::exchange(watcher.behind, false)) return;
-  // In a turn of its own: this may have been called from within the sink.
-  Schedule(watcher.group);
 }
 
 // --- What changes ---
@@ -208,10 +132,10 @@ void RegistryWatches::OnChanged(Revision before, const Changes& changes) {
       if (Append(*group, before, changed)) Schedule(group);
     }
   }
-  if (!waiting_.empty()) PlaceWaiting();
+  PlaceWaiting();
 }
 
-bool RegistryWatches::Append(Group& group, Revision before, const std::vector<InstanceChanged>& changed) {
+bool RegistryWatches::Append(Selection& group, Revision before, const std::vector<InstanceChanged>& changed) {
   // Several changes of one instance are one: from the first state to the last.
   std::map<std::string, std::pair<CatalogInstancePtr, const InstanceChanged*>> merged;
   for (const InstanceChanged& change : changed) {
@@ -251,7 +175,7 @@ bool RegistryWatches::IsDegraded(const ServiceName& name) const {
 }
 
 void RegistryWatches::OnRebuilding() {
-  ready_ = false;
+  SetReady(false);
   if (!saved_.empty()) return;  // again, before it was finished: the older state is what watches have seen
   saved_at_ = catalog_.revision();
   for (const auto& [name, groups] : groups_) {
@@ -261,7 +185,7 @@ void RegistryWatches::OnRebuilding() {
 }
 
 void RegistryWatches::OnRebuilt() {
-  ready_ = true;
+  SetReady(true);
   Changes changes;
   for (const auto& [name, before] : std::exchange(saved_, {})) {
     const CatalogService* service = catalog_.Find(name.name_space, name.service);
@@ -280,72 +204,33 @@ void RegistryWatches::OnRebuilt() {
     }
   }
   OnChanged(saved_at_, changes);
-  if (!pending_.empty()) Post();
 }
 
 // --- Where a watch begins ---
 
-bool RegistryWatches::Place(Watcher& watcher) {
-  if (!ready_) return false;
-  Group& group = *watcher.group;
-  if (watcher.after == Revision(0)) {
-    StartFullState(watcher, /*reset=*/false);
-    return true;
+bool RegistryWatches::Place(Watcher& placed) {
+  auto& watcher = static_cast<Subscriber&>(placed);
+  const bool ahead = watcher.after > catalog_.revision();
+  if (ahead && !watcher.after_is_void) return false;
+  if (ahead || !watcher.after) {
+    StartFullState(watcher, /*reset=*/ahead);
+  } else {
+    watcher.revision = watcher.after;
+    CatchUp(watcher);
   }
-  if (watcher.after > catalog_.revision()) return false;
-  const CatalogService* service = catalog_.Find(group.service.name_space, group.service.service);
-  if (!catalog_.KnowsSince(service, watcher.after)) {
-    StartFullState(watcher, /*reset=*/true);
-    return true;
-  }
-  watcher.waiting = false;
-  watcher.revision = watcher.after;
-  watcher.parts = DifferenceSince(group, watcher.after);
-  watcher.next_part = 0;
-  watcher.parts_revision = catalog_.revision();
-  watcher.next = group.end();
   return true;
 }
 
-void RegistryWatches::PlaceWaiting() {
-  for (auto next = waiting_.begin(); next != waiting_.end();) {
-    const WatcherPtr watcher = next->second;
-    if (!Place(*watcher)) {
-      ++next;
-      continue;
-    }
-    next = waiting_.erase(next);
-    Schedule(watcher->group);
-  }
+void RegistryWatches::CatchUp(Subscriber& watcher) {
+  Selection& group = watcher.selection();
+  const CatalogService* service = catalog_.Find(group.service.name_space, group.service.service);
+  if (!catalog_.KnowsSince(service, watcher.revision)) return StartFullState(watcher, /*reset=*/true);
+  watcher.StartParts(DifferenceSince(group, watcher.revision), catalog_.revision());
 }
 
-void RegistryWatches::AskBarrier() {
-  if (barrier_under_way_ || waiting_.empty()) return;
-  barrier_under_way_ = true;
-  const uint64_t last = waiting_.rbegin()->first;
-  barrier_([this, last, alive = alive_](bool confirmed) {
-    if (!*alive) return;
-    barrier_under_way_ = false;
-    const absl::Duration now = loop_.Now();
-    for (auto next = waiting_.begin(); ready_ && next != waiting_.end();) {
-      const WatcherPtr watcher = next->second;
-      const bool there_is_none = confirmed && watcher->number <= last;
-      if (!there_is_none && now < watcher->wait_until) {
-        ++next;
-        continue;
-      }
-      next = waiting_.erase(next);
-      StartFullState(*watcher, /*reset=*/true);
-      Schedule(watcher->group);
-    }
-    if (waiting_.empty()) return;
-    waiting_timer_ = loop_.After(absl::Seconds(1), [this] { AskBarrier(); });
-  });
-}
-
-void RegistryWatches::StartFullState(Watcher& watcher, bool reset) {
-  Group& group = *watcher.group;
-  group.KeepOnlyOfAge(age_ms_());
+void RegistryWatches::StartFullState(Subscriber& watcher, bool reset) {
+  Selection& group = watcher.selection();
+  group.KeepOnlyOfAge(ports_.age_ms());
   group.degraded = IsDegraded(group.service);  // it may have begun while the catalog was read
   WireParts& full_state = group.full_state[reset ? 1 : 0];
   if (full_state.empty()) {
@@ -354,15 +239,11 @@ void RegistryWatches::StartFullState(Watcher& watcher, bool reset) {
     counted_.responses_made += full_state.size();
   }
   ++counted_.full_states_sent;
-  watcher.waiting = false;
-  watcher.parts = full_state;
-  watcher.next_part = 0;
-  watcher.parts_revision = catalog_.revision();
-  watcher.next = group.end();
+  watcher.StartParts(full_state, catalog_.revision());
 }
 
-const WireParts& RegistryWatches::DifferenceSince(Group& group, Revision since) {
-  group.KeepOnlyOfAge(age_ms_());
+const WireParts& RegistryWatches::DifferenceSince(Selection& group, Revision since) {
+  group.KeepOnlyOfAge(ports_.age_ms());
   if (!group.difference.empty() && group.difference_since == since) return group.difference;
   const CatalogService* service = catalog_.Find(group.service.name_space, group.service.service);
   std::vector<WatchChange> changes;
@@ -386,47 +267,10 @@ const WireParts& RegistryWatches::DifferenceSince(Group& group, Revision since) 
 
 // --- Sending ---
 
-void RegistryWatches::Schedule(const GroupPtr& group) {
-  group->again = true;
-  if (!std::exchange(group->pending, true)) pending_.push_back(group);
-  Post();
-}
-
-void RegistryWatches::Post() {
-  if (std::exchange(posted_, true)) return;
-  loop_.Post([this, alive = alive_] {
-    if (!*alive) return;
-    posted_ = false;
-    Work();
-  });
-}
-
-void RegistryWatches::Work() {
-  const absl::Duration began = loop_.Now();
-  size_t looked_at = 0;
-  while (!pending_.empty() && ready_) {
-    const GroupPtr group = std::move(pending_.front());
-    pending_.pop_front();
-    if (group->cursor == 0) group->again = false;
-    while (group->cursor < group->watchers.size()) {
-      const WatcherPtr watcher = group->watchers[group->cursor++];
-      Deliver(watcher);
-      if (++looked_at % kWatchersBetweenLooksAtClock == 0 && loop_.Now() - began > kSlice) {
-        pending_.push_back(group);
-        return Post();
-      }
-    }
-    group->cursor = 0;
-    // Behind the others: one that changes faster than all its watches are served would be the only one.
-    group->pending = group->again;
-    if (group->pending) pending_.push_back(group);
-  }
-}
-
-void RegistryWatches::Deliver(const WatcherPtr& pointer) {
-  Watcher& watcher = *pointer;
-  Group& group = *watcher.group;
-  while (!watcher.ended && !watcher.waiting && !watcher.behind) {
+bool RegistryWatches::Deliver(Watcher& served) {
+  auto& watcher = static_cast<Subscriber&>(served);
+  Selection& group = watcher.selection();
+  while (!watcher.ended && !watcher.behind) {
     if (watcher.has_parts()) {
       const std::shared_ptr<const std::string> part = watcher.parts[watcher.next_part++];
       if (!watcher.has_parts()) {
@@ -436,68 +280,35 @@ void RegistryWatches::Deliver(const WatcherPtr& pointer) {
       }
       Send(watcher, part);
     } else if (watcher.next < group.first) {
-      // It was away for too long.
-      const CatalogService* service = catalog_.Find(group.service.name_space, group.service.service);
-      if (!catalog_.KnowsSince(service, watcher.revision)) {
-        StartFullState(watcher, /*reset=*/true);
-        continue;
-      }
-      watcher.parts = DifferenceSince(group, watcher.revision);
-      watcher.parts_revision = catalog_.revision();
-      watcher.next = group.end();
+      CatchUp(watcher);  // The group has forgotten the next response.
     } else if (watcher.next < group.end()) {
-      const Group::Response response = group.recent[watcher.next++ - group.first];
+      const Selection::Response response = group.recent[watcher.next++ - group.first];
       watcher.revision = response.revision;
       Send(watcher, response.bytes);
     } else {
       watcher.revision = catalog_.revision();
-      if (!std::exchange(watcher.progress_due, false)) return;
+      if (!watcher.progress_due) break;
       Send(watcher, EncodeProgress(Header(), IsDegraded(group.service)));
     }
   }
+  return false;
 }
 
-void RegistryWatches::Send(Watcher& watcher, const std::shared_ptr<const std::string>& response) {
-  ++counted_.responses_sent;
-  watcher.sent = true;
-  watcher.progress_due = false;
-  if (!watcher.sink->OnResponse(response)) watcher.behind = true;
-}
-
-void RegistryWatches::ArmProgress() {
-  progress_timer_ = loop_.After(ProgressTurns::kEvery, [this] {
-    ArmProgress();
-    using Turn = ProgressTurns::Turn;
-    const Turn turn = turns_.Next(loop_.Now(), age_ms_());
-    if (turn != Turn::kNobody) Progress(turn == Turn::kEverybody);
-  });
-}
-
-void RegistryWatches::Progress(bool everybody) {
+void RegistryWatches::OnProgressTurn() {
   for (const auto& [service, groups] : groups_) {
     for (const auto& [key, group] : groups) {
       // Kept for those who come at the same time; not for ever.
       group->ForgetKept();
       uint64_t taken = group->end();  // by all of them
-      for (const WatcherPtr& watcher : group->watchers) {
-        watcher->progress_due = !std::exchange(watcher->sent, false) || everybody;
-        if (!watcher->waiting) taken = std::min(taken, watcher->next);
+      for (const auto& [number, watcher] : group->watchers) {
+        if (!watcher->waiting) taken = std::min(taken, static_cast<Subscriber&>(*watcher).next);
       }
       while (group->first < taken) group->ForgetOldest();
-      Schedule(group);
     }
   }
 }
 
 // --- The rest ---
-
-void RegistryWatches::EndAll(const absl::Status& why) {
-  while (!watchers_.empty()) {
-    const WatcherPtr watcher = watchers_.begin()->second;
-    Remove(*watcher);
-    watcher->sink->OnEnd(why);
-  }
-}
 
 void RegistryWatches::List(const std::string& name_space, const std::string& service, uint32_t limit,
                            cairn::v1::SubscribersResponse* response) const {
@@ -505,7 +316,8 @@ void RegistryWatches::List(const std::string& name_space, const std::string& ser
     if (!name_space.empty() && name.name_space != name_space) continue;
     if (!service.empty() && name.service != service) continue;
     for (const auto& [key, group] : groups) {
-      for (const WatcherPtr& watcher : group->watchers) {
+      for (const auto& [number, listed] : group->watchers) {
+        const auto* watcher = static_cast<const Subscriber*>(listed.get());
         if (static_cast<uint32_t>(response->subscribers_size()) >= limit) {
           response->set_more(true);
           return;
@@ -516,10 +328,10 @@ void RegistryWatches::List(const std::string& name_space, const std::string& ser
         subscriber->set_service(name.service);
         subscriber->set_client_name(watcher->client_name);
         subscriber->set_peer_address(watcher->peer_address);
-        const bool has_all = watcher->live() && !watcher->behind;
+        const bool has_all =
+            !watcher->waiting && !watcher->behind && !watcher->has_parts() && watcher->next == group->end();
         subscriber->set_revision(has_all ? catalog_.revision().value() : watcher->revision.value());
-        subscriber->set_watching_ms(
-            static_cast<uint64_t>(absl::ToInt64Milliseconds(loop_.Now() - watcher->since)));
+        subscriber->set_watching_ms(WatchingMs(*watcher));
       }
     }
   }
@@ -527,13 +339,8 @@ void RegistryWatches::List(const std::string& name_space, const std::string& ser
 
 RegistryWatchStats RegistryWatches::stats() const {
   RegistryWatchStats stats = counted_;
-  stats.watches = watchers_.size();
-  for (const auto& [service, groups] : groups_) {
-    stats.groups += groups.size();
-    for (const auto& [key, group] : groups) {
-      for (const WatcherPtr& watcher : group->watchers) stats.behind += watcher->behind ? 1 : 0;
-    }
-  }
+  CountWatches(&stats);
+  for (const auto& [service, groups] : groups_) stats.groups += groups.size();
   return stats;
 }
 

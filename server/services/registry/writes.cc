@@ -7,7 +7,6 @@
 #include "common/names/first_release.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
-#include "server/core/kernel/serving.h"
 #include "server/services/registry/registry_service.h"
 #include "storage/ports/level.h"
 
@@ -15,7 +14,6 @@ namespace cairn::server {
 
 using cairn::v1::Instance;
 using cairn::v1::InstanceId;
-using cairn::v1::RegistryHeader;
 using internal::RegistryCommand;
 using storage::Result;
 using storage::Revision;
@@ -128,9 +126,9 @@ RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unch
   return command;
 }
 
-void RegistryService::Register(const Caller& caller, cairn::v1::RegisterRequest request,
-                               Done<cairn::v1::RegisterResponse> done) {
-  absl::Status status = CheckServing();
+void RegistryService::Register(const Caller& caller, v1::RegisterRequest request,
+                               Done<v1::RegisterResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok())
     status = CheckCount("instances", request.instances_size(), registry_limits::kRegistrations);
   if (!status.ok()) return done(status);
@@ -142,14 +140,14 @@ void RegistryService::Register(const Caller& caller, cairn::v1::RegisterRequest 
   // Clients do not retry after a refusal, and this member may not have applied a raise of the level yet.
   kernel_.LinearizableBarrier(caller, [caller, this, alive = alive_, request = std::move(request),
                                        done = std::move(done)](ClientError error) mutable {
-    if (!*alive) return done(Serving::Stopping());
+    if (!*alive) return done(TableFeed::Stopping());
     if (error != ClientError::kOk) return done(StatusOf(error));
     RegisterAtKnownLevel(caller, std::move(request), std::move(done));
   });
 }
 
-void RegistryService::RegisterAtKnownLevel(const Caller& caller, cairn::v1::RegisterRequest request,
-                                           Done<cairn::v1::RegisterResponse> done) {
+void RegistryService::RegisterAtKnownLevel(const Caller& caller, v1::RegisterRequest request,
+                                           Done<v1::RegisterResponse> done) {
   cairn::v1::RegisterResponse response;
   std::vector<RegistryCommand> commands;
   std::vector<int> places;  // of the commands' results
@@ -170,7 +168,7 @@ void RegistryService::RegisterAtKnownLevel(const Caller& caller, cairn::v1::Regi
   ProposeAll(caller, std::move(commands),
              [response = std::move(response), places = std::move(places), done = std::move(done), this,
               alive = alive_](Results results) mutable {
-               if (!*alive) return done(Serving::Stopping());
+               if (!*alive) return done(TableFeed::Stopping());
                Revision revision = results.empty() ? catalog_.revision() : Revision();
                bool any = results.empty();
                for (size_t i = 0; i < results.size(); ++i) {
@@ -196,9 +194,9 @@ void RegistryService::RegisterAtKnownLevel(const Caller& caller, cairn::v1::Regi
              });
 }
 
-void RegistryService::Deregister(const Caller& caller, cairn::v1::DeregisterRequest request,
-                                 Done<cairn::v1::DeregisterResponse> done) {
-  absl::Status status = CheckServing();
+void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest request,
+                                 Done<v1::DeregisterResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckCount("instances", request.instances_size(), registry_limits::kRemovals);
   std::vector<RegistryCommand> commands;
   for (const InstanceId& instance : request.instances()) {
@@ -209,7 +207,7 @@ void RegistryService::Deregister(const Caller& caller, cairn::v1::DeregisterRequ
   counted_.deregistrations += commands.size();
   ProposeAll(caller, std::move(commands),
              [done = std::move(done), this, alive = alive_](Results results) mutable {
-               if (!*alive) return done(Serving::Stopping());
+               if (!*alive) return done(TableFeed::Stopping());
                cairn::v1::DeregisterResponse response;
                Revision revision;
                for (size_t i = 0; i < results.size(); ++i) {
@@ -228,23 +226,24 @@ void RegistryService::Deregister(const Caller& caller, cairn::v1::DeregisterRequ
              });
 }
 
+template <typename Response>
 void RegistryService::ProposeOne(const Caller& caller, const InstanceId& instance, RegistryCommand command,
-                                 Done<std::pair<RegistryHeader, Instance>> done) {
+                                 Done<Response> done) {
   internal::Command proposed;
   *proposed.mutable_registry() = std::move(command);
   kernel_.Propose(caller, std::move(proposed),
                   [instance, answerer = answerer_, done = std::move(done)](Result&& result) mutable {
                     if (result.error != ClientError::kOk) return done(StatusFor(instance, result.error));
-                    Instance shown;
-                    shown.ParseFromString(ParseResult(result).instance());
-                    RedactSecrets(&shown);
-                    done(std::make_pair(answerer.Header(result.revision), std::move(shown)));
+                    Response response;
+                    *response.mutable_header() = answerer.Header(result.revision);
+                    response.mutable_instance()->ParseFromString(ParseResult(result).instance());
+                    RedactSecrets(response.mutable_instance());
+                    done(std::move(response));
                   });
 }
 
-void RegistryService::Drain(const Caller& caller, cairn::v1::DrainRequest request,
-                            Done<cairn::v1::DrainResponse> done) {
-  absl::Status status = CheckServing();
+void RegistryService::Drain(const Caller& caller, v1::DrainRequest request, Done<v1::DrainResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckInstance(request.instance());
   if (status.ok()) status = CheckNote(request.note());
   if (!status.ok()) return done(status);
@@ -252,18 +251,12 @@ void RegistryService::Drain(const Caller& caller, cairn::v1::DrainRequest reques
   FillKey(request.instance(), command.mutable_drain()->mutable_key());
   command.mutable_drain()->set_cancel(request.cancel());
   command.mutable_drain()->set_note(request.note());
-  ProposeOne(caller, request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
-    if (!result.ok()) return done(result.status());
-    cairn::v1::DrainResponse response;
-    *response.mutable_header() = std::move(result->first);
-    *response.mutable_instance() = std::move(result->second);
-    done(std::move(response));
-  });
+  ProposeOne(caller, request.instance(), std::move(command), std::move(done));
 }
 
-void RegistryService::SetStatus(const Caller& caller, cairn::v1::SetStatusRequest request,
-                                Done<cairn::v1::SetStatusResponse> done) {
-  absl::Status status = CheckServing();
+void RegistryService::SetStatus(const Caller& caller, v1::SetStatusRequest request,
+                                Done<v1::SetStatusResponse> done) {
+  absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckInstance(request.instance());
   if (status.ok()) status = CheckState("state", request.state());
   if (status.ok()) status = CheckNote(request.note());
@@ -272,13 +265,7 @@ void RegistryService::SetStatus(const Caller& caller, cairn::v1::SetStatusReques
   FillKey(request.instance(), command.mutable_set_status()->mutable_key());
   command.mutable_set_status()->set_state(request.state());
   command.mutable_set_status()->set_note(request.note());
-  ProposeOne(caller, request.instance(), std::move(command), [done = std::move(done)](auto result) mutable {
-    if (!result.ok()) return done(result.status());
-    cairn::v1::SetStatusResponse response;
-    *response.mutable_header() = std::move(result->first);
-    *response.mutable_instance() = std::move(result->second);
-    done(std::move(response));
-  });
+  ProposeOne(caller, request.instance(), std::move(command), std::move(done));
 }
 
 }  // namespace cairn::server

@@ -36,14 +36,6 @@ constexpr std::string_view kTooManyBytes =
     "ask for less at once, or spread clients over the members";
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
-std::string PeerName(const tcp::socket& socket) {
-  boost::system::error_code error;
-  const tcp::endpoint peer = socket.remote_endpoint(error);
-  if (error) return "unknown";
-  const std::string address = peer.address().to_string();
-  return (peer.address().is_v6() ? "[" + address + "]" : address) + ":" + std::to_string(peer.port());
-}
-
 std::string_view View(boost::beast::string_view text) { return {text.data(), text.size()}; }
 
 struct Refusal {
@@ -134,7 +126,7 @@ HttpServer::Connection::Connection(std::shared_ptr<Core> core, tcp::socket socke
                                    std::string_view read_so_far)
     : core_(std::move(core)),
       socket_(std::move(socket)),
-      peer_(PeerName(socket_)),
+      peer_(rpc::PeerName(socket_)),
       // All that whoever took the connection has read: it cannot be read again.
       buffer_(std::max({kReadBufferBytes, core_->options.max_header_bytes, read_so_far.size()})) {
   const size_t bytes = read_so_far.size();

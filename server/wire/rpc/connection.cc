@@ -7,6 +7,7 @@
 #include "boost/asio/buffer.hpp"
 #include "boost/asio/error.hpp"
 #include "server/wire/rpc/framing.h"
+#include "server/wire/rpc/tcp_listener.h"
 
 namespace cairn::rpc {
 namespace {
@@ -34,14 +35,6 @@ constexpr auto kLinger = std::chrono::seconds(1);
 // sooner.
 constexpr auto kGoAwayWait = std::chrono::seconds(1);
 constexpr uint8_t kGoAwayPing[8] = {'g', 'o', 'i', 'n', 'g', ' ', 'a', 'w'};
-
-std::string PeerName(const boost::asio::ip::tcp::socket& socket) {
-  boost::system::error_code error;
-  const auto endpoint = socket.remote_endpoint(error);
-  if (error) return "unknown";
-  const std::string address = endpoint.address().to_string();
-  return (endpoint.address().is_v6() ? "[" + address + "]" : address) + ":" + std::to_string(endpoint.port());
-}
 
 std::chrono::nanoseconds Chrono(absl::Duration duration) { return absl::ToChronoNanoseconds(duration); }
 

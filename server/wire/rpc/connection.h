@@ -43,7 +43,6 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
   // --- For streams ---
   ServerCore& core() { return *core_; }
-  const std::shared_ptr<ServerCore>& shared_core() { return core_; }
   nghttp2_session* session() { return session_.get(); }
   const std::shared_ptr<const std::string>& peer() const { return peer_; }
   void FlushSoon();

@@ -119,4 +119,12 @@ void TcpListener::Accept(const std::shared_ptr<State>& state) {
   });
 }
 
+std::string PeerName(const boost::asio::ip::tcp::socket& socket) {
+  boost::system::error_code error;
+  const auto endpoint = socket.remote_endpoint(error);
+  if (error) return "unknown";
+  const std::string address = endpoint.address().to_string();
+  return (endpoint.address().is_v6() ? "[" + address + "]" : address) + ":" + std::to_string(endpoint.port());
+}
+
 }  // namespace cairn::rpc

@@ -22,6 +22,9 @@
 
 namespace cairn::rpc {
 
+// Returns "HOST:PORT" of the other end, or "unknown".
+std::string PeerName(const boost::asio::ip::tcp::socket& socket);
+
 class TcpListener {
  public:
   using OnAccept = std::function<void(boost::asio::ip::tcp::socket socket)>;

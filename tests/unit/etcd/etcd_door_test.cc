@@ -52,6 +52,12 @@ TEST_F(EtcdDoorTest, ARequestThatIsWrongInItselfIsNotProposed) {
   OnLoop([&] { EXPECT_EQ(kernel_->proposals(), 0); });
 }
 
+TEST_F(EtcdDoorTest, AClientDoesNotWriteAsTheMember) {
+  OnLoop([&] { EXPECT_TRUE(kernel_->last_caller().is_member()); });
+  ASSERT_TRUE(Put("k", "v").ok());
+  OnLoop([&] { EXPECT_FALSE(kernel_->last_caller().is_member()); });
+}
+
 TEST_F(EtcdDoorTest, UnknownFieldsStayOutOfTheLog) {
   const auto add_unknown = [](google::protobuf::Message* message) {
     message->GetReflection()->MutableUnknownFields(message)->AddLengthDelimited(999, "from a later API");

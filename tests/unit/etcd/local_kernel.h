@@ -45,6 +45,7 @@ class LocalKernel final : public MemberKernel {
   storage::StoreHarness& harness() { return harness_; }
   int proposals() const { return proposals_; }
   const internal::Command& last_command() const { return last_command_; }
+  const Caller& last_caller() const { return last_caller_; }
   int read_txns() const { return read_txns_; }
   int barriers() const { return barriers_; }
 
@@ -77,7 +78,8 @@ class LocalKernel final : public MemberKernel {
   raft::NodeId self() const override { return raft::NodeId(storage::kSelf); }
   Loop& loop() override { return loop_; }
 
-  void Propose(const Caller&, internal::Command command, Done done) override {
+  void Propose(const Caller& caller, internal::Command command, Done done) override {
+    last_caller_ = caller;
     if (learner_) return done({.error = ClientError::kNotSupportedForLearner});
     ++proposals_;
     last_command_ = command;
@@ -256,6 +258,7 @@ class LocalKernel final : public MemberKernel {
   ScanReport scan_;
   int proposals_ = 0;
   internal::Command last_command_;
+  Caller last_caller_ = own();
   int read_txns_ = 0;
   int barriers_ = 0;
 };

@@ -192,7 +192,7 @@ TEST_P(StateRewriteTest, DamageIsNoticed) {
     const auto put = [&](const std::string& bytes) {
       auto batch = h_.engine().NewBatch();
       batch->Put(Family::kMeta, key, bytes);
-      ASSERT_TRUE(h_.engine().Write(*batch, 0).ok());
+      ASSERT_TRUE(h_.engine().Write(*batch).ok());
     };
     put(value);
     EXPECT_TRUE(absl::IsDataLoss(ReadSnapshotMeta(h_.engine()).status())) << key;

@@ -22,8 +22,8 @@ class FaultyEngine : public StateEngine {
       : engine_(std::move(engine)), faults_(faults) {}
 
   std::unique_ptr<StateBatch> NewBatch() override { return engine_->NewBatch(); }
-  absl::Status Write(StateBatch& batch, uint64_t entries) override {
-    return faults_->refuse ? absl::UnavailableError("refused") : engine_->Write(batch, entries);
+  absl::Status Write(StateBatch& batch) override {
+    return faults_->refuse ? absl::UnavailableError("refused") : engine_->Write(batch);
   }
   absl::Status Get(Family family, std::string_view key, ReadTier tier, std::string* value) const override {
     if (tier == ReadTier::kMemoryOnly && faults_->cold) return absl::UnavailableError("cold");

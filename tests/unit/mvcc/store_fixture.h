@@ -152,7 +152,7 @@ class StoreHarness {
     record[record.size() / 2] = static_cast<char>(record[record.size() / 2] ^ 1);
     auto batch = engine_->NewBatch();
     batch->Put(Family::kEvents, View(key), record);
-    ASSERT_TRUE(engine_->Write(*batch, 0).ok());
+    ASSERT_TRUE(engine_->Write(*batch).ok());
   }
   // The same with what this record of the system space says now.
   void RotRecord(std::string_view key) {

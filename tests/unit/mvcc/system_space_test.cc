@@ -270,18 +270,27 @@ TEST_P(SystemSpaceTest, TheHashChainTellsTheSpacesApart) {
   EXPECT_NE(HashKv(), other.Run(other.store().StartHashKv(Revision(0))).body);
 }
 
+template <typename Visit>
+std::unique_ptr<ReadRun> ScanPrefix(Store& store, std::string prefix, Visit visit) {
+  return store.StartScan({{.space = Space::kSystem, .prefix = std::move(prefix)}},
+                         [visit](Space, std::string_view key, const TableValue& value) {
+                           if (value.version != 0) visit(key, value);
+                           return true;
+                         });
+}
+
 TEST_P(SystemSpaceTest, AScanShowsTheRevisionItBeganAtInOrder) {
   for (int i = 0; i < 600; ++i) h_.Propose({Replicated(RegisterCommand(std::to_string(1000 + i), 0))});
   const Revision began = h_.store().revision();
   std::vector<std::string> ids;
   h_.set_cold(true);
-  auto run = h_.store().StartSystemScan(InstancePrefix("default", "web"),
-                                        [&](std::string_view key, const TableValue& value) {
-                                          InstanceName name;
-                                          ASSERT_TRUE(ParseInstanceKey(key, &name));
-                                          EXPECT_LE(value.mod_revision, began);
-                                          ids.emplace_back(name.id);
-                                        });
+  auto run = ScanPrefix(h_.store(), InstancePrefix("default", "web"),
+                        [&](std::string_view key, const TableValue& value) {
+                          InstanceName name;
+                          ASSERT_TRUE(ParseInstanceKey(key, &name));
+                          EXPECT_LE(value.mod_revision, began);
+                          ids.emplace_back(name.id);
+                        });
   bool waits = false;
   (void)run->Resume(absl::Microseconds(20), [&] { waits = false; });
   h_.Propose({Replicated(RegisterCommand("0", 0)), Replicated(DeregisterCommand("1599"))});
@@ -300,11 +309,11 @@ TEST_P(SystemSpaceTest, AScanKeepsToItsPrefix) {
   Do(RegisterCommand("1", 0));
   int visited = 0;
   const auto count = [&](std::string_view, const TableValue&) { ++visited; };
-  h_.Run(h_.store().StartSystemScan(InstancePrefix("default", "we"), count));
+  h_.Run(ScanPrefix(h_.store(), InstancePrefix("default", "we"), count));
   EXPECT_EQ(visited, 0);
-  h_.Run(h_.store().StartSystemScan("\xff", count));
+  h_.Run(ScanPrefix(h_.store(), "\xff", count));
   EXPECT_EQ(visited, 0);
-  h_.Run(h_.store().StartSystemScan("", count));
+  h_.Run(ScanPrefix(h_.store(), "", count));
   EXPECT_EQ(visited, 1);
 }
 

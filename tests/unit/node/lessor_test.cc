@@ -246,7 +246,7 @@ TEST_F(LessorTest, LosingLeadershipForgetsMarksAndTime) {
   ASSERT_THAT(Expired(), ElementsAre(1));
   lessor_.StepDown();
   EXPECT_FALSE(lessor_.leading());
-  EXPECT_EQ(lessor_.NextDeadline(), std::nullopt);
+  EXPECT_EQ(lessor_.lease_count(), 0u);
   Lead({{LeaseId(1), 2, 0}});
   EXPECT_EQ(lessor_.Renew(LeaseId(1)).ttl_s, 2);
 }
@@ -255,7 +255,8 @@ TEST_F(LessorTest, AFollowerCountsNothing) {
   Grant(1, 2);
   EXPECT_EQ(lessor_.lease_count(), 0u);
   lessor_.QuorumConfirmed(clock_.Now() + absl::Seconds(1));
-  EXPECT_EQ(lessor_.NextDeadline(), std::nullopt);
+  EXPECT_FALSE(lessor_.leading());
+  EXPECT_EQ(lessor_.lease_count(), 0u);
 }
 
 // Failures E18: etcd starts every TTL anew.
@@ -359,25 +360,6 @@ TEST_F(LessorTest, ANewLeaderKnowsWhichLeasesStandShortInTheLog) {
   Lead({{LeaseId(1), 60, 30}, {LeaseId(2), 60, 0}});
   EXPECT_TRUE(lessor_.Renew(LeaseId(1)).needs_clear);
   EXPECT_FALSE(lessor_.Renew(LeaseId(2)).needs_clear);
-}
-
-TEST_F(LessorTest, TheNextDeadlineIsTheEarliestExpiryOrCheckpointInLoopTime) {
-  EXPECT_EQ(lessor_.NextDeadline(), std::nullopt);
-  Lead();
-  EXPECT_EQ(lessor_.NextDeadline(), std::nullopt);
-  const absl::Duration start = clock_.Now();
-  Grant(1, 20);
-  EXPECT_EQ(lessor_.NextDeadline(), start + absl::Seconds(8));
-  Grant(2, 2);
-  EXPECT_EQ(lessor_.NextDeadline(), start + absl::Seconds(2));
-}
-
-TEST_F(LessorTest, TheNextDeadlineMovesByAGapThatDoesNotCount) {
-  Lead();
-  Grant(1, 2);
-  clock_.Advance(absl::Seconds(30));
-  lessor_.QuorumConfirmed(clock_.Now());
-  EXPECT_EQ(lessor_.NextDeadline(), clock_.Now() + absl::Seconds(2));
 }
 
 TEST_F(LessorTest, MassExpiryComesInBatches) {

@@ -14,9 +14,9 @@ constexpr LogCutOptions kSmall{
 
 std::optional<LogIndex> Cut(uint64_t first, uint64_t last, uint64_t flushed, uint64_t bytes,
                             std::optional<uint64_t> held = std::nullopt) {
-  LogCutter::View view{LogIndex(first), LogIndex(last), LogIndex(flushed), bytes, std::nullopt};
+  LogExtent view{LogIndex(first), LogIndex(last), LogIndex(flushed), bytes, std::nullopt};
   if (held.has_value()) view.held = LogIndex(*held);
-  return LogCutter(kSmall).Cut(view);
+  return NextLogCut(view, kSmall);
 }
 
 TEST(LogCutterTest, CutsInLargeStepsAndKeepsSomeBehind) {

@@ -25,12 +25,12 @@ TEST(ReadRunnerTest, ATurnOfTheLoopIsOneLongReads) {
   std::set<int> worked;  // in this turn
   int done = 0;
   for (int i = 0; i < kReads; ++i) {
-    runner.Scan(
-        {{.space = storage::Space::kEtcd, .prefix = ""}},
-        [&worked, i](storage::Space, std::string_view, const storage::TableValue&) {
-          worked.insert(i);
-          return true;
-        },
+    runner.Run(
+        store.store().StartScan({{.space = storage::Space::kEtcd, .prefix = ""}},
+                                [&worked, i](storage::Space, std::string_view, const storage::TableValue&) {
+                                  worked.insert(i);
+                                  return true;
+                                }),
         [&done](storage::Result&& result) {
           EXPECT_EQ(result.error, ClientError::kOk);
           ++done;

@@ -1,5 +1,6 @@
 #include "server/services/registry/watches.h"
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -82,11 +83,12 @@ class WatchesTest : public testing::Test {
   FakeLoop loop_;
   Catalog catalog_;
   Answerer answerer_{7, 8};
-  std::vector<std::function<void(bool)>> barriers_;
+  std::deque<Kernel::ErrorDone> barriers_;
   uint64_t age_ms_ = 0;
-  RegistryWatches watches_{loop_, catalog_, answerer_,
-                           [this](std::function<void(bool)> done) { barriers_.push_back(std::move(done)); },
-                           [this] { return age_ms_; }};
+  RegistryWatches watches_{{loop_, [this](Kernel::ErrorDone done) { barriers_.push_back(std::move(done)); },
+                            [this] { return age_ms_; }},
+                           catalog_,
+                           answerer_};
   Revision revision_{1};
 };
 
@@ -337,7 +339,7 @@ TEST_F(WatchesTest, RevisionThatNobodyHasIsAReset) {
   FakeWatchSink sink;
   const auto watch = Watch(sink, After(1000));
   ASSERT_EQ(barriers_.size(), 1u);
-  barriers_[0](true);
+  barriers_[0](ClientError::kOk);
   loop_.RunUntilIdle();
   EXPECT_EQ(sink.resets, 1);
   EXPECT_EQ(sink.known, Truth());
@@ -349,7 +351,7 @@ TEST_F(WatchesTest, WithoutAQuorumItWaitsForAWhileBeforeItResets) {
   const auto watch = Watch(sink, After(1000));
   for (size_t asked = 0; sink.responses == 0; ++asked) {
     ASSERT_EQ(barriers_.size(), asked + 1);
-    barriers_[asked](false);
+    barriers_[asked](ClientError::kNoLeader);
     loop_.RunUntilIdle();
     if (sink.responses == 0) loop_.Advance(absl::Seconds(1));
   }
@@ -433,7 +435,7 @@ TEST_F(WatchesTest, TheTimeWithoutALeaderIsToldAndTakenBack) {
   loop_.Advance(registry_limits::kProgressInterval * 2);
   EXPECT_EQ(age_of(early), 2000u);
   age_ms_ = 0;
-  loop_.Advance(ProgressTurns::kEvery);
+  loop_.Advance(absl::Seconds(5));  // The interval of progress checks.
   EXPECT_EQ(age_of(early), 0u);
   EXPECT_EQ(age_of(late), 0u);
 }

@@ -135,16 +135,16 @@ TEST_F(BackupTest, ManifestHasTheFirstFormatUntilTheLevelRises) {
 TEST_F(BackupTest, AnyChangedOrMissingByteIsFound) {
   MakeBackup(20);
   const std::string good = ReadFile(backup_).value();
-  ASSERT_TRUE(VerifyBackup(backup_, nullptr).ok());
+  ASSERT_TRUE(ExtractBackup(backup_, "", nullptr).ok());
   for (size_t at = 0; at < good.size(); at += 1 + good.size() / 97) {
     std::string bad = good;
     bad[at] ^= 4;
     std::ofstream(backup_, std::ios::binary) << bad;
-    EXPECT_FALSE(VerifyBackup(backup_, nullptr).ok()) << "byte " << at;
+    EXPECT_FALSE(ExtractBackup(backup_, "", nullptr).ok()) << "byte " << at;
   }
   for (size_t size : {size_t{0}, size_t{10}, good.size() / 2, good.size() - 1}) {
     std::ofstream(backup_, std::ios::binary) << good.substr(0, size);
-    EXPECT_FALSE(VerifyBackup(backup_, nullptr).ok()) << size << " bytes";
+    EXPECT_FALSE(ExtractBackup(backup_, "", nullptr).ok()) << size << " bytes";
   }
 }
 

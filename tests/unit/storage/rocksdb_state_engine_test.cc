@@ -46,7 +46,7 @@ class RocksDbStateEngineTest : public testing::Test {
     auto batch = engine_->NewBatch();
     batch->Put(Family::kEvents, Key(revision), std::string(bytes, 'x'));
     batch->Put(Family::kMeta, "applied", std::to_string(revision));
-    return engine_->Write(*batch, 1);
+    return engine_->Write(*batch);
   }
   static std::string Key(uint64_t revision) {
     std::string text = std::to_string(revision);
@@ -205,7 +205,7 @@ TEST_F(RocksDbStateEngineTest, FlushThatMustWaitCoversFamiliesWrittenMeanwhile) 
     for (int i = 0; i < times; ++i) {
       auto batch = engine_->NewBatch();
       batch->Put(Family::kMeta, "other", "x");
-      refused += !engine_->Write(*batch, 1).ok();
+      refused += !engine_->Write(*batch).ok();
     }
   };
   // Two memtables wait for the disk: whoever wants a third flush must wait, too.
@@ -331,7 +331,6 @@ TEST_F(RocksDbStateEngineTest, FullDiskIsNotFatalAndWritesGoOnWhenThereIsRoom) {
                : rocksdb::IOStatus::OK();
   });
   EXPECT_EQ(FlushAndWait().code(), absl::StatusCode::kResourceExhausted);
-  EXPECT_EQ(engine_->unflushed_entries(), 1u);
   EXPECT_TRUE(fatal_.empty());
 }
 
@@ -390,11 +389,11 @@ TEST_F(RocksDbStateEngineTest, TheListOfFilesForgetsTablesThatAreGone) {
   for (int i = 0; i < 10; ++i) {
     auto batch = engine_->NewBatch();
     batch->Put(Family::kEvents, long_key, "x");
-    ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+    ASSERT_TRUE(engine_->Write(*batch).ok());
     ASSERT_TRUE(FlushAndWait().ok());
     batch->Clear();
     batch->Delete(Family::kEvents, long_key);
-    ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+    ASSERT_TRUE(engine_->Write(*batch).ok());
     ASSERT_TRUE(CompactAndWait("", "").ok());
   }
   ASSERT_TRUE(WriteEvent(1, 100).ok());
@@ -411,20 +410,12 @@ TEST_F(RocksDbStateEngineTest, CompactRangeGivesTheSpaceOfDeletedKeysBack) {
   EXPECT_GT(before, 5'000'000u);
   auto batch = engine_->NewBatch();
   for (uint64_t i = 1; i <= 4000; ++i) batch->Delete(Family::kEvents, Key(i));
-  ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+  ASSERT_TRUE(engine_->Write(*batch).ok());
   ASSERT_TRUE(FlushAndWait().ok());
   ASSERT_TRUE(CompactAndWait(Key(1), Key(4001)).ok());
   EXPECT_LT(engine_->disk_bytes(), before / 3);
   std::string value;
   EXPECT_TRUE(engine_->Get(Family::kEvents, Key(4001), ReadTier::kAll, &value).ok());
-}
-
-TEST_F(RocksDbStateEngineTest, CountsEntriesThatACrashWouldReplay) {
-  ASSERT_TRUE(Open(Options(true)).ok());
-  for (uint64_t i = 1; i <= 10; ++i) ASSERT_TRUE(WriteEvent(i, 10).ok());
-  EXPECT_EQ(engine_->unflushed_entries(), 10u);
-  ASSERT_TRUE(FlushAndWait().ok());
-  EXPECT_EQ(engine_->unflushed_entries(), 0u);
 }
 
 TEST_F(RocksDbStateEngineTest, CleanEndKeepsEverything) {

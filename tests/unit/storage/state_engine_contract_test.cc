@@ -62,12 +62,12 @@ class StateEngineContractTest : public testing::TestWithParam<FormName> {
   void Put(Family family, std::string_view key, std::string_view value) {
     auto batch = engine_->NewBatch();
     batch->Put(family, key, value);
-    ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+    ASSERT_TRUE(engine_->Write(*batch).ok());
   }
   void Delete(Family family, std::string_view key) {
     auto batch = engine_->NewBatch();
     batch->Delete(family, key);
-    ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+    ASSERT_TRUE(engine_->Write(*batch).ok());
   }
   std::string Get(Family family, std::string_view key, ReadTier tier = ReadTier::kAll) {
     std::string value;
@@ -110,7 +110,7 @@ TEST_P(StateEngineContractTest, LaterOperationOfABatchWins) {
   batch->Put(Family::kMeta, "b", "1");
   batch->Delete(Family::kMeta, "b");
   EXPECT_GT(batch->size_bytes(), 0u);
-  ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+  ASSERT_TRUE(engine_->Write(*batch).ok());
   EXPECT_EQ(Get(Family::kMeta, "a"), "2");
   EXPECT_EQ(Get(Family::kMeta, "b"), "NOT_FOUND");
 }
@@ -120,9 +120,32 @@ TEST_P(StateEngineContractTest, BatchIsReusableAfterClear) {
   batch->Put(Family::kMeta, "a", "1");
   batch->Clear();
   batch->Put(Family::kMeta, "b", "2");
-  ASSERT_TRUE(engine_->Write(*batch, 1).ok());
+  ASSERT_TRUE(engine_->Write(*batch).ok());
   EXPECT_EQ(Get(Family::kMeta, "a"), "NOT_FOUND");
   EXPECT_EQ(Get(Family::kMeta, "b"), "2");
+}
+
+TEST_P(StateEngineContractTest, MultiGetOfManyKeysAgreesWithGet) {
+  const auto key = [](int number) { return std::to_string(10'000 + number); };
+  for (int i = 0; i < 2000; ++i) Put(Family::kEvents, key(i), "value of " + key(i));
+  Flush();
+  for (int i = 700; i < 900; ++i) Delete(Family::kEvents, key(i));
+  Put(Family::kEvents, key(20), "newer");
+  // The keys lie side by side or far apart. They reach into the deleted keys, across them, and past the end.
+  for (const int first : {0, 690, 850, 1990}) {
+    for (const int step : {1, 3, 9, 40, 250}) {
+      std::vector<std::string> names;
+      for (int i = 0; i < 30; ++i) names.push_back(key(first + i * step));
+      const std::vector<std::string_view> keys(names.begin(), names.end());
+      std::vector<std::string> values;
+      const auto statuses = engine_->MultiGet(Family::kEvents, keys, ReadTier::kAll, &values);
+      ASSERT_EQ(statuses.size(), keys.size());
+      for (size_t i = 0; i < keys.size(); ++i) {
+        const std::string found = statuses[i].ok() ? values[i] : absl::StatusCodeToString(statuses[i].code());
+        EXPECT_EQ(found, Get(Family::kEvents, keys[i])) << keys[i] << ", step " << step;
+      }
+    }
+  }
 }
 
 TEST_P(StateEngineContractTest, MultiGetAnswersEachKey) {
@@ -207,7 +230,7 @@ class MemoryStateEngineTest : public testing::Test {
     auto batch = engine.NewBatch();
     batch->Put(Family::kMeta, key, value);
     batch->Put(Family::kLease, key, value);
-    ASSERT_TRUE(engine.Write(*batch, 1).ok());
+    ASSERT_TRUE(engine.Write(*batch).ok());
   }
   // "value of meta, value of lease" after a crash.
   std::string ReadBoth(std::string_view key) {
@@ -234,7 +257,7 @@ TEST_F(MemoryStateEngineTest, CrashForgetsWhatWasNotFlushed) {
     Put(engine, "b", "3");
     auto batch = engine.NewBatch();
     batch->Delete(Family::kMeta, "a");
-    ASSERT_TRUE(engine.Write(*batch, 1).ok());
+    ASSERT_TRUE(engine.Write(*batch).ok());
     engine.Flush([](absl::Status) { ADD_FAILURE(); });  // under way at the crash
   }
   EXPECT_EQ(disk_.unflushed_writes(), 3u);
@@ -258,10 +281,10 @@ TEST_F(MemoryStateEngineTest, RefusedWriteLeavesNothing) {
   MemoryStateEngine engine(&disk_, {loop_.post(), [&] { return refuse; }, nullptr});
   auto batch = engine.NewBatch();
   batch->Put(Family::kMeta, "a", "1");
-  EXPECT_EQ(engine.Write(*batch, 1).code(), absl::StatusCode::kUnavailable);
+  EXPECT_EQ(engine.Write(*batch).code(), absl::StatusCode::kUnavailable);
   EXPECT_EQ(disk_.bytes(), 0u);
   refuse = false;
-  EXPECT_TRUE(engine.Write(*batch, 1).ok());
+  EXPECT_TRUE(engine.Write(*batch).ok());
 }
 
 }  // namespace

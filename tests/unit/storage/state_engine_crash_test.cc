@@ -75,7 +75,7 @@ class StateCrashRun {
           batch->Delete(op.family, op.key);
         }
       }
-      while (absl::IsUnavailable(engine_->Write(*batch, 1))) {
+      while (absl::IsUnavailable(engine_->Write(*batch))) {
         // Full for now: wait for a flush.
         bool flushed = false;
         engine_->Flush([&](absl::Status) { flushed = true; });

@@ -16,12 +16,14 @@ class MemoryTrimmerTest : public testing::Test {
             [this] {
               ++trims_;
               free_ = 0;
-            }};
+            },
+            [this] { ++after_start_; }};
   }
 
   FakeLoop loop_;
   size_t free_ = 0;
   int trims_ = 0;
+  int after_start_ = 0;
   std::unique_ptr<MemoryTrimmer> trimmer_ = std::make_unique<MemoryTrimmer>(loop_, FakeMemory());
 };
 
@@ -38,6 +40,12 @@ TEST_F(MemoryTrimmerTest, TrimsWhatABurstLeavesWheneverThatIs) {
     loop_.Advance(MemoryTrimmer::kInterval);
     EXPECT_EQ(trims_, bursts);
   }
+}
+
+TEST_F(MemoryTrimmerTest, ReleasesThePagesOfTheStartOnce) {
+  EXPECT_EQ(after_start_, 0);
+  loop_.Advance(10 * MemoryTrimmer::kInterval);
+  EXPECT_EQ(after_start_, 1);
 }
 
 TEST_F(MemoryTrimmerTest, EndsWithItsOwner) {

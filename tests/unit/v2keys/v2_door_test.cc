@@ -92,12 +92,12 @@ TEST_F(V2DoorTest, EachPageOfAListingHasATurnOfItsOwn) {
 }
 
 TEST_F(V2DoorTest, HiddenNodesCountAgainstTheLimitOfAListing) {
-  PutMany(V2Reader::kMaxNodes + 1, "/_", "/a");
+  PutMany(10'001, "/_", "/a");
   EXPECT_THAT(Call("GET", "/v2/keys/").body, HasSubstr("more than 10000 nodes"));
 }
 
 TEST_F(V2DoorTest, ADirectoryCountsOnceHoweverMuchIsInIt) {
-  PutMany(V2Reader::kMaxNodes + 1, "/d/", "");
+  PutMany(10'001, "/d/", "");
   EXPECT_THAT(Call("GET", "/v2/keys/").body, HasSubstr("\"/d\""));
   EXPECT_EQ(Call("GET", "/v2/keys/d").status, 400);
 }

@@ -140,7 +140,6 @@ class FakeStore : public storage::Store {
     return std::nullopt;
   }
   void SetOnDamage(std::function<void()>) override {}
-  std::unique_ptr<storage::ReadRun> StartSystemScan(std::string, SystemVisitor) override { return nullptr; }
   std::unique_ptr<storage::ReadRun> StartScan(std::vector<storage::ScanScope>, ScanVisitor) override {
     return nullptr;
   }
