@@ -22,13 +22,6 @@
 namespace cairn::client {
 namespace {
 
-// Tells a person when the answer is of a member that may be behind.
-void NoteConfigAge(Session& session, const v1::ConfigHeader& header) {
-  if (header.age_ms() == 0) return;
-  session.Note(
-      absl::StrCat("as the member knew it ", FormatElapsed(absl::Milliseconds(header.age_ms())), " ago"));
-}
-
 // --- get ---
 
 struct ConfigGetArguments {
@@ -101,7 +94,7 @@ int GetConfig(Session& session, const ConfigGetArguments& arguments) {
   const auto response = ConfigClient(session.client()).Get(request);
   if (!response.ok()) return session.Fail(response.status());
   if (!session.json()) {
-    NoteConfigAge(session, response->header());
+    session.NoteAge(response->header().age_ms());
     if (response->release() == 0) {
       session.Note(absl::StrCat("there is no configuration ", Printable(arguments.name_space),
                                 ": publish its first release (cairn config set), or see cairn config list"));

@@ -60,12 +60,6 @@ int ListServices(Session& session, const ListArguments& arguments) {
   return kExitOk;
 }
 
-void NoteAge(Session& session, const v1::RegistryHeader& header) {
-  if (header.age_ms() == 0) return;
-  session.Note(
-      absl::StrCat("as the member knew it ", FormatElapsed(absl::Milliseconds(header.age_ms())), " ago"));
-}
-
 struct DiscoverArguments {
   ServiceArguments service;
   SelectorArguments selector;
@@ -106,7 +100,7 @@ int Discover(Session& session, const DiscoverArguments& arguments) {
           "degraded: too many of its instances failed at once, those that are held are shown as they were");
     }
     if (response->more()) session.Note("there are more: raise --limit");
-    NoteAge(session, response->header());
+    session.NoteAge(response->header().age_ms());
   }
   return response->instances().empty() ? kExitNo : kExitOk;
 }
@@ -160,7 +154,7 @@ int Pick(Session& session, const PickArguments& arguments) {
     session.PrintJson({{"header", ToJson(response->header())}, {"instance", ToJson(response->instance())}});
   } else {
     session.out() << Printable(*TargetOf(response->instance())) << '\n';
-    NoteAge(session, response->header());
+    session.NoteAge(response->header().age_ms());
   }
   return kExitOk;
 }

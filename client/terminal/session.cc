@@ -43,6 +43,11 @@ std::unique_ptr<Client> Session::WatchingClient() {
   return *Client::Create(options);
 }
 
+void Session::NoteAge(uint64_t age_ms) {
+  if (age_ms == 0) return;
+  Note(absl::StrCat("as the member knew it ", FormatElapsed(absl::Milliseconds(age_ms)), " ago"));
+}
+
 void Session::Note(std::string_view text) {
   if (json()) {
     streams_.err << Json{{"note", BytesToJson(text)}}.dump() << '\n';

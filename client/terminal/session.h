@@ -78,6 +78,7 @@ class Session {
 
   // For what a person should know beside the answer.
   void Note(std::string_view text);
+  void NoteAge(uint64_t age_ms);  // Says so if the answering member may be behind.
   bool colours() const { return streams_.colours; }
   // Where progress is drawn; null when nobody looks on.
   std::ostream* progress() { return streams_.err_is_terminal ? &streams_.err : nullptr; }

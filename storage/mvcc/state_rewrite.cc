@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "raft/conf_change.h"

@@ -19,11 +19,6 @@ char* WriteVarint(uint64_t value, char* out) {
   return out;
 }
 
-void AppendVarint(uint64_t value, std::string* out) {
-  char buffer[10];
-  out->append(buffer, WriteVarint(value, buffer));
-}
-
 size_t EventBytes(std::string_view event, const std::string* prev_kv) {
   if (prev_kv == nullptr) return event.size();
   return event.size() + 1 + static_cast<size_t>(storage::VarintSize(prev_kv->size())) + prev_kv->size();
@@ -61,11 +56,11 @@ WatchHead EncodeWatchHeader(uint64_t cluster_id, uint64_t member_id, storage::Re
 
 void AppendEventField(std::string_view event, const std::string* prev_kv, std::string* out) {
   out->push_back(kEventsTag);
-  AppendVarint(EventBytes(event, prev_kv), out);
+  storage::AppendVarint(out, EventBytes(event, prev_kv));
   out->append(event);
   if (prev_kv == nullptr) return;
   out->push_back(kPrevKvTag);
-  AppendVarint(prev_kv->size(), out);
+  storage::AppendVarint(out, prev_kv->size());
   out->append(*prev_kv);
 }
 
