@@ -7,9 +7,9 @@ if(CAIRN_PROGRAMS)
 endif()
 cairn_library(cairn_client
   SOURCES balancer.cc client.cc client_cluster.cc config_client.cc config_follower.cc config_snapshot.cc
-          config_watcher.cc endpoint.cc endpoint_pool.cc error.cc lease_keeper.cc registration_keeper.cc
-          registry_client.cc registry_watcher.cc resuming_stream.cc service_resolver.cc service_snapshot.cc
-          snapshot_envelope.cc watcher.cc
+          config_watcher.cc credential_files.cc endpoint.cc endpoint_pool.cc error.cc lease_keeper.cc login.cc
+          registration_keeper.cc registry_client.cc registry_watcher.cc resuming_stream.cc service_resolver.cc
+          service_snapshot.cc snapshot_envelope.cc watcher.cc
   LINK cairn_balance cairn_common cairn_durable_file cairn_proto_grpc PkgConfig::XXHASH)
 add_library(cairn::client ALIAS cairn_client)
 if(NOT CAIRN_PROGRAMS)
@@ -20,5 +20,6 @@ endif()
 add_subdirectory(terminal)
 add_subdirectory(offline)
 add_subdirectory(agent)
+add_subdirectory(security)
 add_subdirectory(cli)
 add_subdirectory(cairn)

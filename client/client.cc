@@ -31,36 +31,105 @@ bool OnlyRanges(const Ops& ops) {
   return std::all_of(ops.begin(), ops.end(), [](const RequestOp& op) { return op.has_request_range(); });
 }
 
-}  // namespace
+ClientTlsFiles TlsFilesOf(const ClientOptions& options) {
+  return {options.ca_file, options.cert_file, options.key_file};
+}
 
-absl::StatusOr<std::unique_ptr<Client>> Client::Create(const ClientOptions& options) {
+absl::Status CheckLoginOptions(const ClientOptions& options) {
+  if (options.user.empty() && !options.password.empty()) {
+    return absl::InvalidArgumentError("a password needs a user");
+  }
+  if (options.token_file.empty()) return absl::OkStatus();
+  if (!options.user.empty()) return absl::InvalidArgumentError("give a user or a token file, not both");
+  return ReadTokenFile(options.token_file).status();
+}
+
+absl::StatusOr<ClientOptions> ParseOptions(const ClientOptions& options) {
+  const bool prefers_tls = !options.ca_file.empty() || !options.cert_file.empty();
   ClientOptions parsed = options;
   if (parsed.endpoints.empty()) parsed.endpoints.emplace_back(kDefaultEndpoint);
   for (std::string& endpoint : parsed.endpoints) {
-    absl::StatusOr<std::string> address = ParseEndpoint(endpoint);
+    absl::StatusOr<std::string> address =
+        prefers_tls ? ParseEndpointPreferringTls(endpoint) : ParseEndpoint(endpoint);
     if (!address.ok()) return address.status();
     endpoint = *std::move(address);
   }
   if (parsed.timeout <= absl::ZeroDuration() || parsed.connect_timeout <= absl::ZeroDuration()) {
     return absl::InvalidArgumentError("a timeout must be more than zero");
   }
-  return std::unique_ptr<Client>(new Client(parsed));
+  return parsed;
 }
 
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Client>> Client::Create(const ClientOptions& options) {
+  const absl::StatusOr<ClientOptions> parsed = ParseOptions(options);
+  if (!parsed.ok()) return parsed.status();
+  if (absl::Status status = CheckTlsFiles(TlsFilesOf(options)); !status.ok()) return status;
+  if (absl::Status status = CheckLoginOptions(options); !status.ok()) return status;
+  return std::unique_ptr<Client>(new Client(*parsed, nullptr));
+}
+
+absl::StatusOr<std::unique_ptr<Client>> Client::CreateWithSameLogin(const ClientOptions& options) {
+  const absl::StatusOr<ClientOptions> parsed = ParseOptions(options);
+  if (!parsed.ok()) return parsed.status();
+  return std::unique_ptr<Client>(new Client(*parsed, &login_));
+}
+
+Client::Client(const ClientOptions& options, Login* shared_login)
+    : options_(options),
+      endpoints_(options.endpoints, TlsFilesOf(options)),
+      own_login_(TokenSource()),
+      login_(shared_login != nullptr ? *shared_login : own_login_) {}
+
+Login::Fetch Client::TokenSource() {
+  if (!options_.token_file.empty()) return [this](Deadline) { return ReadTokenFile(options_.token_file); };
+  if (options_.password.empty()) return nullptr;
+  return [this](Deadline deadline) { return Authenticate(deadline); };
+}
+
+absl::StatusOr<std::string> Client::Authenticate(Deadline deadline) {
+  etcdserverpb::AuthenticateRequest request;
+  request.set_name(options_.user);
+  request.set_password(options_.password);
+  etcdserverpb::AuthenticateResponse response;
+  Login no_login(nullptr);
+  const absl::Status status = RunUntil(deadline, no_login, CallKind::kRead,
+                                       [&](grpc::ClientContext& context, const Endpoint& endpoint) {
+                                         return endpoint.auth().Authenticate(&context, request, &response);
+                                       });
+  if (status.ok()) return response.token();
+  const std::string text(status.message());
+  if (text == InfoOf(ClientError::kAuthNotEnabled).text) return std::string();
+  if (text != InfoOf(ClientError::kNotSupportedForLearner).text) return status;
+  return absl::Status(status.code(), text + ": a learner logs nobody in, so add a voter to the endpoints");
+}
+
+absl::StatusOr<std::string> Client::Token() { return login_.Token(DeadlineIn(options_.timeout)); }
+
 absl::Status Client::Run(CallKind kind, const Attempt& attempt) {
-  const Deadline deadline = DeadlineIn(options_.timeout);
+  return RunUntil(DeadlineIn(options_.timeout), login_, kind, attempt);
+}
+
+absl::Status Client::RunUntil(Deadline deadline, Login& login, CallKind kind, const Attempt& attempt) {
+  int new_logins = 0;
   absl::Duration backoff = kFirstBackoff;
   absl::Status last;      // OK: nobody has taken a connection yet
   bool in_doubt = false;  // an attempt may have been carried out, whatever became of those after it
   // The error of an earlier attempt says more than a member that is down.
   const auto failure = [&] { return last.ok() ? endpoints_.NoConnection(patience()) : last; };
-  for (size_t failed = 1;; ++failed) {
+  for (size_t failed = 1;;) {
     const Endpoint& endpoint = endpoints_.current();
     const bool alone = endpoints_.size() == 1;
     if (!endpoint.Connect(alone ? deadline : std::min(deadline, DeadlineIn(options_.connect_timeout)))) {
       if (!options_.insistent && failed >= endpoints_.size()) return failure();
     } else {
+      const absl::StatusOr<std::string> token = login.Token(deadline);
+      if (!token.ok()) return in_doubt ? WithUnknownOutcome(token.status()) : token.status();
+      // The login may have found that this member does not serve.
+      if (!token->empty() && &endpoint != &endpoints_.current()) continue;
       grpc::ClientContext context;
+      AddToken(context, *token);
       const bool cut_short = kind != CallKind::kWrite && !alone;
       context.set_deadline(
           cut_short ? std::min(deadline,
@@ -68,13 +137,18 @@ absl::Status Client::Run(CallKind kind, const Attempt& attempt) {
                     : deadline);
       grpc::Status status = attempt(context, endpoint);
       if (status.ok()) return absl::OkStatus();
+      if (login.ForgetIfRefused(*token, status) && ++new_logins <= kMaxNewLogins) {
+        // A member that also refuses the new token may be behind its cluster.
+        if (new_logins > 1) endpoints_.MoveOnFrom(endpoint);
+        continue;
+      }
       if (status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED) {
         // It says no more than that, whether grpc++ or the member has ended the call. Who has others to ask
         // does that first.
         const bool ask_why = !cut_short || Until(deadline) <= absl::ZeroDuration();
         status = {status.error_code(),
                   absl::StrCat("no answer from ", endpoint.address(),
-                               ask_why ? absl::StrCat(" (", endpoint.WhyNot(patience()), ")") : "")};
+                               ask_why ? absl::StrCat(" (", endpoint.WhyNot(patience(), *token), ")") : "")};
       }
       in_doubt |= kind != CallKind::kRead && MayHaveHappened(status);
       last = ToAbslStatus(status, in_doubt);
@@ -94,6 +168,7 @@ absl::Status Client::Run(CallKind kind, const Attempt& attempt) {
       if (left <= backoff) return failure();  // an attempt without time would only leave the outcome unknown
       backoff = std::min(backoff * 2, kLongestBackoff);
     }
+    ++failed;
   }
 }
 

@@ -28,6 +28,7 @@
 #include "absl/time/time.h"
 #include "client/endpoint_pool.h"
 #include "client/error.h"
+#include "client/login.h"
 #include "proto/cairn/v1/admin.pb.h"
 #include "proto/etcd/rpc.pb.h"
 
@@ -44,12 +45,29 @@ struct ClientOptions {
   // Watches wait however long no member serves them. This is told why, from the thread that waits, once all
   // have been tried; again only when the reason is another one, or the watch has stood in between.
   std::function<void(const absl::Status&)> on_trouble = nullptr;
+
+  // TLS. An endpoint "https://..." uses it, and "http://..." does not. An endpoint without a scheme uses it
+  // if `ca_file` or `cert_file` is set. The files are in PEM format. The client reads them again every 5 s.
+  std::string ca_file = {};    // the authorities that may sign a member's certificate; empty = the system's
+  std::string cert_file = {};  // the client's certificate; its common name can be the login
+  std::string key_file = {};   // the private key of `cert_file`
+
+  // The login. The client logs in before its first call, and again when a member refuses its token.
+  std::string user = {};
+  std::string password = {};
+  // A file with a token, in place of `user` and `password`. It is read again when a member refuses the token.
+  std::string token_file = {};
 };
 
 class Client {
  public:
   // Does not connect yet: INVALID_ARGUMENT for bad options is the only error.
   static absl::StatusOr<std::unique_ptr<Client>> Create(const ClientOptions& options);
+
+  // Returns a client that shares this client's login, which must outlive it. It ignores the login in
+  // `options`, and uses the TLS files without checking them. Only this client's endpoints get the password,
+  // so the new client can also call a learner, which logs nobody in.
+  absl::StatusOr<std::unique_ptr<Client>> CreateWithSameLogin(const ClientOptions& options);
 
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
@@ -112,6 +130,10 @@ class Client {
   // Retried like a read, because a second request changes nothing.
   absl::StatusOr<v1::FinishUpgradeResponse> FinishUpgrade();
 
+  // The token that calls carry. Logs in if that has not happened yet. Empty if auth is off, or if the options
+  // have neither a password nor a token file.
+  absl::StatusOr<std::string> Token();
+
   const ClientOptions& options() const { return options_; }
   EndpointPool& endpoints() { return endpoints_; }
 
@@ -119,11 +141,17 @@ class Client {
   using Attempt = std::function<grpc::Status(grpc::ClientContext&, const Endpoint&)>;
   // Attempts on one member after another, by the rules of client/error.h, until the time is up.
   absl::Status Run(CallKind kind, const Attempt& attempt);
+  Login& login() { return login_; }
   // For learning why a call has failed.
   absl::Duration patience() const { return options_.timeout / 10; }
 
  private:
-  explicit Client(const ClientOptions& options) : options_(options), endpoints_(options.endpoints) {}
+  // `shared_login` is null for a client with a login of its own.
+  Client(const ClientOptions& options, Login* shared_login);
+
+  Login::Fetch TokenSource();
+  absl::StatusOr<std::string> Authenticate(Deadline deadline);
+  absl::Status RunUntil(Deadline deadline, Login& login, CallKind kind, const Attempt& attempt);
 
   template <typename Response>
   absl::StatusOr<Response> Call(
@@ -140,6 +168,8 @@ class Client {
 
   const ClientOptions options_;
   EndpointPool endpoints_;
+  Login own_login_;
+  Login& login_;  // `own_login_`, or another client's
 };
 
 }  // namespace cairn::client

@@ -18,7 +18,10 @@ constexpr absl::Duration kShortestSnapshotSilence = absl::Seconds(30);
 // Reads a stream of snapshot parts, none of which may take longer than `silence`.
 class SnapshotReader {
  public:
-  SnapshotReader(const Endpoint& endpoint, bool needs_leader, absl::Duration silence) : silence_(silence) {
+  SnapshotReader(const Endpoint& endpoint, const std::string& token, bool needs_leader,
+                 absl::Duration silence)
+      : silence_(silence) {
+    AddToken(context_, token);
     if (needs_leader) context_.AddMetadata("hasleader", "true");
     stream_ =
         endpoint.maintenance().PrepareAsyncSnapshot(&context_, etcdserverpb::SnapshotRequest(), &queue_);
@@ -170,22 +173,28 @@ absl::Status Client::MoveLeader(uint64_t target) {
 absl::Status Client::Snapshot(const OnSnapshotPart& on_part, bool needs_leader) {
   const absl::Duration silence = std::max(options_.timeout, kShortestSnapshotSilence);
   absl::Status last, leaderless;
-  for (size_t asked = 0; asked < endpoints_.size(); ++asked) {
+  int new_logins = 0;
+  for (size_t asked = 0; asked < endpoints_.size();) {
     const Endpoint& endpoint = endpoints_.current();
     if (endpoint.Connect(std::chrono::system_clock::now() +
                          absl::ToChronoMicroseconds(options_.connect_timeout))) {
+      const absl::StatusOr<std::string> token = Token();
+      if (!token.ok()) return token.status();
       etcdserverpb::SnapshotResponse part;  // outlives the reader, which may still be reading into it
-      SnapshotReader reader(endpoint, needs_leader, silence);
+      SnapshotReader reader(endpoint, *token, needs_leader, silence);
       bool begun = false;
       while (reader.Read(&part)) {
         begun = true;
         if (absl::Status taken = on_part(part); !taken.ok()) return taken;
       }
-      const absl::Status end = ToAbslStatus(reader.Finish(), /*outcome_unknown=*/false);
+      const grpc::Status finish = reader.Finish();
+      if (!begun && login_.ForgetIfRefused(*token, finish) && ++new_logins <= kMaxNewLogins) continue;
+      const absl::Status end = ToAbslStatus(finish, /*outcome_unknown=*/false);
       if (begun || end.ok()) return end;  // whatever keeps this member from beginning may not keep the next
       (IsNoLeader(end) ? leaderless : last) = end;
     }
     endpoints_.MoveOnFrom(endpoint);
+    ++asked;
   }
   if (last.ok() && leaderless.ok()) return endpoints_.NoConnection(patience());
   // Who is not there does not count; who has a leader and refuses does.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/endpoint.h"
 #include "client/error.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/security/credentials.h"
@@ -28,16 +29,29 @@ grpc::ChannelArguments Arguments() {
   return arguments;
 }
 
+std::string WithoutScheme(const std::string& address) {
+  const size_t end = address.find("://");
+  return end == std::string::npos ? address : address.substr(end + 3);
+}
+
 }  // namespace
 
-Endpoint::Endpoint(const std::string& address)
+void AddToken(grpc::ClientContext& context, const std::string& token) {
+  if (!token.empty()) context.AddMetadata("token", token);
+}
+
+Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls)
     : address_(address),
-      channel_(grpc::CreateCustomChannel(address, grpc::InsecureChannelCredentials(), Arguments())),
+      uses_tls_(tls != nullptr),
+      channel_(grpc::CreateCustomChannel(WithoutScheme(address),
+                                         uses_tls_ ? tls : grpc::InsecureChannelCredentials(), Arguments())),
       kv_(etcdserverpb::KV::NewStub(channel_)),
       watch_(etcdserverpb::Watch::NewStub(channel_)),
       lease_(etcdserverpb::Lease::NewStub(channel_)),
       cluster_(etcdserverpb::Cluster::NewStub(channel_)),
       maintenance_(etcdserverpb::Maintenance::NewStub(channel_)),
+      auth_(etcdserverpb::Auth::NewStub(channel_)),
+      access_(cairn::v1::Access::NewStub(channel_)),
       admin_(cairn::v1::Admin::NewStub(channel_)),
       registry_(cairn::v1::Registry::NewStub(channel_)),
       config_(cairn::v1::Config::NewStub(channel_)) {}
@@ -58,19 +72,25 @@ bool Endpoint::Connect(Deadline deadline) const {
   }
 }
 
-std::string Endpoint::WhyNot(absl::Duration patience) const {
+std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) const {
   // A channel without a connection ends a call at once, with the reason; a member needs no other to answer
   // this one.
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + absl::ToChronoMicroseconds(patience));
+  AddToken(context, token);
   etcdserverpb::StatusResponse response;
   const grpc::Status status = maintenance_->Status(&context, etcdserverpb::StatusRequest(), &response);
   if (status.ok() && response.leader() == 0) return "it knows of no leader";
-  return WhyNoConnection(status);
+  return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
 }
 
-EndpointPool::EndpointPool(const std::vector<std::string>& addresses) {
-  for (const std::string& address : addresses) endpoints_.push_back(std::make_unique<Endpoint>(address));
+EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files) {
+  std::shared_ptr<grpc::ChannelCredentials> tls;  // It has a thread, so only a pool with TLS makes it.
+  for (const std::string& address : addresses) {
+    const bool uses_tls = address.starts_with(kTlsScheme);
+    if (uses_tls && tls == nullptr) tls = TlsCredentialsOf(tls_files);
+    endpoints_.push_back(std::make_unique<Endpoint>(address, uses_tls ? tls : nullptr));
+  }
 }
 
 absl::Status EndpointPool::NoConnection(absl::Duration patience) const {

@@ -13,20 +13,29 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "client/credential_files.h"
 #include "grpcpp/channel.h"
+#include "grpcpp/client_context.h"
+#include "proto/cairn/v1/access.grpc.pb.h"
 #include "proto/cairn/v1/admin.grpc.pb.h"
 #include "proto/cairn/v1/config.grpc.pb.h"
 #include "proto/cairn/v1/registry.grpc.pb.h"
+#include "proto/etcd/auth.grpc.pb.h"
 #include "proto/etcd/rpc.grpc.pb.h"
 
 namespace cairn::client {
 
 using Deadline = std::chrono::system_clock::time_point;
 
+// Makes a call carry `token`, unless it is empty.
+void AddToken(grpc::ClientContext& context, const std::string& token);
+
 // One member: its channel and the stubs on it.
 class Endpoint {
  public:
-  explicit Endpoint(const std::string& address);
+  // The channel uses `tls`, or no TLS if that is null.
+  explicit Endpoint(const std::string& address,
+                    const std::shared_ptr<grpc::ChannelCredentials>& tls = nullptr);
 
   const std::string& address() const { return address_; }
   etcdserverpb::KV::Stub& kv() const { return *kv_; }
@@ -34,6 +43,8 @@ class Endpoint {
   etcdserverpb::Lease::Stub& lease() const { return *lease_; }
   etcdserverpb::Cluster::Stub& cluster() const { return *cluster_; }
   etcdserverpb::Maintenance::Stub& maintenance() const { return *maintenance_; }
+  etcdserverpb::Auth::Stub& auth() const { return *auth_; }
+  cairn::v1::Access::Stub& access() const { return *access_; }
   cairn::v1::Admin::Stub& admin() const { return *admin_; }
   cairn::v1::Registry::Stub& registry() const { return *registry_; }
   cairn::v1::Config::Stub& config() const { return *config_; }
@@ -42,16 +53,19 @@ class Endpoint {
   bool Connect(Deadline deadline) const;
 
   // Why it takes no connection or answers no call, for a person. Asks it once more, for `patience` at most.
-  std::string WhyNot(absl::Duration patience) const;
+  std::string WhyNot(absl::Duration patience, const std::string& token = "") const;
 
  private:
   std::string address_;
+  bool uses_tls_;
   std::shared_ptr<grpc::Channel> channel_;
   std::unique_ptr<etcdserverpb::KV::Stub> kv_;
   std::unique_ptr<etcdserverpb::Watch::Stub> watch_;
   std::unique_ptr<etcdserverpb::Lease::Stub> lease_;
   std::unique_ptr<etcdserverpb::Cluster::Stub> cluster_;
   std::unique_ptr<etcdserverpb::Maintenance::Stub> maintenance_;
+  std::unique_ptr<etcdserverpb::Auth::Stub> auth_;
+  std::unique_ptr<cairn::v1::Access::Stub> access_;
   std::unique_ptr<cairn::v1::Admin::Stub> admin_;
   std::unique_ptr<cairn::v1::Registry::Stub> registry_;
   std::unique_ptr<cairn::v1::Config::Stub> config_;
@@ -59,8 +73,8 @@ class Endpoint {
 
 class EndpointPool {
  public:
-  // At least one address.
-  explicit EndpointPool(const std::vector<std::string>& addresses);
+  // At least one address. Those that begin with "https://" use TLS.
+  explicit EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files = {});
 
   size_t size() const { return endpoints_.size(); }
   const Endpoint& current() const { return *endpoints_[current_.load() % endpoints_.size()]; }

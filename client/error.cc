@@ -17,6 +17,27 @@ constexpr char kNotConnected[] = "failed to connect to all addresses";
 // What servers say, cairn's and etcd's, that could not read the request: a text of it is no UTF-8, perhaps.
 constexpr char kNotRead[] = "grpc: error unmarshalling request";
 
+constexpr char kNoClientPort[] =
+    "it answers, but not as a client port does: it is another port, or has as many connections as it can";
+
+// What grpc++ says of a failed handshake, and what that means. The first matching row counts.
+struct TlsFailure {
+  const char* text;
+  const char* reason;
+};
+constexpr TlsFailure kTlsFailures[] = {
+    {"Hostname Verification", "TLS: its certificate is not valid for this host name or address"},
+    {"certificate verify failed", "TLS: its certificate has expired, or no trusted authority has signed it"},
+    {"CERTIFICATE_VERIFY_FAILED", "TLS: its certificate has expired, or no trusted authority has signed it"},
+    {"wrong version number", "TLS: this port does not use TLS"},
+    {"WRONG_VERSION_NUMBER", "TLS: this port does not use TLS"},
+    {"Failed to create security handshaker",
+     "TLS: the client's files are damaged, or its key does not belong to its certificate"},
+    {"andshake failed",
+     "TLS: the handshake failed: its certificate has expired, no trusted authority has signed it, or this "
+     "port does not use TLS"},
+};
+
 // It never left this process.
 bool NeverSent(const grpc::Status& status) {
   return status.error_code() == grpc::StatusCode::UNAVAILABLE &&
@@ -105,9 +126,29 @@ std::string WhyNoConnection(const grpc::Status& status) {
   const bool silent = !absl::StartsWith(text, kNotConnected) || absl::StrContains(text, "timed out") ||
                       absl::StrContains(text, "tcp handshaker shutdown");
   // A member without a free file descriptor hangs up, as other ports do.
-  return silent ? "timed out"
-                : "it answers, but not as a client port does: it is another port, or has as many connections "
-                  "as it can";
+  return silent ? "timed out" : kNoClientPort;
+}
+
+std::string WhyNoTlsConnection(const grpc::Status& status) {
+  std::string why = WhyNoConnection(status);
+  if (why != kNoClientPort) return why;
+  for (const TlsFailure& failure : kTlsFailures) {
+    if (absl::StrContains(status.error_message(), failure.text)) return failure.reason;
+  }
+  // In TLS 1.3 a client ends its handshake before the member has checked the client's certificate.
+  return "TLS: it hung up, so this port has no TLS, needs a client certificate or refuses this one";
+}
+
+bool RefusesLogin(const grpc::Status& status) {
+  const ErrorInfo* info = FindError(status.error_message());
+  return info != nullptr &&
+         (info->error == ClientError::kInvalidAuthToken || info->error == ClientError::kUserEmpty ||
+          info->error == ClientError::kAuthOldRevision);
+}
+
+bool RefusesRight(const grpc::Status& status) {
+  const ErrorInfo* info = FindError(status.error_message());
+  return info != nullptr && info->error == ClientError::kPermissionDenied;
 }
 
 bool IsNoLeader(const absl::Status& status) {
@@ -128,8 +169,15 @@ std::string NextStep(const absl::Status& status) {
   if (info != nullptr && info->retry != Retry::kUnknown) return std::string(info->next_step);
   // None of the addresses took a connection: to ask them for the others' health would end the same.
   if (IsNoConnection(status)) {
-    return "see that cairnd runs there, and that these are its client addresses (--endpoints, "
-           "CAIRN_ENDPOINTS)";
+    if (absl::StrContains(text, "(TLS: ")) {
+      return "check --cacert, --cert and --key, or write http:// for a port without TLS; the member logs why "
+             "a "
+             "handshake failed";
+    }
+    std::string step =
+        "see that cairnd runs there, and that these are its client addresses (--endpoints, CAIRN_ENDPOINTS)";
+    if (absl::StrContains(text, kNoClientPort)) step += "; a port with TLS needs https:// and --cacert";
+    return step;
   }
   if (status.code() == absl::StatusCode::kUnavailable ||
       status.code() == absl::StatusCode::kDeadlineExceeded) {

@@ -44,6 +44,14 @@ absl::Status WithUnknownOutcome(absl::Status status);
 // Why there was no connection for a call that ended so, for a person: "host name not found". "timed out" when
 // it does not say.
 std::string WhyNoConnection(const grpc::Status& status);
+// WhyNoConnection for an endpoint that uses TLS.
+std::string WhyNoTlsConnection(const grpc::Status& status);
+
+// True if the member misses a login, or no longer accepts the token. Only the text counts, because the code
+// differs between the APIs.
+bool RefusesLogin(const grpc::Status& status);
+// True if the caller's user lacks a right.
+bool RefusesRight(const grpc::Status& status);
 
 // The member that answered knows of no leader.
 bool IsNoLeader(const absl::Status& status);

@@ -26,9 +26,13 @@ absl::Duration Now() { return absl::FromChrono(std::chrono::steady_clock::now().
 
 // The same request will not do better later.
 bool IsFinal(const absl::Status& status) {
-  // Nobody but learners has answered: voters may be back soon.
-  if (absl::StartsWith(status.message(), ToAbsl(InfoOf(ClientError::kNotSupportedForLearner).text)))
-    return false;
+  // Voters may be back soon if only learners have answered. An operator can add a missing user or right.
+  for (const ClientError error :
+       {ClientError::kNotSupportedForLearner, ClientError::kAuthFailed, ClientError::kAuthOldRevision,
+        ClientError::kAuthRequired, ClientError::kInvalidAuthToken, ClientError::kPermissionDenied,
+        ClientError::kUserEmpty, ClientError::kUserNotFound}) {
+    if (absl::StartsWith(status.message(), ToAbsl(InfoOf(error).text))) return false;
+  }
   switch (status.code()) {
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kPermissionDenied:

@@ -31,8 +31,12 @@ absl::Status StreamKeeper::Open(const std::function<void(const Endpoint&, grpc::
     endpoint_ = &endpoints.current();
     const auto deadline =
         std::chrono::system_clock::now() + absl::ToChronoMicroseconds(client_.options().connect_timeout);
-    if (endpoint_->Connect(deadline)) {
+    const absl::StatusOr<bool> is_ready =
+        endpoint_->Connect(deadline) ? LogIn() : absl::StatusOr<bool>(false);
+    if (!is_ready.ok()) return is_ready.status();
+    if (*is_ready) {
       auto context = std::make_unique<grpc::ClientContext>();
+      AddToken(*context, token_);
       // A member cut off from its cluster ends the stream instead of keeping silent. But what such a member
       // has is better than nothing.
       without_leader_ = !needs_leader_ && leaderless_ && !informed_ && failures_ >= endpoints.size();
@@ -51,6 +55,33 @@ absl::Status StreamKeeper::Open(const std::function<void(const Endpoint&, grpc::
   }
 }
 
+absl::StatusOr<bool> StreamKeeper::LogIn() {
+  const absl::StatusOr<std::string> token = client_.Token();
+  if (token.ok()) {
+    token_ = *token;
+    return true;
+  }
+  const grpc::Status failure(static_cast<grpc::StatusCode>(token.status().code()),
+                             std::string(token.status().message()));
+  if (!GoesOnElsewhere(failure)) return token.status();
+  refusal_ = token.status();
+  return false;
+}
+
+absl::Status StreamKeeper::JudgeRefusal(const grpc::Status& end) {
+  // A member ends a running stream with UNAVAILABLE when its login stops being valid.
+  const bool was_running = end.error_code() == grpc::StatusCode::UNAVAILABLE;
+  if ((client_.login().ForgetIfRefused(token_, end) || was_running) && ++new_logins_ <= kMaxNewLogins) {
+    // A member that also refuses the new token may be behind its cluster.
+    if (new_logins_ > 1) client_.endpoints().MoveOnFrom(*endpoint_);
+    Pause(kFirstBackoff);
+    return absl::OkStatus();
+  }
+  if (!was_running) return ToAbslStatus(end, false);
+  return {RefusesLogin(end) ? absl::StatusCode::kUnauthenticated : absl::StatusCode::kPermissionDenied,
+          end.error_message()};
+}
+
 absl::Status StreamKeeper::Judge(const grpc::Status& end) {
   {
     const std::lock_guard lock(mutex_);
@@ -58,6 +89,7 @@ absl::Status StreamKeeper::Judge(const grpc::Status& end) {
     if (!silent_since_.has_value()) silent_since_ = SteadyNow();
   }
   if (cancelled()) return Cancelled();
+  if (RefusesLogin(end) || RefusesRight(end)) return JudgeRefusal(end);
   ++failures_;
   refusal_ = ToAbslStatus(end, false);
   leaderless_ |= std::string_view(end.error_message()).starts_with(InfoOf(ClientError::kNoLeader).text);
@@ -67,6 +99,7 @@ absl::Status StreamKeeper::Judge(const grpc::Status& end) {
 
 void StreamKeeper::Informed(absl::Duration age) {
   failures_ = 0;
+  new_logins_ = 0;
   informed_ = true;
   const std::lock_guard lock(mutex_);
   silent_since_.reset();

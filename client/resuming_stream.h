@@ -36,7 +36,7 @@ class StreamKeeper {
   StreamKeeper& operator=(const StreamKeeper&) = delete;
 
   // Connects to the member in use, or the next, until one takes a stream: `begin` opens it. CANCELLED after
-  // Cancel.
+  // Cancel, or the error of a login that the cluster refuses.
   absl::Status Open(const std::function<void(const Endpoint&, grpc::ClientContext*)>& begin);
   // The stream that is open is of a member without a leader: all that could be asked had none, and nothing
   // had been heard yet. It learns nothing new, so it is to be left when it has told what it has.
@@ -52,6 +52,10 @@ class StreamKeeper {
 
  private:
   bool cancelled() const;
+  // Sets `token_`. False if no member can log the client in at the moment.
+  absl::StatusOr<bool> LogIn();
+  // Judge for a stream that ended for want of a login or a right.
+  absl::Status JudgeRefusal(const grpc::Status& end);
   // Waits, or until Cancel.
   void Pause(absl::Duration time);
   // All members have failed once more: tells why, if that is news.
@@ -61,6 +65,8 @@ class StreamKeeper {
   const bool needs_leader_;
   size_t failures_ = 0;  // in a row
   const Endpoint* endpoint_ = nullptr;
+  std::string token_;        // of the stream
+  int new_logins_ = 0;       // since a member last served the stream
   bool informed_ = false;    // once at least
   bool leaderless_ = false;  // a member has said that it knows no leader
   bool without_leader_ = false;

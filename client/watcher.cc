@@ -15,6 +15,16 @@ absl::Status StatusOf(ClientError error) {
   return absl::Status(static_cast<absl::StatusCode>(info.code), std::string(info.text));
 }
 
+// A refusal's reason is a gRPC status as Go prints it: "rpc error: code = CODE desc = TEXT".
+grpc::Status StatusOfReason(const std::string& reason) {
+  constexpr std::string_view kBeforeText = " desc = ";
+  const size_t at = reason.starts_with("rpc error: ") ? reason.find(kBeforeText) : std::string::npos;
+  const std::string text = at == std::string::npos ? reason : reason.substr(at + kBeforeText.size());
+  const ErrorInfo* info = FindErrorByText(text);
+  if (info == nullptr) return {grpc::StatusCode::FAILED_PRECONDITION, reason};
+  return {static_cast<grpc::StatusCode>(info->code), text};
+}
+
 }  // namespace
 
 Watcher::Watcher(Client& client, const etcdserverpb::WatchCreateRequest& request, absl::Duration quiet)
@@ -43,12 +53,13 @@ absl::StatusOr<etcdserverpb::WatchResponse> Watcher::Next() {
       if (absl::Status end = keeper_.Judge(Finish()); !end.ok()) return end;
       continue;
     }
-    keeper_.Informed(absl::ZeroDuration());
     if (response.canceled()) {
       absl::Status end = EndOf(response);
+      if (end.ok()) continue;
       Cancel();
       return end;
     }
+    keeper_.Informed(absl::ZeroDuration());
     if (response.created()) {
       // From here on a broken connection is mended from this revision, not from a later "now".
       if (request_.start_revision() == 0) request_.set_start_revision(response.header().revision() + 1);
@@ -115,8 +126,12 @@ absl::Status Watcher::EndOf(const etcdserverpb::WatchResponse& canceled) {
     return StatusOf(ClientError::kCompacted);
   }
   if (canceled.cancel_reason().empty()) return StatusOf(ClientError::kWatchCanceled);
-  if (const ErrorInfo* info = FindErrorByText(canceled.cancel_reason())) return StatusOf(info->error);
-  return absl::FailedPreconditionError(canceled.cancel_reason());
+  const grpc::Status reason = StatusOfReason(canceled.cancel_reason());
+  if (!RefusesLogin(reason) && !RefusesRight(reason)) return ToAbslStatus(reason, false);
+  // The member keeps the stream open, but a new token needs a new stream.
+  keeper_.CancelStream();
+  (void)Finish();
+  return keeper_.Judge(reason);
 }
 
 }  // namespace cairn::client

@@ -58,6 +58,7 @@ class Watcher {
   grpc::Status Finish();
   // Waits for the one operation of the stream that is under way.
   void Await();
+  // Returns why the watch ends, or OK if it goes on with a new login.
   absl::Status EndOf(const etcdserverpb::WatchResponse& canceled);
 
   etcdserverpb::WatchCreateRequest request_;  // start_revision moves on with what was seen

@@ -51,6 +51,7 @@ if(CAIRN_PROGRAMS)
   cairn_find_module(NGHTTP2 libnghttp2-dev libnghttp2)
   cairn_find_module(LDNS libldns-dev ldns)
   cairn_find_module(RE2 libre2-dev re2)
+  cairn_find_module(XCRYPT libcrypt-dev libxcrypt)
   cairn_find_file(path TOMLPLUSPLUS_INCLUDE libtomlplusplus-dev toml++/toml.h)
   # The CMake package of prometheus-cpp asks for libraries that only its HTTP server and its push client need.
   cairn_find_file(library PROMETHEUS_CORE prometheus-cpp-dev prometheus-cpp-core)

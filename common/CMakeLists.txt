@@ -19,6 +19,7 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+add_subdirectory(crypto)
 add_subdirectory(formats)
 add_subdirectory(names)
 cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann_json)

@@ -30,7 +30,7 @@ std::string Url::HostPort() const {
   return v6 ? absl::StrCat("[", host, "]:", port) : absl::StrCat(host, ":", port);
 }
 
-std::string Url::ToString() const { return absl::StrCat("http://", HostPort()); }
+std::string Url::ToString() const { return absl::StrCat(tls ? "https://" : "http://", HostPort()); }
 
 bool Url::IsLoopback() const {
   boost::system::error_code error;
@@ -59,12 +59,10 @@ absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view wanted_sche
     return Bad(text, absl::StrCat("no scheme: write it as ", form));
   }
   const std::string scheme = absl::AsciiStrToLower(ToAbsl(rest.substr(0, scheme_end)));
-  if (scheme == "https" || scheme == "unixs") {
-    return Bad(text, "TLS does not work yet in this version: use http://, on a network you trust");
-  }
-  if (scheme == "unix")
+  if (scheme == "unix" || scheme == "unixs")
     return Bad(text, absl::StrCat("Unix sockets do not work in this version: use ", form));
-  if (scheme != wanted) return Bad(text, absl::StrCat("unknown scheme: only ", wanted, ":// works here"));
+  const bool tls = scheme == "https" && wanted == "http";
+  if (scheme != wanted && !tls) return Bad(text, absl::StrCat("unknown scheme: use ", form));
   rest.remove_prefix(scheme_end + 3);
   if (!rest.empty() && rest.back() == '/') rest.remove_suffix(1);
   if (rest.find_first_of("/?#@") != std::string_view::npos) {
@@ -75,6 +73,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view wanted_sche
     return Bad(text, absl::StrCat("no port: write it as ", form));
   }
   Url url;
+  url.tls = tls;
   std::string_view host = rest.substr(0, colon);
   uint32_t port = 0;
   const std::string_view port_text = rest.substr(colon + 1);
@@ -103,7 +102,7 @@ absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text, std::string_vi
     part = absl::StripAsciiWhitespace(part);
     absl::StatusOr<Url> url = ParseUrl(std::string_view(part.data(), part.size()), scheme);
     if (!url.ok()) return url.status();
-    if (std::find(urls.begin(), urls.end(), *url) != urls.end()) {
+    if (std::ranges::any_of(urls, [&url](const Url& other) { return other.HasAddressOf(*url); })) {
       return Bad(url->ToString(), "stands there twice: remove one");
     }
     urls.push_back(*std::move(url));

@@ -1,5 +1,5 @@
-// An address as etcd's flags spell it: http://HOST:PORT (dns://HOST:PORT where DNS is served). No path, no
-// user.
+// An address as etcd's flags spell it: http://HOST:PORT or https://HOST:PORT (dns://HOST:PORT where DNS is
+// served). No path, no user.
 //
 // Thread safety: value types and free functions.
 #ifndef CAIRN_COMMON_URL_H_
@@ -18,18 +18,20 @@ namespace cairn::server {
 struct Url {
   std::string host;  // a name or an address; IPv6 without its brackets
   uint16_t port = 0;
+  bool tls = false;
 
-  // http://host:port; equal addresses give equal strings.
+  // http://host:port or https://host:port; equal addresses give equal strings.
   std::string ToString() const;
   std::string HostPort() const;
   bool IsLoopback() const;     // 127.0.0.0/8, ::1, localhost
   bool IsUnspecified() const;  // 0.0.0.0, ::
   bool IsAddress() const;      // not a name
+  bool HasAddressOf(const Url& other) const { return host == other.host && port == other.port; }
 
   auto operator<=>(const Url&) const = default;
 };
 
-// `scheme` is the only one that is taken.
+// `scheme` is the only one that is taken, but "http" also allows "https".
 absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view scheme = "http");
 
 // Separated by commas; at least one, none twice.

@@ -1,5 +1,7 @@
 #include "common/worker_pool.h"
 
+#include <sys/resource.h>
+
 #include <utility>
 
 namespace cairn {
@@ -25,6 +27,8 @@ void WorkerPool::Stop() {
 }
 
 void WorkerPool::Run() {
+  // On Linux, this call changes only the calling thread.
+  if (niceness_ != 0) (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness_);
   for (;;) {
     std::unique_lock lock(mutex_);
     while (!stopped_ && queue_.empty()) changed_.wait(lock);

@@ -17,7 +17,8 @@ namespace cairn {
 
 class WorkerPool {
  public:
-  explicit WorkerPool(size_t threads = 1) : max_threads_(threads) {}
+  // The scheduler prefers other threads if `niceness` is above 0.
+  explicit WorkerPool(size_t threads = 1, int niceness = 0) : max_threads_(threads), niceness_(niceness) {}
   ~WorkerPool() { Stop(); }
 
   void Post(absl::AnyInvocable<void()> work);
@@ -28,6 +29,7 @@ class WorkerPool {
   void Run();
 
   const size_t max_threads_;
+  const int niceness_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<absl::AnyInvocable<void()>> queue_ ABSL_GUARDED_BY(mutex_);

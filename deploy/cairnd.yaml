@@ -85,5 +85,45 @@ log-format: text
 # warning-unary-request-duration: 300ms
 
 # --- Security ---
-# There is no TLS and no authentication yet: true allows listening on addresses that other machines can reach.
+# docs/security.md explains these settings. `cairn cert init` and `cairn cert issue` make the files.
+# true allows addresses that other machines can reach without TLS or without a login.
 insecure-listen: false
+# TLS for the https URLs of clients. The member reads replaced files without a restart.
+# cert-file:
+# key-file:
+# Clients must show a certificate from these authorities. With client-cert-auth, its common name logs them in.
+# trusted-ca-file:
+# client-cert-auth: false
+# Revoked certificates, and the common names or the hosts that a client's certificate must have.
+# client-crl-file:
+# client-cert-allowed-cn:
+# client-cert-allowed-hostname:
+# The same for the https URLs of members. Use an authority that issues no certificates to clients.
+# peer-cert-file:
+# peer-key-file:
+# peer-trusted-ca-file:
+# peer-client-cert-auth: false
+# peer-crl-file:
+# peer-cert-allowed-cn:
+# peer-cert-allowed-hostname:
+# The certificate that this member shows when it calls another member. Nothing: peer-cert-file.
+# peer-client-cert-file:
+# peer-client-key-file:
+# true: a calling member's certificate need not fit its peer URLs.
+# peer-skip-client-san-verification: false
+# Self-signed certificates, and their validity in years. They encrypt, but they prove nothing.
+# auto-tls: false
+# peer-auto-tls: false
+# self-signed-cert-validity: 1
+# TLS1.2 or TLS1.3, and the cipher suites of TLS 1.2 by Go's names.
+# tls-min-version: TLS1.2
+# tls-max-version:
+# cipher-suites:
+# The kind of session token, and the seconds for which an unused token stays valid.
+# auth-token: simple
+# auth-token-ttl: 300
+# The cost of new password hashes, from 4 to 31.
+# bcrypt-cost: 10
+# Origins of web pages that may change data, and host names by which a browser may reach a plain loopback port.
+# cors:
+# host-whitelist:

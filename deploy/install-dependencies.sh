@@ -9,7 +9,7 @@ build_packages=(
   ca-certificates cmake ninja-build g++ pkg-config git dpkg-dev file
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
-  libssl-dev zlib1g-dev libgoogle-perftools-dev
+  libssl-dev libcrypt-dev zlib1g-dev libgoogle-perftools-dev
   libldns-dev libcli11-dev libfyaml-dev libspdlog-dev nlohmann-json3-dev libxxhash-dev prometheus-cpp-dev
   libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev
 )

@@ -4,15 +4,18 @@
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 
-usage="usage: deploy/local-cluster.sh [--members 1..5] [--port-offset N]
+usage="usage: deploy/local-cluster.sh [--members 1..5] [--port-offset N] [--secure]
 
-The clients' ports are 2379, 22379, 32379, …, as etcd's local clusters have them, each N higher (default 0)."
+The clients' ports are 2379, 22379, 32379, …, as etcd's local clusters have them, each N higher (default 0).
+--secure uses TLS, client certificates and user root. It keeps its data in data/secure/ and writes data/cairn.env."
 members=3
 offset=0
+secure=no
 while [ $# -gt 0 ]; do
   case "$1" in
     --members) members=${2:-} ;;
     --port-offset) offset=${2:-} ;;
+    --secure) secure=yes; shift; continue ;;
     -h | --help) echo "$usage"; exit 0 ;;
     *) printf "local-cluster.sh: unknown argument '%s'\n%s\n" "$1" "$usage" >&2; exit 2 ;;
   esac
@@ -29,14 +32,63 @@ for first in 2379 22379 32379 42379 52379; do
 done
 # Members keep their addresses with their data.
 dir=data/$members-members$([ "$offset" = 0 ] || echo "-$offset")
+scheme=http
+endpoint_prefix=
+if [ "$secure" = yes ]; then
+  [ -x build/cairn ] || { echo "local-cluster.sh: --secure needs build/cairn; ./run --secure builds it" >&2; exit 1; }
+  dir=data/secure/${dir#data/}
+  scheme=https
+  endpoint_prefix=https://
+fi
 mkdir -p "$dir"
 
 cluster=
 endpoints=
 for ((i = 0; i < members; i++)); do
-  cluster+=${cluster:+,}n$((i + 1))=http://127.0.0.1:${peer_ports[i]}
-  endpoints+=${endpoints:+,}127.0.0.1:${client_ports[i]}
+  cluster+=${cluster:+,}n$((i + 1))=$scheme://127.0.0.1:${peer_ports[i]}
+  endpoints+=${endpoints:+,}${endpoint_prefix}127.0.0.1:${client_ports[i]}
 done
+
+certs=$PWD/data/secure/certs
+password_file=data/secure/root.password
+# Runs the command line without the caller's variables and configuration file, which may belong to another cluster.
+cairn() { env -i XDG_CONFIG_HOME="$PWD/$dir" build/cairn "$@"; }
+# cairn_as_root ENDPOINTS ARGUMENT...
+cairn_as_root() {
+  cairn --endpoints "$1" --cacert "$certs/ca.crt" --cert "$certs/root.crt" --key "$certs/root.key" "${@:2}"
+}
+
+# issue NAME OPTION...: keeps an existing certificate, unless its year is nearly over.
+issue() {
+  [ -z "$(find "$certs" -name "$1.crt" -mtime -300)" ] || return 0
+  cairn cert issue "$@" --dir "$certs" --force >/dev/null
+}
+
+make_secrets() {
+  local i
+  chmod 700 data/secure
+  [ -e "$certs/ca.crt" ] || cairn cert init --dir "$certs" >/dev/null
+  issue root --client
+  for ((i = 1; i <= members; i++)); do issue "n$i" --host 127.0.0.1; done
+  [ -s "$password_file" ] || (umask 077 && head -c 18 /dev/urandom | base64 >"$password_file")
+}
+
+write_variables() {
+  local program temporary
+  temporary=$(mktemp data/cairn.env.XXXXXX) # mode 0600
+  {
+    echo "# Source this file to use build/cairn and etcdctl as user root of the local cluster."
+    echo "unset CAIRN_USER CAIRN_PASSWORD CAIRN_TOKEN_FILE ETCDCTL_USER ETCDCTL_PASSWORD"
+    for program in CAIRN ETCDCTL; do
+      echo "export ${program}_ENDPOINTS=$endpoints"
+      printf 'export %s=%q\n' "${program}_CACERT" "$certs/ca.crt" \
+        "${program}_CERT" "$certs/root.crt" "${program}_KEY" "$certs/root.key"
+    done
+  } >"$temporary"
+  mv "$temporary" data/cairn.env
+}
+
+[ "$secure" = no ] || make_secrets
 
 # The first member opens the registry's other doors, on their usual ports as far as those are free.
 doors=()
@@ -50,8 +102,8 @@ open_door() {
     open_doors+="  $4: $2://127.0.0.1:$3"$'\n'
   fi
 }
-open_door --listen-registry-urls http $((8080 + offset)) "registry over HTTP"
-open_door --listen-consul-urls http $((8500 + offset)) "Consul's HTTP API"
+open_door --listen-registry-urls "$scheme" $((8080 + offset)) "registry over HTTP"
+open_door --listen-consul-urls "$scheme" $((8500 + offset)) "Consul's HTTP API"
 open_door --listen-dns-urls dns $((8600 + offset)) "DNS"
 
 pids=()
@@ -67,14 +119,21 @@ trap stop EXIT # also when something goes wrong here
 
 for ((i = 0; i < members; i++)); do
   name=n$((i + 1))
+  tls=()
+  if [ "$secure" = yes ]; then
+    tls=(--cert-file "$certs/$name.crt" --key-file "$certs/$name.key"
+      --trusted-ca-file "$certs/ca.crt" --client-cert-auth --client-crl-file "$certs/ca.crl"
+      --peer-cert-file "$certs/$name-peer.crt" --peer-key-file "$certs/$name-peer.key"
+      --peer-trusted-ca-file "$certs/peer-ca.crt" --peer-client-cert-auth --peer-crl-file "$certs/peer-ca.crl")
+  fi
   # A process group of its own: Ctrl-C reaches this script alone, which stops the members in order.
   setsid build/cairnd --name "$name" --data-dir "$dir/$name" \
-    --listen-client-urls "http://127.0.0.1:${client_ports[i]}" \
-    --advertise-client-urls "http://127.0.0.1:${client_ports[i]}" \
-    --listen-peer-urls "http://127.0.0.1:${peer_ports[i]}" \
-    --initial-advertise-peer-urls "http://127.0.0.1:${peer_ports[i]}" \
+    --listen-client-urls "$scheme://127.0.0.1:${client_ports[i]}" \
+    --advertise-client-urls "$scheme://127.0.0.1:${client_ports[i]}" \
+    --listen-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
+    --initial-advertise-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
     --initial-cluster "$cluster" --initial-cluster-token local --finish-upgrades-after=0 \
-    "${doors[@]}" >>"$dir/$name.log" 2>&1 &
+    "${tls[@]}" "${doors[@]}" >>"$dir/$name.log" 2>&1 &
   pids+=($!)
   doors=()
 done
@@ -91,6 +150,17 @@ all_ready() {
   done
 }
 
+# Turns authentication on if it is off. A root password that was changed since the first run stays.
+all_ready_and_secured() {
+  local endpoint
+  for endpoint in ${endpoints//,/ }; do
+    cairn_as_root "$endpoint" --timeout 2s auth whoami || return 1 # A member answers only with a quorum.
+  done
+  [[ $(cairn_as_root "$endpoints" -o json auth status) == *'"enabled":true'* ]] ||
+    cairn_as_root "$endpoints" auth setup --password-file "$password_file" --closed --yes
+}
+
+began=$SECONDS
 for ((try = 0; ; try++)); do
   for ((i = 0; i < members; i++)); do
     if ! kill -0 "${pids[i]}" 2>/dev/null; then
@@ -101,20 +171,43 @@ for ((try = 0; ; try++)); do
     fi
   done
   # The first round only gives the members time to fail: another server may answer on a port that is taken.
-  if [ "$try" -gt 0 ] && all_ready 2>/dev/null; then break; fi
-  if [ "$try" -ge 150 ]; then
+  if [ "$try" -gt 0 ] && [ "$secure" = no ] && all_ready 2>/dev/null; then break; fi
+  if [ "$try" -gt 0 ] && [ "$secure" = yes ]; then
+    if problem=$(all_ready_and_secured 2>&1); then break; fi
+    if [ $((SECONDS - began)) -ge 60 ]; then
+      printf '%s\n' "$problem" "the cluster is not ready after 60 seconds; see $dir/n*.log" >&2
+      exit 1
+    fi
+  fi
+  if [ "$secure" = no ] && [ "$try" -ge 150 ]; then
     echo "the cluster is not healthy after 30 seconds; see $dir/n*.log" >&2
     exit 1
   fi
   sleep 0.2
 done
 
+[ "$secure" = no ] || write_variables
 cat <<TEXT
 
 A cluster of $members runs. Endpoints: $endpoints
 $open_doors
 Data and logs: $dir/   Ctrl-C stops it.
 
+TEXT
+[ "$secure" = no ] || cat <<TEXT
+Every port except DNS needs TLS and a client certificate from data/secure/certs/.
+The first password of user root is in $password_file.
+
+Try, in another terminal:
+  source data/cairn.env
+  build/cairn auth whoami
+  build/cairn put greeting hello
+  build/cairn user add web-app --no-password
+  build/cairn cert issue --client web-app --dir data/secure/certs
+  curl --cacert "\$CAIRN_CACERT" --cert "\$CAIRN_CERT" --key "\$CAIRN_KEY" https://127.0.0.1:$((8080 + offset))/kv/greeting
+  etcdctl endpoint status -w table
+TEXT
+[ "$secure" = yes ] || cat <<TEXT
 Try, in another terminal:
   export CAIRN_ENDPOINTS=$endpoints
   build/cairn put greeting hello

@@ -1,4 +1,6 @@
 # Each folder links only folders that come before it.
+set(cairn_precompiled base)
+add_subdirectory(access)
 set(cairn_precompiled sockets)
 add_subdirectory(loop)
 add_subdirectory(telemetry)
@@ -9,13 +11,13 @@ add_subdirectory(api)
 
 # What a member learns before it starts: its settings, and its place in a running cluster.
 cairn_library(cairn_options COLD
-  SOURCES etcd_settings.cc joining.cc options.cc setting_tables.cc settings.cc
+  SOURCES etcd_settings.cc joining.cc options.cc security_settings.cc setting_tables.cc settings.cc
   LINK cairn_dns cairn_transport CLI11::CLI11 cairn_formats)
 
 # The linker keeps the first copy of each template instance, so the fully optimised libraries come first.
 cairn_program(cairnd
-  SOURCES doors.cc http_doors.cc main.cc member_events.cc server.cc systemd.cc
+  SOURCES access_control.cc doors.cc http_doors.cc main.cc member_events.cc member_tls.cc server.cc systemd.cc
   LINK cairn_malloc cairn_node cairn_etcd cairn_rpc cairn_transport cairn_loop cairn_watch cairn_storage cairn_mvcc
        cairn_raft cairn_registry_api cairn_config_api cairn_consul cairn_dns cairn_keys_api cairn_v2keys cairn_http
        cairn_registry cairn_config cairn_guard cairn_metrics cairn_messages cairn_net
-       cairn_admin cairn_options cairn_prober)
+       cairn_access_api cairn_admin cairn_options cairn_prober)

@@ -69,6 +69,7 @@ rpc::ServerOptions RpcOptions(const Options& options, const TellHttpLimit& on_li
 
 Doors::Doors(const Options& options, const Dependencies& dependencies)
     : options_(options),
+      tls_(dependencies.tls.clients()),
       check_targets_(CheckTargetsOf(options)),
       registry_(std::make_unique<RegistryService>(
           dependencies.kernel, dependencies.queries,
@@ -79,6 +80,8 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
       dns_({options.listen_dns_urls, options.dns_domain, options.dns_ttl, options.dns_rate_limit,
             options.datacenter},
            dependencies.loop.io(), dependencies.kernel, *registry_, dependencies.random),
+      access_(options, {dependencies.kernel, dependencies.queries, dependencies.tls, dependencies.log,
+                        [this] { return registry_->stats().services > 0; }}),
       http_doors_(options, dependencies.loop.io(), dependencies.kernel, *registry_, *config_,
                   dependencies.random),
       rpc_(dependencies.loop.io(), RpcOptions(options, dependencies.on_http_limit)) {
@@ -95,6 +98,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   etcd.slow_request_threshold = options.slow_request_threshold;
   etcd.on_slow_request = dependencies.on_slow_request;
   end_long_calls_ = RegisterEtcdServices(rpc_, dependencies.kernel, etcd);
+  access_.RegisterServices(rpc_, etcd);
 
   AdminOptions admin;
   admin.kernel = &dependencies.kernel;
@@ -103,6 +107,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   admin.name = options.name;
   admin.data_dir = options.data_dir;
   admin.election_timeout = options.election_timeout;
+  admin.security = [this] { return access_.State(); };
   RegisterAdminService(rpc_, admin);
   RegisterUpgradeService(rpc_, dependencies.kernel, dependencies.queries, dependencies.upgrades);
 
@@ -121,6 +126,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   metrics->health = RegisterHealth(router, dependencies.kernel);
   metrics->data_dir = options.data_dir;
   metrics->more = dependencies.metrics;
+  metrics->more.push_back([this](MetricFamilies* out) { access_.AddMetrics(out); });
   metrics->more.push_back([this](MetricFamilies* out) { AddRegistryMetrics(registry_->stats(), out); });
   metrics->more.push_back([this](MetricFamilies* out) { AddConfigMetrics(config_->stats(), out); });
   metrics->more.push_back([this](MetricFamilies* out) { health_checks_->AddMetrics(out); });
@@ -148,21 +154,27 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
       [on_limit = dependencies.on_http_limit](std::string_view what) { on_limit("metrics", what); });
   if (!options.listen_metrics_urls.empty()) metrics->http.emplace_back("metrics", metrics_http_.get());
 
-  rpc_.SetHttp1Handler([http = http_.get()](boost::asio::ip::tcp::socket socket, std::string read_so_far) {
+  rpc_.SetHttp1Handler([http = http_.get()](wire::Socket socket, std::string read_so_far) {
     http->Take(std::move(socket), std::move(read_so_far));
   });
+
+  access_.Guard(rpc_);
+  access_.Guard("client", *http_);
+  access_.Guard("registry", http_doors_.registry_server());
+  access_.Guard("consul", http_doors_.consul_server());
+  access_.Guard("metrics", *metrics_http_);
 }
 
 absl::Status Doors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away) {
   absl::Status status =
-      ListenOn(rpc_, options_.listen_client_urls, "clients", "--listen-client-urls", on_turned_away);
-  if (status.ok()) status = http_doors_.Listen(on_turned_away);
+      ListenOn(rpc_, options_.listen_client_urls, "clients", "--listen-client-urls", tls_, on_turned_away);
+  if (status.ok()) status = http_doors_.Listen(tls_, on_turned_away);
   if (status.ok()) {
     status = ListenOn(*http_, options_.listen_client_http_urls, "HTTP clients", "--listen-client-http-urls",
-                      on_turned_away);
+                      tls_, on_turned_away);
   }
   if (status.ok()) {
-    status = ListenOn(*metrics_http_, options_.listen_metrics_urls, "metrics", "--listen-metrics-urls",
+    status = ListenOn(*metrics_http_, options_.listen_metrics_urls, "metrics", "--listen-metrics-urls", tls_,
                       on_turned_away);
   }
   return status.ok() ? dns_.Listen(on_turned_away) : status;

@@ -15,6 +15,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "server/access_control.h"
 #include "server/api/dns/dns_door.h"
 #include "server/api/etcd/door.h"
 #include "server/core/kernel/member_kernel.h"
@@ -45,6 +46,7 @@ class Doors {
     MemberKernel& kernel;
     MemberQueries& queries;
     Upgrades& upgrades;
+    const MemberTls& tls;
     const SyncStats& syncs;
     Logger& log;
     std::function<void(const SlowRequest&)> on_slow_request;
@@ -65,6 +67,7 @@ class Doors {
 
  private:
   const Options& options_;
+  wire::TlsEndpoint* const tls_;
   CheckTargets check_targets_;
   // What all doors of the registry share.
   std::unique_ptr<RegistryService> registry_;
@@ -72,6 +75,7 @@ class Doors {
   AsioProber prober_;
   std::unique_ptr<HealthService> health_checks_;
   DnsDoor dns_;
+  AccessControl access_;
   HttpDoors http_doors_;
   rpc::Server rpc_;
   std::unique_ptr<rpc::HealthService> health_;

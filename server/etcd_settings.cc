@@ -17,9 +17,8 @@ using enum EtcdSetting::Type;
 constexpr std::string_view kAny = EtcdSetting::kAnyValue;
 constexpr bool kWasUnknown = true;
 
-constexpr std::string_view kNoTls = "TLS does not work yet in this version, so use a network you trust";
-constexpr std::string_view kOnlyWithTls = "it applies only to TLS, which is off";
-constexpr std::string_view kNoAuth = "authentication does not work yet in this version";
+constexpr std::string_view kNoClientOfItself = "a member never connects to its own client port";
+constexpr std::string_view kIsGroup = "it is a group of settings in a YAML file";
 constexpr std::string_view kLogCut =
     "the log is cut by --snapshot-count and its size, and no snapshot is kept longer than it is needed";
 constexpr std::string_view kNoDiscovery =
@@ -45,42 +44,16 @@ constexpr std::string_view kNoDefrag = "cairn never stops to defragment";
 
 // The flags of etcd 3.7, and those of 3.4 to 3.6 that start lines still carry.
 constexpr EtcdSetting kEtcdSettings[] = {
-    // TLS and authentication
-    {"cert-file", kText, "", kNoTls},
-    {"key-file", kText, "", kNoTls},
-    {"client-cert-file", kText, "", kNoTls},
-    {"client-key-file", kText, "", kNoTls},
-    {"client-crl-file", kText, "", kNoTls},
-    {"client-cert-allowed-hostname", kText, "", kNoTls},
-    {"trusted-ca-file", kText, "", kNoTls},
-    {"ca-file", kText, "", kNoTls},
-    {"peer-cert-file", kText, "", kNoTls},
-    {"peer-key-file", kText, "", kNoTls},
-    {"peer-client-cert-file", kText, "", kNoTls},
-    {"peer-client-key-file", kText, "", kNoTls},
-    {"peer-trusted-ca-file", kText, "", kNoTls},
-    {"peer-ca-file", kText, "", kNoTls},
-    {"peer-crl-file", kText, "", kNoTls},
-    {"peer-cert-allowed-cn", kText, "", kNoTls},
-    {"peer-cert-allowed-hostname", kText, "", kNoTls},
-    {"client-transport-security", kText, "", kNoTls},
-    {"peer-transport-security", kText, "", kNoTls},
-    {"client-cert-auth", kSwitch, "false", kNoTls},
-    {"auto-tls", kSwitch, "false", kNoTls},
-    {"peer-client-cert-auth", kSwitch, "false", kNoTls},
-    {"peer-auto-tls", kSwitch, "false", kNoTls},
-    {"peer-skip-client-san-verification", kSwitch, kAny, kOnlyWithTls},
-    {"experimental-peer-skip-client-san-verification", kSwitch, kAny, kOnlyWithTls},
-    {"cipher-suites", kText, kAny, kOnlyWithTls},
-    {"tls-min-version", kText, kAny, kOnlyWithTls},
-    {"tls-max-version", kText, kAny, kOnlyWithTls},
-    {"self-signed-cert-validity", kNumber, kAny, kOnlyWithTls},
-    {"auth-token", kText, "simple", kNoAuth},
-    {"auth-token-ttl", kNumber, kAny, kNoAuth},
-    {"bcrypt-cost", kNumber, kAny, kNoAuth},
+    // TLS
+    {"client-cert-file", kText, kAny, kNoClientOfItself},
+    {"client-key-file", kText, kAny, kNoClientOfItself},
+    {"client-skip-client-san-verification", kSwitch, kAny, "it applies only to members", kWasUnknown},
+    {"ca-file", kText, "", "--trusted-ca-file has replaced it"},
+    {"peer-ca-file", kText, "", "--peer-trusted-ca-file has replaced it"},
+    {"client-transport-security", kText, "", kIsGroup},
+    {"peer-transport-security", kText, "", kIsGroup},
+
     // Ports
-    {"cors", kText, "*", "cairn sends no CORS headers"},
-    {"host-whitelist", kText, "*", "cairn answers requests for any host name"},
     {"enable-grpc-gateway", kSwitch, "false", "the HTTP gateway does not work yet in this version"},
     {"enable-v2", kSwitch, kAny, kV2},
     {"v2-deprecation", kText, kAny, kV2},
@@ -250,10 +223,9 @@ std::optional<std::string> NameInGroup(std::string_view group, std::string_view 
   if (group == "socket-options") return absl::StrCat("socket-", ToAbsl(key));
   const bool is_peer = group == "peer-transport-security";
   if (!is_peer && group != "client-transport-security") return std::nullopt;
-  if (key == "skip-client-san-verification") return "peer-skip-client-san-verification";
-  if (key == "allowed-cn") return "peer-cert-allowed-cn";
-  if (key == "allowed-hostname")
-    return is_peer ? "peer-cert-allowed-hostname" : "client-cert-allowed-hostname";
+  const char* side = is_peer ? "peer-" : "client-";
+  if (key == "skip-client-san-verification") return absl::StrCat(side, ToAbsl(key));
+  if (key == "allowed-cn" || key == "allowed-hostname") return absl::StrCat(side, "cert-", ToAbsl(key));
   return absl::StrCat(is_peer ? "peer-" : "", ToAbsl(key));
 }
 

@@ -143,12 +143,12 @@ void HttpDoors::SetOnLimit(const TellHttpLimit& on_limit) {
   consul_server_.SetOnLimit([on_limit](std::string_view what) { on_limit("consul", what); });
 }
 
-absl::Status HttpDoors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away) {
+absl::Status HttpDoors::Listen(wire::TlsEndpoint* tls, const rpc::TcpListener::OnTurnedAway& on_turned_away) {
   absl::Status status = ListenOn(registry_server_, options_.listen_registry_urls, "the registry",
-                                 "--listen-registry-urls", on_turned_away);
+                                 "--listen-registry-urls", tls, on_turned_away);
   if (!status.ok()) return status;
   return ListenOn(consul_server_, options_.listen_consul_urls, "Consul's clients", "--listen-consul-urls",
-                  on_turned_away);
+                  tls, on_turned_away);
 }
 
 void HttpDoors::Stop(absl::Duration grace, const std::function<void()>& one_done) {

@@ -47,12 +47,12 @@ class HttpDoors {
   // What the client port serves of it.
   void AddTo(HttpRouter& client_port);
   void AddMetrics(MetricFamilies* out) const;
-  const HttpServer& registry_server() const { return registry_server_; }
-  const HttpServer& consul_server() const { return consul_server_; }
+  HttpServer& registry_server() { return registry_server_; }
+  HttpServer& consul_server() { return consul_server_; }
   void SetOnLimit(const TellHttpLimit& on_limit);
   void SetLog(Logger& log) { consul_->SetLog(log); }
   // On all of the options' URLs.
-  absl::Status Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away);
+  absl::Status Listen(wire::TlsEndpoint* tls, const rpc::TcpListener::OnTurnedAway& on_turned_away);
   // As HttpServer::Stop; `one_done` is called for each of the two servers.
   void Stop(absl::Duration grace, const std::function<void()>& one_done);
 
@@ -72,10 +72,11 @@ class HttpDoors {
 // Makes `server` listen on all URLs. An error names `what` is served and the `flag` that gave the URL.
 template <typename Server>
 absl::Status ListenOn(Server& server, const std::vector<Url>& urls, const char* what, const char* flag,
-                      const rpc::TcpListener::OnTurnedAway& on_turned_away) {
+                      wire::TlsEndpoint* tls, const rpc::TcpListener::OnTurnedAway& on_turned_away) {
   for (const Url& url : urls) {
     const std::string address = url.host == "localhost" ? "127.0.0.1" : url.host;
-    const absl::StatusOr<uint16_t> port = server.Listen(address, url.port, on_turned_away);
+    const absl::StatusOr<uint16_t> port =
+        server.Listen(address, url.port, on_turned_away, url.tls ? tls : nullptr);
     if (port.ok()) continue;
     return absl::Status(port.status().code(), absl::StrCat("cannot listen for ", what, " on ", url.ToString(),
                                                            " (check ", flag, "): ", port.status().message()));

@@ -77,6 +77,14 @@ void WaitForSignal(boost::asio::signal_set& signals, Server& server) {
   });
 }
 
+void ReloadOnSignal(boost::asio::signal_set& signals, Server& server) {
+  signals.async_wait([&](const boost::system::error_code& error, int) {
+    if (error) return;
+    server.ReloadTls();
+    ReloadOnSignal(signals, server);
+  });
+}
+
 // Returns the code when the log is written out. If its reader stands still the process ends here.
 int EndLog(std::unique_ptr<Logger>& log, int exit_code) {
   std::promise<void> written;
@@ -94,6 +102,8 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
   AsioLoop loop;
   // From here on a signal waits for the loop: one that comes while the data is loaded ends in order, too.
   boost::asio::signal_set signals(loop.io(), SIGTERM, SIGINT);
+  boost::asio::signal_set hangups(loop.io());
+  if (options.security.client_tls.is_set() || options.security.peer_tls.is_set()) hangups.add(SIGHUP);
   auto server = std::make_unique<Server>(options, Server::Dependencies{loop, random, *log});
 
   absl::Status ended;
@@ -107,6 +117,7 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
     return absl::IsUnauthenticated(started) ? kExitRemoved : kExitFailed;
   }
   WaitForSignal(signals, *server);
+  ReloadOnSignal(hangups, *server);
   loop.Run();
   boost::system::error_code ignored;
   signals.clear(ignored);  // nobody answers them any more: from here on one ends the process

@@ -11,6 +11,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
+#include "server/security_settings.h"
+#include "server/setting_converter.h"
 #include "server/settings.h"
 
 namespace cairn::server {
@@ -26,108 +28,19 @@ constexpr int64_t kMaxDnsRate = 1'000'000'000;
 constexpr size_t kMaxNameBytes = 255;
 constexpr size_t kMaxMembers = 15;
 
-// Takes settings out of their raw form, one conversion a type. The first error is kept; later calls give
-// values of no meaning.
-class Converter {
- public:
-  explicit Converter(const RawSettings& raw) : raw_(raw) {}
-
-  const absl::Status& status() const { return status_; }
-  // The warning, if the first error is in a value that must not stop the start.
-  const std::optional<StartNote>& lenient_error() const { return lenient_error_; }
-
-  bool IsSet(std::string_view name) const { return raw_.values.contains(name); }
-
-  std::string Text(std::string_view name) const {
-    const auto found = raw_.values.find(name);
-    if (found != raw_.values.end()) return found->second.text;
-    for (const SettingInfo& setting : Settings()) {
-      if (setting.name == name) return std::string(setting.default_value);
-    }
-    return {};
-  }
-
-  int64_t Integer(std::string_view name, int64_t min, int64_t max) {
-    const std::string text = Text(name);
-    int64_t value = 0;
-    if (!absl::SimpleAtoi(text, &value) || value < min || value > max) {
-      Fail(name, absl::StrCat("\"", text, "\" is not a whole number from ", min, " to ", max));
-    }
-    return value;
-  }
-
-  bool Boolean(std::string_view name) {
-    bool value = false;
-    if (!absl::SimpleAtob(Text(name), &value)) {
-      Fail(name, absl::StrCat("\"", Text(name), "\" is neither true nor false"));
-    }
-    return value;
-  }
-
-  absl::Duration Duration(std::string_view name, absl::Duration min, absl::Duration max) {
-    absl::Duration value;
-    if (!absl::ParseDuration(Text(name), &value) || value < min || value > max) {
-      Fail(name, absl::StrCat("\"", Text(name), "\" is not a duration from ", absl::FormatDuration(min),
-                              " to ", absl::FormatDuration(max), ": write it like 30s or 10m"));
-    }
-    return value;
-  }
-
-  std::vector<Url> Urls(std::string_view name, std::string_view scheme = "http") {
-    absl::StatusOr<std::vector<Url>> urls = ParseUrls(Text(name), scheme);
-    if (!urls.ok()) {
-      Fail(name, std::string(urls.status().message()));
-      return {};
-    }
-    return *std::move(urls);
-  }
-
-  template <typename T>
-  T Choice(std::string_view name, std::initializer_list<std::pair<std::string_view, T>> choices) {
-    const std::string text = Text(name);
-    std::vector<std::string> names;
-    for (const auto& [choice, value] : choices) {
-      if (choice == text) return value;
-      names.emplace_back(choice);
-    }
-    Fail(name, absl::StrCat("\"", text, "\" is none of ", absl::StrJoin(names, ", ")));
-    return choices.begin()->second;
-  }
-
-  void Fail(std::string_view name, const std::string& why) {
-    if (!status_.ok()) return;
-    const auto found = raw_.values.find(name);
-    const std::string origin = found != raw_.values.end() ? found->second.origin : "--" + std::string(name);
-    status_ = absl::InvalidArgumentError(absl::StrCat(origin, ": ", why));
-    if (found != raw_.values.end() && found->second.is_lenient) {
-      lenient_error_ = {LogLevel::kWarn, "a setting is ignored", origin, why};
-    }
-  }
-
- private:
-  const RawSettings& raw_;
-  absl::Status status_;
-  std::optional<StartNote> lenient_error_;
-};
-
 // Listening needs an address of this machine; a name could mean anything.
-void CheckListenUrls(std::string_view name, const std::vector<Url>& urls, bool insecure_listen,
-                     Converter* in) {
+void CheckListenUrls(std::string_view name, const std::vector<Url>& urls, Converter* in) {
   for (const Url& url : urls) {
-    if (!url.IsAddress() && url.host != "localhost") {
-      in->Fail(name,
-               absl::StrCat(url.HostPort(),
-                            ": listening needs an IP address, not a name: use the address of an interface, "
-                            "or 0.0.0.0 for all"));
-    }
-    if (!url.IsLoopback() && !insecure_listen) {
-      in->Fail(name,
-               absl::StrCat(url.HostPort(),
-                            ": other machines could reach this address, and there is no TLS and no "
-                            "authentication yet: use 127.0.0.1, or set --insecure-listen (as a variable: "
-                            "CAIRN_INSECURE_LISTEN=true) on a network you trust"));
-    }
+    if (url.IsAddress() || url.host == "localhost") continue;
+    in->Fail(name,
+             absl::StrCat(url.HostPort(),
+                          ": listening needs an IP address, not a name: use the address of an interface, "
+                          "or 0.0.0.0 for all"));
   }
+}
+
+bool HasAddress(const std::vector<Url>& urls, const Url& url) {
+  return std::ranges::any_of(urls, [&url](const Url& other) { return other.HasAddressOf(url); });
 }
 
 // What others are told is by default where we listen, unless that says nothing to them.
@@ -160,7 +73,7 @@ std::vector<InitialMember> ParseInitialCluster(Converter* in) {
       in->Fail(kName, std::string(url.status().message()));
       return {};
     }
-    if (std::find(seen.begin(), seen.end(), *url) != seen.end()) {
+    if (HasAddress(seen, *url)) {
       in->Fail(kName, absl::StrCat(url->ToString(), " stands there twice: each member has URLs of its own"));
     }
     seen.push_back(*url);
@@ -193,24 +106,27 @@ void ReadCluster(Converter* in, Options* options) {
   }
 }
 
-void ReadAddresses(Converter* in, Options* options, std::vector<StartNote>* notes) {
+constexpr std::string_view kAdvertise = "advertise-client-urls";
+
+void ReadAddresses(Converter* in, Options* options) {
   options->insecure_listen = in->Boolean("insecure-listen");
   options->listen_client_urls = in->Urls("listen-client-urls");
   options->listen_peer_urls = in->Urls("listen-peer-urls");
-  CheckListenUrls("listen-client-urls", options->listen_client_urls, options->insecure_listen, in);
-  CheckListenUrls("listen-peer-urls", options->listen_peer_urls, options->insecure_listen, in);
+  CheckListenUrls("listen-client-urls", options->listen_client_urls, in);
+  CheckListenUrls("listen-peer-urls", options->listen_peer_urls, in);
   for (const Url& url : options->listen_client_urls) {
-    const auto& peers = options->listen_peer_urls;
-    if (std::find(peers.begin(), peers.end(), url) != peers.end()) {
+    if (HasAddress(options->listen_peer_urls, url)) {
       in->Fail("listen-peer-urls", absl::StrCat(url.ToString(),
                                                 " stands in --listen-client-urls too: clients and "
                                                 "peers need ports of their own"));
     }
   }
-  constexpr std::string_view kAdvertise = "advertise-client-urls";
   options->advertise_client_urls = in->IsSet(kAdvertise) ? in->Urls(kAdvertise) : options->listen_client_urls;
+}
+
+void CheckAdvertisedToClients(Converter* in, const Options& options, std::vector<StartNote>* notes) {
   const absl::Status reachable =
-      CheckAdvertised(options->advertise_client_urls, kAdvertise, "listen-client-urls");
+      CheckAdvertised(options.advertise_client_urls, kAdvertise, "listen-client-urls");
   if (reachable.ok()) return;
   if (!in->IsSet(kAdvertise)) return in->Fail(kAdvertise, std::string(reachable.message()));
   // etcd's own example for containers advertises 0.0.0.0.
@@ -234,7 +150,7 @@ void ReadDatacenter(Converter* in, Options* options) {
 void ReadDns(Converter* in, Options* options) {
   constexpr std::string_view kListen = "listen-dns-urls";
   if (!in->Text(kListen).empty()) options->listen_dns_urls = in->Urls(kListen, "dns");
-  CheckListenUrls(kListen, options->listen_dns_urls, options->insecure_listen, in);
+  CheckListenUrls(kListen, options->listen_dns_urls, in);
   absl::StatusOr<DnsLabels> domain = ParseDnsDomain(in->Text("dns-domain"));
   if (domain.ok()) {
     options->dns_domain = *std::move(domain);
@@ -257,10 +173,10 @@ void ReadHttpDoors(Converter* in, Options* options) {
                                    std::pair("listen-metrics-urls", &options->listen_metrics_urls),
                                    std::pair("listen-client-http-urls", &options->listen_client_http_urls)}) {
     if (!in->Text(name).empty()) *urls = in->Urls(name);
-    CheckListenUrls(name, *urls, options->insecure_listen, in);
+    CheckListenUrls(name, *urls, in);
     for (const Url& url : *urls) {
       for (const auto& [other, others] : taken) {
-        if (std::find(others->begin(), others->end(), url) == others->end()) continue;
+        if (!HasAddress(*others, url)) continue;
         in->Fail(name, absl::StrCat(url.ToString(), " stands in --", ToAbsl(other),
                                     " too: each door needs a port of its own"));
       }
@@ -376,9 +292,11 @@ void ReadOptions(Converter* in, StartRequest* request) {
   }
   options.data_dir = in->IsSet("data-dir") ? in->Text("data-dir") : options.name + ".cairn";
   if (options.data_dir.empty()) in->Fail("data-dir", "is empty: name a directory, or leave it out");
-  ReadAddresses(in, &options, &request->notes);
+  ReadAddresses(in, &options);
   ReadHttpDoors(in, &options);
   ReadCluster(in, &options);
+  ReadSecurity(in, request);
+  CheckAdvertisedToClients(in, options, &request->notes);
   options.initial_cluster_token = in->Text("initial-cluster-token");
   options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
   ReadDatacenter(in, &options);

@@ -22,9 +22,24 @@
 #include "server/api/dns/dns_name.h"
 #include "server/core/guard/auto_compaction.h"
 #include "server/telemetry/log.h"
+#include "server/wire/socket/tls_settings.h"
 #include "server/wire/transport/identity.h"
 
 namespace cairn::server {
+
+struct SecurityOptions {
+  wire::TlsSettings client_tls;  // for all ports but the peer ports and DNS
+  wire::TlsSettings peer_tls;
+  bool verify_peer_hosts = true;
+  // Addresses on which other machines get in without a certificate or a login; only with insecure_listen.
+  std::vector<Url> unprotected_urls;
+
+  absl::Duration token_ttl;
+  int bcrypt_cost = 0;
+
+  std::vector<std::string> cors;
+  std::vector<std::string> host_whitelist;
+};
 
 struct Options {
   std::string name;
@@ -40,6 +55,7 @@ struct Options {
   std::vector<Url> initial_advertise_peer_urls;
   bool peer_urls_are_explicit = false;  // they are not just taken from listen_peer_urls
   bool insecure_listen = false;
+  SecurityOptions security;
 
   std::string datacenter;  // one DNS label in lower case
 
@@ -79,7 +95,7 @@ struct Options {
   absl::Duration slow_request_threshold;
 
   std::vector<Url> AllListenUrls() const;
-  // A listen address that other machines can reach; only with insecure_listen.
+  // A listen address that other machines can reach.
   bool ListensBeyondLoopback() const;
 };
 

@@ -54,6 +54,7 @@ Server::~Server() {
 
 absl::Status Server::Start(OnEnd on_end) {
   on_end_ = std::move(on_end);
+  if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
   if (joining_ != nullptr) return absl::OkStatus();
   return Run();
@@ -103,6 +104,7 @@ void Server::FoundCluster(const ClusterIdentity& flags) {
 
 void Server::Join() {
   Joining::Options options;
+  options.transport.tls = tls_.peers();
   options.own = options_.initial_advertise_peer_urls;
   options.own_incarnation = identity_.incarnation_id;
   for (const InitialMember& member : options_.initial_cluster) {
@@ -138,10 +140,9 @@ absl::Status Server::Run() {
                          {"member", FormatId(identity_.member_id.value())},
                          {"cluster", FormatId(identity_.cluster_id)},
                          {"data_dir", options_.data_dir}});
-  if (options_.ListensBeyondLoopback()) {
-    log_.Warn("other machines can reach this member, and there is no TLS and no authentication yet",
-              {{"client_urls", JoinUrls(options_.listen_client_urls)},
-               {"peer_urls", JoinUrls(options_.listen_peer_urls)}});
+  if (!options_.security.unprotected_urls.empty()) {
+    log_.Warn("other machines can reach this member without TLS or without a certificate",
+              {{"urls", JoinUrls(options_.security.unprotected_urls)}});
   }
   absl::Status status = OpenStorage();
   // One that joins has been told by the cluster whose the directory is.
@@ -270,6 +271,8 @@ absl::Status Server::ListenForPeers() {
   options.self = identity_.member_id;
   options.start = ShownStart(identity_.incarnation_id, storage_.start, *storage_.log);
   options.start.build = OwnBuild();
+  options.tls = tls_.peers();
+  options.verify_peer_hosts = options_.security.verify_peer_hosts;
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   const std::vector<Url>& urls = options_.listen_peer_urls;
   for (const Url& url : urls) {
@@ -350,6 +353,7 @@ absl::Status Server::OpenDoors() {
                           *node_,
                           node_->queries(),
                           node_->upgrades(),
+                          tls_,
                           syncs_,
                           log_,
                           [this](const SlowRequest& request) { OnSlowRequest(request); },

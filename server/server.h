@@ -18,6 +18,7 @@
 #include "server/joining.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
+#include "server/member_tls.h"
 #include "server/options.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"
@@ -49,6 +50,9 @@ class Server final : private NodeObserver {
 
   // Orderly: hands leadership over, sends clients to other members, answers what waits, closes.
   void Stop();
+
+  // Looks at the TLS files now.
+  void ReloadTls() { tls_.Reload(); }
 
  private:
   // For those that are to join.
@@ -103,6 +107,7 @@ class Server final : private NodeObserver {
   Random& random_;
   Logger& log_;
   OnEnd on_end_;
+  MemberTls tls_;
   // Who this member is. Then whom else the flags or the cluster named.
   storage::Identity identity_;
   std::vector<MemberInfo> known_members_;

@@ -9,7 +9,7 @@ constexpr std::string_view kTiming = "Timing and limits";
 constexpr std::string_view kDns = "DNS";
 constexpr std::string_view kHealth = "Health checks";
 constexpr std::string_view kLogging = "Logging";
-constexpr std::string_view kSecurity = "Security";
+constexpr std::string_view kSecurity = kSecurityGroup;
 
 constexpr SettingInfo kSettings[] = {
     {"name", kMember, "NAME", "default", "Name of this member; one of those in --initial-cluster"},
@@ -86,9 +86,52 @@ constexpr SettingInfo kSettings[] = {
     {"log-outputs", kLogging, "OUTPUT", "stderr", "stderr or stdout"},
     {"warning-unary-request-duration", kLogging, "DURATION", "300ms",
      "Time after which a call of etcd's API is logged as slow"},
+    {"cert-file", kSecurity, "FILE", "",
+     "Certificate for the https URLs of clients; replaced without a restart"},
+    {"key-file", kSecurity, "FILE", "", "Key of that certificate"},
+    {"trusted-ca-file", kSecurity, "FILE", "",
+     "Clients must show a certificate from one of these authorities"},
+    {"client-cert-auth", kSecurity, "", "false",
+     "Clients must show a certificate, and its common name logs them in"},
+    {"client-crl-file", kSecurity, "FILE", "", "Revoked certificates of clients, PEM or DER"},
+    {"client-cert-allowed-cn", kSecurity, "LIST", "",
+     "A client's certificate must have one of these common names"},
+    {"client-cert-allowed-hostname", kSecurity, "LIST", "",
+     "A client's certificate must name one of these hosts"},
+    {"auto-tls", kSecurity, "", "false",
+     "Make a self-signed certificate for clients, which encrypts and proves nothing"},
+    {"peer-cert-file", kSecurity, "FILE", "",
+     "Certificate for the https URLs of members; replaced without a restart"},
+    {"peer-key-file", kSecurity, "FILE", "", "Key of that certificate"},
+    {"peer-client-cert-file", kSecurity, "FILE", "",
+     "Certificate that this member shows when it calls another [same as --peer-cert-file]"},
+    {"peer-client-key-file", kSecurity, "FILE", "", "Key of that certificate"},
+    {"peer-trusted-ca-file", kSecurity, "FILE", "",
+     "Members must show a certificate from one of these authorities"},
+    {"peer-client-cert-auth", kSecurity, "", "false",
+     "Members must show a certificate; without --peer-trusted-ca-file, the system's authorities count"},
+    {"peer-crl-file", kSecurity, "FILE", "", "Revoked certificates of members, PEM or DER"},
+    {"peer-cert-allowed-cn", kSecurity, "LIST", "",
+     "A member's certificate must have one of these common names"},
+    {"peer-cert-allowed-hostname", kSecurity, "LIST", "",
+     "A member's certificate must name one of these hosts"},
+    {"peer-skip-client-san-verification", kSecurity, "", "false",
+     "Do not check a calling member's certificate against its peer URLs"},
+    {"peer-auto-tls", kSecurity, "", "false",
+     "Make a self-signed certificate for members, which encrypts and proves nothing"},
+    {"self-signed-cert-validity", kSecurity, "COUNT", "1",
+     "Years for which a self-signed certificate is valid; the member renews it"},
+    {"tls-min-version", kSecurity, "VERSION", "TLS1.2", "TLS1.2 or TLS1.3"},
+    {"tls-max-version", kSecurity, "VERSION", "", "TLS1.2 or TLS1.3 [TLS1.3]"},
+    {"cipher-suites", kSecurity, "LIST", "", "Cipher suites of TLS 1.2, by Go's names [those of OpenSSL]"},
+    {"auth-token", kSecurity, "KIND", "simple", "Kind of session token; only simple is supported"},
+    {"auth-token-ttl", kSecurity, "COUNT", "300", "Seconds for which an unused session token stays valid"},
+    {"bcrypt-cost", kSecurity, "COUNT", "10", "Cost of new password hashes, from 4 to 31"},
+    {"cors", kSecurity, "LIST", "", "Origins of web pages that may change data through a browser; *: all"},
+    {"host-whitelist", kSecurity, "LIST", "",
+     "Host names by which a browser may reach a plain loopback port; *: all"},
     {"insecure-listen", kSecurity, "", "false",
-     "Allow listen addresses that other machines can reach, although there is no TLS and no authentication "
-     "yet"},
+     "Allow addresses that other machines can reach without TLS or without a login"},
     {"config-file", kMember, "FILE", "", "YAML file with these settings by the same names"},
 };
 

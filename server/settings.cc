@@ -37,6 +37,7 @@ const SettingInfo* FindSetting(std::string_view name) {
 
 // Names that etcd 3.4 and 3.5 have for settings that cairn serves.
 constexpr std::pair<std::string_view, std::string_view> kOlderNames[] = {
+    {"experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"},
     {"experimental-watch-progress-notify-interval", "watch-progress-notify-interval"},
     {"experimental-warning-unary-request-duration", "warning-unary-request-duration"},
 };
@@ -90,8 +91,12 @@ absl::StatusOr<std::vector<std::string>> TakeEtcdFlags(const std::vector<std::st
     if (etcd == nullptr) {
       const SettingInfo* served = FindSetting(name);
       // Templates leave an optional port empty, and CLI11 would take the next argument for its value.
-      const bool is_off = served != nullptr && equals + 1 == argument.size() && name.starts_with("listen-") &&
-                          served->default_value.empty();
+      const bool is_off =
+          served != nullptr && equals + 1 == argument.size() &&
+          (served->group == kSecurityGroup || (name.starts_with("listen-") && served->default_value.empty()));
+      const bool lacks_value = served != nullptr && served->group == kSecurityGroup && !IsSwitch(*served) &&
+                               !has_value && i + 1 < arguments.size() && arguments[i + 1].starts_with("--");
+      if (lacks_value) return absl::InvalidArgumentError(absl::StrCat(flag, ": the value is missing"));
       if (is_off) {
         Offer(name, {"", flag}, settings);
       } else {
@@ -236,7 +241,9 @@ absl::Status CollectFileEntry(std::string_view key, const formats::Node& value, 
   if (value.IsNull()) return absl::OkStatus();  // "key:" with nothing behind it asks for nothing
   std::optional<std::string> text;
   if (!value.IsScalar()) {
-    if (served == nullptr || served->placeholder == "URLS" || name == "log-outputs") text = ListText(value);
+    const bool takes_list = served == nullptr || served->placeholder == "URLS" ||
+                            served->placeholder == "LIST" || name == "log-outputs";
+    if (takes_list || (served->group == kSecurityGroup && value.children.empty())) text = ListText(value);
   } else if (served != nullptr) {
     const std::string_view unit = served->placeholder;
     text = FlagText(value, unit == "MS" || unit == "COUNT" || unit == "BYTES" || unit == "PERCENT",
@@ -316,6 +323,10 @@ absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
   status = CollectNamedFile(sources, &settings);
   if (status.ok()) status = JudgeEtcdSettings(&settings);
   if (!status.ok()) return status;
+  std::erase_if(settings.values, [](const auto& entry) {
+    const SettingInfo* served = FindSetting(entry.first);
+    return served != nullptr && served->group == kSecurityGroup && entry.second.text.empty();
+  });
   return settings;
 }
 

@@ -24,6 +24,9 @@ struct SettingInfo {
   std::string_view default_value;  // empty: none, or worked out from other settings (the description says so)
   std::string_view description;
 };
+// An empty value of a setting in this group counts as not set, because templates leave TLS settings empty.
+inline constexpr std::string_view kSecurityGroup = "Security";
+
 std::span<const SettingInfo> Settings();
 
 // One value and where it came from.

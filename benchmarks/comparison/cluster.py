@@ -17,6 +17,7 @@ READY_SECONDS = 60
 STOP_SECONDS = 20
 SYNC_CALLS = "fsync,fdatasync,sync_file_range,msync"
 EXTRA = []  # more flags for every member
+LOGIN = {"user": "load", "password": "benchmark"}
 
 
 def free_ports(count):
@@ -46,18 +47,32 @@ def etcd_version():
     return match.group(1) if match else None
 
 
+def make_certificates(directory):
+    """Writes ca.crt, and all.crt with all.key. Members and clients share that one P-256 certificate."""
+    new = ["openssl", "req", "-x509", "-config", "/dev/null", "-noenc", "-days", "2", "-newkey", "ec"]
+    new += ["-pkeyopt", "ec_paramgen_curve:P-256"]
+    authority = ["-subj", "/CN=benchmark-ca", "-keyout", "ca.key", "-out", "ca.crt"]
+    authority += ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=keyCertSign"]
+    leaf = ["-subj", "/CN=benchmark", "-keyout", "all.key", "-out", "all.crt", "-CA", "ca.crt", "-CAkey", "ca.key"]
+    leaf += ["-addext", "subjectAltName=IP:127.0.0.1", "-addext", "extendedKeyUsage=serverAuth,clientAuth"]
+    for arguments in (authority, leaf):
+        subprocess.run(new + arguments, cwd=directory, check=True, capture_output=True)
+    return {"cacert": directory / "ca.crt", "cert": directory / "all.crt", "key": directory / "all.key"}
+
+
 class Load:
     """One run of the load generator."""
 
-    def __init__(self, endpoints, pids=()):
+    def __init__(self, endpoints, pids=(), credentials=None):
         self.endpoints = endpoints
         self.pids = pids
+        self.credentials = credentials or {}
 
     def command(self, workload, **options):
         command = [str(LOAD), workload, "--endpoints", ",".join(self.endpoints)]
         if self.pids:
             command += ["--pids", ",".join(map(str, self.pids))]
-        for name, value in options.items():
+        for name, value in (self.credentials | options).items():
             command += ["--" + name.replace("_", "-"), str(value)]
         return command
 
@@ -74,12 +89,15 @@ class Load:
 class Cluster:
     """`size` members of one system in a fresh directory. Use as a context manager."""
 
-    def __init__(self, system, size, directory, count_syncs=False):
+    def __init__(self, system, size, directory, count_syncs=False, tls=False, auth=False, program=None):
         self.system = system
         self.directory = pathlib.Path(directory) / f"{system}-{size}"
         self.count_syncs = count_syncs
         shutil.rmtree(self.directory, ignore_errors=True)
         self.directory.mkdir(parents=True)
+        self.program = program or [PROGRAMS[system]]
+        self.tls, self.auth = tls, auth
+        self.credentials = make_certificates(self.directory) if tls else {}
         ports = free_ports(2 * size)
         self.client_ports, self.peer_ports = ports[:size], ports[size:]
         self.processes = [None] * size
@@ -90,6 +108,9 @@ class Cluster:
             for i in range(len(self.processes)):
                 self.start(i)
             self.wait_ready()
+            if self.auth:
+                self.client().run("enable-auth", **LOGIN)
+                self.credentials |= LOGIN
         except BaseException:
             self.stop()
             raise
@@ -112,12 +133,16 @@ class Cluster:
 
     @property
     def load(self):
-        return Load(self.endpoints, self.pids)
+        return Load(self.endpoints, self.pids, self.credentials)
+
+    def client(self, endpoints=None):
+        """Like `load`, but does not measure the members' CPU time."""
+        return Load(endpoints or self.endpoints, credentials=self.credentials)
 
     def add_member(self):
         """Tells the cluster of one more member; returns its place. It is not started."""
         client, peer = free_ports(2)
-        Load(self.endpoints).run("member-add", peer_url=f"http://127.0.0.1:{peer}")
+        self.client().run("member-add", peer_url=f"http://127.0.0.1:{peer}")
         self.client_ports.append(client)
         self.peer_ports.append(peer)
         self.processes.append(None)
@@ -126,13 +151,17 @@ class Cluster:
 
     def start(self, i, existing=False):
         names = [f"n{i + 1}" for i in range(len(self.processes))]
-        client = f"http://127.0.0.1:{self.client_ports[i]}"
-        peer = f"http://127.0.0.1:{self.peer_ports[i]}"
-        cluster = ",".join(f"{name}=http://127.0.0.1:{port}" for name, port in zip(names, self.peer_ports))
-        command = [PROGRAMS[self.system], "--name", names[i], "--data-dir", str(self.directory / names[i])]
+        scheme = "https" if self.tls else "http"
+        client = f"{scheme}://127.0.0.1:{self.client_ports[i]}"
+        peer = f"{scheme}://127.0.0.1:{self.peer_ports[i]}"
+        cluster = ",".join(f"{name}={scheme}://127.0.0.1:{port}" for name, port in zip(names, self.peer_ports))
+        command = [*self.program, "--name", names[i], "--data-dir", str(self.directory / names[i])]
         command += ["--listen-client-urls", client, "--advertise-client-urls", client]
         command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
         command += ["--initial-cluster", cluster, "--initial-cluster-token", "benchmark"]
+        for side in ("--", "--peer-") if self.tls else ():
+            command += [f"{side}cert-file={self.credentials['cert']}", f"{side}key-file={self.credentials['key']}"]
+            command += [f"{side}trusted-ca-file={self.credentials['cacert']}", f"{side}client-cert-auth"]
         if existing:
             command += ["--initial-cluster-state", "existing"]
         if self.system == "etcd":
@@ -155,9 +184,9 @@ class Cluster:
                 if process is not None and process.poll() is not None:
                     raise RuntimeError(f"a member of {self.system} ended:\n" + self._last_words(i))
             try:
-                Load(self.endpoints).run("status")
+                self.client().run("status")
                 for endpoint in self.endpoints:
-                    Load([endpoint]).run("put", connections=1, outstanding=1, operations=1)
+                    self.client([endpoint]).run("put", connections=1, outstanding=1, operations=1)
                 break
             except RuntimeError as error:
                 if time.monotonic() > deadline:
@@ -172,7 +201,7 @@ class Cluster:
         return (self.directory / f"n{i + 1}.log").read_text(errors="replace")[-2000:]
 
     def leader(self):
-        return int(Load(self.endpoints).run("status")["leader"])
+        return int(self.client().run("status")["leader"])
 
     def kill(self, i):
         os.kill(self.pid(i), signal.SIGKILL)

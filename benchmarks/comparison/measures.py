@@ -28,6 +28,7 @@ class Plan:
         self.quiet_seconds = 3 if quick else 10
         self.gaps = 3 if quick else 20
         self.keys = 100_000
+        self.connections = 10_000
 
     def length(self):
         return {"operations": self.operations} if self.operations else {"seconds": self.seconds}
@@ -48,6 +49,8 @@ class SmokePlan(Plan):
         self.quiet_seconds = 1
         self.gaps = 1
         self.idle_watches = 300
+        self.connections = 100
+        self.seconds = 1
 
 
 # Loads of some seconds on one cluster, in this order: reads first, for etcd 3.4 reads slower after writes.

@@ -15,7 +15,7 @@ class Steady:
 
     def __init__(self, cluster, rate, seconds, keys, endpoints=None, tolerate_errors=False):
         self.path = pathlib.Path(cluster.directory) / "timeline"
-        load = Load(endpoints or cluster.endpoints)
+        load = cluster.client(endpoints)
         command = load.command("paced", rate=rate, seconds=seconds, keys=keys, key_bytes=64, timeline=self.path)
         if tolerate_errors:
             command.append("--tolerate-errors")

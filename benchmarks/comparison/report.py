@@ -56,6 +56,16 @@ ROWS = [
     Row("  p99 of 500 puts/s meanwhile, against quiet", "compaction", "p99_ratio", "x", most=1.5, statistic=statistics.median),
     Row("  longest time without an acknowledgement", "compaction", "longest_gap_ms", "ms", most=20, statistic=statistics.median),
     Row("defragment: longest time without an acknowledgement", "compaction", "defragment_longest_gap_ms", "ms", statistic=statistics.median),
+    _cpu("login with a known password, 16 outstanding", "login"),
+    Row("  logins a second", "login", "per_second", "/s", statistic=max),
+    Row("  p99 of 500 puts/s beside 1,000 logins/s, against quiet", "login", "p99_ratio", "x", most=1.2, statistic=statistics.median),
+    Row("login that needs a hash", "login", "hash_cpu_ms", "ms CPU"),
+    _cpu("connect, get and close, 64 outstanding", "connect"),
+    Row("  connections a second and core", "connect", "per_core_second", "/s", statistic=max),
+    Row("memory of an idle connection", "idle-connections", "kib_per_connection", "KiB"),
+    Row("10,000 clients lose their member: all served again", "reconnect", "seconds", "s", most=15),
+    Row("  repeated attempts", "reconnect", "retries", "", statistic=max),
+    Row("  elections meanwhile", "reconnect", "elections", "", most=0, statistic=max),
     Row("at rest, all three members: CPU", "rest", "cpu_percent", "% of a core", most=1),
     Row("at rest, all three members: memory", "rest", "resident_mib", "MiB", 0.9),
     _cpu("five members: put 256 B, 64 outstanding", "five-put-64"),
@@ -106,6 +116,10 @@ def table(comparison):
     mode = "quick" if comparison["quick"] else "full"
     rounds = max((len(measured) for measured in comparison["rounds"].values()), default=0)
     yield f"{mode} run, {rounds} round{'' if rounds == 1 else 's'} in turn; the best round's figure each"
+    if comparison.get("tls"):
+        yield "TLS with client certificates, for clients and between members"
+    if comparison.get("auth"):
+        yield "authentication on; the client is a user with one role and a session token"
     yield ""
     yield f"{'':58} {'cairn':>9} {'etcd':>9}  {'':11} {'ratio':>6}  {'goal':9}"
     for row, cairn, etcd, ratio, reached in lines(comparison):

@@ -1,15 +1,17 @@
 set(cairn_precompiled sockets)
 
 # The client alone, for micro benchmarks as well.
-cairn_library(cairn_load_client SOURCES channel.cc reactor.cc LINK cairn_rpc cairn_raft absl::status absl::statusor
-              absl::strings)
+cairn_library(cairn_load_client SOURCES channel.cc credentials.cc reactor.cc
+              LINK cairn_rpc cairn_raft absl::status absl::statusor absl::strings OpenSSL::SSL)
 cairn_program(cairn-load
   SOURCES
     calls.cc
     closed_loop.cc
     config.cc
+    connections.cc
     dns.cc
     faults.cc
+    logins.cc
     main.cc
     maintenance.cc
     paced.cc

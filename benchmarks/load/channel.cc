@@ -4,6 +4,8 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -45,7 +47,8 @@ void AppendFramed(std::string_view message, std::string* out) {
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<Channel>> Channel::Connect(Reactor& reactor, const std::string& endpoint) {
+absl::StatusOr<std::unique_ptr<Channel>> Channel::Connect(Reactor& reactor, const std::string& endpoint,
+                                                          const Credentials& credentials) {
   const size_t colon = endpoint.rfind(':');
   sockaddr_in address{};
   address.sin_family = AF_INET;
@@ -64,7 +67,7 @@ absl::StatusOr<std::unique_ptr<Channel>> Channel::Connect(Reactor& reactor, cons
   fcntl(fd, F_SETFL, O_NONBLOCK);
   const int on = 1;
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-  return std::unique_ptr<Channel>(new Channel(reactor, fd, endpoint));
+  return std::unique_ptr<Channel>(new Channel(reactor, fd, endpoint, credentials));
 }
 
 nghttp2_session_callbacks* Channel::Callbacks() {
@@ -92,8 +95,15 @@ nghttp2_session_callbacks* Channel::Callbacks() {
   return callbacks;
 }
 
-Channel::Channel(Reactor& reactor, int fd, std::string authority)
-    : reactor_(reactor), fd_(fd), authority_(std::move(authority)) {
+Channel::Channel(Reactor& reactor, int fd, std::string authority, const Credentials& credentials)
+    : reactor_(reactor), fd_(fd), authority_(std::move(authority)), token_(credentials.token) {
+  if (credentials.tls != nullptr) {
+    tls_ = SSL_new(credentials.tls.get());
+    CAIRN_CHECK(tls_ != nullptr && SSL_set_fd(tls_, fd_) == 1) << "out of memory";
+    const std::string host = authority_.substr(0, authority_.rfind(':'));
+    CAIRN_CHECK(X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(tls_), host.c_str()) == 1);
+    SSL_set_connect_state(tls_);
+  }
   nghttp2_session_callbacks* callbacks = Callbacks();
   CAIRN_CHECK(nghttp2_session_client_new(&session_, callbacks, this) == 0) << "out of memory";
   nghttp2_session_callbacks_del(callbacks);
@@ -108,6 +118,7 @@ Channel::Channel(Reactor& reactor, int fd, std::string authority)
 Channel::~Channel() {
   reactor_.Remove(fd_, this);
   nghttp2_session_del(session_);
+  SSL_free(tls_);
   close(fd_);
 }
 
@@ -136,10 +147,11 @@ void Channel::Send(StreamId id, std::string_view message) {
 
 Channel::StreamId Channel::Submit(std::string_view path, std::unique_ptr<Stream> stream) {
   const nghttp2_nv headers[] = {
-      rpc::Field(":method", "POST"),         rpc::Field(":scheme", "http"),
-      rpc::Field(":path", path, true),       rpc::Field(":authority", authority_),
-      rpc::Field("te", "trailers"),          rpc::Field("content-type", "application/grpc"),
-      rpc::Field("user-agent", "cairn-load")};
+      rpc::Field(":method", "POST"),          rpc::Field(":scheme", tls_ == nullptr ? "http" : "https"),
+      rpc::Field(":path", path, true),        rpc::Field(":authority", authority_),
+      rpc::Field("te", "trailers"),           rpc::Field("content-type", "application/grpc"),
+      rpc::Field("user-agent", "cairn-load"), rpc::Field("token", token_)};
+  const size_t header_count = std::size(headers) - (token_.empty() ? 1 : 0);
   nghttp2_data_provider body;
   body.source.ptr = stream.get();
   body.read_callback = [](nghttp2_session*, int32_t, uint8_t* buffer, size_t length, uint32_t* flags,
@@ -160,7 +172,7 @@ Channel::StreamId Channel::Submit(std::string_view path, std::unique_ptr<Stream>
     return static_cast<ssize_t>(size);
   };
   const StreamId id =
-      broken_ ? -1 : nghttp2_submit_request(session_, nullptr, headers, std::size(headers), &body, nullptr);
+      broken_ ? -1 : nghttp2_submit_request(session_, nullptr, headers, header_count, &body, nullptr);
   if (id < 0) {
     if (stream->done) stream->done(kUnavailable, {});
     if (stream->on_end) stream->on_end(kUnavailable);
@@ -201,14 +213,40 @@ void Channel::OnStreamClosed(StreamId id) {
 void Channel::OnReadable() {
   static thread_local std::vector<uint8_t> buffer(kReadBytes);
   while (!broken_) {
-    const ssize_t size = recv(fd_, buffer.data(), buffer.size(), 0);
-    if (size < 0 && errno == EINTR) continue;
-    if (size < 0 && errno == EAGAIN) break;
-    if (size <= 0) return Break();
+    const ssize_t size = Read(buffer.data(), buffer.size());
+    if (size == 0) break;
+    if (size < 0) return Break();
     if (nghttp2_session_mem_recv(session_, buffer.data(), static_cast<size_t>(size)) < 0) return Break();
-    if (static_cast<size_t>(size) < buffer.size()) break;
+    // OpenSSL returns one record at a time, so a short read does not mean that the socket is empty.
+    if (tls_ == nullptr && static_cast<size_t>(size) < buffer.size()) break;
   }
-  if (nghttp2_session_want_write(session_) != 0) FlushSoon();
+  // Bytes in out_ may have waited for the handshake.
+  if (nghttp2_session_want_write(session_) != 0 || !out_.empty()) FlushSoon();
+}
+
+ssize_t Channel::Read(uint8_t* bytes, size_t size) {
+  if (tls_ != nullptr) return TlsResult(SSL_read(tls_, bytes, static_cast<int>(size)));
+  const ssize_t result = TEMP_FAILURE_RETRY(recv(fd_, bytes, size, 0));
+  if (result > 0) return result;
+  return result < 0 && errno == EAGAIN ? 0 : -1;
+}
+
+ssize_t Channel::Write(const char* bytes, size_t size) {
+  if (tls_ != nullptr)
+    return TlsResult(SSL_write(tls_, bytes, static_cast<int>(std::min(size, kMaxMessageBytes))));
+  const ssize_t result = TEMP_FAILURE_RETRY(send(fd_, bytes, size, MSG_NOSIGNAL));
+  if (result >= 0 || errno != EAGAIN) return result;
+  writable_ = false;
+  return 0;
+}
+
+ssize_t Channel::TlsResult(int result) {
+  if (result > 0) return result;
+  const int error = SSL_get_error(tls_, result);
+  if (error == SSL_ERROR_WANT_WRITE) writable_ = false;
+  if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return 0;
+  ERR_clear_error();
+  return -1;
 }
 
 void Channel::OnWritable() {
@@ -233,15 +271,10 @@ void Channel::Flush() {
     out_.append(View(bytes, static_cast<size_t>(size)));
   }
   while (writable_ && written_ < out_.size()) {
-    const ssize_t size = send(fd_, out_.data() + written_, out_.size() - written_, MSG_NOSIGNAL);
-    if (size < 0 && errno == EINTR) continue;
-    if (size < 0 && errno == EAGAIN) {
-      writable_ = false;
-    } else if (size < 0) {
-      return Break();
-    } else {
-      written_ += static_cast<size_t>(size);
-    }
+    const ssize_t size = Write(out_.data() + written_, out_.size() - written_);
+    if (size == 0) break;
+    if (size < 0) return Break();
+    written_ += static_cast<size_t>(size);
   }
   if (written_ == out_.size()) {
     out_.clear();

@@ -1,5 +1,5 @@
 // A small gRPC client over nghttp2: as little CPU of its own as possible, so that on a machine of few cores
-// the servers are what is measured. Unary calls and bidirectional streams; no retries, no deadlines, no TLS.
+// the servers are what is measured. Unary calls and bidirectional streams; no retries, no deadlines.
 //
 // Thread safety: none; on its reactor's thread.
 // When the connection breaks, every call ends with kUnavailable and broken() turns true; it stays so.
@@ -7,7 +7,9 @@
 #define CAIRN_BENCHMARKS_LOAD_CHANNEL_H_
 
 #include <nghttp2/nghttp2.h>
+#include <sys/types.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -16,6 +18,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "benchmarks/load/credentials.h"
 #include "benchmarks/load/reactor.h"
 #include "server/wire/rpc/framing.h"
 
@@ -33,7 +36,9 @@ class Channel final : public Reactor::Handler {
   using StreamId = int32_t;
 
   // Connects at once, waiting for it. `endpoint` is "127.0.0.1:2379".
-  static absl::StatusOr<std::unique_ptr<Channel>> Connect(Reactor& reactor, const std::string& endpoint);
+  // The TLS handshake runs later, in the reactor. If it fails, the connection breaks.
+  static absl::StatusOr<std::unique_ptr<Channel>> Connect(Reactor& reactor, const std::string& endpoint,
+                                                          const Credentials& credentials = {});
   ~Channel();
 
   // `path` and `message` need to live only during the call.
@@ -63,11 +68,15 @@ class Channel final : public Reactor::Handler {
     OnEnd on_end;
   };
 
-  Channel(Reactor& reactor, int fd, std::string authority);
+  Channel(Reactor& reactor, int fd, std::string authority, const Credentials& credentials);
   static nghttp2_session_callbacks* Callbacks();
 
   StreamId Submit(std::string_view path, std::unique_ptr<Stream> stream);
   Stream* Find(StreamId id);
+  // These two return the number of bytes, 0 if the call would block, and -1 if the connection has ended.
+  ssize_t Read(uint8_t* bytes, size_t size);
+  ssize_t Write(const char* bytes, size_t size);
+  ssize_t TlsResult(int result);
   void FlushSoon();
   void Break();
   void OnData(Stream& stream, std::string_view chunk);
@@ -76,6 +85,8 @@ class Channel final : public Reactor::Handler {
   Reactor& reactor_;
   const int fd_;
   const std::string authority_;
+  const std::string token_;
+  SSL* tls_ = nullptr;
   nghttp2_session* session_ = nullptr;
   std::unordered_map<StreamId, std::unique_ptr<Stream>> streams_;
   std::string out_;

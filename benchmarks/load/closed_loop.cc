@@ -21,8 +21,7 @@ class ClosedLoop {
         started_at_(static_cast<size_t>(options.outstanding)) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
     if (by_number_) meter_.Open();
     for (size_t place = 0; place < started_at_.size(); ++place) Begin(place);
     if (by_number_) {

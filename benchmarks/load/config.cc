@@ -39,7 +39,7 @@ void AddItems(int from, int to, uint64_t round, v1::ConfigEdit* edit) {
 absl::Status CallConfigOnce(const Options& options, std::string_view path, const std::string& request) {
   Reactor reactor;
   Pool pool(reactor);
-  if (absl::Status status = pool.Connect(options.endpoints, 1); !status.ok()) return status;
+  if (absl::Status status = pool.Connect(options, 1); !status.ok()) return status;
   int answer = -1;
   pool[0].Call(path, request, [&](int code, std::string_view) {
     answer = code;
@@ -101,9 +101,8 @@ class ConfigWatch {
     first.set_namespace_(NamespaceOf(0));
     AddItems(0, kItems, 0, first.mutable_edit());
     if (absl::Status status = PublishOnce(options_, first); !status.ok()) return status;
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
-    if (absl::Status status = caller_.Connect(options_.endpoints, 1); !status.ok()) return status;
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
+    if (absl::Status status = caller_.Connect(options_, 1); !status.ok()) return status;
     v1::WatchConfigRequest watch;
     watch.set_namespace_(NamespaceOf(0));
     for (int i = 0; i < options_.watchers; ++i) {

@@ -31,7 +31,7 @@ class Failover {
   Failover(const Options& options, Meter& meter) : options_(options), meter_(meter) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, static_cast<int>(options_.endpoints.size()));
+    if (absl::Status status = pool_.Connect(options_, static_cast<int>(options_.endpoints.size()));
         !status.ok()) {
       return status;
     }
@@ -86,7 +86,7 @@ absl::Status RunFirstGet(const Options& options, Meter& meter) {
   request.set_key("key/");
   while (Clock::now() < deadline) {
     Reactor reactor;
-    auto channel = Channel::Connect(reactor, options.endpoints.front());
+    auto channel = Channel::Connect(reactor, options.endpoints.front(), options.credentials);
     if (channel.ok()) {
       bool read = false;
       (*channel)->Call("/etcdserverpb.KV/Range", request.SerializeAsString(),
@@ -111,7 +111,7 @@ absl::Status RunStatus(const Options& options, Meter& meter) {
   std::vector<std::unique_ptr<Channel>> channels;
   size_t answered = 0;
   for (size_t i = 0; i < answers.size(); ++i) {
-    auto channel = Channel::Connect(reactor, options.endpoints[i]);
+    auto channel = Channel::Connect(reactor, options.endpoints[i], options.credentials);
     if (!channel.ok()) return channel.status();
     channels.push_back(*std::move(channel));
     channels.back()->Call("/etcdserverpb.Maintenance/Status", "", [&, i](int code, std::string_view reply) {
@@ -128,6 +128,7 @@ absl::Status RunStatus(const Options& options, Meter& meter) {
     if (answers[i].header().member_id() == answers[i].leader()) leader = static_cast<int>(i);
   }
   meter.Set("leader", leader);
+  meter.Set("term", static_cast<double>(answers[0].header().raft_term()));
   return leader >= 0 ? absl::OkStatus() : absl::UnavailableError("the leader is none of the endpoints");
 }
 

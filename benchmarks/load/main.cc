@@ -2,13 +2,32 @@
 // Exit code 0 only if every operation succeeded.
 #include <sys/resource.h>
 
+#include <csignal>
 #include <functional>
 #include <iostream>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "CLI/CLI.hpp"
 #include "benchmarks/load/workload.h"
+
+namespace {
+
+absl::Status SetCredentials(const std::string& cacert, const std::string& cert, const std::string& key,
+                            cairn::load::Options* options) {
+  if (!cacert.empty()) {
+    auto tls = cairn::load::MakeTlsContext(cacert, cert, key);
+    if (!tls.ok()) return tls.status();
+    options->credentials.tls = *std::move(tls);
+  }
+  if (options->user.empty() || options->workload == "enable-auth") return absl::OkStatus();
+  auto token = cairn::load::LogIn(*options);
+  if (token.ok()) options->credentials.token = *token;
+  return token.status();
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   using namespace cairn::load;
@@ -43,6 +62,12 @@ int main(int argc, char** argv) {
       {"config-publish", RunConfigPublish},
       {"config-watch", RunConfigWatch},
       {"dns-srv", RunDnsSrv},
+      {"enable-auth", RunEnableAuth},
+      {"login", RunLogin},
+      {"login-wrong", RunLogin},
+      {"connect", RunConnect},
+      {"hold", RunHold},
+      {"reconnect", RunReconnect},
   };
   Options options;
   CLI::App app("Puts a load on a cluster that speaks the etcd v3 API.");
@@ -52,12 +77,14 @@ int main(int argc, char** argv) {
       ->delimiter(',');
   app.add_option("--pids", options.pids, "The members' processes, for their CPU time")->delimiter(',');
   app.option_defaults()->always_capture_default();  // --help shows them from here on
-  app.add_option("--connections", options.connections, "Spread over the endpoints in turn");
+  app.add_option("--connections", options.connections, "Spread over the endpoints in turn")
+      ->check(CLI::PositiveNumber);
   app.add_option("--outstanding", options.outstanding, "Calls under way at any time, over all connections");
   app.add_option("--streams", options.streams, "watch: spread over the connections in turn");
   app.add_option("--watchers", options.watchers, "watch: spread over the streams in turn");
   app.add_option("--rate", options.rate,
-                 "watch, paced: puts a second; watch: 0 = full speed, -1 = none: only hold the watches");
+                 "watch, paced: puts a second; watch: 0 = full speed, -1 = none: only hold the watches; "
+                 "login: logins a second");
   app.add_option("--warmup", options.warmup_s, "Seconds before measuring");
   app.add_option("--seconds", options.seconds, "Seconds of measuring");
   app.add_option("--operations", options.operations, "So many operations instead of --seconds; 0: by time");
@@ -66,11 +93,21 @@ int main(int argc, char** argv) {
   app.add_option("--value-bytes", options.value_bytes, "Length of a value")->check(CLI::Range(32, 1 << 20));
   app.add_option("--batch", options.batch, "registry-register, registry-heartbeat: instances in one call");
   app.add_option("--seed", options.seed, "Of the random keys");
-  app.add_option("--kill-pid", options.kill_pid, "failover: the process to kill");
+  app.add_option("--kill-pid", options.kill_pid, "failover, reconnect: the process to kill");
   app.add_option("--timeline", options.timeline, "paced: a file, a line a put: when due, when answered");
   app.add_flag("--tolerate-errors", options.tolerate_errors, "paced: lost puts are counted, not an error");
   app.add_option("--peer-url", options.peer_url, "member-add: of the new member");
+  std::string cacert;
+  std::string cert;
+  std::string key;
+  CLI::Option* cacert_option = app.add_option("--cacert", cacert, "Use TLS, and trust the CA in this file");
+  CLI::Option* cert_option = app.add_option("--cert", cert, "The client's certificate")->needs(cacert_option);
+  cert_option->needs(app.add_option("--key", key, "The key of that certificate"));
+  app.add_option("--user", options.user, "Log in once, and send the token with each call");
+  app.add_option("--password", options.password, "The user's password");
   CLI11_PARSE(app, argc, argv);
+
+  std::signal(SIGPIPE, SIG_IGN);  // OpenSSL writes without MSG_NOSIGNAL.
 
   // A thousand connections and more.
   rlimit files{};
@@ -79,7 +116,8 @@ int main(int argc, char** argv) {
   setrlimit(RLIMIT_NOFILE, &files);
 
   Meter meter(options.pids);
-  const absl::Status status = workloads.at(options.workload)(options, meter);
+  absl::Status status = SetCredentials(cacert, cert, key, &options);
+  if (status.ok()) status = workloads.at(options.workload)(options, meter);
   if (!status.ok()) {
     std::cerr << "cairn-load " << options.workload << ": " << status.message() << "\n";
     return 1;

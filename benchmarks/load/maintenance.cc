@@ -19,7 +19,7 @@ template <typename Response>
 absl::Status CallOnce(const Options& options, std::string_view path,
                       const google::protobuf::MessageLite& request, Response* response) {
   Reactor reactor;
-  auto channel = Channel::Connect(reactor, options.endpoints.front());
+  auto channel = Channel::Connect(reactor, options.endpoints.front(), options.credentials);
   if (!channel.ok()) return channel.status();
   int code = -1;
   (*channel)->Call(path, request.SerializeAsString(), [&](int answered, std::string_view reply) {
@@ -69,7 +69,7 @@ absl::Status RunMemberAdd(const Options& options, Meter& meter) {
 
 absl::Status RunSnapshot(const Options& options, Meter& meter) {
   Reactor reactor;
-  auto channel = Channel::Connect(reactor, options.endpoints.front());
+  auto channel = Channel::Connect(reactor, options.endpoints.front(), options.credentials);
   if (!channel.ok()) return channel.status();
   uint64_t bytes = 0;
   uint64_t remaining = 1;

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "benchmarks/load/credentials.h"
+
 namespace cairn::load {
 
 struct Options {
@@ -31,10 +33,14 @@ struct Options {
   size_t value_bytes = 256;
   uint64_t seed = 1;
 
-  pid_t kill_pid = 0;  // failover: the member to kill
+  pid_t kill_pid = 0;  // failover, reconnect: the member to kill
   std::string timeline;
   bool tolerate_errors = false;
   std::string peer_url;
+
+  std::string user;
+  std::string password;
+  Credentials credentials;
 };
 
 }  // namespace cairn::load

@@ -57,7 +57,7 @@ class Paced {
   };
 
   absl::Status Connect(size_t i) {
-    auto channel = Channel::Connect(reactor_, options_.endpoints[i]);
+    auto channel = Channel::Connect(reactor_, options_.endpoints[i], options_.credentials);
     if (!channel.ok()) return channel.status();
     channels_[i] = *std::move(channel);
     return absl::OkStatus();

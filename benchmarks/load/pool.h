@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "benchmarks/load/channel.h"
+#include "benchmarks/load/options.h"
 
 namespace cairn::load {
 
@@ -18,9 +19,11 @@ class Pool {
  public:
   explicit Pool(Reactor& reactor) : reactor_(reactor) {}
 
-  absl::Status Connect(const std::vector<std::string>& endpoints, int connections) {
+  absl::Status Connect(const Options& options, int connections) {
+    const std::vector<std::string>& endpoints = options.endpoints;
     for (int i = 0; i < connections; ++i) {
-      auto channel = Channel::Connect(reactor_, endpoints[static_cast<size_t>(i) % endpoints.size()]);
+      auto channel = Channel::Connect(reactor_, endpoints[static_cast<size_t>(i) % endpoints.size()],
+                                      options.credentials);
       if (!channel.ok()) return channel.status();
       channels_.push_back(*std::move(channel));
     }

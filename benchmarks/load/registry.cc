@@ -88,8 +88,7 @@ class RegistryCalls {
       : options_(options), meter_(meter), began_(static_cast<size_t>(options.outstanding)) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
     if (options_.workload != "registry-register") {
       Instances instances(reactor_, pool_, options_.keys);
       if (absl::Status status = instances.RegisterAll(); !status.ok()) return status;
@@ -177,9 +176,8 @@ class RegistryWatch {
       : options_(options), meter_(meter), left_to_go_(std::max<uint64_t>(1, options.operations)) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
-    if (absl::Status status = caller_.Connect(options_.endpoints, 1); !status.ok()) return status;
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
+    if (absl::Status status = caller_.Connect(options_, 1); !status.ok()) return status;
     Instances instances(reactor_, caller_, options_.keys);
     if (absl::Status status = instances.RegisterAll(); !status.ok()) return status;
     v1::WatchRequest watch;

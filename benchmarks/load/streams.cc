@@ -28,8 +28,7 @@ class KeepAlive {
       : options_(options), meter_(meter), places_(options.outstanding) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
     etcdserverpb::LeaseGrantRequest grant;
     grant.set_ttl(3600);
     for (size_t place = 0; place < places_.size(); ++place) {
@@ -144,10 +143,8 @@ class Watch {
   Watch(const Options& options, Meter& meter) : options_(options), meter_(meter) {}
 
   absl::Status Run() {
-    if (absl::Status status = pool_.Connect(options_.endpoints, options_.connections); !status.ok())
-      return status;
-    if (absl::Status status =
-            putters_.Connect(options_.endpoints, static_cast<int>(options_.endpoints.size()));
+    if (absl::Status status = pool_.Connect(options_, options_.connections); !status.ok()) return status;
+    if (absl::Status status = putters_.Connect(options_, static_cast<int>(options_.endpoints.size()));
         !status.ok()) {
       return status;
     }

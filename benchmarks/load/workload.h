@@ -2,7 +2,10 @@
 #ifndef CAIRN_BENCHMARKS_LOAD_WORKLOAD_H_
 #define CAIRN_BENCHMARKS_LOAD_WORKLOAD_H_
 
+#include <string>
+
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "benchmarks/load/options.h"
 #include "benchmarks/load/result.h"
 
@@ -60,6 +63,23 @@ absl::Status RunConfigWatch(const Options& options, Meter& meter);
 
 // dns-srv: SRV questions over UDP to the first endpoint, about `keys` services named service-0, service-1, ….
 absl::Status RunDnsSrv(const Options& options, Meter& meter);
+
+// Returns a session token for `user` from the first endpoint.
+absl::StatusOr<std::string> LogIn(const Options& options);
+// enable-auth: adds `root` and `user`, both with `password`, and turns authentication on. `user` may read and
+// write the keys that begin with a lower-case letter.
+absl::Status RunEnableAuth(const Options& options, Meter& meter);
+// login: logs in `rate` times a second, or `outstanding` at a time if `rate` is 0.
+// login-wrong: does the same with a wrong password, which costs the member one hash each time.
+absl::Status RunLogin(const Options& options, Meter& meter);
+
+// connect: `connections` clients connect, make one get and close, `outstanding` at a time.
+absl::Status RunConnect(const Options& options, Meter& meter);
+// hold: the clients keep their connections. Prints "ready" and waits until the standard input ends.
+absl::Status RunHold(const Options& options, Meter& meter);
+// reconnect: the clients connect to the first endpoint, and `kill_pid` is killed. Measures the time until the
+// other endpoints have served all of them.
+absl::Status RunReconnect(const Options& options, Meter& meter);
 
 }  // namespace cairn::load
 

@@ -1,3 +1,4 @@
+cairn_program(auth_bench SOURCES auth_bench.cc LINK cairn_auth cairn_watch benchmark::benchmark benchmark::benchmark_main)
 cairn_program(balance_bench SOURCES balance_bench.cc LINK cairn_balance benchmark::benchmark)
 cairn_program(log_bench SOURCES log_bench.cc LINK cairn_storage benchmark::benchmark benchmark::benchmark_main)
 cairn_program(mvcc_bench SOURCES mvcc_bench.cc LINK cairn_storage benchmark::benchmark benchmark::benchmark_main)

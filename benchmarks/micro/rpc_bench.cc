@@ -62,7 +62,9 @@ void BM_UnaryEcho(benchmark::State& state) {
   {
     load::Pool pool(reactor);
     const auto connections = static_cast<int>(state.range(0));
-    const absl::Status connected = pool.Connect({server.address()}, connections);
+    load::Options options;
+    options.endpoints = {server.address()};
+    const absl::Status connected = pool.Connect(options, connections);
     CAIRN_CHECK(connected.ok()) << connected.ToString();
     const std::string message(300, 'm');
     int begun = 0;

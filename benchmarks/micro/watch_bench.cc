@@ -28,7 +28,7 @@ class CountingSink final : public WatchSink {
 
 struct Bench {
   explicit Bench(int streams) {
-    for (int i = 0; i < streams; ++i) ids.push_back(hub.OpenStream(&sink));
+    for (int i = 0; i < streams; ++i) ids.push_back(hub.OpenStream(Caller::Anonymous(), &sink));
   }
 
   static WatchHubOptions Options() {
@@ -103,7 +103,7 @@ void BM_CatchUpTogether(benchmark::State& state) {
     state.PauseTiming();
     for (WatchStreamId& id : bench.ids) {
       bench.hub.CloseStream(id);
-      id = bench.hub.OpenStream(&bench.sink);
+      id = bench.hub.OpenStream(Caller::Anonymous(), &bench.sink);
     }
     state.ResumeTiming();
   }

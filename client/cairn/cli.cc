@@ -2,6 +2,8 @@
 
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,11 +13,13 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "client/agent/commands.h"
+#include "client/cairn/connection_settings.h"
 #include "client/cli/commands.h"
 #include "client/cli/completion.h"
 #include "client/cli/plan_command.h"
 #include "client/endpoint.h"
 #include "client/offline/commands.h"
+#include "client/security/commands.h"
 #include "common/version.h"
 
 namespace cairn::client {
@@ -25,10 +29,12 @@ constexpr char kFooter[] =
     "Ends with 0 when all went well, 1 when it failed, 2 for a wrong command line, 3 when the answer is no "
     "(no such key,\n"
     "comparison false, member unhealthy), 4 when a write may or may not have happened.\n\n"
+    "Endpoints, TLS files and the login can also stand in ~/.config/cairn/config.yaml.\n\n"
     "Examples:\n"
     "  cairn put greeting hello\n"
     "  cairn get greeting\n"
     "  cairn --endpoints 10.0.0.1:2379,10.0.0.2:2379 status\n"
+    "  cairn --endpoints https://10.0.0.1:2379 --cacert ca.crt --user alice get greeting\n"
     "  cairn -o json get --prefix workers/ | jq .kvs\n"
     "  cairn COMMAND --help            more examples";
 
@@ -42,12 +48,23 @@ class HelpFormatter : public CLI::Formatter {
   }
 };
 
-void AddGlobalOptions(CLI::App& app, GlobalOptions* options) {
-  options->endpoints = kDefaultEndpoint;
-  app.add_option("--endpoints", options->endpoints,
-                 "Members to talk to, HOST:PORT or http://HOST:PORT, separated by commas")
+void AddGlobalOptions(CLI::App& app, GlobalOptions* options, ConnectionSettings* flags) {
+  const auto add = [&app](const char* name, std::optional<std::string>* setting, const char* description) {
+    return app.add_option_function<std::string>(
+        name, [setting](const std::string& value) { *setting = value; }, description);
+  };
+  add("--endpoints", &flags->endpoints,
+      "Members to talk to, HOST:PORT, http://HOST:PORT or https://HOST:PORT, separated by commas")
       ->envname("CAIRN_ENDPOINTS")
-      ->capture_default_str();
+      ->default_str(std::string(kDefaultEndpoint));
+  add("--cacert", &flags->cacert, "The authority that has signed the members' certificates (CAIRN_CACERT)")
+      ->type_name("FILE");
+  add("--cert", &flags->cert, "The client certificate (CAIRN_CERT)")->type_name("FILE");
+  add("--key", &flags->key, "The private key of the client certificate (CAIRN_KEY)")->type_name("FILE");
+  add("--user", &flags->user, "Log in as this user (CAIRN_USER, CAIRN_PASSWORD)")
+      ->type_name("NAME[:PASSWORD]");
+  add("--token-file", &flags->token_file, "Log in with the token in this file (CAIRN_TOKEN_FILE)")
+      ->type_name("FILE");
   app.add_option("--timeout", options->timeout, "Time for one call with all its attempts")
       ->capture_default_str();
   app.add_option("-o,--output", options->output, "Form of the answer")
@@ -79,6 +96,26 @@ std::string CommandReached(const CLI::App& app) {
                           : absl::StrCat(app.get_name(), " ", CommandReached(*commands.back()));
 }
 
+// These commands call no member. They must work before the certificates exist, and ask for no login.
+bool NeedsNoCluster(const CLI::App& app) {
+  const std::string command = CommandReached(app);
+  if (command == "cairn agent") return app.get_subcommand("agent")->count("--check") > 0;
+  const std::set<std::string> offline = {"cairn auth reset-root", "cairn plan",
+                                         "cairn recover",         "cairn snapshot restore",
+                                         "cairn snapshot status", "cairn verify"};
+  return offline.contains(command) || absl::StartsWith(command, "cairn cert ");
+}
+
+absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
+                                                     const ConnectionSettings& flags, Streams streams) {
+  if (NeedsNoCluster(app)) {
+    options.endpoints = flags.endpoints.value_or(std::string(kDefaultEndpoint));
+  } else if (absl::Status status = ResolveConnection(flags, streams, &options); !status.ok()) {
+    return status;
+  }
+  return Session::Create(options, streams);
+}
+
 int FailParse(const CLI::App& app, const CLI::ParseError& error, std::ostream& err) {
   const std::vector<std::string> unread = app.remaining(/*recurse=*/true);
   const bool unknown_command = error.get_name() == "RequiredError" && !unread.empty();
@@ -107,8 +144,9 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   app.require_subcommand(1);
   app.fallthrough();  // global options may also stand behind the command
   GlobalOptions options;
+  ConnectionSettings flags;
   Action action;
-  AddGlobalOptions(app, &options);
+  AddGlobalOptions(app, &options, &flags);
   AddKeyCommands(app, &action);
   AddTxnCommand(app, &action);
   AddWatchCommand(app, &action);
@@ -118,6 +156,10 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   agent::AddAgentCommand(app, &action);
   AddClusterCommands(app, &action);
   AddMemberCommands(app, &action);
+  AddCertCommands(app, &action);
+  AddAuthCommands(app, &action);
+  AddUserCommands(app, &action);
+  AddRoleCommands(app, &action);
   AddMaintenanceCommands(app, &action);
   AddSnapshotCommands(app, &action);
   AddUpgradeCommands(app, &action);
@@ -136,7 +178,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   }
   if (!action) return kExitOk;  // the completion script is out
 
-  const auto session = Session::Create(options, streams);
+  const auto session = OpenSession(app, options, flags, streams);
   if (!session.ok()) {
     PrintError(streams.err, FormatOf(options), session.status(), "cairn --help");
     return kExitUsage;

@@ -1,10 +1,12 @@
 #include <unistd.h>
 
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <string_view>
 
 #include "client/cairn/cli.h"
+#include "grpc/support/log.h"
 
 namespace {
 
@@ -16,10 +18,19 @@ bool WantsColours() {
          std::string_view(terminal) != "dumb";
 }
 
+// gRPC logs every failed TLS handshake, many times for one call. The command's error gives the reason once.
+void LogUnlessAboutTls(gpr_log_func_args* line) {
+  const std::string_view file = line->file;
+  if (file.find("/tsi/") != std::string_view::npos || file.find("/security/") != std::string_view::npos)
+    return;
+  (void)std::fprintf(stderr, "grpc: %s:%d: %s\n", line->file, line->line, line->message);
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function(LogUnlessAboutTls);
   const bool err_is_terminal = isatty(STDERR_FILENO) == 1;
   return cairn::client::RunCli(argc, argv,
                                {.in = std::cin,

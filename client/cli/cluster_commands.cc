@@ -147,6 +147,8 @@ Health AskHealth(Client& client) {
   Health health;
   health.status = client.Range(request).status();
   health.took = absl::FromChrono(std::chrono::steady_clock::now() - begun);
+  // A member refuses a right only after it has asked the quorum.
+  if (absl::IsPermissionDenied(health.status)) health.status = absl::OkStatus();
   if (!health.status.ok()) return health;
   const auto alarms = client.Alarms();
   health.status = alarms.status();

@@ -111,13 +111,15 @@ std::string InitialCluster(const ClusterView& view, const MemberArguments& argum
 
 // Where to listen for those who come to `peer_url`. cairnd listens at no name: at all addresses then.
 std::string ListenUrl(const std::string& peer_url) {
-  const std::string address = ParseEndpoint(peer_url).value_or("");
+  const bool uses_tls = peer_url.starts_with(kTlsScheme);
+  std::string address = ParseEndpoint(peer_url).value_or("");
+  if (uses_tls) address.erase(0, kTlsScheme.size());
   const size_t colon = address.rfind(':');
   if (colon == std::string::npos || address.front() == '[') return peer_url;
   const std::string host = address.substr(0, colon);
   in_addr ip = {};
   if (host == "localhost" || inet_pton(AF_INET, host.c_str(), &ip) == 1) return peer_url;
-  return absl::StrCat("http://0.0.0.0", address.substr(colon));
+  return absl::StrCat(uses_tls ? "https" : "http", "://0.0.0.0", address.substr(colon));
 }
 
 std::vector<std::string> StartFlags(const MemberArguments& arguments, const std::string& initial_cluster) {
@@ -136,6 +138,10 @@ void PrintStart(Session& session, const MemberArguments& arguments, const std::v
                    "them:\n  cairnd --data-dir="
                 << arguments.name << ".cairn";
   for (const std::string& flag : flags) session.out() << " \\\n    " << flag;
+  if (std::any_of(arguments.peer_urls.begin(), arguments.peer_urls.end(),
+                  [](const std::string& url) { return url.starts_with(kTlsScheme); })) {
+    session.out() << " \\\n    --peer-cert-file=… --peer-key-file=… --peer-trusted-ca-file=…";
+  }
   session.out() << " \\\n    --listen-client-urls=… --advertise-client-urls=…\n";
 }
 
@@ -400,9 +406,10 @@ CLI::Validator IsMemberName() {
 CLI::Validator IsPeerUrl() {
   return CLI::Validator(
       [](const std::string& url) {
-        if (absl::StartsWith(url, "http://") && url.size() > 7) return std::string();
-        return absl::StrCat("'", url, "' is no peer URL: write it like http://10.0.0.4:2380",
-                            absl::StartsWith(url, "https") ? " (TLS is not supported yet)" : "");
+        for (const std::string_view scheme : {kPlainScheme, kTlsScheme}) {
+          if (url.starts_with(scheme) && url.size() > scheme.size()) return std::string();
+        }
+        return absl::StrCat("'", url, "' is no peer URL: write it like http://10.0.0.4:2380, or with https");
       },
       "URL");
 }

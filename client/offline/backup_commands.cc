@@ -118,8 +118,9 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
   auto restore_arguments = std::make_shared<RestoreArguments>();
   CLI::App* restore = snapshot.add_subcommand("restore", "Make a member's data directory from a backup");
   restore->footer(
-      "The new cluster has the keys and leases of the backup, and nothing else of the old one: other ids, "
-      "other members.\nRevisions go on far above the backup's, so that no client sees one twice, and watches "
+      "The new cluster has the keys, leases, users and roles of the backup. It has other ids and other "
+      "members, and\nclients must log in again. --without-auth drops the users and roles.\nRevisions go on "
+      "far above the backup's, so that no client sees one twice, and watches "
       "of old clients are\ncancelled, so that they read anew. Run it once for each member, with the same "
       "file, --initial-cluster and --restored-at.\n\n"
       "Examples:\n"

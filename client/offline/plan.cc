@@ -52,6 +52,7 @@ void PlanArguments::AddTo(CLI::App& command, bool required) {
       ->check(CLI::NonNegativeNumber);
   command.add_flag("--keep-watches", keep_watches,
                    "Do not cancel watches of the old cluster's clients: they would miss what was lost");
+  command.add_flag("--without-auth", without_auth, "Drop all users and roles, and turn authentication off");
 }
 
 absl::StatusOr<storage::RestorePlan> PlanArguments::ToPlan() const {
@@ -75,16 +76,17 @@ absl::StatusOr<storage::RestorePlan> PlanArguments::ToPlan() const {
     plan.least_revision = LeastRevisionAt(time);
   }
   plan.mark_compacted = !keep_watches;
+  plan.keep_auth = !without_auth;
   const std::vector<std::string> parts = absl::StrSplit(initial_cluster, ',', absl::SkipEmpty());
   for (const std::string& part : parts) {
     const std::pair<std::string, std::string> member = absl::StrSplit(part, absl::MaxSplits('=', 1));
     // It is written into the state, where nobody corrects it: the members must be able to use it as it is.
-    const absl::StatusOr<std::string> address = ParseEndpoint(member.second);
-    const std::string url = absl::StrCat("http://", address.value_or(""));
+    const absl::StatusOr<std::string> address = ParseEndpointPreferringTls(member.second);
+    const std::string url = address.value_or("");
     if (member.first.empty() || !address.ok() || absl::StripSuffix(member.second, "/") != url) {
       return absl::InvalidArgumentError(absl::StrCat(
           "--initial-cluster: '", part,
-          "' is no member: write it like m1=http://10.0.0.1:2380, with the port and without TLS"));
+          "' is no member: write it like m1=http://10.0.0.1:2380, with http or https and the port"));
     }
     const auto known = std::find_if(plan.members.begin(), plan.members.end(),
                                     [&](const auto& other) { return other.name == member.first; });

@@ -16,6 +16,7 @@
 namespace cairn::client {
 
 // --data-dir --name --initial-cluster --initial-cluster-token --restored-at --bump-revision --keep-watches
+// --without-auth
 struct PlanArguments {
   std::string data_dir;
   std::string name;
@@ -24,6 +25,7 @@ struct PlanArguments {
   std::string restored_at;               // RFC 3339; empty = now
   std::optional<int64_t> bump_revision;  // none = past all that can have been written by then
   bool keep_watches = false;
+  bool without_auth = false;
 
   // `required`: the options must be given; else it is for the command to ask for them.
   void AddTo(CLI::App& command, bool required);

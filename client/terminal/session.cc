@@ -1,5 +1,9 @@
 #include "client/terminal/session.h"
 
+#include <termios.h>
+#include <unistd.h>
+
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -16,9 +20,13 @@ Format FormatOf(const GlobalOptions& options) {
 
 absl::StatusOr<std::unique_ptr<Session>> Session::Create(const GlobalOptions& options, Streams streams) {
   ClientOptions client_options;
-  absl::StatusOr<std::vector<std::string>> endpoints = ParseEndpoints(options.endpoints);
-  if (!endpoints.ok()) return endpoints.status();
-  client_options.endpoints = *std::move(endpoints);
+  client_options.endpoints = SplitEndpoints(options.endpoints);
+  client_options.ca_file = options.ca_file;
+  client_options.cert_file = options.cert_file;
+  client_options.key_file = options.key_file;
+  client_options.user = options.user;
+  client_options.password = options.password;
+  client_options.token_file = options.token_file;
   absl::StatusOr<absl::Duration> timeout = ParseTimeout(options.timeout);
   if (!timeout.ok()) return timeout.status();
   client_options.timeout = *timeout;
@@ -29,9 +37,10 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Create(const GlobalOptions& op
 
 std::unique_ptr<Client> Session::ClientOf(const std::string& endpoint, Absent absent) const {
   ClientOptions options = client_->options();
-  options.endpoints = {endpoint};
+  const bool has_scheme = endpoint.starts_with(kTlsScheme) || endpoint.starts_with(kPlainScheme);
+  options.endpoints = {has_scheme ? endpoint : std::string(kPlainScheme) + endpoint};
   options.insistent = absent == Absent::kWait;
-  absl::StatusOr<std::unique_ptr<Client>> client = Client::Create(options);
+  absl::StatusOr<std::unique_ptr<Client>> client = client_->CreateWithSameLogin(options);
   return client.ok() ? *std::move(client) : nullptr;
 }
 
@@ -40,7 +49,7 @@ std::unique_ptr<Client> Session::WatchingClient() {
   options.on_trouble = [this](const absl::Status& why) {
     Note(absl::StrCat("no answer for now, going on: ", MessageText(std::string(why.message()))));
   };
-  return *Client::Create(options);
+  return *client_->CreateWithSameLogin(options);
 }
 
 void Session::NoteAge(uint64_t age_ms) {
@@ -68,6 +77,29 @@ absl::Status Session::Confirm(std::string_view what, bool yes) {
   std::getline(streams_.in, answer);
   if (answer == "yes" || answer == "y") return absl::OkStatus();
   return absl::AbortedError("not confirmed: nothing has changed");
+}
+
+absl::StatusOr<std::string> Session::AskPassword(std::string_view prompt) {
+  return ReadPassword(streams_, prompt);
+}
+
+absl::StatusOr<std::string> ReadPassword(Streams streams, std::string_view prompt) {
+  if (!streams.interactive)
+    return absl::FailedPreconditionError("there is no terminal to ask for a password");
+  termios before = {};
+  const bool is_terminal = &streams.in == &std::cin && tcgetattr(STDIN_FILENO, &before) == 0;
+  if (is_terminal) {  // The echo goes off before the prompt invites typing.
+    termios hidden = before;
+    hidden.c_lflag &= ~static_cast<tcflag_t>(ECHO);
+    (void)tcsetattr(STDIN_FILENO, TCSANOW, &hidden);
+  }
+  streams.err << prompt << std::flush;
+  std::string password;
+  const bool has_line = static_cast<bool>(std::getline(streams.in, password));
+  if (is_terminal) (void)tcsetattr(STDIN_FILENO, TCSANOW, &before);
+  streams.err << '\n';
+  if (!has_line) return absl::AbortedError("the input ended before a password");
+  return password;
 }
 
 int Session::Fail(const absl::Status& status) {

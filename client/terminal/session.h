@@ -48,6 +48,13 @@ struct GlobalOptions {
   std::string endpoints;
   std::string timeout = "5s";
   std::string output = "table";  // or "json"
+  // ClientOptions explains these.
+  std::string ca_file = {};
+  std::string cert_file = {};
+  std::string key_file = {};
+  std::string user = {};
+  std::string password = {};
+  std::string token_file = {};
 };
 
 Format FormatOf(const GlobalOptions& options);
@@ -60,6 +67,8 @@ class Session {
   Client& client() { return *client_; }
   const std::vector<std::string>& endpoints() const { return client_->options().endpoints; }
   // A client of one member alone; it waits for one that takes no connection yet, or tells of it at once.
+  // `endpoint` comes from endpoints() or ParseEndpoint, so it uses TLS only with "https://". The client
+  // shares the session's login, and must not outlive the session.
   enum class Absent { kWait, kTell };
   std::unique_ptr<Client> ClientOf(const std::string& endpoint, Absent absent = Absent::kWait) const;
 
@@ -89,6 +98,10 @@ class Session {
   // is nobody to ask, ABORTED when the answer is no: nothing has changed.
   absl::Status Confirm(std::string_view what, bool yes);
 
+  // Prints `prompt` as it is and reads one line, which the terminal does not show. FAILED_PRECONDITION when
+  // there is nobody to ask, ABORTED when the input ends.
+  absl::StatusOr<std::string> AskPassword(std::string_view prompt);
+
   // Prints what went wrong and what to do, and gives the exit code.
   int Fail(const absl::Status& status);
   // The same where NOT_FOUND is an answer: the thing that the command is about is not there.
@@ -107,6 +120,9 @@ class Session {
   Format format_;
   Streams streams_;
 };
+
+// Session::AskPassword before there is a session.
+absl::StatusOr<std::string> ReadPassword(Streams streams, std::string_view prompt);
 
 // Prints `status` as the program does before there is a session.
 void PrintError(std::ostream& err, Format format, const absl::Status& status, std::string_view next_step);

@@ -1,8 +1,16 @@
-// On whose behalf a call is made. Users do not exist yet, so every client is anonymous.
+// On whose behalf a call is made.
 //
 // An API takes the caller from its request, and passes it to every call that it makes for that request.
+//
+// Thread safety: a value type.
 #ifndef CAIRN_SERVER_ACCESS_CALLER_H_
 #define CAIRN_SERVER_ACCESS_CALLER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
 
 namespace cairn {
 
@@ -10,22 +18,48 @@ namespace server {
 class MemberKernel;
 }
 
+struct Route;
+
+// All calls of one connection with the same token or certificate share this object.
+struct Login {
+  std::string user = {};     // empty without a login
+  uint64_t credentials = 0;  // as in internal::Actor
+  std::string address = {};  // the client's IP address
+};
+
 class Caller {
  public:
+  // A caller without a login and without a connection.
   static Caller Anonymous() { return Caller(false); }
+
+  // The server that owns `route` must outlive every check of this caller. `route` may be null.
+  Caller(std::shared_ptr<const Login> login, const Route* route) : login_(std::move(login)), route_(route) {}
 
   // Moving a Caller copies it. A call may therefore read `reply.caller()` and move `reply` in any order.
   Caller(const Caller&) = default;
   Caller& operator=(const Caller&) = default;
 
+  void Set(const std::shared_ptr<const Login>& login, const Route* route) {
+    login_ = login;
+    route_ = route;
+  }
+
   // True for the member's own work. Only MemberKernel::own() makes such a caller.
   bool is_member() const { return member_; }
 
+  std::string_view user() const { return login_ == nullptr ? std::string_view() : login_->user; }
+  uint64_t credentials() const { return login_ == nullptr ? 0 : login_->credentials; }
+  std::string_view address() const { return login_ == nullptr ? std::string_view() : login_->address; }
+  const Route* route() const { return route_; }
+
  private:
   friend class server::MemberKernel;
+
   explicit Caller(bool member) : member_(member) {}
 
-  bool member_;
+  std::shared_ptr<const Login> login_;
+  const Route* route_ = nullptr;
+  bool member_ = false;
 };
 
 }  // namespace cairn

@@ -1,6 +1,7 @@
 # Each API decodes a request, checks its form and translates it for the kernel or a service.
 add_subdirectory(shared)
 add_subdirectory(etcd)
+add_subdirectory(access)
 add_subdirectory(metrics)
 add_subdirectory(admin)
 add_subdirectory(registry)

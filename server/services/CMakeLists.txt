@@ -1,4 +1,5 @@
 # Services on top of the store.
+add_subdirectory(access)
 add_subdirectory(registry)
 add_subdirectory(config)
 add_subdirectory(health)

@@ -1,5 +1,6 @@
 #include "server/telemetry/families.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -9,8 +10,12 @@ namespace cairn::server {
 
 prometheus::ClientMetric& MetricFamilies::Metric(prometheus::MetricType type, const std::string& name,
                                                  const std::string& help, MetricLabels labels) {
-  if (families_.empty() || families_.back().name != name) families_.push_back({name, help, type, {}});
-  prometheus::ClientMetric& metric = families_.back().metric.emplace_back();
+  // A scrape must list each family once, also if its samples were not added in a row.
+  const auto known = std::find_if(families_.rbegin(), families_.rend(),
+                                  [&name](const prometheus::MetricFamily& one) { return one.name == name; });
+  const bool is_new = known == families_.rend();
+  if (is_new) families_.push_back({name, help, type, {}});
+  prometheus::ClientMetric& metric = (is_new ? families_.back() : *known).metric.emplace_back();
   for (auto& [label, value] : labels) metric.label.push_back({std::move(label), std::move(value)});
   return metric;
 }

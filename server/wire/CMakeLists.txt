@@ -1,4 +1,5 @@
 # Frames and sockets.
+add_subdirectory(socket)
 add_subdirectory(rpc)
 add_subdirectory(http)
 add_subdirectory(transport)

@@ -71,6 +71,10 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   std::string* body = ours ? &answer.result.body : nullptr;
   WriteTxn txn(applied_.revision);
   ClientError error = CheckAlarms(command);
+  if (error == ClientError::kOk && auth().enabled()) {
+    const cairn::internal::Actor& actor = command.actor();
+    error = Authorize(auth(), *this, {actor.member(), actor.user(), actor.credentials()}, command).error;
+  }
   if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   EndTxn(&txn, outcome);
   if (answer_.error() == ClientError::kAnswerDamaged) ReportDamage();
@@ -124,6 +128,8 @@ ClientError StoreImpl::RunCommand(uint64_t term, const Command& command, std::st
     case Command::kMemberSeen:
       ApplyMemberSeen(command.member_seen(), outcome);
       break;
+    case Command::kAuth:
+      return ApplyAuth(command.auth(), body, outcome);
     case Command::kMemberStarted:
     case Command::kClusterFounding:
     case Command::kRaiseLevel:
@@ -195,6 +201,7 @@ void StoreImpl::RemoveLease(int64_t id, Outcome* outcome) {
   for (const KeyRecord* record : records) DeleteKey(record, &txn);
   if (!of_tables.empty()) ExpireRecords(of_tables, &txn, outcome);
   EndTxn(&txn, outcome);
+  ExpireToken(id, outcome);
   ForgetLease(id, outcome);
 }
 

@@ -87,6 +87,14 @@ absl::Status ReadAlarms(const StateEngine& engine, AlarmSet* alarms) {
   return rows->status();
 }
 
+absl::Status ReadAuth(const StateEngine& engine, AuthTable* auth) {
+  auto rows = ScanMeta(engine, kAuthPrefix);
+  for (; rows->Valid(); rows->Next()) {
+    if (!auth->SetRow(rows->key(), rows->value())) return absl::DataLossError(kDamaged);
+  }
+  return rows->status();
+}
+
 }  // namespace
 
 std::unique_ptr<StateIterator> ScanMeta(const StateEngine& engine, std::string_view prefix) {
@@ -133,6 +141,7 @@ absl::Status ReadClusterMeta(const StateEngine& engine, ClusterMeta* meta) {
   if (status.ok()) status = ReadClusterId(engine, &meta->cluster_id);
   if (status.ok()) status = ReadMembers(engine, &meta->members);
   if (status.ok()) status = ReadAlarms(engine, &meta->alarms);
+  if (status.ok()) status = ReadAuth(engine, &meta->auth);
   return status;
 }
 

@@ -1,5 +1,5 @@
 // How what the state knows of the cluster stands in the engine's meta family: configuration, cluster id,
-// members, alarms. Forms: docs/formats.md.
+// members, alarms, users. Forms: docs/formats.md.
 //
 // Thread safety: free functions; the engine's rules.
 #ifndef CAIRN_STORAGE_MVCC_CLUSTER_META_H_
@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "proto/etcd/rpc.pb.h"
 #include "raft/types.h"
+#include "storage/auth/auth_table.h"
 #include "storage/mvcc/member_table.h"
 #include "storage/ports/level.h"
 #include "storage/ports/state_engine.h"
@@ -37,6 +38,7 @@ struct ClusterMeta {
   Level level = Level::kFirstRelease;
   MemberTable members;
   AlarmSet alarms;
+  AuthTable auth;
 
   // Whether NOSPACE stands for any member.
   bool no_space() const {

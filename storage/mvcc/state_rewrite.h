@@ -44,6 +44,8 @@ struct RestoreChanges {
   // History before the new revision counts as compacted: a watch from any revision of the old cluster is
   // cancelled rather than left waiting for events that never come.
   bool mark_compacted = true;
+  // Session tokens are always removed. False also removes users and roles, and turns authentication off.
+  bool keep_auth = true;
 };
 // One batch: all of it or nothing. Keys and leases, with the time they have left, stay; alarms go; applied
 // index and term stay. INVALID_ARGUMENT; else what the engine says of the write. The caller flushes.

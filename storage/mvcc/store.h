@@ -27,6 +27,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
+#include "storage/auth/authorize.h"
 #include "storage/ports/blob_store.h"
 #include "storage/ports/state_engine.h"
 #include "storage/ports/tables.h"
@@ -105,6 +106,8 @@ struct Outcome {
   bool members_changed = false;  // Members()
   bool configuration_changed = false;
   bool alarms_changed = false;
+  bool auth_changed = false;     // a user, a role or a session token
+  bool rights_narrowed = false;  // Open streams must be checked again.
   // What members compare: the hash chain at each index that is a multiple of kHashInterval, and where a term
   // begins, so that quiet clusters and restarted members are compared soon, too.
   std::vector<std::pair<raft::LogIndex, uint64_t>> hashes;
@@ -213,7 +216,7 @@ class StoreStatus {
   virtual uint64_t live_bytes() const = 0;  // of keys and values at the current revision, of all spaces
 };
 
-class Store : public StoreStatus {
+class Store : public StoreStatus, public LeaseKeys {
  public:
   // Loads checkpoint and events. Blocks: called before the loop starts, or off it; the store belongs to the
   // loop from its first use there on.
@@ -301,6 +304,9 @@ class Store : public StoreStatus {
   // What the alarms that stand would answer to the command: kOk, kNoSpace or kCorrupt. NOSPACE of any member
   // stops what takes space: puts, transactions with puts in either branch, grants of leases.
   virtual ClientError CheckAlarms(const cairn::internal::Command& command) const = 0;
+
+  // Users, roles and session tokens. The table is ahead of applied_index() between Apply and Commit.
+  virtual const AuthTable& auth() const = 0;
 
   // --- Background ---
 

@@ -1,6 +1,7 @@
 // The store behind store.h. Split by concern over several files:
 //   store_impl.cc  opening, positions, background     apply.cc       entries and commands
 //   cluster_changes.cc  configurations, members, alarms
+//   auth_changes.cc     users, roles, session tokens
 //   txn.cc         transactions, changes of keys      reads.cc       ranges and read-only transactions
 //   hash_kv.cc     HashKV                             event_scan.cc  events for watchers
 //   tables.cc      changes of the system space        space_scan.cc  reads of whole spaces
@@ -102,6 +103,8 @@ class StoreImpl : public Store {
   std::vector<etcdserverpb::AlarmMember> Alarms() const override;
   ClientError CheckAlarms(const cairn::internal::Command& command) const override;
   bool corrupt() const override;
+  const AuthTable& auth() const override { return state_.cluster.auth; }
+  bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const override;
 
   BackgroundWork DoBackgroundWork(absl::Duration budget) override;
   void Flush() override { flusher_.Start(); }
@@ -124,6 +127,7 @@ class StoreImpl : public Store {
 
  private:
   class Tables;
+  class AuthRows;
 
   // --- apply.cc
   void ApplyEntry(const raft::Entry& entry, Outcome* outcome);
@@ -149,6 +153,10 @@ class StoreImpl : public Store {
   void ForgetMark(std::string_view key, WriteTxn* txn);
   // What was attached to a lease that has ended.
   void ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome);
+
+  // --- auth_changes.cc
+  ClientError ApplyAuth(const cairn::internal::AuthCommand& command, std::string* body, Outcome* outcome);
+  void ExpireToken(int64_t lease, Outcome* outcome);
 
   // --- cluster_changes.cc
   void ApplyConfChange(const raft::Entry& entry, Outcome* outcome);

@@ -171,7 +171,7 @@ absl::StatusOr<NewCluster> Plan(const RestorePlan& plan, uint64_t seed) {
   std::string all(17, '\0');
   StoreLittle64(all.data(), static_cast<uint64_t>(plan.revision_bump));
   StoreLittle64(all.data() + 8, static_cast<uint64_t>(plan.least_revision));
-  all[16] = plan.mark_compacted ? 1 : 0;
+  all[16] = static_cast<char>((plan.mark_compacted ? 1 : 0) | (plan.keep_auth ? 0 : 2));
   for (const internal::MemberRecord& record : cluster.changes.members) {
     const raft::NodeId id(record.member_id());
     cluster.changes.configuration.voters.push_back(id);
@@ -183,6 +183,7 @@ absl::StatusOr<NewCluster> Plan(const RestorePlan& plan, uint64_t seed) {
   cluster.changes.least_revision = plan.least_revision;
   cluster.changes.revision_bump = plan.revision_bump;
   cluster.changes.mark_compacted = plan.mark_compacted;
+  cluster.changes.keep_auth = plan.keep_auth;
   return cluster;
 }
 

@@ -1,6 +1,6 @@
 // A new cluster from a backup or from a survivor's data directory.
 //
-// The new cluster has the keys and leases of the old one, and nothing else of it: other ids, other members,
+// The new cluster has the keys, leases and users of the old one, and nothing else: other ids, other members,
 // and revisions that went up by so much that no client of the old cluster can have seen them. Each member's
 // directory is made apart, from the same backup with the same plan, which is why everything in it follows
 // from the two.
@@ -37,6 +37,7 @@ struct RestorePlan {
   int64_t least_revision = 0;          // where revisions go on, unless the old cluster's are there already:
   int64_t revision_bump = kDefaultRevisionBump;  // then so far above them
   bool mark_compacted = true;                    // watches from revisions of the old cluster are cancelled
+  bool keep_auth = true;  // false: the new cluster has no users, and authentication is off
 };
 
 struct Restored {

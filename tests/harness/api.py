@@ -88,8 +88,12 @@ class _Service:
 class Client:
     """A channel to one endpoint, with every service as an attribute. Close it, or use it as a context manager."""
 
-    def __init__(self, api, endpoint, options=()):
-        self.channel = grpc.insecure_channel(endpoint, options=CHANNEL_OPTIONS + list(options))
+    def __init__(self, api, endpoint, options=(), credentials=None):
+        options = CHANNEL_OPTIONS + list(options)
+        if credentials is None:
+            self.channel = grpc.insecure_channel(endpoint, options=options)
+        else:
+            self.channel = grpc.secure_channel(endpoint, credentials, options=options)
         for name, service in api.services.items():
             setattr(self, name, _Service(api, self.channel, service))
 

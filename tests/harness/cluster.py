@@ -70,6 +70,17 @@ class Member:
     def running(self):
         return self.process is not None and self.process.poll() is None
 
+    def flag(self, name):
+        return next(flag.partition("=")[2] for flag in self.command if flag.startswith(f"--{name}="))
+
+    def set_flags(self, **flags):
+        """Changes the next start: cert_file=PATH sets --cert-file, and None removes a flag."""
+        for key, value in flags.items():
+            name = "--" + key.replace("_", "-")
+            self.command = [flag for flag in self.command if flag.partition("=")[0] != name]
+            if value is not None:
+                self.command.append(f"{name}={value}")
+
     def start(self):
         assert not self.running, f"{self.name} already runs"
         with open(self.log_path, "ab") as log:

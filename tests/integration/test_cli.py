@@ -173,7 +173,7 @@ def test_compact(cairn):
 
 @pytest.mark.parametrize("arguments", [
     ["nonsense"], ["get"], ["get", "a", "--no-such-flag"], ["-o", "xml", "get", "a"], ["--timeout", "0s", "get", "a"],
-    ["--endpoints", "https://127.0.0.1:2379", "get", "a"], ["--endpoints", "", "get", "a"], ["lease", "grant", "soon"],
+    ["--endpoints", "ftp://127.0.0.1:2379", "get", "a"], ["--endpoints", "", "get", "a"], ["lease", "grant", "soon"],
     ["lease", "revoke", "no-id"], ["get", "a", "b", "--prefix"],
 ], ids=" ".join)
 def test_wrong_command_line_ends_with_2(cairn, arguments):

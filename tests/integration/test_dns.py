@@ -201,8 +201,7 @@ def test_a_taken_address_is_named(dns, server, tmp_path):
 @pytest.mark.parametrize(
     "flag, text",
     [
-        ("--listen-dns-urls=http://127.0.0.1:8600", "only dns://"),
-        ("--listen-dns-urls=dns://0.0.0.0:8600", "--insecure-listen"),
+        ("--listen-dns-urls=http://127.0.0.1:8600", "use dns://HOST:PORT"),
         ("--dns-domain=a..b", "is no domain"),
         ("--dns-ttl=1500ms", "whole seconds"),
         ("--dns-rate-limit=-1", "whole number"),

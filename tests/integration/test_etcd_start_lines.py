@@ -77,6 +77,14 @@ def test_the_flags_of_kubeadm_start_a_member_whose_probes_succeed(server):
         assert cluster.members[0].terminate() == 0
 
 
+def test_tls_settings_without_an_https_url_are_a_warning(server):
+    flags = ["--cert-file=/no/such.crt", "--key-file=/no/such.key", "--client-cert-auth", "--tls-min-version=TLS1.1"]
+    flags += ["--cipher-suites=TLS_ROT13", "--auth-token=simple", "--auth-token-ttl=0", "--bcrypt-cost=99"]
+    with Cluster(server, members=1, flags=flags) as cluster:
+        for line in ("TLS settings protect no port", "a setting is ignored setting=--bcrypt-cost"):
+            wait_until(lambda line=line: line in cluster.members[0].log(), PATIENCE, line)
+
+
 @pytest.mark.parametrize("abstract", [False, True])
 def test_systemd_hears_of_readiness_and_of_the_stop(server, abstract):
     with (

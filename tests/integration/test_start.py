@@ -13,6 +13,8 @@ from harness import Cluster, wait_until
 from harness.cluster import Member, free_port
 
 USAGE, FAILED = 2, 1
+ADVERTISED = "--advertise-client-urls=http://127.0.0.1:2379"
+HTTPS = ["--listen-client-urls=https://127.0.0.1:2379", "--cert-file=a.pem", "--key-file=b.pem"]
 
 
 def run(server, *flags, environment=(), timeout=30, **options):
@@ -56,19 +58,29 @@ def data_dir(cluster):
 @pytest.mark.parametrize("flags, text", [
     (["--no-such-flag"], "no-such-flag"),
     (["stray"], "stray"),
-    (["--cert-file=a.pem"], "TLS does not work yet"),
-    (["--client-cert-auth"], "TLS does not work yet"),
-    (["--peer-trusted-ca-file=a.pem"], "TLS does not work yet"),
-    (["--auto-tls"], "TLS does not work yet"),
-    (["--auth-token=jwt"], "authentication does not work yet"),
+    (["--cert-file=a.pem"], "needs --key-file too"),
+    (["--peer-key-file=a.pem"], "needs --peer-cert-file too"),
+    (["--auth-token=jwt,priv-key=a.pem"], "JWT is not supported: use --auth-token=simple, or log in by client certificate"),
+    (["--client-cert-identity=uri"], "see cairnd --help"),
+    ([*HTTPS, "--tls-min-version=TLS1.1"], "none of TLS1.2, TLS1.3"),
+    ([*HTTPS, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"], "is below --tls-min-version"),
+    ([*HTTPS, "--cipher-suites=TLS_ROT13"], "TLS_ROT13"),
+    ([*HTTPS, "--tls-min-version=TLS1.3", "--cipher-suites=TLS_AES_128_GCM_SHA256"], "fixed cipher suites"),
+    ([*HTTPS, "--client-cert-allowed-cn=a", "--client-cert-allowed-hostname=b"], "remove one of them"),
     (["--quota-backend-bytes=much"], "not a whole number"),
     (["--auto-compaction-mode=daily"], "none of periodic, revision"),
-    (["--listen-client-urls=https://127.0.0.1:2379"], "https"),
-    (["--listen-peer-urls=https://127.0.0.1:2380"], "https"),
+    (["--listen-client-urls=https://127.0.0.1:2379"], "https needs --cert-file and --key-file"),
+    (["--listen-peer-urls=https://127.0.0.1:2380"], "https needs --peer-cert-file and --peer-key-file"),
     (["--listen-client-urls=ftp://127.0.0.1:2379"], "ftp"),
     (["--listen-client-urls=http://127.0.0.1:99999"], "99999"),
-    (["--listen-client-urls=http://0.0.0.0:2379"], "--insecure-listen"),
+    (["--listen-client-urls=http://0.0.0.0:2379", ADVERTISED], "--insecure-listen"),
     (["--listen-peer-urls=http://10.0.0.1:2380"], "--insecure-listen"),
+    (["--listen-metrics-urls=http://0.0.0.0:2381"], "cairn cert init"),
+    (["--listen-client-urls=https://0.0.0.0:2379", ADVERTISED, "--auto-tls"], "a self-signed certificate proves nothing"),
+    (["--listen-peer-urls=https://0.0.0.0:2380", "--peer-auto-tls"], "a self-signed certificate proves nothing"),
+    (["--listen-peer-urls=https://0.0.0.0:2380", "--peer-cert-file=a", "--peer-key-file=b"], "pose as a member"),
+    (["--listen-peer-urls=https://0.0.0.0:2380", "--peer-cert-file=a", "--peer-key-file=b", "--peer-client-cert-auth"],
+     "pose as a member"),
     (["--heartbeat-interval=0"], "heartbeat-interval"),
     (["--heartbeat-interval=soon"], "soon"),
     (["--heartbeat-interval=500", "--election-timeout=1000"], "election-timeout"),
@@ -113,7 +125,7 @@ def test_wrong_files_are_refused_with_their_name(server, tmp_path, text, names):
 @pytest.mark.parametrize("name", ["CAIRN_CERT_FILE", "ETCD_CERT_FILE"])
 def test_wrong_environment_is_refused_with_its_name(server, name):
     ended = run(server, environment={name: "a.pem"})
-    assert ended.returncode == USAGE and name in ended.stderr and "TLS" in ended.stderr, ended
+    assert ended.returncode == USAGE and name in ended.stderr and "--key-file" in ended.stderr, ended
 
 
 def test_help_and_version_end_well(server):

@@ -241,7 +241,8 @@ def errors(source):
 def declarations(source):
     """Yields the public declarations in the C++ library's headers, without bodies and parameter names."""
     for path in sorted([*source.glob("client/*.h"), *source.glob("client/balance/*.h")]):
-        text = re.sub(r"//[^\n]*|/\*.*?\*/", " ", path.read_text(), flags=re.S)
+        # The "//" of a URL in a string does not begin a comment.
+        text = re.sub(r"(?<!:)//[^\n]*|/\*.*?\*/", " ", path.read_text(), flags=re.S)
         text = re.sub(r"^[ \t]*#(?:[^\n]*\\\n)*[^\n]*", " ", text, flags=re.M)
         name = path.relative_to(source)
         yield f"{name}"

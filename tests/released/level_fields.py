@@ -47,6 +47,13 @@ GATED_BY_A_SERVICE = {
     "cairn.v1.TcpCheck.tls": 3,
     "cairn.v1.TcpCheck.tls_skip_verify": 3,
 }
+# Only commands of the given level write these records.
+WRITTEN_SINCE = {
+    "cairn.internal.AuthStateRecord": 4,
+    "cairn.internal.RoleRecord": 4,
+    "cairn.internal.TokenRecord": 4,
+    "cairn.internal.UserRecord": 4,
+}
 RECIPE = 'See docs/hacking.md, "Changing what a log command does".'
 STRINGS = r'((?:"(?:[^"\\]|\\.)*"\s*)+)'
 
@@ -111,7 +118,7 @@ def _reachable(files, released):
 
     # A new message is a record of its own only if no field contains it.
     contained = {type_of(name, field) for name in stored for field in by_name[name][1].field} - released
-    pending = [(name, 0) for name in (stored - contained) | STORED_PUBLIC_MESSAGES]
+    pending = [(name, WRITTEN_SINCE.get(name, 0)) for name in (stored - contained) | STORED_PUBLIC_MESSAGES]
     seen, found = set(), []
     while pending:
         name, gate = pending.pop()

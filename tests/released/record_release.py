@@ -35,6 +35,7 @@ CHECKED = 34167  # The port of the instance that has a TCP check.
 TTL = 86_400  # The longest TTL. It runs down only while a cluster has a leader.
 YEARS = 300_000_000
 SHOP = "acme/prod/shop"
+PASSWORD = "recorded"
 # These seeds were chosen to cover many fields of commands in a small archive.
 LOG_SEEDS = (2, 5, 11, 13, 15, 20, 24, 25, 30, 35, 55, 62, 64, 74, 76, 86, 91, 92, 93, 94, 95, 98)
 LOG_SECONDS = 5
@@ -332,6 +333,21 @@ def fill_level_3(w):
     w.post("/v1/config/publish", namespace="acme/prod/nested", edit={"set": items, "schema": json.dumps(schema)})
 
 
+def fill_level_4(w):
+    """Turns authentication on with users, roles and a session token. Callers without a login keep every right."""
+    with tempfile.NamedTemporaryFile("w") as password:
+        password.write(PASSWORD)
+        password.flush()
+        w.cli("user", "add", "ann", "--password-file", password.name)
+        w.cli("user", "add", "web", "--no-password")
+        w.cli("role", "add", "team")
+        w.cli("role", "grant-permission", "team", "readwrite", "app/", "--prefix")
+        w.cli("role", "grant-permission", "team", "read", "odd/", "--from-key")
+        w.cli("user", "grant-role", "ann", "team")
+        w.cli("auth", "setup", "--password-file", password.name, "--yes")
+    w.cli("--user", f"ann:{PASSWORD}", "auth", "whoami")
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -340,6 +356,7 @@ def fill(w):
     fill_v2(w)
     fill_configurations(w)
     fill_level_3(w)
+    fill_level_4(w)
 
 
 # --- The questions ---
@@ -360,6 +377,10 @@ def questions(compacted):
         {"cli": ["lease", "timetolive", "1003"]},
         {"cli": ["-o", "json", "alarm", "list"]},
         {"cli": ["-o", "json", "member", "list"]},
+    ]
+    asked += [
+        {"cli": ["-o", "json", "--user", f"{user}:{PASSWORD}", *command.split()]}
+        for user, command in (("root", "user list"), ("root", "role get team"), ("ann", "auth whoami"))
     ]
     for past in (3, 6, 8):
         asked.append({"cli": ["-o", "json", "get", "--rev", str(compacted + past), "--prefix", "app/"]})

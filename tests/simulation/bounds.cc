@@ -41,8 +41,7 @@ std::string QueueBeyondItsLimit(Member& member, const server::NodeOptions& optio
       // A follower takes what its leader may have under way; a change of term writes beside it.
       {"writes of the log under way", member.log_disk().pending_writes(),
        2 * static_cast<uint64_t>(raft.max_inflight_appends)},
-      {"bytes of events for watchers", member.node().watches(Caller::Anonymous()).stats().ring_bytes,
-       options.watch.ring_bytes},
+      {"bytes of events for watchers", member.node().watches().stats().ring_bytes, options.watch.ring_bytes},
   };
   for (const auto& queue : queues) {
     if (queue.waiting <= queue.most) continue;

@@ -129,6 +129,10 @@ class DifferingStore final : public storage::Store {
     return real_.FindLease(id, info);
   }
   std::vector<std::string> KeysOfLease(storage::LeaseId id) const override { return real_.KeysOfLease(id); }
+  bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view)> test) const override {
+    return real_.AllKeysOfLease(lease, test);
+  }
+  const storage::AuthTable& auth() const override { return real_.auth(); }
   std::vector<internal::MemberRecord> Members() const override { return real_.Members(); }
   const raft::Configuration& configuration() const override { return real_.configuration(); }
   storage::Level level() const override { return real_.level(); }

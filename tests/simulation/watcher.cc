@@ -60,7 +60,7 @@ class Watcher::Stream : public server::WatchSink, public std::enable_shared_from
     blocked_ = false;
     Member* member = owner_->member_;
     member->loop().Schedule(absl::ZeroDuration(), [self = shared_from_this(), member] {
-      if (self->owner_ != nullptr) member->node().watches(Caller::Anonymous()).OnWritable(self->id);
+      if (self->owner_ != nullptr) member->node().watches().OnWritable(self->id);
     });
   }
 
@@ -86,8 +86,8 @@ void Watcher::Connect(Member& member, int64_t start_revision) {
   cancelled_ = false;
   member_ = &member;
   stream_ = std::make_shared<Stream>(this);
-  server::WatchHub& hub = member.node().watches(Caller::Anonymous());
-  stream_->id = hub.OpenStream(stream_.get());
+  server::WatchHub& hub = member.node().watches();
+  stream_->id = hub.OpenStream(Caller::Anonymous(), stream_.get());
   etcdserverpb::WatchRequest request;
   etcdserverpb::WatchCreateRequest* create = request.mutable_create_request();
   create->set_key(wishes_.key);
@@ -103,7 +103,7 @@ void Watcher::Connect(Member& member, int64_t start_revision) {
 
 void Watcher::Disconnect() {
   if (!connected()) return;
-  if (member_->running()) member_->node().watches(Caller::Anonymous()).CloseStream(stream_->id);
+  if (member_->running()) member_->node().watches().CloseStream(stream_->id);
   stream_->Close();
   stream_.reset();
   fragments_.Clear();  // of half a response a client keeps nothing
@@ -116,7 +116,7 @@ void Watcher::AskProgress() {
   etcdserverpb::WatchRequest request;
   request.mutable_progress_request();
   if (!progress_asked_at_.has_value()) progress_asked_at_ = scheduler_.now();
-  member_->node().watches(Caller::Anonymous()).Handle(stream_->id, request);
+  member_->node().watches().Handle(stream_->id, request);
 }
 
 void Watcher::OnResponse(const etcdserverpb::WatchResponse& part) {

@@ -192,6 +192,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     measured.sync_longest = options_.syncs->recent.Longest();
     measured.disk = disk;
     measured.engine_refuses = kernel().GetStats().engine_refuses;
+    if (options_.security) measured.security = JudgeSecurity(measured.self.value(), options_.security());
 
     v1::DiagnoseResponse response;
     response.set_member_id(measured.self.value());

@@ -6,9 +6,11 @@
 #ifndef CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_
 #define CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_
 
+#include <functional>
 #include <string>
 
 #include "absl/time/time.h"
+#include "server/api/admin/security_findings.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/sync_stats.h"
@@ -24,6 +26,7 @@ struct AdminOptions {
   std::string name;  // of this member
   std::string data_dir;
   absl::Duration election_timeout = absl::Seconds(1);
+  std::function<SecurityState()> security;  // may be unset
 };
 
 void RegisterAdminService(rpc::Server& server, const AdminOptions& options);

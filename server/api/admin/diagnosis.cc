@@ -318,6 +318,9 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeQuota();
   findings.JudgeAlarms();
   findings.JudgeIntegrity();
+  for (const Finding& one : measured.security) {
+    findings.Add(one.severity(), one.check(), raft::NodeId(one.member_id()), one.text(), one.next_step());
+  }
   return std::move(findings).Sorted();
 }
 

@@ -31,6 +31,7 @@ struct Measurements {
 
   std::optional<DiskSpace> disk;  // of the data directory
   bool engine_refuses = false;
+  std::vector<v1::Finding> security;  // from JudgeSecurity()
 };
 
 // One finding at least for each thing looked at: OK where there is nothing to say. The worst come first.

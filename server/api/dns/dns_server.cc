@@ -284,7 +284,7 @@ class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnecti
 absl::StatusOr<uint16_t> DnsServer::Core::Listen(const boost::asio::ip::address& address, uint16_t port,
                                                  const rpc::TcpListener::OnTurnedAway& on_turned_away) {
   absl::StatusOr<std::unique_ptr<rpc::TcpListener>> listener = rpc::TcpListener::Open(
-      loop, address.to_string(), port, [this](tcp::socket socket) { Admit(std::move(socket)); },
+      loop, address.to_string(), port, [this](wire::Socket socket) { Admit(std::move(socket.tcp())); },
       on_turned_away);
   if (!listener.ok()) return listener.status();
   const uint16_t bound = (*listener)->port();

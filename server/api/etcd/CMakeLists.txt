@@ -1,6 +1,6 @@
 # etcd's v3 API.
 cairn_library(cairn_etcd
-  SOURCES auth_service.cc cluster_service.cc contender.cc door.cc door_context.cc election_service.cc header.cc
+  SOURCES cluster_service.cc contender.cc door.cc door_context.cc election_service.cc header.cc
           keep_alive_stream.cc kv_service.cc lease_service.cc lock_queue.cc lock_service.cc maintenance_service.cc
           observe_stream.cc snapshot_stream.cc waiting_calls.cc watch_service.cc
   LINK cairn_api_shared cairn_backup cairn_watch)

@@ -141,7 +141,8 @@ class ContendingCall final : public WaitingCall {
     door().Propose(
         call().caller(), CommandOf(std::move(txn)),
         WhileAlive([this, attempts](const storage::Result& result) {
-          const bool is_over = result.error == ClientError::kOk || result.error == ClientError::kStopped;
+          const bool is_over = result.error == ClientError::kOk || result.error == ClientError::kStopped ||
+                               storage::IsRefusal(result.error);
           if (is_over || attempts == 1) return Finish(end_);
           pause_ = kernel().loop().After(kRemovalPause, [this, attempts] { RemoveKey(attempts - 1); });
         }));

@@ -1,7 +1,6 @@
 #include "server/api/etcd/door.h"
 
 #include "common/check.h"
-#include "server/api/etcd/auth_service.h"
 #include "server/api/etcd/cluster_service.h"
 #include "server/api/etcd/door_context.h"
 #include "server/api/etcd/election_service.h"
@@ -21,7 +20,6 @@ EndLongCalls RegisterEtcdServices(rpc::Server& server, Kernel& kernel, const Etc
   RegisterLeaseService(server, door);
   RegisterClusterService(server, door);
   RegisterMaintenanceService(server, door);
-  RegisterAuthService(server, door);
   const auto waiting = std::make_shared<WaitingCalls>(door);
   RegisterLockService(server, door, waiting);
   RegisterElectionService(server, door, waiting);

@@ -1,4 +1,4 @@
-// The door of etcd's v3 API: KV, Watch, Lease, Cluster, Maintenance, Auth, Lock and Election. A service
+// The door of etcd's v3 API: KV, Watch, Lease, Cluster, Maintenance, Lock and Election. A service
 // decodes, checks what does not depend on the state, picks ids, asks the kernel and encodes the answer; it
 // holds no state of its own but the calls under way.
 //

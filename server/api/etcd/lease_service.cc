@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include <vector>
 
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
@@ -49,9 +50,10 @@ void AnswerTimeToLive(UnaryCall& call, storage::LeaseId id, const LeaseTime& tim
   response.set_ttl(time.ttl_s);
   if (time.ttl_s >= 0) {
     response.set_grantedttl(time.granted_ttl_s);
-    if (with_keys) {
-      for (std::string& key : kernel.KeysOfLease(call.caller(), id)) response.add_keys(std::move(key));
-    }
+    std::vector<std::string> keys;
+    const ClientError error = with_keys ? kernel.KeysOfLease(call.caller(), id, &keys) : ClientError::kOk;
+    if (error != ClientError::kOk) return call.Fail(error);
+    for (std::string& key : keys) response.add_keys(std::move(key));
   }
   call.Answer(kernel.store_status().revision(), response.SerializeAsString());
 }
@@ -79,9 +81,11 @@ void Leases(DoorContext& door, UnaryCall call, LeaseLeasesRequest&) {
   door.kernel().LinearizableBarrier(call.caller(), [call = std::move(call)](ClientError error) mutable {
     if (error != ClientError::kOk) return call.Fail(error);
     Kernel& kernel = call.door().kernel();
+    std::vector<storage::LeaseInfo> leases;
+    error = kernel.ListLeases(call.caller(), &leases);
+    if (error != ClientError::kOk) return call.Fail(error);
     LeaseLeasesResponse response;
-    for (const storage::LeaseInfo& lease : kernel.ListLeases(call.caller()))
-      response.add_leases()->set_id(lease.id.value());
+    for (const storage::LeaseInfo& lease : leases) response.add_leases()->set_id(lease.id.value());
     call.Answer(kernel.store_status().revision(), response.SerializeAsString());
   });
 }

@@ -48,7 +48,7 @@ class Stream final : public rpc::StreamHandler, public WatchSink {
  public:
   Stream(std::shared_ptr<WatchStreams> streams, WatchHub& hub, rpc::CallPtr call)
       : streams_(std::move(streams)), hub_(hub), call_(std::move(call)) {
-    id_ = hub_.OpenStream(this);
+    id_ = hub_.OpenStream(call_->caller(), this);
     if (NeedsLeader(*call_)) need_ = streams_->needs().Add([this] { End(ClientError::kNoLeader); });
   }
   ~Stream() override { Close(); }
@@ -127,7 +127,7 @@ std::unique_ptr<rpc::StreamHandler> WatchStreams::Open(rpc::CallPtr call) {
   }
   // Also on a learner, which etcd refuses: its events are as good as any member's.
   if (door_->RefusedStream(*call, OnLearner::kServed)) return nullptr;
-  WatchHub& hub = door_->kernel().watches(call->caller());
+  WatchHub& hub = door_->kernel().watches();
   auto stream = std::make_unique<Stream>(shared_from_this(), hub, std::move(call));
   streams_.emplace(stream->id(), stream.get());
   return stream;

@@ -32,10 +32,11 @@ void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
   request.set_key("health");
   request.set_keys_only(true);
   request.set_serializable(serializable);
-  // A probe needs no login, and learns only whether the read works.
+  // A probe needs no login. A refusal also shows that the member can read, because it follows the barrier.
   kernel.Range(Caller::Anonymous(), std::move(request),
                [done = std::move(done)](storage::Result&& result) mutable {
-                 done(result.error == ClientError::kOk ? std::string_view() : InfoOf(result.error).text);
+                 const bool works = result.error == ClientError::kOk || storage::IsRefusal(result.error);
+                 done(works ? std::string_view() : InfoOf(result.error).text);
                });
 }
 

@@ -245,7 +245,7 @@ MetricFamilies CollectMetrics(const MetricsSources& sources, const std::optional
   out.Histogram("etcd_disk_wal_fsync_duration_seconds", "Writing and syncing a batch of the log.",
                 sources.syncs->all);
   AddState(kernel, status, stats, &out);
-  AddWatches(kernel.watches(Caller::Anonymous()).stats(), &out);
+  AddWatches(kernel.watches().stats(), &out);
   AddRpc(*sources.rpc, &out);
   AddHttp(sources.http, *sources.health, &out);
   for (const auto& add : sources.more) add(&out);

@@ -8,7 +8,7 @@
 namespace cairn::server {
 
 KeyWatch::KeyWatch(Kernel& kernel, const Caller& caller, OnResponse on_response)
-    : hub_(kernel.watches(caller)), on_response_(std::move(on_response)), stream_(hub_.OpenStream(this)) {}
+    : hub_(kernel.watches()), on_response_(std::move(on_response)), stream_(hub_.OpenStream(caller, this)) {}
 
 KeyWatch::~KeyWatch() { hub_.CloseStream(stream_); }
 
@@ -47,6 +47,12 @@ absl::Status StatusOfCanceled(const etcdserverpb::WatchResponse& response) {
     return absl::OutOfRangeError(
         absl::StrCat("what changed since is no longer known: history before revision ",
                      response.compact_revision(), " was compacted"));
+  }
+  for (const ClientError refusal :
+       {ClientError::kPermissionDenied, ClientError::kUserEmpty, ClientError::kAuthOldRevision}) {
+    const ErrorInfo& info = InfoOf(refusal);
+    if (response.cancel_reason().ends_with(info.text))
+      return {static_cast<absl::StatusCode>(info.code), std::string(info.text)};
   }
   return absl::UnavailableError(response.cancel_reason().empty() ? "the watch has ended"
                                                                  : response.cancel_reason());

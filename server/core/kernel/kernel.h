@@ -1,5 +1,5 @@
 // What the APIs know of a member. Every call that reads or changes users' data or the cluster takes the
-// caller first. MemberKernel adds what only the member's own work needs.
+// caller first, and checks its rights. MemberKernel adds what only the member's own work needs.
 //
 // Thread safety: all calls and callbacks run on the core loop.
 // Every callback is called exactly once, also when the member stops (kStopped) or the time limit passes.
@@ -113,8 +113,10 @@ class Kernel {
                     storage::Store::ScanVisitor visit, Done done) = 0;
 
   // --- Reads of this member's state that work as in storage::Store ---
-  virtual std::vector<storage::LeaseInfo> ListLeases(const Caller& caller) = 0;
-  virtual std::vector<std::string> KeysOfLease(const Caller& caller, storage::LeaseId id) = 0;
+  virtual ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) = 0;
+  virtual ClientError KeysOfLease(const Caller& caller, storage::LeaseId id,
+                                  std::vector<std::string>* keys) = 0;
+  // These two calls and AddSystemListener() show all data. Only routes with Rule::kEverything may use them.
   virtual std::shared_ptr<const std::string> KeyValueAt(const Caller& caller, storage::Space space,
                                                         storage::EventPosition position) = 0;
   virtual absl::StatusOr<storage::Revision> ScanEvents(const Caller& caller, storage::Revision from,
@@ -127,7 +129,8 @@ class Kernel {
   virtual void LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) = 0;
 
   // --- Watches ---
-  virtual WatchHub& watches(const Caller& caller) = 0;
+  // The hub checks the caller of each stream.
+  virtual WatchHub& watches() = 0;
   // The listener hears of every later change of all keys and tables, and must live until it is removed.
   virtual void AddSystemListener(const Caller& caller, SystemListener* listener) = 0;
   virtual void RemoveSystemListener(SystemListener* listener) = 0;

@@ -8,15 +8,18 @@
 #include <utility>
 
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/rights.h"
 #include "storage/ports/log_store.h"
 
 namespace cairn::server {
 
 class MemberKernel : public Kernel {
  public:
-  Caller own() const { return Caller(/*member=*/true); }
+  static Caller own() { return Caller(/*member=*/true); }
   // Valid only in this turn of the loop, or until SystemListener::OnStateLeaving().
   virtual storage::Store& store() = 0;
+
+  virtual Rights& rights() = 0;
   // Reports that stored data is damaged. After OK, the member serves nothing until it has the leader's state.
   // FAILED_PRECONDITION says why no rebuild is possible, and the member then continues.
   virtual absl::Status ReportDamage(const absl::Status& damage) = 0;
@@ -24,9 +27,18 @@ class MemberKernel : public Kernel {
   virtual void CheckLog(raft::LogIndex from, size_t bytes,
                         absl::AnyInvocable<void(storage::CheckedEntries)> done) = 0;
 
-  std::vector<storage::LeaseInfo> ListLeases(const Caller&) final { return store().Leases(); }
-  std::vector<std::string> KeysOfLease(const Caller&, storage::LeaseId id) final {
-    return store().KeysOfLease(id);
+  ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) final {
+    std::vector<storage::LeaseInfo> all = store().Leases();
+    for (const storage::LeaseInfo& lease : all) {
+      if (const ClientError error = MayReadKeysOf(caller, lease.id); error != ClientError::kOk) return error;
+    }
+    *leases = std::move(all);
+    return ClientError::kOk;
+  }
+  ClientError KeysOfLease(const Caller& caller, storage::LeaseId id, std::vector<std::string>* keys) final {
+    const ClientError error = MayReadKeysOf(caller, id);
+    if (error == ClientError::kOk) *keys = store().KeysOfLease(id);
+    return error;
   }
   std::shared_ptr<const std::string> KeyValueAt(const Caller&, storage::Space space,
                                                 storage::EventPosition position) final {
@@ -37,6 +49,12 @@ class MemberKernel : public Kernel {
                                                std::function<bool(storage::RevisionEvents&&)> visit,
                                                std::function<void()> wake) final {
     return store().ScanEvents(from, to, budget, std::move(visit), std::move(wake));
+  }
+
+ private:
+  ClientError MayReadKeysOf(const Caller& caller, storage::LeaseId id) {
+    return rights().Check(caller,
+                          storage::Need{.kind = storage::Need::Kind::kReadLeaseKeys, .lease = id.value()});
   }
 };
 

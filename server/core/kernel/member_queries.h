@@ -25,6 +25,7 @@ enum class QueryKind : uint32_t {
   kConfigTakeBack = 4,       // cairn.v1.ReportConfigRequest of a client that watches at the asker; nothing
   kGetUpgrade = 5,           // nothing; a cairn.v1.GetUpgradeResponse
   kFinishUpgrade = 6,        // nothing; a cairn.v1.GetUpgradeResponse from before the raise
+  kCallers = 7,              // nothing; a cairn.v1.ListCallersResponse of that member alone
 };
 
 class MemberQueries {

@@ -17,7 +17,7 @@ namespace cairn::server {
 using RepeatedString = google::protobuf::RepeatedPtrField<std::string>;
 
 // In the spelling of our own flags, sorted as etcd does. nullopt: there is none, or one that is no
-// http://HOST:PORT, or one twice.
+// http://HOST:PORT or https://HOST:PORT, or one twice.
 std::optional<std::vector<std::string>> CheckedPeerUrls(const RepeatedString& given);
 
 // An id that no member has. (Ids of removed members are refused by the store.)

@@ -68,18 +68,21 @@ ClientError CommandQueue::Refusal(Write& write) {
   }
   if (proposals_.waiting() >= options_.max_waiting) return kTooManyRequests;
   if (proposals_.queued_bytes() >= kMaxQueuedBytes) return kTooManyRequests;
-  write.bytes = proposals_.Serialize(command);
-  if (write.bytes.size() > options_.max_request_bytes) return kRequestTooLarge;
+  write.bytes = Serialize(*write.caller, command);
+  // The actor does not count, so that a login never makes a request too large.
+  if (write.bytes.size() > options_.max_request_bytes && command.ByteSizeLong() > options_.max_request_bytes)
+    return kRequestTooLarge;
   return CanBeRead(command, write.bytes) ? kOk : kNotUtf8;
 }
 
-// An operator repairs stopped writes by changing members. A quarantined leader must accept alarms, or two
-// quarantined members could hand leadership to each other forever.
+// An operator repairs stopped writes by logging in and changing members. A quarantined leader must accept
+// alarms, or two quarantined members could hand leadership to each other forever.
 bool CommandQueue::GateAllows(const Write& write) const {
   if (gate_ == Gate::kOpen) return true;
   const auto allows = [this](const internal::Command& command) {
-    const bool changes_members = command.has_member_change() || command.has_member_attributes();
-    return command.has_alarm_change() || (changes_members && gate_ == Gate::kWritesStopped);
+    const bool repairs =
+        command.has_member_change() || command.has_member_attributes() || command.auth().has_add_token();
+    return command.has_alarm_change() || (repairs && gate_ == Gate::kWritesStopped);
   };
   if (write.command != nullptr) return allows(*write.command);
   internal::CommandBatch batch;
@@ -94,16 +97,33 @@ bool CommandQueue::NeedsHigherLevel(const internal::Command& command) {
   return levels_->Of(command) > level;
 }
 
-void CommandQueue::Add(Source source, internal::Command& command, Kernel::Done done) {
-  Write write{.source = source, .command = &command};
+bool CommandQueue::NeedsActor(const Caller& caller) const {
+  return (caller.is_member() || !caller.user().empty()) && store().level() >= storage::Level::kAuth;
+}
+
+std::string CommandQueue::Serialize(const Caller& caller, internal::Command& command) {
+  command.clear_actor();
+  if (!NeedsActor(caller)) return proposals_.Serialize(command);
+  actor_.set_member(caller.is_member());
+  if (actor_.user() != caller.user()) actor_.set_user(std::string(caller.user()));
+  actor_.set_credentials(caller.credentials());
+  command.unsafe_arena_set_allocated_actor(&actor_);
+  std::string bytes = proposals_.Serialize(command);
+  (void)command.unsafe_arena_release_actor();
+  return bytes;
+}
+
+void CommandQueue::Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done) {
+  Write write{.source = source, .command = &command, .caller = &caller};
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
   proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now());
   context_.ScheduleDrive();
 }
 
-bool CommandQueue::AppendNow(const internal::Command& command) {
+bool CommandQueue::AppendNow(internal::Command command) {
+  if (NeedsActor(MemberKernel::own())) command.mutable_actor()->set_member(true);
   internal::CommandBatch batch;
-  *batch.add_commands() = command;
+  *batch.add_commands() = std::move(command);
   return raft_.Propose({std::make_shared<const std::string>(batch.SerializeAsString())}) ==
          raft::ProposeResult::kAccepted;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/core/kernel/admission.h"
+#include "server/core/kernel/member_kernel.h"
 #include "server/core/node/command_level.h"
 #include "server/core/node/log_writer.h"
 #include "server/core/node/proposals.h"
@@ -28,15 +29,20 @@ class CommandQueue : NodePart {
   void SetGate(Gate gate) { gate_ = gate; }
   Gate gate() const { return gate_; }
 
+  // The log entry names the caller, so that Apply checks the rights again.
+  void Propose(const Caller& caller, internal::Command& command, Kernel::Done done) {
+    Add(Source::kCaller, caller, command, std::move(done));
+  }
+  // Proposes a command of the member's own.
   void Propose(internal::Command command, Kernel::Done done) {
-    Add(Source::kCaller, command, std::move(done));
+    Propose(MemberKernel::own(), command, std::move(done));
   }
   // Proposes a command that repairs the cluster, which only the limits of the queue can refuse.
   void ProposeRepair(internal::Command command, Kernel::Done done) {
-    Add(Source::kRepair, command, std::move(done));
+    Add(Source::kRepair, MemberKernel::own(), command, std::move(done));
   }
   // Appends a command of the leader to the log in this very term. Returns false if Raft refuses it.
-  bool AppendNow(const internal::Command& command);
+  bool AppendNow(internal::Command command);
   void OnForwarded(raft::NodeId from, raft::Term term, std::vector<raft::Payload> batches);
   // Fails all commands of a batch that has not entered any log.
   void Refuse(raft::NodeId origin, const raft::Payload& batch, ClientError error);
@@ -61,6 +67,7 @@ class CommandQueue : NodePart {
   struct Write {
     Source source;
     internal::Command* command = nullptr;  // not for kFollower
+    const Caller* caller = nullptr;        // not for kFollower
     raft::Payload batch = nullptr;         // only for kFollower
     raft::Term term = {};                  // only for kFollower
     std::string bytes = {};                // Refusal() serializes an accepted command into this field.
@@ -76,7 +83,9 @@ class CommandQueue : NodePart {
     storage::Result result;
   };
 
-  void Add(Source source, internal::Command& command, Kernel::Done done);
+  void Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done);
+  bool NeedsActor(const Caller& caller) const;
+  std::string Serialize(const Caller& caller, internal::Command& command);
   ClientError Refusal(Write& write);
   bool GateAllows(const Write& write) const;
   bool NeedsHigherLevel(const internal::Command& command);
@@ -94,6 +103,7 @@ class CommandQueue : NodePart {
   std::optional<CommandLevels> levels_;
 
   Proposals proposals_;
+  internal::Actor actor_;  // Each command borrows it, which saves two allocations.
   std::deque<Forwarded> forwarded_;
   size_t forwarded_bytes_ = 0;
   std::vector<Compaction> compactions_;

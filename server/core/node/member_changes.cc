@@ -42,13 +42,12 @@ bool HoldsMemberChange(const std::string& batch) {
   return false;
 }
 
-void MemberChanges::Add(internal::MemberChange change, Kernel::ErrorDone done, absl::Duration now) {
+void MemberChanges::Add(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done,
+                        absl::Duration now) {
   if (calls_.size() >= limits_.max_waiting) return done(ClientError::kTooManyRequests);
-  Call call;
-  call.change = std::move(change);
-  call.deadline = now + limits_.time_limit;
-  call.done = std::move(done);
-  calls_.emplace(next_id_++, std::move(call));
+  calls_.emplace(
+      next_id_++,
+      Call{caller, std::move(change), Step::kUnsent, {}, now + limits_.time_limit, std::move(done)});
 }
 
 bool MemberChanges::has_unsent() const {

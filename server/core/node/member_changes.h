@@ -36,7 +36,7 @@ class MemberChanges {
   MemberChanges(uint64_t first_call_id, const Limits& limits) : limits_(limits), next_id_(first_call_id) {}
 
   // At the limit `done` is called at once with kTooManyRequests.
-  void Add(internal::MemberChange change, Kernel::ErrorDone done, absl::Duration now);
+  void Add(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done, absl::Duration now);
 
   bool has_unsent() const;
   // The questions to be sent (again) now.
@@ -46,6 +46,7 @@ class MemberChanges {
 
   // The leader's answer. Gives the change to propose now, if it is one that waits for that.
   std::optional<internal::MemberChange> OnAnswer(const MemberCheckAnswer& answer);
+  Caller CallerOf(uint64_t call_id) const { return calls_.at(call_id).caller; }
   // What became of the proposal.
   void OnProposed(uint64_t call_id, ClientError error, const raft::Configuration& configuration);
   // Raft's configuration as the state has it is another one.
@@ -62,6 +63,7 @@ class MemberChanges {
  private:
   enum class Step : uint8_t { kUnsent, kAsked, kProposed, kFollowing };
   struct Call {
+    Caller caller;
     internal::MemberChange change;
     Step step = Step::kUnsent;
     absl::Duration asked_at;

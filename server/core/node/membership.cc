@@ -261,10 +261,15 @@ void Membership::Reconcile() {
   }
 }
 
-void Membership::Change(internal::MemberChange change, Kernel::ErrorDone done) {
+void Membership::Change(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done) {
   if (context_.stopped) return done(ClientError::kStopped);
   if (learner_) return done(ClientError::kNotSupportedForLearner);
-  changes_.Add(std::move(change), std::move(done), loop_.Now());
+  // An older build cannot connect to an https address.
+  const auto is_https = [](const std::string& url) { return url.starts_with("https:"); };
+  if (store().level() < storage::Level::kAuth && std::ranges::any_of(change.peer_urls(), is_https)) {
+    return done(ClientError::kLevelTooLow);
+  }
+  changes_.Add(caller, std::move(change), std::move(done), loop_.Now());
   context_.ScheduleDrive();
 }
 
@@ -291,7 +296,7 @@ void Membership::OnCheckAnswer(const MemberCheckAnswer& answer) {
   if (!change.has_value()) return;
   internal::Command command;
   *command.mutable_member_change() = *std::move(change);
-  commands_.Propose(std::move(command),
+  commands_.Propose(changes_.CallerOf(answer.call_id), command,
                     context_.lifetime.Guard([this, id = answer.call_id](const storage::Result& result) {
                       changes_.OnProposed(id, result.error, store().configuration());
                     }));

@@ -38,7 +38,7 @@ class Membership final : public Upgrades, NodePart {
   void Reconcile();
 
   // As Kernel::ChangeMembers().
-  void Change(internal::MemberChange change, Kernel::ErrorDone done);
+  void Change(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done);
   // Asks the leader whether it would accept the changes that wait.
   void Drive();
   ClientError CheckAtLeader(const internal::MemberChange& change) const;

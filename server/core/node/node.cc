@@ -2,16 +2,25 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "server/core/kernel/client_status.h"
 #include "server/core/kernel/system_listener.h"
 
 namespace cairn::server {
 namespace {
 
-WatchHubOptions HubOptions(const NodeOptions& options, std::function<raft::Term()> term) {
+constexpr storage::Need kNeedsEverything{storage::Need::Kind::kEverything};
+
+WatchHubOptions HubOptions(const NodeOptions& options, Rights& rights, std::function<raft::Term()> term) {
   WatchHubOptions hub = options.watch;
   hub.cluster_id = options.cluster_id;
   hub.member_id = options.self.value();
   hub.term = std::move(term);
+  hub.may_read = [&rights](const Caller& caller, std::string_view key, std::string_view range_end) {
+    const ClientError error = rights.Check(caller, storage::Need{storage::Need::Kind::kRead, key, range_end});
+    // Only a stream that was opened with an invalid token has credentials without a user.
+    return error == ClientError::kAuthOldRevision && caller.user().empty() ? ClientError::kInvalidAuthToken
+                                                                           : error;
+  };
   return hub;
 }
 
@@ -55,12 +64,12 @@ Node::Node(NodeOptions options, const Dependencies& dependencies, const Seeds& s
                  [this] { OnQuarantined(); }),
       membership_(context_, peers_, log_writer_, leadership_, commands_, integrity_, upgrades_,
                   seeds.member_call_id),
-      reads_(context_, peers_, integrity_, membership_),
+      reads_(context_, peers_, integrity_, membership_, rights_),
       leases_(context_, peers_, commands_, reads_, seeds.lease_call_id),
       applier_(context_, {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },
                           [this](const absl::Status& damage) { integrity_.OnDamagedApply(damage); }}),
       transfer_(context_, peers_, log_writer_, integrity_, applier_),
-      watches_(loop(), store(), HubOptions(context_.options, [this] { return raft_.term(); })) {
+      watches_(loop(), store(), HubOptions(context_.options, rights_, [this] { return raft_.term(); })) {
   context_.drive = [this] { Drive(); };
   context_.stop = [this] { Stop(); };
 }
@@ -97,6 +106,61 @@ void Node::Stop() {
   membership_.changes().FailAll(ClientError::kStopped);
   queries_.Stop();
   leadership_.Stop();
+}
+
+// --- Calls that are checked before they start ---
+
+void Node::Propose(const Caller& caller, internal::Command command, Done done) {
+  if (rights_.Check(caller, command) == ClientError::kOk)
+    return commands_.Propose(caller, command, std::move(done));
+  checks_.Run(caller, std::move(command),
+              [this, caller, done = std::move(done)](ClientError error, internal::Command& checked) mutable {
+                if (error != ClientError::kOk) return done({.error = error});
+                commands_.Propose(caller, checked, std::move(done));
+              });
+}
+
+void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
+  auto renew = [this, id, done = std::move(done)](ClientError error, const auto&) mutable {
+    if (error != ClientError::kOk) return done({.error = error});
+    leases_.Ask(id, /*keep_alive=*/true, std::move(done));
+  };
+  // The store's own leases belong to instances, sessions and tokens.
+  if (IsInternal(id)) return checks_.Run(caller, kNeedsEverything, std::move(renew));
+  checks_.Run(caller, storage::LeaseUse{id.value()}, std::move(renew));
+}
+
+void Node::LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
+  checks_.Run(caller, storage::Need{storage::Need::Kind::kLogin},
+              [this, id, done = std::move(done)](ClientError error, const auto&) mutable {
+                if (error != ClientError::kOk) return done({.error = error});
+                leases_.Ask(id, /*keep_alive=*/false, std::move(done));
+              });
+}
+
+void Node::ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) {
+  checks_.Run(caller, kNeedsEverything,
+              [this, caller, change = std::move(change), done = std::move(done)](ClientError error,
+                                                                                 const auto&) mutable {
+                if (error != ClientError::kOk) return done(error);
+                membership_.Change(caller, std::move(change), std::move(done));
+              });
+}
+
+void Node::MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) {
+  checks_.Run(caller, kNeedsEverything,
+              [this, to, done = std::move(done)](ClientError error, const auto&) mutable {
+                if (error != ClientError::kOk) return done(error);
+                leadership_.MoveLeader(to, std::move(done));
+              });
+}
+
+void Node::TakeSnapshot(const Caller& caller, SnapshotDone done) {
+  checks_.Run(caller, kNeedsEverything,
+              [this, done = std::move(done)](ClientError error, const auto&) mutable {
+                if (error != ClientError::kOk) return done(StatusOf(error));
+                transfer_.TakeSnapshot(std::move(done));
+              });
 }
 
 // --- The turn ---
@@ -204,6 +268,9 @@ void Node::OnApplied(storage::Outcome outcome) {
   const bool members_changed = outcome.members_changed || outcome.configuration_changed;
   if (members_changed) membership_.Reload();
   integrity_.hashes().Record(outcome.hashes, outcome.every_hash);
+  if (outcome.auth_changed) OnRightsChanged(outcome.rights_narrowed);
+  // After a crash, a member answers serializable reads from its flushed state, with the rights of that state.
+  if (outcome.rights_narrowed) store().Flush();
   if (!outcome.events.empty()) {
     for (SystemListener* listener : listeners_) listener->OnApplied(outcome.events);
   }
@@ -215,6 +282,11 @@ void Node::OnApplied(storage::Outcome outcome) {
   if (members_changed || first_of_term) membership_.Reconcile();
   reads_.OnApplied();
   context_.ScheduleDrive();
+}
+
+void Node::OnRightsChanged(bool narrowed) {
+  rights_.OnChanged(narrowed);
+  if (narrowed) watches_.RecheckRights();
 }
 
 void Node::OnQuarantined() {
@@ -240,6 +312,7 @@ void Node::SwitchState() {
   if (!manifest.ok()) return context_.Fail(manifest.status());
   AttachStore();
   reads_.lag().StateReplaced(loop().Now());
+  OnRightsChanged(/*narrowed=*/true);
   watches_.OnStoreReplaced(store());
   for (SystemListener* listener : listeners_) listener->OnStateReplaced();
   membership_.Reload();

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "server/core/kernel/member_kernel.h"
+#include "server/core/node/call_checks.h"
 #include "server/core/node/leases.h"
 #include "server/core/node/peer_queries.h"
 #include "server/core/node/state_transfer.h"
@@ -64,40 +65,33 @@ class Node final : public MemberKernel, public NetEvents {
   bool IsCatchingUp() const override;
   const storage::StoreStatus& store_status() const override { return context_.keeper.store(); }
 
-  void Propose(const Caller&, internal::Command command, Done done) override {
-    commands_.Propose(std::move(command), std::move(done));
+  void Propose(const Caller& caller, internal::Command command, Done done) override;
+  void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) override {
+    reads_.Range(caller, std::move(request), std::move(done));
   }
-  void Range(const Caller&, etcdserverpb::RangeRequest request, Done done) override {
-    reads_.Range(std::move(request), std::move(done));
-  }
-  void ReadTxn(const Caller&, etcdserverpb::TxnRequest request, Done done) override {
-    reads_.Txn(std::move(request), std::move(done));
+  void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) override {
+    reads_.Txn(caller, std::move(request), std::move(done));
   }
   void LinearizableBarrier(const Caller&, ErrorDone done) override { reads_.Barrier(std::move(done)); }
-  void HashKv(const Caller&, storage::Revision at, Done done) override { reads_.HashKv(at, std::move(done)); }
-  void Scan(const Caller&, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
+  void HashKv(const Caller& caller, storage::Revision at, Done done) override {
+    reads_.HashKv(caller, at, std::move(done));
+  }
+  void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
             Done done) override {
-    reads_.Scan(std::move(scopes), std::move(visit), std::move(done));
+    reads_.Scan(caller, std::move(scopes), std::move(visit), std::move(done));
   }
-  void LeaseKeepAlive(const Caller&, storage::LeaseId id, LeaseDone done) override {
-    leases_.Ask(id, /*keep_alive=*/true, std::move(done));
-  }
-  void LeaseTimeToLive(const Caller&, storage::LeaseId id, LeaseDone done) override {
-    leases_.Ask(id, /*keep_alive=*/false, std::move(done));
-  }
-  WatchHub& watches(const Caller&) override { return watches_; }
+  void LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) override;
+  void LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) override;
+  WatchHub& watches() override { return watches_; }
   void AddSystemListener(const Caller&, SystemListener* listener) override { listeners_.push_back(listener); }
   void RemoveSystemListener(SystemListener* listener) override { std::erase(listeners_, listener); }
-  void ChangeMembers(const Caller&, internal::MemberChange change, ErrorDone done) override {
-    membership_.Change(std::move(change), std::move(done));
-  }
-  void MoveLeader(const Caller&, raft::NodeId to, ErrorDone done) override {
-    leadership_.MoveLeader(to, std::move(done));
-  }
-  void TakeSnapshot(const Caller&, SnapshotDone done) override { transfer_.TakeSnapshot(std::move(done)); }
+  void ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) override;
+  void MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) override;
+  void TakeSnapshot(const Caller& caller, SnapshotDone done) override;
 
   // --- MemberKernel ---
   storage::Store& store() override { return context_.keeper.store(); }
+  Rights& rights() override { return rights_; }
   absl::Status ReportDamage(const absl::Status& damage) override { return integrity_.ReportDamage(damage); }
   void CheckLog(raft::LogIndex from, size_t bytes,
                 absl::AnyInvocable<void(storage::CheckedEntries)> done) override {
@@ -131,12 +125,14 @@ class Node final : public MemberKernel, public NetEvents {
   void OnLeadershipChanged();
   void OnApplied(storage::Outcome outcome);
   void OnQuarantined();
+  void OnRightsChanged(bool narrowed);
   void SetOutOfService(std::string_view reason);
   void SwitchState();
   void AttachStore();
 
   NodeContext context_;
   raft::Raft& raft_ = context_.raft;
+  Rights rights_{context_.loop, [this]() -> const storage::Store& { return context_.keeper.store(); }};
   PeerQueries queries_;
   UpgradeTracker upgrades_;
   Peers peers_;
@@ -146,6 +142,7 @@ class Node final : public MemberKernel, public NetEvents {
   Integrity integrity_;
   Membership membership_;
   Reads reads_;
+  CallChecks checks_{rights_, reads_};
   Leases leases_;
   Applier applier_;
   StateTransfer transfer_;

@@ -5,11 +5,13 @@
 
 namespace cairn::server {
 
-Reads::Reads(NodeContext& context, const Peers& peers, Integrity& integrity, const Membership& membership)
+Reads::Reads(NodeContext& context, const Peers& peers, Integrity& integrity, const Membership& membership,
+             Rights& rights)
     : NodePart(context),
       peers_(peers),
       integrity_(integrity),
       membership_(membership),
+      rights_(rights),
       runner_(loop_, store(), [&integrity] { integrity.OnDamagedRead(); }) {}
 
 bool Reads::RefusesLocalRead(Kernel::Done& done) {
@@ -21,18 +23,25 @@ bool Reads::RefusesLocalRead(Kernel::Done& done) {
   return error != ClientError::kOk;
 }
 
-void Reads::Range(etcdserverpb::RangeRequest request, Kernel::Done done) {
+template <typename Request>
+bool Reads::RefusesCaller(const Caller& caller, const Request& request, Kernel::Done& done) {
+  const ClientError error = rights_.Check(caller, request);
+  if (error != ClientError::kOk) done({.error = error});
+  return error != ClientError::kOk;
+}
+
+void Reads::Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done) {
   if (request.serializable()) {
-    if (!RefusesLocalRead(done)) runner_.Range(std::move(request), std::move(done));
-    return;
+    if (RefusesLocalRead(done) || RefusesCaller(caller, request, done)) return;
+    return runner_.Range(std::move(request), std::move(done));
   }
-  Barrier([this, request = std::move(request), done = std::move(done)](ClientError error) mutable {
+  Barrier([this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
     if (error != ClientError::kOk) return done({.error = error});
-    runner_.Range(std::move(request), std::move(done));
+    if (!RefusesCaller(caller, request, done)) runner_.Range(std::move(request), std::move(done));
   });
 }
 
-void Reads::Txn(etcdserverpb::TxnRequest request, Kernel::Done done) {
+void Reads::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done) {
   const auto serializable = [](const etcdserverpb::RequestOp& op) {
     return op.request_range().serializable();
   };
@@ -40,23 +49,26 @@ void Reads::Txn(etcdserverpb::TxnRequest request, Kernel::Done done) {
   if (request.success_size() + request.failure_size() > 0 &&
       std::ranges::all_of(request.success(), serializable) &&
       std::ranges::all_of(request.failure(), serializable)) {
-    if (!RefusesLocalRead(done)) runner_.Txn(std::move(request), std::move(done));
-    return;
+    if (RefusesLocalRead(done) || RefusesCaller(caller, request, done)) return;
+    return runner_.Txn(std::move(request), std::move(done));
   }
-  Barrier([this, request = std::move(request), done = std::move(done)](ClientError error) mutable {
+  Barrier([this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
     if (error != ClientError::kOk) return done({.error = error});
-    runner_.Txn(std::move(request), std::move(done));
+    if (!RefusesCaller(caller, request, done)) runner_.Txn(std::move(request), std::move(done));
   });
 }
 
-void Reads::HashKv(storage::Revision at, Kernel::Done done) {
-  if (!RefusesLocalRead(done)) runner_.Run(store().StartHashKv(at), std::move(done));
+void Reads::HashKv(const Caller& caller, storage::Revision at, Kernel::Done done) {
+  if (RefusesLocalRead(done) || RefusesCaller(caller, storage::Need{storage::Need::Kind::kEverything}, done))
+    return;
+  runner_.Run(store().StartHashKv(at), std::move(done));
 }
 
-void Reads::Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
-                 Kernel::Done done) {
-  if (!RefusesLocalRead(done))
-    runner_.Run(store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
+void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
+                 storage::Store::ScanVisitor visit, Kernel::Done done) {
+  if (RefusesLocalRead(done) || RefusesCaller(caller, storage::Need{storage::Need::Kind::kEverything}, done))
+    return;
+  runner_.Run(store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
 }
 
 ClientError Reads::BarrierRefusal() const {

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "server/core/kernel/rights.h"
 #include "server/core/node/membership.h"
 #include "server/core/node/read_barriers.h"
 #include "server/core/node/read_runner.h"
@@ -14,13 +15,15 @@ namespace cairn::server {
 
 class Reads : NodePart {
  public:
-  Reads(NodeContext& context, const Peers& peers, Integrity& integrity, const Membership& membership);
+  Reads(NodeContext& context, const Peers& peers, Integrity& integrity, const Membership& membership,
+        Rights& rights);
 
-  // As in Kernel.
-  void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
-  void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
-  void HashKv(storage::Revision at, Kernel::Done done);
-  void Scan(std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
+  // As in Kernel. Rights are checked in the iteration that fixes the revision of the read.
+  void Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
+  void Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done);
+  void HashKv(const Caller& caller, storage::Revision at, Kernel::Done done);
+  void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
+            Kernel::Done done);
   void Barrier(Kernel::ErrorDone done);
   // Returns why this member cannot ask the leader on behalf of a caller, or kOk.
   ClientError BarrierRefusal() const;
@@ -45,10 +48,13 @@ class Reads : NodePart {
 
  private:
   bool RefusesLocalRead(Kernel::Done& done);
+  template <typename Request>
+  bool RefusesCaller(const Caller& caller, const Request& request, Kernel::Done& done);
 
   const Peers& peers_;
   const Integrity& integrity_;
   const Membership& membership_;
+  Rights& rights_;
   ReadBarriers barriers_{{.max_waiting = options_.max_waiting, .time_limit = options_.time_limit()}};
   ReadRunner runner_;
   StateLag lag_{loop_.Now()};

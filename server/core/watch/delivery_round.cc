@@ -55,7 +55,7 @@ bool DeliveryRound::Deliver(Watcher& watcher) {
   bool within_response = false;
   for (const ResponsePart& part : watcher.group->delivery->PartsFrom(watcher.next, limits_)) {
     // The fragments of a response are not torn apart.
-    if (!within_response && !watcher.stream->sink->writable()) {
+    if (!within_response && !TakesEvents(*watcher.stream, position_)) {
       watcher.next = part.first;
       return false;
     }

@@ -14,6 +14,7 @@
 #include "server/core/watch/catch_up.h"
 #include "server/core/watch/delivery_round.h"
 #include "server/core/watch/event_ring.h"
+#include "server/core/watch/rights_sweep.h"
 #include "server/core/watch/watch_index.h"
 #include "server/core/watch/watcher.h"
 
@@ -46,9 +47,18 @@ size_t LongBytes(size_t range_bytes) {
   return std::max(range_bytes, kFree) - kFree;
 }
 
+// etcd sends a refusal as Go prints a gRPC error, and its clients compare the whole text.
+std::string RefusalReason(ClientError error) {
+  const ErrorInfo& info = InfoOf(error);
+  const char* code = info.code == GrpcCode::kInvalidArgument   ? "InvalidArgument"
+                     : info.code == GrpcCode::kUnauthenticated ? "Unauthenticated"
+                                                               : "PermissionDenied";
+  return absl::StrCat("rpc error: code = ", code, " desc = ", std::string(info.text));
+}
+
 }  // namespace
 
-class WatchHub::Impl final : public CatchUp::Owner {
+class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
  public:
   Impl(Loop& loop, storage::Store& store, WatchHubOptions options)
       : loop_(loop),
@@ -90,7 +100,7 @@ class WatchHub::Impl final : public CatchUp::Owner {
     const Revision seen = position_.revision;
     CAIRN_CHECK(store.revision() >= seen || watchers_ == 0)
         << "the revision goes back from " << seen << " to " << store.revision();
-    position_ = {&store, store.revision(), store.compact_revision()};
+    position_ = {&store, store.revision(), store.compact_revision(), position_.rights_version};
     ring_.Reset(position_.revision + 1);
     for (auto& [stream_id, stream] : streams_) {
       for (auto& [watch_id, watcher] : stream->watchers) {
@@ -113,10 +123,17 @@ class WatchHub::Impl final : public CatchUp::Owner {
     }
   }
 
-  WatchStreamId OpenStream(WatchSink* sink) {
+  void RecheckRights() {
+    ++position_.rights_version;
+    sweep_.Start();
+  }
+
+  WatchStreamId OpenStream(const Caller& caller, WatchSink* sink) {
     auto stream = std::make_unique<WatchStream>();
     stream->id = ++last_stream_id_;
     stream->sink = sink;
+    stream->caller = caller;
+    stream->rights_version = position_.rights_version;
     const WatchStreamId id = stream->id;
     if (!out_of_service_.empty()) {
       stream->end_timer =
@@ -187,6 +204,9 @@ class WatchHub::Impl final : public CatchUp::Owner {
       range.end = {};
     } else if (!range.end.empty()) {
       range.kind = WatchRange::Kind::kBounded;
+    }
+    if (const ClientError error = MayRead(stream, range); error != ClientError::kOk) {
+      return RefuseCreate(stream, RefusalReason(error));
     }
     if (range.kind == WatchRange::Kind::kBounded && range.key >= range.end) {
       return RefuseCreate(stream, "mvcc: watcher range is empty");
@@ -300,7 +320,7 @@ class WatchHub::Impl final : public CatchUp::Owner {
 
   // Behind, in no list: where does it wait?
   void Requeue(Watcher& watcher) {
-    if (watcher.stream->sink->writable()) return MakeReady(watcher);
+    if (TakesEvents(*watcher.stream, position_)) return MakeReady(watcher);
     watcher.state = Watcher::State::kBlocked;
     PushFront(watcher.stream->blocked, &watcher);
   }
@@ -391,6 +411,35 @@ class WatchHub::Impl final : public CatchUp::Owner {
     for (const WatchStreamId id : streams) TryProgress(*streams_.at(id));
   }
 
+  // --- Rights ---
+
+  // The check and the watch use the same normalised range.
+  ClientError MayRead(const WatchStream& stream, const WatchRange& range) const {
+    if (!options_.may_read) return ClientError::kOk;
+    return options_.may_read(stream.caller, range.key,
+                             range.kind == WatchRange::Kind::kFromKey ? storage::kNoRangeEnd : range.end);
+  }
+
+  bool RecheckWatcher(Watcher& watcher) override {
+    WatchStream& stream = *watcher.stream;
+    const ClientError error = MayRead(stream, watcher.group->range());
+    if (error == ClientError::kOk) return true;
+    if (error != ClientError::kPermissionDenied) {
+      EndStream(stream.id, std::string(InfoOf(error).text));
+      return false;
+    }
+    etcdserverpb::WatchResponse response;
+    response.set_canceled(true);
+    response.set_cancel_reason(RefusalReason(error));
+    SendWithReason(stream, HeaderAt(Revision(0)), watcher.id, response);
+    Remove(watcher);
+    return false;
+  }
+
+  void OnStreamChecked(WatchStream& stream) override {
+    if (stream.blocked != nullptr || stream.progress_requested) OnWritable(stream.id);
+  }
+
   // --- Progress ---
 
   // Would a progress response at the current revision keep its promise, and take nobody back before its
@@ -455,7 +504,8 @@ class WatchHub::Impl final : public CatchUp::Owner {
   DeliveryRound round_;
   CatchUp catch_up_;
   std::string out_of_service_;  // not empty: why nothing can be watched here
-  absl::btree_map<WatchStreamId, std::unique_ptr<WatchStream>> streams_;
+  RightsSweep::Streams streams_;
+  RightsSweep sweep_{loop_, options_.slice, streams_, position_, *this};
   WatchStreamId last_stream_id_ = 0;
   uint64_t last_serial_ = 0;
   size_t watchers_ = 0;
@@ -474,7 +524,10 @@ void WatchHub::OnApplied(std::vector<storage::RevisionEvents> events) { impl_->O
 void WatchHub::OnStoreReplaced(storage::Store& store) { impl_->OnStoreReplaced(store); }
 void WatchHub::SetOutOfService(std::string reason) { impl_->SetOutOfService(std::move(reason)); }
 void WatchHub::OnCompacted(Revision compact_revision) { impl_->OnCompacted(compact_revision); }
-WatchStreamId WatchHub::OpenStream(WatchSink* sink) { return impl_->OpenStream(sink); }
+void WatchHub::RecheckRights() { impl_->RecheckRights(); }
+WatchStreamId WatchHub::OpenStream(const Caller& caller, WatchSink* sink) {
+  return impl_->OpenStream(caller, sink);
+}
 void WatchHub::CloseStream(WatchStreamId stream) { impl_->CloseStream(stream); }
 void WatchHub::Handle(WatchStreamId stream, const etcdserverpb::WatchRequest& request) {
   impl_->Handle(stream, request);

@@ -20,10 +20,12 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/access/caller.h"
 #include "server/core/watch/watch_message.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/store.h"
@@ -35,6 +37,9 @@ struct WatchHubOptions {
   uint64_t cluster_id = 0;
   uint64_t member_id = 0;
   std::function<raft::Term()> term;  // for the headers
+  // Returns kOk or the refusal. The range is written as in etcd's API. Unset: every caller may read
+  // everything.
+  std::function<ClientError(const Caller& caller, std::string_view key, std::string_view range_end)> may_read;
 
   absl::Duration progress_notify_interval = absl::Minutes(10);  // plus up to a tenth
   size_t ring_bytes = 32 << 20;         // events kept in memory for watchers that are a little behind
@@ -94,9 +99,14 @@ class WatchHub {
   // resume a stream that ends, while they take a watch that is cancelled for over.
   void SetOutOfService(std::string reason);
 
+  // Checks all watches again, in slices. A stream gets no event until its watches are checked. A watch that
+  // has lost its right is cancelled. A stream that has lost its login ends, so that its client logs in and
+  // resumes.
+  void RecheckRights();
+
   // --- Called by the doors ---
   // Opens a stream of watches. `sink` must live until CloseStream.
-  WatchStreamId OpenStream(WatchSink* sink);
+  WatchStreamId OpenStream(const Caller& caller, WatchSink* sink);
   // Ends all its watches without a word. An unknown id is ignored.
   void CloseStream(WatchStreamId stream);
   // One request of the stream: create, cancel or progress. Answers by the sink, now or later.

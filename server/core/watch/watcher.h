@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "absl/container/btree_map.h"
+#include "server/access/caller.h"
 #include "server/core/watch/watch_hub.h"
 #include "server/core/watch/watch_index.h"
 #include "server/loop/ports.h"
@@ -41,6 +42,8 @@ struct Watcher {
 struct WatchStream {
   WatchStreamId id = 0;
   WatchSink* sink = nullptr;
+  Caller caller = Caller::Anonymous();
+  uint64_t rights_version = 0;  // at which all its watchers were checked
   absl::btree_map<int64_t, std::unique_ptr<Watcher>> watchers;
   int64_t next_watch_id = 0;
   Watcher* blocked = nullptr;
@@ -57,7 +60,12 @@ struct WatchPosition {
   storage::Store* store = nullptr;
   storage::Revision revision;          // the last one shown to watchers
   storage::Revision compact_revision;  // 0 = never compacted
+  uint64_t rights_version = 0;
 };
+
+inline bool TakesEvents(const WatchStream& stream, const WatchPosition& position) {
+  return stream.rights_version == position.rights_version && stream.sink->writable();
+}
 
 inline void PushFront(Watcher*& head, Watcher* watcher) {
   watcher->list_before = nullptr;

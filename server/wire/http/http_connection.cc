@@ -14,6 +14,7 @@
 #include "boost/beast/http/empty_body.hpp"
 #include "boost/beast/http/read.hpp"
 #include "boost/beast/http/write.hpp"
+#include "server/access/refusal.h"
 #include "server/wire/http/http_error.h"
 
 namespace cairn::server {
@@ -122,11 +123,12 @@ void HttpServer::Core::TellIfStopped() {
   boost::asio::post(loop, [done = std::exchange(stopped, nullptr)]() mutable { done(); });
 }
 
-HttpServer::Connection::Connection(std::shared_ptr<Core> core, tcp::socket socket,
+HttpServer::Connection::Connection(std::shared_ptr<Core> core, wire::Socket socket,
                                    std::string_view read_so_far)
     : core_(std::move(core)),
       socket_(std::move(socket)),
-      peer_(rpc::PeerName(socket_)),
+      origin_(socket_.MakeOrigin()),
+      peer_(socket_.RemoteName()),
       // All that whoever took the connection has read: it cannot be read again.
       buffer_(std::max({kReadBufferBytes, core_->options.max_header_bytes, read_so_far.size()})) {
   const size_t bytes = read_so_far.size();
@@ -143,8 +145,7 @@ void HttpServer::Connection::Close() {
   if (std::exchange(closed_, true)) return;
   const std::shared_ptr<Connection> self = shared_from_this();
   core_->timers->Cancel(*this);
-  ErrorCode ignored;
-  socket_.close(ignored);
+  socket_.close();
   Reserve(0);
   if (streaming_) --core_->stats.streams;
   CountNoLonger();
@@ -163,12 +164,26 @@ void HttpServer::Connection::Stop() {
   EndWaiting("this member stops");
 }
 
+void HttpServer::Connection::Recheck() {
+  if (closed_ || !caller_.has_value()) return;
+  const Route& route = *caller_->route();
+  const ClientError error = core_->gate->Recheck(origin_, *caller_);
+  if (error == ClientError::kOk) return;
+  // A write may already be in the log, so its outcome is unknown.
+  if (route.changes && !ClientIsWatched()) return EndWaiting(std::string(kRightsChanged));
+  EndWaiting(RefusalResponse(route, error));
+}
+
 void HttpServer::Connection::EndWaiting(const std::string& why) {
+  EndWaiting(JsonError(absl::UnavailableError(why), "ask another member"));
+}
+
+void HttpServer::Connection::EndWaiting(HttpResponse answer) {
   auto gone = std::exchange(gone_, nullptr);
   if (streaming_) {
     EndStream(request_);
   } else {
-    Write(JsonError(absl::UnavailableError(why), "ask another member"));
+    Write(std::move(answer));
     ++request_;  // what its handler still answers comes too late
   }
   if (gone) gone();
@@ -285,7 +300,30 @@ void HttpServer::Connection::Serve() {
   serving_ = true;
   core_->timers->Cancel(*this);              // the handler has a limit of its own
   const std::shared_ptr<Core> core = core_;  // the handler may close everything
-  core->router.Serve(request, HttpReply(std::make_shared<Responder>(weak_from_this(), request_)));
+  const Route* route = core->gate == nullptr ? nullptr : core->router.AccessOf(request.method, request.path);
+  if (route == nullptr)
+    return core->router.Serve(request, HttpReply(std::make_shared<Responder>(weak_from_this(), request_)));
+  if (BrowserGuard::IsFromBrowser(request)) {
+    ErrorCode ignored;
+    const std::string why =
+        core->browsers.WhyRefused(request, route->changes, socket_.tcp().local_endpoint(ignored).port());
+    if (!why.empty()) return Write(HttpResponse::Text(403, why + "\n"));
+  }
+  Admit(std::move(request), *route, /*caught_up=*/false);
+}
+
+void HttpServer::Connection::Admit(HttpRequest request, const Route& route, bool caught_up) {
+  Caller caller = Caller::Anonymous();
+  const ClientError error = core_->gate->Admit(origin_, route, /*token=*/"", caught_up, &caller);
+  if (error == ClientError::kOk) {
+    caller_ = caller;
+    return core_->router.Serve(request,
+                               HttpReply(std::make_shared<Responder>(weak_from_this(), request_), caller));
+  }
+  if (caught_up) return Write(RefusalResponse(route, error));
+  core_->gate->CatchUp("", [self = shared_from_this(), request = std::move(request), &route]() mutable {
+    if (!self->closed_) self->Admit(std::move(request), route, /*caught_up=*/true);
+  });
 }
 
 void HttpServer::Connection::Refuse(const ErrorCode& error) {
@@ -352,6 +390,7 @@ void HttpServer::Connection::Answer(uint64_t request, HttpResponse answer) {
 }
 
 void HttpServer::Connection::Write(HttpResponse answer) {
+  caller_.reset();
   if (core_->stopping) keep_alive_ = false;
   if (!Reserve(answer.body.size())) {
     answer = JsonError(absl::UnavailableError("too many large requests and answers are under way"),
@@ -405,8 +444,7 @@ void HttpServer::Connection::OnAnswered() {
   HttpResponder::Callback gone = std::exchange(gone_, nullptr);  // of a stream that HEAD has asked for
   if (watching_) {
     read_next_ = true;
-    ErrorCode ignored;
-    socket_.cancel(ignored);  // the read that watches; OnClientByte goes on
+    socket_.cancel();  // the read that watches; OnClientByte goes on
   } else {
     ReadNext();
   }
@@ -415,8 +453,7 @@ void HttpServer::Connection::OnAnswered() {
 
 void HttpServer::Connection::ReadNext() {
   if (keep_alive_ && !core_->stopping) return WaitForRequest();
-  ErrorCode ignored;
-  socket_.shutdown(tcp::socket::shutdown_send, ignored);
+  socket_.shutdown_send();
   SetLimit(kLinger);
   Drain();
 }
@@ -479,6 +516,7 @@ bool HttpServer::Connection::SendPart(uint64_t request, std::string part) {
 void HttpServer::Connection::EndStream(uint64_t request) {
   if (closed_ || request != request_ || !streaming_ || ended_) return;
   ended_ = true;
+  caller_.reset();
   gone_ = nullptr;
   writable_ = nullptr;
   if (version_ >= 11) waiting_ += kLastChunk;

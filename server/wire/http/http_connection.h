@@ -51,6 +51,8 @@ class HttpServer::Core {
   Connections connections;  // the one without a sign of life for longest first
   HttpStats stats;
   OnLimit on_limit;
+  Gate* gate = nullptr;
+  BrowserGuard browsers;
   bool stopping = false;
   absl::AnyInvocable<void()> stopped;  // while somebody waits for it
   struct GraceTimer final : TimerEntry {
@@ -68,7 +70,7 @@ class HttpServer::Core {
 
 class HttpServer::Connection final : public std::enable_shared_from_this<Connection>, private TimerEntry {
  public:
-  Connection(std::shared_ptr<Core> core, boost::asio::ip::tcp::socket socket, std::string_view read_so_far);
+  Connection(std::shared_ptr<Core> core, wire::Socket socket, std::string_view read_so_far);
 
   void Start(Core::Connections::iterator place);
   bool serving() const { return serving_; }
@@ -76,6 +78,8 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   void Close();
   // The server stops: nothing to serve, a reply that is held and a stream end.
   void Stop();
+  // Ends the request or the stream if the gate no longer allows it.
+  void Recheck();
 
   // --- For the replies of request number `request`; of an older one they do nothing ---
   void Answer(uint64_t request, HttpResponse answer);
@@ -98,6 +102,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   void OnHeader();
   void ReadBody();
   void Serve();
+  void Admit(HttpRequest request, const Route& route, bool caught_up);
   void Refuse(const ErrorCode& error);
   void Refuse(int status, const std::string& what);
   // While a reply is held or a stream runs: a client that goes is noticed.
@@ -106,6 +111,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   bool ClientIsWatched() const { return static_cast<bool>(gone_) || streaming_; }
   // Ends a reply that is held, with 503, or a stream; its handler is told that the client is gone.
   void EndWaiting(const std::string& why);
+  void EndWaiting(HttpResponse answer);
   void CountNoLonger();
 
   // --- Writing ---
@@ -126,7 +132,8 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   bool Reserve(size_t bytes);
 
   const std::shared_ptr<Core> core_;
-  boost::asio::ip::tcp::socket socket_;
+  wire::Socket socket_;
+  Origin origin_;
   const std::string peer_;
   Core::Connections::iterator place_;
   boost::beast::flat_buffer buffer_;  // read and not parsed yet: the next requests of a pipeline
@@ -142,6 +149,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   bool keep_alive_ = false;
   bool head_ = false;
   bool serving_ = false;
+  std::optional<Caller> caller_;  // set while a handler owes its answer, or feeds a stream
   HttpResponder::Callback gone_;
   bool waits_ = false;  // counts in Core::stats.waiting
 

@@ -1,6 +1,7 @@
 #include "server/wire/http/http_error.h"
 
 #include "nlohmann/json.hpp"
+#include "server/access/refusal.h"
 
 namespace cairn::server {
 namespace {
@@ -79,6 +80,26 @@ HttpResponse JsonError(int http_status, const absl::Status& status, const std::s
 
 HttpResponse JsonError(const absl::Status& status, const std::string& hint) {
   return JsonError(HttpStatusOf(status.code()), status, hint);
+}
+
+HttpResponse RefusalResponse(const Route& route, ClientError error) {
+  const RefusalText refusal = DescribeRefusal(route, error);
+  const bool is_closed = error == ClientError::kAuthRequired;
+  if (route.api == Api::kConsul)
+    return HttpResponse::Text(403, is_closed ? refusal.text : "Permission denied");
+  HttpResponse response;
+  if (route.api == Api::kV2 && !is_closed) {
+    response = HttpResponse::Text(401, R"({"message":"Insufficient credentials"})");
+    response.content_type = "application/json";
+  } else {
+    const absl::Status status(static_cast<absl::StatusCode>(refusal.code), refusal.text);
+    response = JsonError(
+        is_closed ? 403 : HttpStatusOf(status.code()), status,
+        "over HTTP, log in with the client certificate of a user with role root: see docs/security.md");
+  }
+  if (response.status == 401)
+    response.headers.emplace_back("www-authenticate", "Certificate realm=\"cairn\"");
+  return response;
 }
 
 }  // namespace cairn::server

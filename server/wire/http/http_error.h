@@ -8,6 +8,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "proto/errors.h"
+#include "server/access/route.h"
 #include "server/wire/http/http_message.h"
 
 namespace cairn::server {
@@ -21,6 +23,9 @@ std::string JsonOfError(const absl::Status& status, const std::string& hint);
 HttpResponse JsonError(const absl::Status& status, const std::string& hint = "");
 // With another HTTP status than the code's.
 HttpResponse JsonError(int http_status, const absl::Status& status, const std::string& hint);
+
+// Words a refusal by the gate as the clients of the route's API expect it.
+HttpResponse RefusalResponse(const Route& route, ClientError error);
 
 }  // namespace cairn::server
 

@@ -60,7 +60,8 @@ class HttpStream {
 // Answers one request. A reply that is dropped unanswered counts as 500.
 class HttpReply {
  public:
-  explicit HttpReply(std::shared_ptr<HttpResponder> responder) : responder_(std::move(responder)) {}
+  explicit HttpReply(std::shared_ptr<HttpResponder> responder, const Caller& caller = Caller::Anonymous())
+      : responder_(std::move(responder)), caller_(caller) {}
   ~HttpReply();
   HttpReply(HttpReply&&) = default;
   HttpReply& operator=(HttpReply&&) = delete;
@@ -78,7 +79,7 @@ class HttpReply {
 
  private:
   std::shared_ptr<HttpResponder> responder_;
-  Caller caller_ = Caller::Anonymous();
+  Caller caller_;
 };
 
 }  // namespace cairn::server

@@ -9,12 +9,14 @@
 namespace cairn::server {
 
 void HttpRouter::Add(std::string method, std::string path, HttpHandler handler, size_t max_body_bytes) {
+  cairn::Route access = RouteOfHttp(method, path);
   auto* paths = &exact_;
   if (path.ends_with("/*")) {
     path.pop_back();
     paths = &below_;
   }
-  const bool added = (*paths)[path].emplace(method, Route{std::move(handler), max_body_bytes}).second;
+  const bool added =
+      (*paths)[path].emplace(method, Route{std::move(handler), max_body_bytes, std::move(access)}).second;
   CAIRN_CHECK(added) << method << " " << path << " is registered twice";
   max_body_bytes_ = std::max(max_body_bytes_, max_body_bytes);
 }
@@ -38,6 +40,12 @@ size_t HttpRouter::MaxBodyBytes(std::string_view method, std::string_view path) 
   const Found found = Find(path);
   const Route* route = found.methods == nullptr ? nullptr : RouteOf(*found.methods, method);
   return route == nullptr ? kDefaultMaxBodyBytes : route->max_body_bytes;
+}
+
+const cairn::Route* HttpRouter::AccessOf(std::string_view method, std::string_view path) const {
+  const Found found = Find(path);
+  const Route* route = found.methods == nullptr ? nullptr : RouteOf(*found.methods, method);
+  return route == nullptr ? nullptr : &route->access;
 }
 
 void HttpRouter::Serve(HttpRequest& request, HttpReply reply) const {

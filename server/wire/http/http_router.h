@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/access/route.h"
 #include "server/wire/http/http_message.h"
 #include "server/wire/http/http_reply.h"
 
@@ -37,6 +38,9 @@ class HttpRouter {
   // Calls the handler, or answers 404, or 405 with the methods that there are. Fills in `below`.
   void Serve(HttpRequest& request, HttpReply reply) const;
 
+  // Null if no handler serves the request. Valid as long as the router.
+  const cairn::Route* AccessOf(std::string_view method, std::string_view path) const;
+
   // What a request's body may have.
   size_t MaxBodyBytes(std::string_view method, std::string_view path) const;
   // The largest of all routes.
@@ -50,6 +54,7 @@ class HttpRouter {
   struct Route {
     HttpHandler handler;
     size_t max_body_bytes = 0;
+    cairn::Route access;
   };
   using Methods = std::map<std::string, Route, std::less<>>;
   struct Found {

@@ -7,8 +7,6 @@
 
 namespace cairn::server {
 
-using boost::asio::ip::tcp;
-
 namespace {
 constexpr std::string_view kTooManyConnections =
     "a connection over HTTP was closed, there were too many: let clients share theirs, or spread them over "
@@ -27,10 +25,11 @@ HttpServer::~HttpServer() {
 }
 
 absl::StatusOr<uint16_t> HttpServer::Listen(const std::string& address, uint16_t port,
-                                            rpc::TcpListener::OnTurnedAway on_turned_away) {
+                                            rpc::TcpListener::OnTurnedAway on_turned_away,
+                                            wire::TlsEndpoint* tls) {
   absl::StatusOr<std::unique_ptr<rpc::TcpListener>> listener = rpc::TcpListener::Open(
-      core_->loop, address, port, [this](tcp::socket socket) { Take(std::move(socket), ""); },
-      std::move(on_turned_away));
+      core_->loop, address, port, [this](wire::Socket socket) { Take(std::move(socket), ""); },
+      std::move(on_turned_away), tls);
   if (!listener.ok()) return listener.status();
   core_->listeners.push_back(*std::move(listener));
   return core_->listeners.back()->port();
@@ -38,7 +37,20 @@ absl::StatusOr<uint16_t> HttpServer::Listen(const std::string& address, uint16_t
 
 void HttpServer::SetOnLimit(OnLimit on_limit) { core_->on_limit = std::move(on_limit); }
 
-void HttpServer::Take(tcp::socket socket, std::string read_so_far) {
+void HttpServer::SetGate(Gate* gate, BrowserGuard browsers) {
+  core_->gate = gate;
+  core_->browsers = std::move(browsers);
+}
+
+void HttpServer::RecheckRequests() {
+  if (core_->gate == nullptr) return;
+  const Core::Connections held = core_->connections;  // An ended stream can close its connection.
+  for (const std::shared_ptr<Connection>& connection : held) connection->Recheck();
+}
+
+const HttpRouter& HttpServer::router() const { return core_->router; }
+
+void HttpServer::Take(wire::Socket socket, std::string read_so_far) {
   if (core_->stopping) return;  // the socket closes with its object
   if (core_->connections.size() >= core_->options.max_connections) {
     core_->TellLimit(kTooManyConnections);

@@ -24,6 +24,8 @@
 #include "absl/time/time.h"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
+#include "server/access/gate.h"
+#include "server/wire/http/browser_guard.h"
 #include "server/wire/http/http_router.h"
 #include "server/wire/rpc/tcp_listener.h"
 
@@ -72,13 +74,20 @@ class HttpServer {
 
   // Returns the port (of use when `port` is 0). May be called for several addresses.
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  rpc::TcpListener::OnTurnedAway on_turned_away = nullptr);
+                                  rpc::TcpListener::OnTurnedAway on_turned_away = nullptr,
+                                  wire::TlsEndpoint* tls = nullptr);
+
+  // The gate must outlive the server. Without a gate, every request is served as anonymous.
+  void SetGate(Gate* gate, BrowserGuard browsers);
+  // Ends the requests and streams that the gate no longer allows.
+  void RecheckRequests();
+  const HttpRouter& router() const;
   // Told when a limit has cost a client its connection, its request or its stream: `what` says so, and what
   // to do, for the log. Called from within anything, so it only takes note.
   using OnLimit = std::function<void(std::string_view what)>;
   void SetOnLimit(OnLimit on_limit);
   // A connection, and what has been read of it.
-  void Take(boost::asio::ip::tcp::socket socket, std::string read_so_far);
+  void Take(wire::Socket socket, std::string read_so_far);
   // Stops listening, closes what is idle, ends streams and replies that wait for a change (503); requests
   // under way are answered, and their connections closed behind that, or after `grace`. Then `done` is
   // called, once, with all connections closed.

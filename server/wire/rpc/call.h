@@ -46,8 +46,8 @@ class Call {
   // --- The request ---
   virtual std::string_view path() const = 0;  // "/package.Service/Method"
   virtual std::string_view peer() const = 0;  // "127.0.0.1:40312"; stays valid as long as this handle
-  Caller caller() const { return Caller::Anonymous(); }
-  // Custom metadata, keys in lower case, values of "-bin" keys decoded.
+  Caller caller() const { return caller_; }
+  // Custom metadata, keys in lower case, values of "-bin" keys decoded. It leaves out the key "token".
   virtual const Metadata& metadata() const = 0;
   // Until the deadline; InfiniteDuration without one; not positive once it has passed.
   virtual absl::Duration TimeRemaining() const = 0;
@@ -95,6 +95,8 @@ class Call {
   Call() = default;
   // The last handle is gone.
   virtual void Release() = 0;
+
+  Caller caller_ = Caller::Anonymous();
 
  private:
   friend void intrusive_ptr_add_ref(Call* call) { ++call->references_; }

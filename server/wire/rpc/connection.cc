@@ -44,10 +44,11 @@ absl::Duration SinceEpoch(std::chrono::steady_clock::time_point time) {
 
 }  // namespace
 
-Connection::Connection(std::shared_ptr<ServerCore> core, boost::asio::ip::tcp::socket socket)
+Connection::Connection(std::shared_ptr<ServerCore> core, wire::Socket socket)
     : core_(std::move(core)),
       socket_(std::move(socket)),
-      peer_(std::make_shared<const std::string>(PeerName(socket_))),
+      origin_(socket_.MakeOrigin()),
+      peer_(std::make_shared<const std::string>(socket_.RemoteName())),
       ping_policy_(core_->options.min_client_ping_interval, core_->options.permit_pings_without_calls),
       last_read_(std::chrono::steady_clock::now()) {}
 
@@ -55,8 +56,8 @@ Connection::~Connection() = default;
 
 void Connection::Start() {
   boost::system::error_code ignored;
-  socket_.set_option(boost::asio::ip::tcp::no_delay(true), ignored);
-  socket_.non_blocking(true, ignored);
+  socket_.tcp().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
+  socket_.tcp().non_blocking(true, ignored);
   core_->timers->Set(*this, last_read_ + Chrono(core_->options.handshake_timeout));
   WaitReadable();
 }
@@ -103,7 +104,7 @@ void Connection::HandOver() {
   const bool looks_like_http = sniffed_[0] >= 'A' && sniffed_[0] <= 'Z';
   if (!looks_like_http) return Close(CancelReason::kConnectionLost);
   if (core_->http1_handler) {
-    boost::asio::ip::tcp::socket socket = std::move(socket_);
+    wire::Socket socket = std::move(socket_);
     std::string sniffed = std::move(sniffed_);
     const std::shared_ptr<ServerCore> core = core_;
     Close(CancelReason::kConnectionLost);
@@ -437,6 +438,10 @@ void Connection::Cut() {
   FlushSoon();
 }
 
+void Connection::RecheckCalls() {
+  for (Stream& stream : streams_) stream.Recheck();
+}
+
 void Connection::CloseIfDone() {
   if (closed_ || lingering_ || !unwritten_.empty()) return;
   const bool ended =
@@ -469,8 +474,7 @@ void Connection::EndCalls(CancelReason reason) {
 
 void Connection::Linger() {
   lingering_ = true;
-  boost::system::error_code ignored;
-  if (unwritten_.empty()) socket_.shutdown(boost::asio::ip::tcp::socket::shutdown_send, ignored);
+  if (unwritten_.empty()) socket_.shutdown_send();
   core_->timers->Set(*this, std::chrono::steady_clock::now() + kLinger);
 }
 
@@ -480,8 +484,7 @@ void Connection::Close(CancelReason reason) {
   core_->timers->Cancel(*this);
   EndCalls(reason);
   session_.reset();
-  boost::system::error_code ignored;
-  socket_.close(ignored);
+  socket_.close();
   FreeString(&unwritten_);
   core_->OnConnectionClosed(*this);
 }

@@ -23,12 +23,13 @@
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/server_core.h"
 #include "server/wire/rpc/stream.h"
+#include "server/wire/socket/socket.h"
 
 namespace cairn::rpc {
 
 class Connection final : public std::enable_shared_from_this<Connection>, private TimerEntry {
  public:
-  Connection(std::shared_ptr<ServerCore> core, boost::asio::ip::tcp::socket socket);
+  Connection(std::shared_ptr<ServerCore> core, wire::Socket socket);
   ~Connection();
 
   void Start();
@@ -40,11 +41,13 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   void Cut();
   // At once. Not from within a callback of the session.
   void Close(CancelReason reason);
+  void RecheckCalls();
 
   // --- For streams ---
   ServerCore& core() { return *core_; }
   nghttp2_session* session() { return session_.get(); }
   const std::shared_ptr<const std::string>& peer() const { return peer_; }
+  Origin& origin() { return origin_; }
   void FlushSoon();
   void AddQueued(ptrdiff_t bytes, bool of_stream);
   void AddReceived(ptrdiff_t bytes);
@@ -102,7 +105,8 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   bool below_low_water(const Stream& stream) const;
 
   const std::shared_ptr<ServerCore> core_;
-  boost::asio::ip::tcp::socket socket_;
+  wire::Socket socket_;
+  Origin origin_;
   std::shared_ptr<const std::string> peer_;
   SessionPtr session_;     // null while sniffing, and when closed
   std::string sniffed_;    // a part of the preface

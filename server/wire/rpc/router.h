@@ -13,6 +13,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "server/access/route.h"
 #include "server/wire/rpc/call.h"
 
 namespace cairn::rpc {
@@ -29,6 +30,7 @@ struct Method {
   UnaryHandler unary;  // exactly one of the two is set
   StreamFactory factory;
   MethodStats stats{};
+  Route route = RouteOfMethod(path);
 };
 
 class Router {

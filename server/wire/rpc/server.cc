@@ -26,9 +26,13 @@ void Server::SetHttp1Handler(Http1Handler handler) { core_->http1_handler = std:
 std::vector<std::string> Server::ServiceNames() const { return core_->router.ServiceNames(); }
 
 absl::StatusOr<uint16_t> Server::Listen(const std::string& address, uint16_t port,
-                                        TcpListener::OnTurnedAway on_turned_away) {
-  return core_->Listen(address, port, std::move(on_turned_away));
+                                        TcpListener::OnTurnedAway on_turned_away, wire::TlsEndpoint* tls) {
+  return core_->Listen(address, port, std::move(on_turned_away), tls);
 }
+
+void Server::SetGate(Gate* gate) { core_->gate = gate; }
+
+void Server::RecheckCalls() { core_->RecheckCalls(); }
 
 void Server::Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done) {
   core_->Shutdown(grace, std::move(done));

@@ -28,6 +28,7 @@
 #include "boost/asio/ip/tcp.hpp"
 #include "google/protobuf/message.h"
 #include "proto/parse.h"
+#include "server/access/gate.h"
 #include "server/wire/rpc/call.h"
 #include "server/wire/rpc/router.h"
 #include "server/wire/rpc/tcp_listener.h"
@@ -97,7 +98,7 @@ class Server {
  public:
   // Takes over a connection that opens with a capital letter, as every HTTP/1 method does, and not with the
   // HTTP/2 preface; together with what was read of it.
-  using Http1Handler = std::function<void(boost::asio::ip::tcp::socket socket, std::string read_so_far)>;
+  using Http1Handler = std::function<void(wire::Socket socket, std::string read_so_far)>;
 
   Server(boost::asio::io_context& loop, const ServerOptions& options);
   ~Server();
@@ -111,16 +112,23 @@ class Server {
   void AddUnary(std::string_view path, std::function<void(CallPtr call, Request& request)> handler);
   void AddStream(std::string_view path, StreamFactory factory);
   void SetHttp1Handler(Http1Handler handler);
+
+  // The gate must outlive the server. Without a gate, every call is served as anonymous.
+  void SetGate(Gate* gate);
   // Names of the services that have a method, sorted.
   std::vector<std::string> ServiceNames() const;
 
   // --- Running ---
   // Returns the port (of use when `port` is 0). May be called for several addresses.
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  TcpListener::OnTurnedAway on_turned_away = nullptr);
+                                  TcpListener::OnTurnedAway on_turned_away = nullptr,
+                                  wire::TlsEndpoint* tls = nullptr);
   // Stops listening, tells clients with GOAWAY to go elsewhere and lets calls finish. Those that still run
   // after `grace` are ended with UNAVAILABLE. Then `done` is called, once, with all connections closed.
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);
+
+  // Ends the calls that the gate no longer allows.
+  void RecheckCalls();
 
   ServerStats stats() const;
   std::vector<const Method*> methods() const;  // by path; valid while the server lives

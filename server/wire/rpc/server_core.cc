@@ -10,8 +10,6 @@
 namespace cairn::rpc {
 namespace {
 
-using boost::asio::ip::tcp;
-
 constexpr size_t kReadBufferBytes = 64 << 10;
 
 }  // namespace
@@ -35,16 +33,23 @@ ServerCore::~ServerCore() {
 }
 
 absl::StatusOr<uint16_t> ServerCore::Listen(const std::string& address, uint16_t port,
-                                            TcpListener::OnTurnedAway on_turned_away) {
+                                            TcpListener::OnTurnedAway on_turned_away,
+                                            wire::TlsEndpoint* tls) {
   absl::StatusOr<std::unique_ptr<TcpListener>> listener = TcpListener::Open(
-      loop, address, port, [this](tcp::socket socket) { Admit(std::move(socket)); },
-      std::move(on_turned_away));
+      loop, address, port, [this](wire::Socket socket) { Admit(std::move(socket)); },
+      std::move(on_turned_away), tls);
   if (!listener.ok()) return listener.status();
   listeners_.push_back(*std::move(listener));
   return listeners_.back()->port();
 }
 
-void ServerCore::Admit(tcp::socket socket) {
+// A refusal only queues frames, so no connection closes during the loop.
+void ServerCore::RecheckCalls() {
+  if (gate == nullptr) return;
+  for (const std::shared_ptr<Connection>& connection : connections_) connection->RecheckCalls();
+}
+
+void ServerCore::Admit(wire::Socket socket) {
   if (connections_.size() >= options.max_connections) {
     ++stats.connections_refused;
     return;  // the socket closes with its object

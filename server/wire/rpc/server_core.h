@@ -39,7 +39,8 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   ServerCore& operator=(const ServerCore&) = delete;
 
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  TcpListener::OnTurnedAway on_turned_away);
+                                  TcpListener::OnTurnedAway on_turned_away, wire::TlsEndpoint* tls);
+  void RecheckCalls();
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);
   // Ends everything at once: no callback of this server runs afterwards, but those of calls being cancelled
   // in here.
@@ -55,6 +56,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   const Http2Settings http2;
   Router router;
   Server::Http1Handler http1_handler;
+  Gate* gate = nullptr;
   OutputPool output_pool;
   StreamPool* const streams;
   ServerStats stats;
@@ -67,7 +69,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   std::string message_buffer;  // a decompressed message
 
  private:
-  void Admit(boost::asio::ip::tcp::socket socket);
+  void Admit(wire::Socket socket);
   void FlushAll();
   void FinishShutdownIfDone();
 

@@ -5,6 +5,7 @@
 
 #include "absl/time/time.h"
 #include "boost/asio/post.hpp"
+#include "server/access/refusal.h"
 #include "server/wire/rpc/compression.h"
 #include "server/wire/rpc/connection.h"
 #include "server/wire/rpc/status.h"
@@ -21,6 +22,7 @@ constexpr size_t kMaxCompressedBytes = 64 << 10;
 constexpr size_t kHeaderFloodFactor = 8;
 constexpr size_t kFieldOverheadBytes = 32;  // a field's weight in a header list, RFC 9113 section 6.5.2
 constexpr size_t kMaxQuotedBytes = 256;     // of what a client sent, within an error text
+constexpr size_t kMaxTokenBytes = 256;      // No valid token is so long.
 
 bool AcceptsGzip(std::string_view list) {
   while (!list.empty()) {
@@ -113,6 +115,7 @@ void Stream::Reset() {
   peer_.reset();
   rules_ = RequestRules();
   metadata_ = Metadata();
+  token_.clear();
   refusal_.reset();
   encoding_name_.clear();
   header_bytes_ = 0;
@@ -121,7 +124,7 @@ void Stream::Reset() {
   encoding_ = Encoding::kIdentity;
   withheld_window_ = 0;
   accepts_gzip_ = has_content_type_ = headers_complete_ = malformed_ = false;
-  paused_ = resuming_ = remote_ended_ = half_close_delivered_ = started_ = false;
+  paused_ = resuming_ = admitting_ = remote_ended_ = half_close_delivered_ = started_ = false;
   headers_ = Metadata();
   trailers_ = Metadata();
   headers_sent_ = deferred_ = finished_ = cancelled_ = false;
@@ -148,7 +151,9 @@ void Stream::ResetMalformed() {
 
 bool Stream::OnHeader(std::string_view name, std::string_view value) {
   if (malformed_) return true;
-  if (!rules_.OnField(name, value)) {
+  // A token is only compared, so its characters need no check.
+  const bool is_token = name == "token";
+  if (!rules_.OnField(name, is_token ? std::string_view() : value)) {
     malformed_ = true;
     ResetMalformed();
     return true;
@@ -160,7 +165,9 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
     Refuse("200", GrpcCode::kResourceExhausted, HeadersTooLarge(limit));
     return header_bytes_ <= limit * kHeaderFloodFactor;
   }
-  if (name == ":path") {
+  if (is_token) {
+    token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.
+  } else if (name == ":path") {
     method_ = connection_->core().router.Find(value);
     if (method_ == nullptr) {
       Refuse("200", GrpcCode::kUnimplemented,
@@ -239,8 +246,56 @@ void Stream::OnHeadersComplete(bool end_stream) {
   }
   CountKept();
   if (finished_) return DropMetadata();
-  Start();
+  if (token_.empty() && !metadata_.empty())
+    token_ = metadata_.Find("authorization").value_or("").substr(0, kMaxTokenBytes);
+  if (timeout_ != absl::InfiniteDuration()) {
+    // Beyond a century is as good as for ever, and the clock does not overflow.
+    const absl::Duration timeout = std::min(timeout_, absl::Hours(24 * 36500));
+    core.timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(timeout));
+  }
+  Admit(/*caught_up=*/false);
   if (end_stream) OnEndStream();
+}
+
+void Stream::Admit(bool caught_up) {
+  Gate* const gate = connection_->core().gate;
+  const ClientError error =
+      gate == nullptr ? ClientError::kOk
+                      : gate->Admit(connection_->origin(), method_->route, token_, caught_up, &caller_);
+  if (error == ClientError::kOk) return Start();
+  if (caught_up) {
+    ++method_->stats.started;
+    started_ = true;
+    return FailRefused(error);
+  }
+  admitting_ = true;
+  gate->CatchUp(token_, [stream = boost::intrusive_ptr<Stream>(this)] { stream->AdmitAgain(); });
+}
+
+void Stream::AdmitAgain() {
+  admitting_ = false;
+  if (connection_ == nullptr || finished_) return;
+  Admit(/*caught_up=*/true);
+  if (!finished_ && is_stream()) Deliver();
+  if (!finished_ && !is_stream() && remote_ended_) DeliverUnary();
+  KeepChunk();
+  if (!paused_) GiveWindow();
+  connection_->FlushSoon();
+}
+
+// A member that is behind can admit a call under old rights, and then catch up before it answers.
+void Stream::Recheck() {
+  // A change of users can end its own caller's login. Accounts checks those calls when it answers.
+  if (!started_ || finished_ || method_->route.rule == Rule::kRoot) return;
+  const ClientError error = connection_->core().gate->Recheck(connection_->origin(), caller_);
+  // A unary call may be a write that is already in the log, so its outcome is unknown.
+  if (error != ClientError::kOk)
+    is_stream() ? FailRefused(error) : Fail(CancelReason::kRefused, GrpcCode::kUnavailable, kRightsChanged);
+}
+
+void Stream::FailRefused(ClientError error) {
+  const RefusalText refusal = DescribeRefusal(method_->route, error);
+  Fail(CancelReason::kRefused, refusal.code, refusal.text);
 }
 
 void Stream::DropMetadata() {
@@ -254,11 +309,6 @@ void Stream::Start() {
   ++core.stats.calls_started;
   ++method_->stats.started;
   started_ = true;
-  if (timeout_ != absl::InfiniteDuration()) {
-    // Beyond a century is as good as for ever, and the clock does not overflow.
-    const absl::Duration timeout = std::min(timeout_, absl::Hours(24 * 36500));
-    core.timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(timeout));
-  }
   if (method_->factory) {
     std::unique_ptr<StreamHandler> handler = method_->factory(CallPtr(this));
     if (!finished_) handler_ = std::move(handler);
@@ -274,7 +324,7 @@ void Stream::OnData(std::string_view chunk) {
   } else {
     CheckUnary();
   }
-  if (!paused_) GiveWindow();
+  if (!paused_ && !admitting_) GiveWindow();
 }
 
 void Stream::KeepChunk() {
@@ -289,7 +339,7 @@ void Stream::KeepChunk() {
 void Stream::OnEndStream() {
   if (remote_ended_) return;
   remote_ended_ = true;
-  if (finished_) return;
+  if (finished_ || admitting_) return;
   if (method_->factory) {
     Deliver();
   } else {
@@ -327,6 +377,7 @@ void Stream::DeliverUnary() {
 }
 
 void Stream::Deliver() {
+  if (admitting_) return;
   const size_t max_bytes = connection_->core().options.max_receive_message_bytes;
   while (!paused_ && !finished_) {
     Frame frame;

@@ -73,6 +73,8 @@ class Stream final : public Call, private TimerEntry {
   // The server or a limit ends the call: the status goes out, the handler hears `reason`.
   void Fail(CancelReason reason, GrpcCode code, std::string_view message);
   void OnWritable();
+  // Ends the call if the gate no longer allows it.
+  void Recheck();
 
   // The data provider: how much of the output may go into a frame of at most `length` bytes.
   ssize_t ReadOutput(size_t length, uint32_t* flags);
@@ -102,6 +104,9 @@ class Stream final : public Call, private TimerEntry {
   void ResetMalformed();
   // Of a call that is not begun.
   void DropMetadata();
+  void Admit(bool caught_up);
+  void AdmitAgain();
+  void FailRefused(ClientError error);
   void Start();
   void CheckUnary();
   void DeliverUnary();
@@ -136,6 +141,7 @@ class Stream final : public Call, private TimerEntry {
   // --- From the request's headers ---
   RequestRules rules_;
   Metadata metadata_;
+  std::string token_;
   std::unique_ptr<Refusal> refusal_;  // the first reason found not to serve this call
   std::string encoding_name_;         // set when it is unknown
   uint32_t header_bytes_ = 0;
@@ -152,7 +158,8 @@ class Stream final : public Call, private TimerEntry {
   size_t counted_kept_ = 0;     // what the connection's and the server's sums have of this stream
   size_t withheld_window_ = 0;  // bytes received and not given back to the client's window
   bool paused_ = false;
-  bool resuming_ = false;  // a later turn will deliver
+  bool resuming_ = false;   // a later turn will deliver
+  bool admitting_ = false;  // The request waits until the gate has caught up.
   bool remote_ended_ = false;
   bool half_close_delivered_ = false;
 

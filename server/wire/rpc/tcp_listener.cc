@@ -67,19 +67,22 @@ struct TcpListener::State {
   boost::asio::steady_timer pause;
   OnAccept on_accept;
   OnTurnedAway on_turned_away;
+  wire::TlsEndpoint* tls = nullptr;
   bool closed = false;
 };
 
 absl::StatusOr<std::unique_ptr<TcpListener>> TcpListener::Open(boost::asio::io_context& loop,
                                                                const std::string& address, uint16_t port,
                                                                OnAccept on_accept,
-                                                               OnTurnedAway on_turned_away) {
+                                                               OnTurnedAway on_turned_away,
+                                                               wire::TlsEndpoint* tls) {
   ErrorCode error;
   tcp::resolver resolver(loop);
   const auto found = resolver.resolve(address, std::to_string(port), tcp::resolver::passive, error);
   if (error || found.empty()) return ListenError(address, port, error);
   const tcp::endpoint endpoint = found.begin()->endpoint();
   auto state = std::make_shared<State>(loop, std::move(on_accept), std::move(on_turned_away));
+  state->tls = tls;
   state->acceptor.open(endpoint.protocol(), error);
   if (!error) state->acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) error = NoticeBrokenConnections(state->acceptor);
@@ -104,7 +107,7 @@ void TcpListener::Accept(const std::shared_ptr<State>& state) {
     if (state->closed) return;
     if (!error) {
       if (!IsReserved(socket.native_handle())) {
-        state->on_accept(std::move(socket));
+        HandOn(state, std::move(socket));
       } else if (state->on_turned_away != nullptr) {
         state->on_turned_away();
       }
@@ -119,12 +122,11 @@ void TcpListener::Accept(const std::shared_ptr<State>& state) {
   });
 }
 
-std::string PeerName(const boost::asio::ip::tcp::socket& socket) {
-  boost::system::error_code error;
-  const auto endpoint = socket.remote_endpoint(error);
-  if (error) return "unknown";
-  const std::string address = endpoint.address().to_string();
-  return (endpoint.address().is_v6() ? "[" + address + "]" : address) + ":" + std::to_string(endpoint.port());
+void TcpListener::HandOn(const std::shared_ptr<State>& state, tcp::socket socket) {
+  if (state->tls == nullptr) return state->on_accept(std::move(socket));
+  state->tls->Accept(std::move(socket), [state](wire::Socket secured) {
+    if (!state->closed) state->on_accept(std::move(secured));
+  });
 }
 
 }  // namespace cairn::rpc

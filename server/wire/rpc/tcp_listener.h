@@ -19,24 +19,24 @@
 #include "absl/status/statusor.h"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
+#include "server/wire/socket/socket.h"
+#include "server/wire/socket/tls_endpoint.h"
 
 namespace cairn::rpc {
 
-// Returns "HOST:PORT" of the other end, or "unknown".
-std::string PeerName(const boost::asio::ip::tcp::socket& socket);
-
 class TcpListener {
  public:
-  using OnAccept = std::function<void(boost::asio::ip::tcp::socket socket)>;
+  using OnAccept = std::function<void(wire::Socket socket)>;
   // A connection was closed at once, for want of descriptors.
   using OnTurnedAway = std::function<void()>;
 
   // `address` is an IP address or a name; of port 0 one is chosen. UNAVAILABLE: why not. `on_accept` may
-  // destroy the listener.
+  // destroy the listener. With `tls`, which must outlive the listener, `on_accept` follows the handshake.
   static absl::StatusOr<std::unique_ptr<TcpListener>> Open(boost::asio::io_context& loop,
                                                            const std::string& address, uint16_t port,
                                                            OnAccept on_accept,
-                                                           OnTurnedAway on_turned_away = nullptr);
+                                                           OnTurnedAway on_turned_away = nullptr,
+                                                           wire::TlsEndpoint* tls = nullptr);
   ~TcpListener();
   TcpListener(const TcpListener&) = delete;
   TcpListener& operator=(const TcpListener&) = delete;
@@ -47,6 +47,7 @@ class TcpListener {
   struct State;
   explicit TcpListener(std::shared_ptr<State> state) : state_(std::move(state)) {}
   static void Accept(const std::shared_ptr<State>& state);
+  static void HandOn(const std::shared_ptr<State>& state, boost::asio::ip::tcp::socket socket);
 
   std::shared_ptr<State> state_;  // shared with the handlers that Asio still holds
 };

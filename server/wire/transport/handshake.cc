@@ -40,7 +40,7 @@ void Handshake::SetPeers(const std::vector<PeerAddress>& peers, const std::vecto
   members_.clear();
   for (const PeerAddress& peer : peers) {
     if (peer.id != self_) {
-      members_[peer.id] = {peer.name, peer.incarnation};
+      members_[peer.id] = {peer.name, peer.incarnation, peer.peer_urls};
       continue;
     }
     own_urls_.clear();
@@ -129,6 +129,12 @@ absl::Status Handshake::Check(const internal::Hello& hello) const {
                      id));
   }
   return absl::OkStatus();
+}
+
+std::vector<std::string> Handshake::PeerUrlsOf(const internal::Hello& hello) const {
+  const auto known = members_.find(raft::NodeId(hello.member_id()));
+  if (known != members_.end()) return known->second.peer_urls;
+  return {hello.peer_urls().begin(), hello.peer_urls().end()};
 }
 
 PeerRefusal Handshake::KindOf(const internal::Hello& hello, const absl::Status& checked) const {

@@ -53,6 +53,9 @@ class Handshake {
   absl::Status Check(const internal::Hello& hello) const;
   // The same for the answer of a member that we called.
   absl::Status CheckAnswer(const internal::Hello& hello, raft::NodeId called) const;
+  // The known URLs of the calling member. For a member that is not known yet, those that it names itself.
+  std::vector<std::string> PeerUrlsOf(const internal::Hello& hello) const;
+
   // What kind of refusal `checked` is, which Check has said of `hello`.
   PeerRefusal KindOf(const internal::Hello& hello, const absl::Status& checked) const;
 
@@ -68,6 +71,7 @@ class Handshake {
   struct Member {
     std::string name;
     uint64_t incarnation_id = 0;  // 0: any is accepted
+    std::vector<std::string> peer_urls;
   };
 
   const uint64_t cluster_id_;

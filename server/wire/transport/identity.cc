@@ -17,7 +17,8 @@ uint64_t NonZeroHash(const std::string& bytes) {
 
 raft::NodeId MemberId(const std::vector<Url>& peer_urls, std::string_view token) {
   std::vector<std::string> urls;
-  for (const Url& url : peer_urls) urls.push_back(url.ToString());
+  // The scheme does not count, so that ids stay the same when a cluster moves to TLS.
+  for (const Url& url : peer_urls) urls.push_back("http://" + url.HostPort());
   std::sort(urls.begin(), urls.end());
   std::string bytes;
   for (const std::string& url : urls) {

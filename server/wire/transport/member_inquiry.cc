@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "server/wire/transport/peer_connection.h"
+#include "server/wire/transport/peer_tls.h"
 
 namespace cairn::server {
 
@@ -55,12 +56,17 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
         [self = shared_from_this()](const boost::system::error_code& error, const Tcp::endpoint&) {
           if (self->ended_) return;
           if (error) return self->Fail(error.message());
-          self->Ask();
+          SecureForUrl(self->options_, self->url_, std::move(self->socket_),
+                       [self](absl::StatusOr<wire::Socket> secured) {
+                         if (self->ended_) return;
+                         if (!secured.ok()) return self->Fail(std::string(secured.status().message()));
+                         self->Ask(*std::move(secured));
+                       });
         });
   }
 
-  void Ask() {
-    connection_ = std::make_shared<PeerConnection>(std::move(socket_), options_.unanswered_limit);
+  void Ask(wire::Socket socket) {
+    connection_ = std::make_shared<PeerConnection>(std::move(socket), options_.unanswered_limit);
     connection_->AllowFrames(kMaxMemberAnswerBytes);
     internal::MemberQuery query;
     query.set_protocol_version(kPeerProtocolVersion);

@@ -8,21 +8,10 @@
 #include <boost/asio/write.hpp>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-
 namespace cairn::server {
 namespace {
 
 constexpr size_t kKeepWriteBufferBytes = 1 << 20;
-
-std::string RemoteAddress(const PeerConnection::Socket& socket) {
-  boost::system::error_code error;
-  const auto endpoint = socket.remote_endpoint(error);
-  if (error) return "unknown";
-  const std::string address = endpoint.address().to_string();
-  return endpoint.address().is_v6() ? absl::StrCat("[", address, "]:", endpoint.port())
-                                    : absl::StrCat(address, ":", endpoint.port());
-}
 
 void SetOption(int fd, int level, int option, int value) {
   // Tuning only: a connection works without it, so a refusal is not an error.
@@ -42,8 +31,8 @@ void Tune(int fd, absl::Duration unanswered_limit) {
 }  // namespace
 
 PeerConnection::PeerConnection(Socket socket, absl::Duration unanswered_limit)
-    : socket_(std::move(socket)), remote_(RemoteAddress(socket_)), reader_(kMaxHelloBytes) {
-  Tune(socket_.native_handle(), unanswered_limit);
+    : socket_(std::move(socket)), remote_(socket_.RemoteName()), reader_(kMaxHelloBytes) {
+  Tune(socket_.tcp().native_handle(), unanswered_limit);
 }
 
 void PeerConnection::Start(OnFrame on_frame, OnBroken on_broken) {
@@ -75,7 +64,7 @@ void PeerConnection::Flush() {
 absl::Duration PeerConnection::RoundTrip() {
   tcp_info info{};
   socklen_t bytes = sizeof(info);
-  if (closed_ || getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0) {
+  if (closed_ || getsockopt(socket_.tcp().native_handle(), IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0) {
     return absl::ZeroDuration();
   }
   return absl::Microseconds(info.tcpi_rtt);
@@ -84,8 +73,7 @@ absl::Duration PeerConnection::RoundTrip() {
 void PeerConnection::Close() {
   if (closed_) return;
   closed_ = true;
-  boost::system::error_code ignored;
-  socket_.close(ignored);
+  socket_.close();
   // The callbacks may own what owns us, and may be running now.
   boost::asio::post(socket_.get_executor(),
                     [on_frame = std::move(on_frame_), on_broken = std::move(on_broken_)] {});

@@ -13,13 +13,14 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "server/wire/socket/socket.h"
 #include "server/wire/transport/peer_codec.h"
 
 namespace cairn::server {
 
 class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
  public:
-  using Socket = boost::asio::ip::tcp::socket;
+  using Socket = wire::Socket;
   using OnFrame = std::function<void(const Frame& frame)>;
   using OnBroken = std::function<void(const std::string& reason)>;
 
@@ -47,6 +48,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void Close();
 
   const std::string& remote() const { return remote_; }  // "127.0.0.1:40312"
+  const Socket& socket() const { return socket_; }
 
  private:
   void Read();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/wire/transport/peer_tls.h"
 
 namespace cairn::server {
 namespace {
@@ -128,11 +129,21 @@ void PeerLink::Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpo
                                if (error)
                                  return self->DialFailed(absl::StrCat(url.ToString(), ": ", error.message()));
                                self->connecting_.reset();
-                               self->SayHello(attempt, std::move(*socket));
+                               self->Secure(attempt, std::move(*socket), url);
                              });
 }
 
-void PeerLink::SayHello(uint64_t attempt, Tcp::socket socket) {
+void PeerLink::Secure(uint64_t attempt, Tcp::socket socket, const Url& url) {
+  SecureForUrl(context_.options, url, std::move(socket),
+               [self = shared_from_this(), attempt, url](absl::StatusOr<wire::Socket> secured) {
+                 if (attempt != self->attempt_) return;
+                 if (!secured.ok())
+                   return self->DialFailed(absl::StrCat(url.ToString(), ": ", secured.status().message()));
+                 self->SayHello(attempt, *std::move(secured));
+               });
+}
+
+void PeerLink::SayHello(uint64_t attempt, wire::Socket socket) {
   outgoing_ = std::make_shared<PeerConnection>(std::move(socket), context_.options.unanswered_limit);
   AppendHello(context_.handshake.HelloTo(peer_.id), outgoing_->outgoing());
   outgoing_->Start([this](const Frame& frame) { OnAnswer(frame); },

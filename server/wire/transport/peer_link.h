@@ -64,7 +64,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void Dial();
   void LookUp(uint64_t attempt, const Url& url);
   void Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpoints, const Url& url);
-  void SayHello(uint64_t attempt, Tcp::socket socket);
+  void Secure(uint64_t attempt, Tcp::socket socket, const Url& url);
+  void SayHello(uint64_t attempt, wire::Socket socket);
   void OnAnswer(const Frame& frame);
   void DialFailed(const std::string& reason);
   void DialLater();

@@ -1,9 +1,11 @@
 #include "server/wire/transport/peer_listener.h"
 
+#include <algorithm>
 #include <boost/asio/ip/v6_only.hpp>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/format_id.h"
 
 namespace cairn::server {
 namespace {
@@ -25,6 +27,7 @@ absl::StatusOr<uint16_t> PeerListener::Listen(const Url& url, bool v6_only) {
 
 absl::StatusOr<uint16_t> PeerListener::ListenOn(const tcp::endpoint& endpoint, const Url& url, bool v6_only) {
   auto address = std::make_unique<Address>(context_.loop.io());
+  address->tls = url.tls;
   Acceptor& acceptor = address->acceptor;
   boost::system::error_code error;
   acceptor.open(endpoint.protocol(), error);
@@ -69,7 +72,13 @@ void PeerListener::Accept(Address& address) {
       [self = shared_from_this(), &address](const boost::system::error_code& error, tcp::socket socket) {
         if (self->stopped_) return;
         if (!error) {
-          self->Welcome(std::move(socket));
+          if (address.tls) {
+            self->context_.options.tls->Accept(std::move(socket), [self](wire::Socket secured) {
+              if (!self->stopped_) self->Welcome(std::move(secured));
+            });
+          } else {
+            self->Welcome(std::move(socket));
+          }
           return self->Accept(address);
         }
         // Out of file descriptors, most often: trying again at once would spin.
@@ -79,7 +88,17 @@ void PeerListener::Accept(Address& address) {
       });
 }
 
-void PeerListener::Welcome(tcp::socket socket) {
+// etcd looks up the caller's address in reverse DNS. This check also works behind NAT and without DNS.
+bool PeerListener::CertificateFits(const internal::Hello& hello, const PeerConnection& connection) const {
+  if (!connection.socket().is_tls() || !context_.options.verify_peer_hosts) return true;
+  const std::vector<std::string> urls = context_.handshake.PeerUrlsOf(hello);
+  return urls.empty() || std::ranges::any_of(urls, [&connection](const std::string& text) {
+           const absl::StatusOr<Url> url = ParseUrl(text);
+           return url.ok() && connection.socket().CertificateAllowsHost(url->host);
+         });
+}
+
+void PeerListener::Welcome(wire::Socket socket) {
   if (strangers_.size() >= context_.options.max_strangers) {
     Drop(strangers_.begin(), "too many connections that have not said hello; this one is the oldest");
   }
@@ -123,7 +142,13 @@ void PeerListener::OnHello(StrangerList::iterator stranger, const Frame& frame) 
   }
   const raft::NodeId member(hello.member_id());
   PeerConnection& connection = *stranger->connection;
-  const absl::Status checked = context_.handshake.Check(hello);
+  absl::Status checked = context_.handshake.Check(hello);
+  if (checked.ok() && !CertificateFits(hello, connection)) {
+    checked = absl::FailedPreconditionError(
+        absl::StrCat("the certificate of member ", FormatId(member.value()),
+                     " does not name the host of any of its peer URLs: "
+                     "issue a certificate for that host, or set --peer-skip-client-san-verification"));
+  }
   if (!checked.ok()) {
     Refused(context_.handshake.KindOf(hello, checked), connection.remote(), std::string(checked.message()));
     AppendHello(context_.handshake.Refusal(member, checked), connection.outgoing());

@@ -44,6 +44,7 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   struct Address {
     explicit Address(boost::asio::io_context& io) : acceptor(io) {}
     Acceptor acceptor;
+    bool tls = false;
     std::unique_ptr<Timer> pause;  // until it accepts again
   };
   struct Stranger {
@@ -56,7 +57,8 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   absl::StatusOr<uint16_t> ListenOn(const boost::asio::ip::tcp::endpoint& endpoint, const Url& url,
                                     bool v6_only);
   void Accept(Address& address);
-  void Welcome(boost::asio::ip::tcp::socket socket);
+  void Welcome(wire::Socket socket);
+  bool CertificateFits(const internal::Hello& hello, const PeerConnection& connection) const;
   void OnFirstFrame(StrangerList::iterator stranger, const Frame& frame);
   void OnHello(StrangerList::iterator stranger, const Frame& frame);
   void OnMemberQuery(StrangerList::iterator stranger, const Frame& frame);

@@ -9,6 +9,7 @@
 #include "raft/types.h"
 #include "server/loop/name_lookups.h"
 #include "server/loop/ports.h"
+#include "server/wire/socket/tls_endpoint.h"
 
 namespace cairn::server {
 
@@ -16,6 +17,12 @@ struct TransportOptions {
   uint64_t cluster_id = 0;
   raft::NodeId self;
   PeerStart start;  // of this member's data directory
+
+  // Serves and calls https addresses. It must outlive the transport. Null: the member has no peer
+  // certificate.
+  wire::TlsEndpoint* tls = nullptr;
+  // A calling member's certificate must fit the host of one of that member's peer URLs.
+  bool verify_peer_hosts = true;
 
   // Bytes waiting for one peer; above it Send refuses.
   size_t max_queued_bytes = 64 << 20;

@@ -5,6 +5,7 @@ import pathlib
 import pytest
 
 from harness import Conversation, build_go
+from harness.tls import TlsCluster, enable_auth
 
 SOURCES = pathlib.Path(__file__).parent / "go"
 
@@ -18,3 +19,15 @@ def program(build_directory):
 
 def test_everything_a_user_of_go_clientv3_does(cluster, program):
     print(Conversation(cluster).run([program, ",".join(cluster.endpoints)]))
+
+
+def test_logins_by_password_and_certificate_survive_expiry_and_fail_over(cluster, build_directory):
+    binary = build_directory / "go_logins"
+    build_go(SOURCES, binary, "./logins")
+    with TlsCluster(cluster.program, flags=["--auth-token-ttl=3"], api=cluster.api, start=False) as secured:
+        secured.members[2].set_flags(client_cert_auth=None, trusted_ca_file=None, client_crl_file=None)
+        secured.start()
+        enable_auth(secured.endpoints[0], secured.credentials(), {"ann": b"ann/", "bob": b"bob/"})
+        ann, metrics = secured.ca.issue("ann"), f"http://127.0.0.1:{secured.members[2].ports['probes']}/metrics"
+        command = [binary, ",".join(secured.endpoints), metrics, secured.trusted, ann.cert, ann.key]
+        print(Conversation(secured).run(command))

@@ -8,6 +8,7 @@ cairn_test(client_test
     error_test.cc
     failover_test.cc
     json_test.cc
+    login_test.cc
     member_commands_test.cc
     recovery_test.cc
     service_commands_test.cc

@@ -106,11 +106,6 @@ TEST_F(CliTest, AHeaderThatNobodySentIsNotMadeUp) {
   EXPECT_EQ(RunJson({"defrag"}), Json::object());
 }
 
-TEST_F(CliTest, HttpsIsRefused) {
-  EXPECT_EQ(RunExactly({"cairn", "--endpoints", "https://127.0.0.1:2379", "get", "k"}), kExitUsage);
-  EXPECT_THAT(err_, HasSubstr("TLS is not supported yet"));
-}
-
 TEST_F(CliTest, PutReadsTheValueFromTheInputWhenItIsLeftOut) {
   etcdserverpb::PutRequest seen;
   member_.on_put = [&seen](const auto& request, auto* response) {

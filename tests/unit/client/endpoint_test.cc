@@ -28,11 +28,24 @@ TEST(EndpointTest, ThePortIsEtcdsWhenLeftOut) {
   EXPECT_EQ(Parsed("[::1]"), "[::1]:2379");
 }
 
-TEST(EndpointTest, RefusesHttpsAndSaysWhy) { EXPECT_THAT(Parsed("https://node-1:2379"), HasSubstr("TLS")); }
+TEST(EndpointTest, KeepsHttps) {
+  EXPECT_EQ(Parsed("https://node-1:4001/"), "https://node-1:4001");
+  EXPECT_EQ(Parsed("https://[::1]"), "https://[::1]:2379");
+}
+
+TEST(EndpointTest, AClientWithCertificatesUsesTlsUnlessTheEndpointSaysHttp) {
+  EXPECT_EQ(*ParseEndpointPreferringTls("a"), "https://a:2379");
+  EXPECT_EQ(*ParseEndpointPreferringTls("https://a:1"), "https://a:1");
+  EXPECT_EQ(*ParseEndpointPreferringTls("http://a:1/"), "http://a:1");
+}
+
+TEST(EndpointTest, AnErrorHidesThePasswordOfAUrl) {
+  EXPECT_THAT(Parsed("https://root:secret@a:1"), HasSubstr("endpoint '...@a:1'"));
+}
 
 TEST(EndpointTest, RefusesWhatIsNoEndpoint) {
-  for (const char* text :
-       {"", "http://", ":2379", "a:b", "a:0", "a:65536", "a:1:2", "ftp://a", "a/b", "u@a", "[::1"}) {
+  for (const char* text : {"", "http://", "https://", ":2379", "a:b", "a:0", "a:65536", "a:1:2", "ftp://a",
+                           "a/b", "u@a", "[::1"}) {
     EXPECT_THAT(Parsed(text), HasSubstr("error")) << text;
   }
 }

@@ -40,6 +40,7 @@ class FakeMember {
     builder.RegisterService(&lease_);
     builder.RegisterService(&cluster_);
     builder.RegisterService(&maintenance_);
+    builder.RegisterService(&auth_);
     builder.RegisterService(&admin_);
     builder.RegisterService(&registry_);
     builder.RegisterService(&config_);
@@ -68,6 +69,10 @@ class FakeMember {
   using Script = std::function<grpc::Status(const Request&, Response*)>;
   Script<etcdserverpb::DeleteRangeRequest, etcdserverpb::DeleteRangeResponse> on_delete_range;
   Script<etcdserverpb::LeaseRevokeRequest, etcdserverpb::LeaseRevokeResponse> on_lease_revoke;
+
+  // Logins. Put and Watch first pass the call's token, which may be empty, to `check_token`.
+  Script<etcdserverpb::AuthenticateRequest, etcdserverpb::AuthenticateResponse> on_authenticate;
+  std::function<grpc::Status(const std::string& token)> check_token = [](auto&) { return grpc::Status::OK; };
 
   // The cluster.
   using SnapshotWriter = grpc::ServerWriter<etcdserverpb::SnapshotResponse>;
@@ -102,6 +107,12 @@ class FakeMember {
   int ranges() const { return kv_.ranges; }
 
  private:
+  grpc::Status CheckToken(const grpc::ServerContext& context) const {
+    const auto token = context.client_metadata().find("token");
+    if (token == context.client_metadata().end()) return check_token("");
+    return check_token({token->second.data(), token->second.size()});
+  }
+
   struct KvService final : etcdserverpb::KV::Service {
     explicit KvService(FakeMember* member) : member(member) {}
     grpc::Status Range(grpc::ServerContext*, const etcdserverpb::RangeRequest* request,
@@ -109,8 +120,9 @@ class FakeMember {
       ++ranges;
       return member->on_range(*request, response);
     }
-    grpc::Status Put(grpc::ServerContext*, const etcdserverpb::PutRequest* request,
+    grpc::Status Put(grpc::ServerContext* context, const etcdserverpb::PutRequest* request,
                      etcdserverpb::PutResponse* response) override {
+      if (grpc::Status login = member->CheckToken(*context); !login.ok()) return login;
       ++puts;
       return member->on_put(*request, response);
     }
@@ -128,7 +140,8 @@ class FakeMember {
   };
   struct WatchServiceFake final : etcdserverpb::Watch::Service {
     explicit WatchServiceFake(FakeMember* member) : member(member) {}
-    grpc::Status Watch(grpc::ServerContext*, WatchStream* stream) override {
+    grpc::Status Watch(grpc::ServerContext* context, WatchStream* stream) override {
+      if (grpc::Status login = member->CheckToken(*context); !login.ok()) return login;
       etcdserverpb::WatchRequest request;
       if (!stream->Read(&request)) return grpc::Status::OK;
       return member->on_watch(request.create_request(), stream);
@@ -215,6 +228,14 @@ class FakeMember {
     }
     FakeMember* member;
   };
+  struct AuthServiceFake final : etcdserverpb::Auth::Service {
+    explicit AuthServiceFake(FakeMember* member) : member(member) {}
+    grpc::Status Authenticate(grpc::ServerContext*, const etcdserverpb::AuthenticateRequest* request,
+                              etcdserverpb::AuthenticateResponse* response) override {
+      return Answer(member->on_authenticate, *request, response);
+    }
+    FakeMember* member;
+  };
   struct AdminServiceFake final : v1::Admin::Service {
     explicit AdminServiceFake(FakeMember* member) : member(member) {}
     grpc::Status ListMembers(grpc::ServerContext*, const v1::ListMembersRequest* request,
@@ -253,6 +274,7 @@ class FakeMember {
   LeaseServiceFake lease_{this};
   ClusterServiceFake cluster_{this};
   MaintenanceServiceFake maintenance_{this};
+  AuthServiceFake auth_{this};
   AdminServiceFake admin_{this};
   FakeRegistryService registry_;
   FakeConfigService config_;

@@ -148,7 +148,7 @@ TEST_F(MemberCommandsTest, AddRefusesWhatCannotBeMeant) {
   EXPECT_THAT(err_, HasSubstr("a member is called m2 already"));
   EXPECT_EQ(Run({"member", "add", "a,b", "--peer-urls", "http://10.0.0.3:2380"}), kExitUsage);
   EXPECT_EQ(Run({"member", "add", "m3", "--peer-urls", "10.0.0.3:2380"}), kExitUsage);
-  EXPECT_EQ(Run({"member", "add", "m3", "--peer-urls", "https://10.0.0.3:2380"}), kExitUsage);
+  EXPECT_EQ(Run({"member", "add", "m3", "--peer-urls", "https://"}), kExitUsage);
   EXPECT_EQ(Run({"member", "add", "m3", "--peer-urls", "http://10.0.0.3:2380", "--auto-promote"}),
             kExitUsage);
 }

@@ -190,8 +190,7 @@ TEST_F(SnapshotCommandTest, AFolderThatIsNotThereOrIsTheFileIsAnErrorBeforeAnyth
 
 TEST_F(SnapshotCommandTest, ANewClusterTakesNoPeerUrlsThatItsMembersCouldNotUse) {
   const std::string made = directory_ + "/new";
-  for (const char* url :
-       {"10.0.0.1:2380", "https://10.0.0.1:2380", "http://10.0.0.1", "http://10.0.0.1:2380/a"}) {
+  for (const char* url : {"10.0.0.1:2380", "https://10.0.0.1", "http://10.0.0.1", "http://10.0.0.1:2380/a"}) {
     const std::string cluster = std::string("m1=") + url;
     const std::vector<const char*> plan = {"--data-dir", made.c_str(),        "--name",
                                            "m1",         "--initial-cluster", cluster.c_str()};

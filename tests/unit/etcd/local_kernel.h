@@ -118,7 +118,7 @@ class LocalKernel final : public MemberKernel {
     done(TimeOf(id, 0));
   }
   void LeaseTimeToLive(const Caller&, storage::LeaseId id, LeaseDone done) override { done(TimeOf(id, -1)); }
-  WatchHub& watches(const Caller&) override { return *hub_; }
+  WatchHub& watches() override { return *hub_; }
   void AddSystemListener(const Caller&, SystemListener* listener) override { listeners_.push_back(listener); }
   void RemoveSystemListener(SystemListener* listener) override { std::erase(listeners_, listener); }
   std::vector<MemberInfo> Members() const override { return members_; }
@@ -208,6 +208,7 @@ class LocalKernel final : public MemberKernel {
   bool IsCatchingUp() const override { return catching_up_; }
   const storage::StoreStatus& store_status() const override { return harness_.store(); }
   storage::Store& store() override { return harness_.store(); }
+  Rights& rights() override { return rights_; }
 
  private:
   static std::vector<MemberInfo> TwoMembers() {
@@ -238,6 +239,7 @@ class LocalKernel final : public MemberKernel {
   }
 
   FakeLoop loop_;
+  Rights rights_{loop_, [this]() -> const storage::Store& { return harness_.store(); }};
   mutable storage::StoreHarness harness_;  // gives its store to no const method
   std::unique_ptr<WatchHub> hub_;
   std::vector<SystemListener*> listeners_;

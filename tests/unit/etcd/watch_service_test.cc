@@ -73,7 +73,7 @@ class WatchServiceTest : public EtcdDoorTest {
   }
   void AwaitStreams(size_t count) {
     for (size_t streams = count + 1; streams != count;) {
-      OnLoop([&] { streams = kernel_->watches(Caller::Anonymous()).stats().streams; });
+      OnLoop([&] { streams = kernel_->watches().stats().streams; });
     }
   }
   size_t QueuedBytes() {
@@ -150,7 +150,7 @@ TEST_F(WatchServiceTest, AClientThatLeavesIsForgotten) {
   AwaitStreams(2);
   leaves.reset();
   AwaitStreams(1);
-  OnLoop([&] { EXPECT_EQ(kernel_->watches(Caller::Anonymous()).stats().watchers, 1u); });
+  OnLoop([&] { EXPECT_EQ(kernel_->watches().stats().watchers, 1u); });
   ASSERT_TRUE(Put("k", "v").ok());
   ReadEvents(stays, 2, 2);
 }
@@ -227,7 +227,7 @@ TEST_F(WatchServiceTest, OutOfServiceStreamsAreUnavailable) {
   Watcher early(Connect());
   early.Create("k");
   Created(early);
-  OnLoop([&] { kernel_->watches(Caller::Anonymous()).SetOutOfService("the state is wrong"); });
+  OnLoop([&] { kernel_->watches().SetOutOfService("the state is wrong"); });
   AwaitStreams(0);
   Watcher late(Connect());
   late.Create("k");

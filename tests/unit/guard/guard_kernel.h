@@ -126,7 +126,7 @@ class GuardKernel final : public MemberKernel {
   }
   void LeaseKeepAlive(const Caller&, storage::LeaseId, LeaseDone) override { Unexpected(); }
   void LeaseTimeToLive(const Caller&, storage::LeaseId, LeaseDone) override { Unexpected(); }
-  WatchHub& watches(const Caller&) override { Unexpected(); }
+  WatchHub& watches() override { Unexpected(); }
   void AddSystemListener(const Caller&, SystemListener*) override { Unexpected(); }
   void RemoveSystemListener(SystemListener*) override { Unexpected(); }
   std::vector<MemberInfo> Members() const override { return {}; }
@@ -174,6 +174,7 @@ class GuardKernel final : public MemberKernel {
   bool IsCatchingUp() const override { return false; }
   const storage::StoreStatus& store_status() const override { return store_; }
   storage::Store& store() override { return store_; }
+  Rights& rights() override { return rights_; }
 
  private:
   [[noreturn]] static void Unexpected() {
@@ -196,6 +197,7 @@ class GuardKernel final : public MemberKernel {
   }
 
   FakeLoop loop_;
+  Rights rights_{loop_, [this]() -> const storage::Store& { return store_; }};
   GuardStore store_;
   std::deque<std::pair<internal::Command, Done>> held_;
   std::unique_ptr<Timer> hashing_;

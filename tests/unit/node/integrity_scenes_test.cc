@@ -24,10 +24,10 @@ TEST_F(IntegrityScenesTest, AFollowerThatDiffersServesNothingIsRebuiltAndItsAlar
   Put(10);
   Member& wrong = Follower();
   FakeSink sink;
-  WatchStreamId stream = wrong.node().watches(Caller::Anonymous()).OpenStream(&sink);
+  WatchStreamId stream = wrong.node().watches().OpenStream(Caller::Anonymous(), &sink);
   etcdserverpb::WatchRequest watch;
   watch.mutable_create_request()->set_key("watched");
-  wrong.node().watches(Caller::Anonymous()).Handle(stream, watch);
+  wrong.node().watches().Handle(stream, watch);
 
   MakeWrong(wrong);
   std::string value;
@@ -51,8 +51,8 @@ TEST_F(IntegrityScenesTest, AFollowerThatDiffersServesNothingIsRebuiltAndItsAlar
   EXPECT_EQ(wrong.node().GetStats().snapshots_installed, 1u);
   EXPECT_EQ(Read(wrong, /*serializable=*/true, &value), ClientError::kOk);
   EXPECT_EQ(value, "right");
-  stream = wrong.node().watches(Caller::Anonymous()).OpenStream(&sink);
-  wrong.node().watches(Caller::Anonymous()).Handle(stream, watch);
+  stream = wrong.node().watches().OpenStream(Caller::Anonymous(), &sink);
+  wrong.node().watches().Handle(stream, watch);
   EXPECT_EQ(TryPut(*Leader(), "watched"), ClientError::kOk);
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));
   RunFor(absl::Seconds(1));

@@ -26,7 +26,7 @@ class MemberChangesTest : public testing::Test {
     MemberChange change;
     change.set_kind(kind);
     change.set_member_id(id);
-    changes_.Add(change, [this](ClientError error) { answer_ = error; }, now_);
+    changes_.Add(Caller::Anonymous(), change, [this](ClientError error) { answer_ = error; }, now_);
     const std::vector<MemberCheck> asked = changes_.TakeUnsent(now_);
     ASSERT_EQ(asked.size(), 1u);
     ASSERT_TRUE(changes_.OnAnswer({asked[0].call_id, ClientError::kOk}).has_value());

@@ -23,7 +23,7 @@ TEST_F(MembershipTest, AChangeIsAnsweredWhenTheConfigurationHasFollowed) {
   change.set_learner(true);
   change.add_peer_urls("http://127.0.0.1:4380");
   auto [answer, done] = AwaitError();
-  membership_.Change(change, std::move(done));
+  membership_.Change(Caller::Anonymous(), change, std::move(done));
   Settle();
   EXPECT_FALSE(answer->has_value());
   membership_.Reconcile();
@@ -36,7 +36,7 @@ TEST_F(MembershipTest, AChangeIsAnsweredWhenTheConfigurationHasFollowed) {
 TEST_F(MembershipTest, AFollowerAsksTheLeaderBeforeItProposesAChange) {
   Follow(kTwo);
   auto [answer, done] = AwaitError();
-  membership_.Change({}, std::move(done));
+  membership_.Change(Caller::Anonymous(), {}, std::move(done));
   Settle();
   ASSERT_EQ(peers_.OutboxOf(kTwo).member_checks.size(), 1U);
   membership_.OnCheckAnswer({peers_.OutboxOf(kTwo).member_checks[0].call_id, ClientError::kUnhealthy});

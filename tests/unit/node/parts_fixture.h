@@ -168,7 +168,8 @@ class PartsTest : public testing::Test {
                        upgrades_,
                        [this] { transfer_.OnQuarantined(); }};
   Membership membership_{context_, peers_, log_writer_, leadership_, commands_, integrity_, upgrades_, 200};
-  Reads reads_{context_, peers_, integrity_, membership_};
+  Rights rights_{context_.loop, [this]() -> const storage::Store& { return context_.keeper.store(); }};
+  Reads reads_{context_, peers_, integrity_, membership_, rights_};
   Leases leases_{context_, peers_, commands_, reads_, 300};
   Applier applier_{context_,
                    {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },

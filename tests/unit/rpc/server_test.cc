@@ -668,8 +668,8 @@ TEST_F(ServerTest, ConnectionsBeyondTheLimitAreClosedOnArrival) {
 TEST_F(ServerTest, Http1IsHandedOverWithWhatWasReadOfIt) {
   Start();
   std::string taken;
-  std::optional<tcp::socket> handed;
-  server_->SetHttp1Handler([&](tcp::socket socket, std::string read_so_far) {
+  std::optional<wire::Socket> handed;
+  server_->SetHttp1Handler([&](wire::Socket socket, std::string read_so_far) {
     handed.emplace(std::move(socket));
     taken = std::move(read_so_far);
   });
@@ -680,7 +680,7 @@ TEST_F(ServerTest, Http1IsHandedOverWithWhatWasReadOfIt) {
   RunUntil([&] { return handed.has_value(); });
   EXPECT_THAT(taken, HasSubstr("PUT /v1"));
   EXPECT_EQ(server_->stats().connections, 0u);
-  boost::asio::write(*handed, boost::asio::buffer(std::string_view("HTTP/1.1 204 \r\n\r\n")));
+  boost::asio::write(handed->tcp(), boost::asio::buffer(std::string_view("HTTP/1.1 204 \r\n\r\n")));
   handed->close();
   EXPECT_EQ(ReadUntilClosed(client), "HTTP/1.1 204 \r\n\r\n");
 }

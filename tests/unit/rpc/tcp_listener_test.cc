@@ -33,7 +33,7 @@ TEST(TcpListenerTest, ClientsLeaveDescriptorsForTheLogAndTheState) {
   std::vector<tcp::socket> accepted;
   size_t turned_away = 0;
   const auto listener = TcpListener::Open(
-      loop, "127.0.0.1", 0, [&](tcp::socket socket) { accepted.push_back(std::move(socket)); },
+      loop, "127.0.0.1", 0, [&](wire::Socket socket) { accepted.push_back(std::move(socket.tcp())); },
       [&] { ++turned_away; });
   ASSERT_TRUE(listener.ok()) << listener.status();
   const tcp::endpoint endpoint(boost::asio::ip::address_v4::loopback(), (*listener)->port());

@@ -65,7 +65,8 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   for (const SettingInfo& setting : Settings()) {
     if (setting.name == "config-file") continue;
     // An older build refuses settings that it does not know, so later settings are commented out.
-    const bool is_later = later.contains(setting.name);
+    const bool is_later = later.contains(setting.name) ||
+                          (setting.group == kSecurityGroup && setting.name != "insecure-listen");
     std::string line = (is_later ? "\n# " : "\n") + std::string(setting.name) + ":";
     if (!setting.default_value.empty()) line += " " + std::string(setting.default_value) + "\n";
     EXPECT_THAT(text.str(), ::testing::HasSubstr(line));

@@ -115,8 +115,8 @@ TEST(EtcdSettingsTest, OnlyTheValueThatWinsIsJudged) {
 }
 
 TEST(EtcdSettingsTest, OneMessageListsAllRefusalsAndNoValue) {
-  EXPECT_THAT((World{{"--discovery-token=secret", "--key-file=k"}}.Refusal()),
-              AllOf(HasSubstr("--discovery-token: "), HasSubstr("--key-file: "), Not(HasSubstr("secret"))));
+  EXPECT_THAT((World{{"--discovery-token=secret", "--wal-dir=k"}}.Refusal()),
+              AllOf(HasSubstr("--discovery-token: "), HasSubstr("--wal-dir: "), Not(HasSubstr("secret"))));
 }
 
 TEST(EtcdSettingsTest, FeatureGatesAreJudgedOneByOne) {
@@ -146,11 +146,11 @@ peer-transport-security:
   EXPECT_TRUE(world.MustParse().log_to_stdout);
   EXPECT_EQ(world.MustParse().watch_progress_notify_interval, absl::Seconds(5));
   EXPECT_EQ(world.MustParse().grpc_keepalive_interval, absl::ZeroDuration());
-  EXPECT_THAT(NotesOf(world),
-              ElementsAre("info cipher-suites in /c", "warn enable-pprof in /c",
-                          "info peer-transport-security.auto-tls in /c", "info raft-read-timeout in /c",
-                          "info socket-options.reuse-address in /c"));
-  EXPECT_THAT(WithSettingsFile("peer-transport-security: {auto-tls: true}").Refusal(), HasSubstr("TLS"));
+  EXPECT_THAT(NotesOf(world), ElementsAre("warn enable-pprof in /c", "info raft-read-timeout in /c",
+                                          "info socket-options.reuse-address in /c"));
+  EXPECT_TRUE(WithSettingsFile("peer-transport-security: {auto-tls: true}")
+                  .MustParse()
+                  .security.peer_tls.is_self_signed());
   EXPECT_THAT(WithSettingsFile("client-transport-security: {cert: a}").Refusal(),
               HasSubstr("unknown setting"));
   EXPECT_THAT(WithSettingsFile("finish-upgrades-after: 24").Refusal(), HasSubstr("not a duration"));

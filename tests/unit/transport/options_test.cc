@@ -117,13 +117,13 @@ struct BadCase {
 
 TEST(OptionsTest, RefusesValuesThatMakeNoSenseAndSaysWhy) {
   const BadCase cases[] = {
-      {{"--listen-client-urls=https://127.0.0.1:2379"}, "TLS does not work yet"},
-      {{"--listen-registry-urls=https://127.0.0.1:8080"}, "TLS does not work yet"},
+      {{"--listen-client-urls=https://127.0.0.1:2379"}, "https needs --cert-file"},
+      {{"--listen-registry-urls=https://127.0.0.1:8080"}, "https needs --cert-file"},
       {{"--listen-registry-urls=http://127.0.0.1:2379"}, "stands in --listen-client-urls too"},
-      {{"--listen-consul-urls=http://0.0.0.0:8500"}, "no TLS and no authentication"},
+      {{"--listen-consul-urls=http://0.0.0.0:8500"}, "there is no TLS"},
       {{"--listen-registry-urls=http://127.0.0.1:8080", "--listen-consul-urls=http://127.0.0.1:8080"},
        "stands in --listen-registry-urls too"},
-      {{"--advertise-client-urls=https://127.0.0.1:2379"}, "TLS does not work yet"},
+      {{"--listen-peer-urls=https://127.0.0.1:2380"}, "https needs --peer-cert-file"},
       {{"--listen-peer-urls=unix://sock:1"}, "Unix sockets do not work"},
       {{"--listen-client-urls=ftp://127.0.0.1:1"}, "unknown scheme"},
       {{"--listen-client-urls=127.0.0.1:2379"}, "no scheme"},
@@ -197,7 +197,7 @@ TEST(OptionsTest, RefusesFilesThatMakeNoSense) {
       {"name: 'a\nmax-txn-ops: 7\n", "not closed"},
       {"name: a\n---\nmax-txn-ops: 7\n", "line 2"},
       {"insecure-listen: perhaps\n", "neither true nor false"},
-      {"client-transport-security: {cert-file: x}\n", "TLS does not work yet"},
+      {"client-transport-security: {cert-file: x}\n", "needs --key-file too"},
   };
   for (const auto& [text, expected] : cases) {
     SCOPED_TRACE(text);
@@ -245,7 +245,7 @@ TEST(OptionsTest, HelpShowsEverySettingAndNoRefusedOne) {
   for (const SettingInfo& setting : Settings()) {
     EXPECT_THAT(*request->print, HasSubstr("--" + std::string(setting.name)));
   }
-  EXPECT_THAT(*request->print, Not(HasSubstr("--cert-file")));
+  EXPECT_THAT(*request->print, Not(HasSubstr("--wal-dir")));
   for (const absl::string_view line : absl::StrSplit(*request->print, '\n'))
     EXPECT_LE(line.size(), 110u) << line;
 }

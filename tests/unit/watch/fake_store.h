@@ -148,6 +148,11 @@ class FakeStore : public storage::Store {
   size_t lease_count() const override { return 0; }
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }
+  bool AllKeysOfLease(int64_t, absl::FunctionRef<bool(std::string_view)>) const override { return true; }
+  const storage::AuthTable& auth() const override {
+    static const storage::AuthTable kEmpty;
+    return kEmpty;
+  }
   void CheckEvents(storage::EventPosition from, size_t,
                    absl::AnyInvocable<void(storage::CheckedEvents)> done) override {
     loop_->Post([from, done = std::move(done)]() mutable {

@@ -109,7 +109,7 @@ TEST_F(WatchHubTest, HoldsEventsBackFromAFullStreamAndJoinsThemLater) {
 
 TEST_F(WatchHubTest, DoesNotDelayOthersBehindAFullStream) {
   FakeSink full;
-  const WatchStreamId slow = hub().OpenStream(&full);
+  const WatchStreamId slow = hub().OpenStream(Caller::Anonymous(), &full);
   WatchRequest request;
   request.mutable_create_request()->set_key("a");
   hub().Handle(slow, request);
@@ -315,7 +315,7 @@ TEST_F(WatchHubTest, OutOfServiceItEndsStreamsAndNewOnesAfterAMoment) {
   EXPECT_EQ(hub().stats().streams, 0u);
 
   FakeSink late;
-  stream_ = hub().OpenStream(&late);
+  stream_ = hub().OpenStream(Caller::Anonymous(), &late);
   Watch("b");
   Put("b", "1");
   loop_.Advance(absl::Milliseconds(99));

@@ -52,7 +52,7 @@ class WatchHubTest : public testing::Test {
     return *hub_;
   }
   WatchStreamId stream() {
-    if (stream_ == 0) stream_ = hub().OpenStream(&sink_);
+    if (stream_ == 0) stream_ = hub().OpenStream(Caller::Anonymous(), &sink_);
     return stream_;
   }
 

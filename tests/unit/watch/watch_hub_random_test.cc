@@ -124,7 +124,7 @@ class RandomRun {
     options.max_catch_up_bytes = 1 + Below(1000);
     hub_ = std::make_unique<WatchHub>(loop_, store_, options);
     streams_.resize(3);
-    for (Stream& stream : streams_) stream.id = hub_->OpenStream(&stream.sink);
+    for (Stream& stream : streams_) stream.id = hub_->OpenStream(Caller::Anonymous(), &stream.sink);
   }
 
   void Go() {

@@ -77,9 +77,9 @@ TEST_F(WatchHubTest, RefusesWatchersAboveTheLimits) {
   Watch("a");
   Watch("a");
   FakeSink other;
-  const WatchStreamId second = hub().OpenStream(&other);
+  const WatchStreamId second = hub().OpenStream(Caller::Anonymous(), &other);
   FakeSink third_sink;
-  const WatchStreamId third = hub().OpenStream(&third_sink);
+  const WatchStreamId third = hub().OpenStream(Caller::Anonymous(), &third_sink);
   WatchRequest request;
   request.mutable_create_request()->set_key("a");
   hub().Handle(second, request);
@@ -206,7 +206,7 @@ TEST_F(WatchHubTest, LeavesOutAPreviousValueThatIsCompacted) {
 
 TEST_F(WatchHubTest, SharesTheBytesAmongWatchersOfTheSameRange) {
   FakeSink other;
-  const WatchStreamId second = hub().OpenStream(&other);
+  const WatchStreamId second = hub().OpenStream(Caller::Anonymous(), &other);
   WatchRequest request;
   request.mutable_create_request()->set_key("a");
   hub().Handle(second, request);

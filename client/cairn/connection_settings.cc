@@ -1,0 +1,178 @@
+#include "client/cairn/connection_settings.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <filesystem>
+#include <initializer_list>
+#include <iterator>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "client/credential_files.h"
+#include "client/endpoint.h"
+#include "client/terminal/text.h"
+#include "common/formats/yaml_reader.h"
+
+namespace cairn::client {
+namespace {
+
+using Setting = std::optional<std::string> ConnectionSettings::*;
+using SettingSources = std::initializer_list<const ConnectionSettings*>;
+
+struct SettingKey {
+  const char* name;
+  Setting setting;
+  bool is_path;
+};
+
+constexpr SettingKey kSettingKeys[] = {{"endpoints", &ConnectionSettings::endpoints, false},
+                                       {"cacert", &ConnectionSettings::cacert, true},
+                                       {"cert", &ConnectionSettings::cert, true},
+                                       {"key", &ConnectionSettings::key, true},
+                                       {"user", &ConnectionSettings::user, false},
+                                       {"password", &ConnectionSettings::password, false},
+                                       {"token-file", &ConnectionSettings::token_file, true}};
+
+// An empty variable counts as not set.
+std::optional<std::string> Variable(const std::string& name) {
+  const char* value = std::getenv(name.c_str());
+  if (value == nullptr || *value == '\0') return std::nullopt;
+  return value;
+}
+
+ConnectionSettings SettingsOfVariables(const std::string& prefix, bool with_tls) {
+  ConnectionSettings settings;
+  settings.user = Variable(prefix + "USER");
+  settings.password = Variable(prefix + "PASSWORD");
+  if (!with_tls) return settings;
+  settings.cacert = Variable(prefix + "CACERT");
+  settings.cert = Variable(prefix + "CERT");
+  settings.key = Variable(prefix + "KEY");
+  return settings;
+}
+
+// Empty if the user has no home.
+std::string SettingsPath() {
+  if (const auto folder = Variable("XDG_CONFIG_HOME")) return *folder + "/cairn/config.yaml";
+  if (const auto home = Variable("HOME")) return *home + "/.config/cairn/config.yaml";
+  return "";
+}
+
+// Returns a scalar's text, or the scalars of a list with commas between them.
+std::optional<std::string> TextOfSetting(const formats::Node& node, bool may_be_list) {
+  if (!node.tag.empty()) return std::nullopt;
+  if (node.IsScalar()) return node.text;
+  if (!node.IsList() || !may_be_list) return std::nullopt;
+  std::string text;
+  for (const formats::Node& child : node.children) {
+    if (!child.IsScalar()) return std::nullopt;
+    absl::StrAppend(&text, text.empty() ? "" : ",", child.text);
+  }
+  return text;
+}
+
+// The errors name only the line, because any text of the file may be a password.
+absl::StatusOr<ConnectionSettings> ParseSettings(const std::string& path, const std::string& text) {
+  const auto failure = [&path](formats::Position at, const char* what) {
+    return absl::InvalidArgumentError(absl::StrCat(path, ":", std::max(at.line, 1), ": ", what));
+  };
+  formats::Problem problem;
+  const absl::StatusOr<formats::Node> root = formats::ReadYaml(text, formats::Source::kFile, &problem);
+  if (!root.ok()) return failure(problem.position, "this is not valid YAML");
+  if (!root->IsMap() && !root->IsNull()) return failure(root->position, "write one KEY: VALUE on each line");
+  ConnectionSettings settings;
+  for (const formats::Node& entry : root->children) {
+    const SettingKey* key = std::find_if(std::begin(kSettingKeys), std::end(kSettingKeys),
+                                         [&entry](const SettingKey& one) { return entry.key == one.name; });
+    if (key == std::end(kSettingKeys)) {
+      return failure(entry.key_position,
+                     "unknown key; the keys are endpoints, cacert, cert, key, user, password and token-file");
+    }
+    std::optional<std::string> value = TextOfSetting(entry, key->setting == &ConnectionSettings::endpoints);
+    if (!value.has_value()) return failure(entry.key_position, "the value must be a text: put it in quotes");
+    if (key->is_path && !value->empty())
+      value = (std::filesystem::path(path).parent_path() / *value).string();
+    settings.*key->setting = std::move(value);
+  }
+  return settings;
+}
+
+absl::StatusOr<ConnectionSettings> SettingsOfFile(const std::string& path) {
+  struct stat file = {};
+  // A service's user often may not enter the home folder that it inherits.
+  if (stat(path.c_str(), &file) != 0) return ConnectionSettings();
+  if ((file.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("other users can read or change ", path, ": run chmod 600 on it"));
+  }
+  const absl::StatusOr<std::string> text = ReadCredentialFile("configuration", path);
+  if (!text.ok()) return text.status();
+  return ParseSettings(path, *text);
+}
+
+std::string FirstSetting(SettingSources sources, Setting setting, std::string_view otherwise = "") {
+  for (const ConnectionSettings* source : sources) {
+    if ((source->*setting).has_value()) return *(source->*setting);
+  }
+  return std::string(otherwise);
+}
+
+// Returns the name and the password that one source gives. Either may be empty.
+std::pair<std::string, std::string> NameAndPassword(const ConnectionSettings& source) {
+  const std::string user = source.user.value_or("");
+  const size_t colon = user.find(':');
+  if (source.password.has_value() || colon == std::string::npos) return {user, source.password.value_or("")};
+  return {user.substr(0, colon), user.substr(colon + 1)};
+}
+
+// The first source with a user or a token file decides which of the two logs in.
+absl::Status ResolveLogin(SettingSources sources, Streams streams, GlobalOptions* options) {
+  const auto chosen = std::find_if(sources.begin(), sources.end(), [](const ConnectionSettings* source) {
+    return source->user.has_value() || source->token_file.has_value();
+  });
+  if (chosen == sources.end()) return absl::OkStatus();
+  options->token_file = (*chosen)->token_file.value_or("");
+  if ((*chosen)->user.value_or("").empty()) return absl::OkStatus();
+  if (!options->token_file.empty())
+    return absl::InvalidArgumentError("give a user or a token file, not both");
+  options->user = NameAndPassword(**chosen).first;
+  if (options->user.empty()) return absl::InvalidArgumentError("the user has no name: write NAME:PASSWORD");
+  for (const ConnectionSettings* source : sources) {
+    const auto [name, password] = NameAndPassword(*source);
+    // A password that stands beside another user's name belongs to that user.
+    if (password.empty() || (!name.empty() && name != options->user)) continue;
+    options->password = password;
+    return absl::OkStatus();
+  }
+  const std::string name = Printable(options->user);
+  if (streams.interactive) {
+    options->password = ReadPassword(streams, absl::StrCat("Password of ", name, ": ")).value_or("");
+  }
+  if (!options->password.empty()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("user ", name, " needs a password: set CAIRN_PASSWORD, or write --user NAME:PASSWORD"));
+}
+
+}  // namespace
+
+absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options) {
+  const absl::StatusOr<ConnectionSettings> file = SettingsOfFile(SettingsPath());
+  if (!file.ok()) return file.status();
+  ConnectionSettings own = SettingsOfVariables("CAIRN_", /*with_tls=*/true);
+  own.token_file = Variable("CAIRN_TOKEN_FILE");
+  options->endpoints = FirstSetting({&flags, &*file}, &ConnectionSettings::endpoints, kDefaultEndpoint);
+  // The certificates of some etcd cluster must not turn TLS on for a plain cairn cluster.
+  const ConnectionSettings etcdctl =
+      SettingsOfVariables("ETCDCTL_", /*with_tls=*/absl::StrContains(options->endpoints, "https://"));
+  const SettingSources sources = {&flags, &own, &etcdctl, &*file};
+  options->ca_file = FirstSetting(sources, &ConnectionSettings::cacert);
+  options->cert_file = FirstSetting(sources, &ConnectionSettings::cert);
+  options->key_file = FirstSetting(sources, &ConnectionSettings::key);
+  return ResolveLogin(sources, streams, options);
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,52 @@
+#include "client/login.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/credential_files.h"
+#include "client/error.h"
+
+namespace cairn::client {
+
+absl::StatusOr<std::string> Login::Token(TimePoint deadline) {
+  if (fetch_ == nullptr) return std::string();
+  std::unique_lock lock(mutex_);
+  if (!fetched_.wait_until(lock, deadline, [this] { return !is_fetching_; })) {
+    return absl::DeadlineExceededError("no member has answered the login in time");
+  }
+  if (token_.has_value()) return *token_;
+  is_fetching_ = true;
+  lock.unlock();
+  absl::StatusOr<std::string> token = fetch_(deadline);
+  lock.lock();
+  is_fetching_ = false;
+  if (token.ok()) token_ = *token;
+  fetched_.notify_all();
+  return token;
+}
+
+bool Login::ForgetIfRefused(const std::string& token, const grpc::Status& status) {
+  if (fetch_ == nullptr) return false;
+  // A client that began while auth was off has no token. Members then take its certificate for its login.
+  if (!RefusesLogin(status) && !(token.empty() && RefusesRight(status))) return false;
+  const std::lock_guard lock(mutex_);
+  if (token_ == token) token_.reset();  // Another thread may have fetched a newer token already.
+  return true;
+}
+
+absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
+  absl::StatusOr<std::string> token = ReadCredentialFile("token", path);
+  if (!token.ok()) return token;
+  absl::StripAsciiWhitespace(&*token);
+  // gRPC ends the process when metadata has other bytes, and members limit the size of metadata.
+  constexpr size_t kMaxTokenBytes = 4096;
+  if (token->empty() || token->size() > kMaxTokenBytes ||
+      !std::all_of(token->begin(), token->end(), absl::ascii_isgraph)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the token file ", path, " must hold one token, as cairn auth login prints it"));
+  }
+  return token;
+}
+
+}  // namespace cairn::client

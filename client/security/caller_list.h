@@ -1,0 +1,23 @@
+// Prints the callers that only role `anonymous` lets in.
+//
+// Thread safety: free functions.
+#ifndef CAIRN_CLIENT_SECURITY_CALLER_LIST_H_
+#define CAIRN_CLIENT_SECURITY_CALLER_LIST_H_
+
+#include <ostream>
+
+#include "client/terminal/json.h"
+#include "proto/cairn/v1/access.pb.h"
+
+namespace cairn::client {
+
+// Both forms also say which members have answered, and since when each one has recorded callers.
+void PrintCallerList(std::ostream& out, const v1::ListCallersResponse& list);
+Json CallerListToJson(const v1::ListCallersResponse& list);
+
+// False if a member has not answered.
+bool IsCompleteCallerList(const v1::ListCallersResponse& list);
+
+}  // namespace cairn::client
+
+#endif  // CAIRN_CLIENT_SECURITY_CALLER_LIST_H_

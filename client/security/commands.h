@@ -1,0 +1,22 @@
+// The commands of `cairn` for certificates, logins, users and roles.
+//
+// A parsed command stores its work in `*action`. The program then runs that work with a session.
+#ifndef CAIRN_CLIENT_SECURITY_COMMANDS_H_
+#define CAIRN_CLIENT_SECURITY_COMMANDS_H_
+
+#include "CLI/CLI.hpp"
+#include "client/terminal/session.h"
+
+namespace cairn::client {
+
+void AddCertCommands(CLI::App& app, Action* action);  // cert init, issue, revoke
+// auth setup, status, whoami, login, callers, close, disable, reset-root
+void AddAuthCommands(CLI::App& app, Action* action);
+// user add, list, get, delete, passwd, grant-role, revoke-role
+void AddUserCommands(CLI::App& app, Action* action);
+// role add, list, get, delete, grant-permission, revoke-permission
+void AddRoleCommands(CLI::App& app, Action* action);
+
+}  // namespace cairn::client
+
+#endif  // CAIRN_CLIENT_SECURITY_COMMANDS_H_

@@ -1,0 +1,83 @@
+// `cairn auth reset-root`. The command leaves a password hash in a member's data directory. The member
+// removes the file once the cluster has applied the hash.
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdio>
+#include <cstring>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "client/security/answers.h"
+#include "client/security/auth_actions.h"
+#include "client/security/auth_client.h"
+#include "client/security/password_input.h"
+#include "client/terminal/progress.h"
+#include "common/crypto/certificate_authority.h"
+#include "common/crypto/password.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr int kResetWaitSeconds = 30;
+constexpr int kResetLooksPerSecond = 10;
+
+// The member must be able to read the file from the moment it appears, also if root runs this command.
+absl::Status HandOverHash(const std::string& path, const std::string& hash, const struct stat& directory) {
+  const std::string staged = absl::StrCat(path, ".", getpid());
+  if (absl::Status status = WriteFileWhole(staged, hash + "\n", /*is_secret=*/true); !status.ok())
+    return status;
+  const bool is_owned =
+      directory.st_uid == geteuid() || lchown(staged.c_str(), directory.st_uid, directory.st_gid) == 0;
+  if (is_owned && std::rename(staged.c_str(), path.c_str()) == 0) return absl::OkStatus();
+  const int error = errno;
+  unlink(staged.c_str());
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot hand ", path, " to the member: ", std::strerror(error)));
+}
+
+// Returns true if the member has removed the file in time. Otherwise the file is withdrawn, because it would
+// replace the password at some later start.
+bool AwaitHashRemoval(Session& session, const std::string& path) {
+  Progress progress(session.progress());
+  for (int look = 0; look < kResetWaitSeconds * kResetLooksPerSecond; ++look) {
+    if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) return true;
+    progress.Text(absl::StrCat("waiting for the member: ", look / kResetLooksPerSecond, " of ",
+                               kResetWaitSeconds, " s"));
+    absl::SleepFor(absl::Seconds(1) / kResetLooksPerSecond);
+  }
+  return unlink(path.c_str()) != 0 && errno == ENOENT;
+}
+
+}  // namespace
+
+int RunResetRoot(Session& session, const AuthArguments& arguments) {
+  const std::string& dir = arguments.data_dir;
+  struct stat directory = {};
+  if (stat(dir.c_str(), &directory) != 0 || access((dir + "/identity").c_str(), F_OK) != 0) {
+    const char* reason = std::strerror(errno);
+    return FailWithAdvice(
+        session,
+        absl::InvalidArgumentError(
+            absl::StrCat(dir, " is not a data directory that you can use: ", dir, "/identity: ", reason)),
+        "give the --data-dir of a running member, and run the command as that directory's owner", kExitUsage);
+  }
+  const absl::StatusOr<Secret> password = ReadNewPassword(session, arguments.password_file, kRootName);
+  if (!password.ok()) return session.FailUsage(password.status());
+
+  const std::string path = dir + "/" + std::string(kResetRootFile);
+  const absl::Status status = HandOverHash(path, HashPassword(*password, kDefaultBcryptCost), directory);
+  if (!status.ok()) return FailWithAdvice(session, status, "run the command as the directory's owner");
+  if (!AwaitHashRemoval(session, path)) {
+    return FailWithAdvice(session,
+                          absl::DeadlineExceededError(absl::StrCat(
+                              "no member has confirmed the new password within ", kResetWaitSeconds, " s")),
+                          "look at the member's log; the member must run, its cluster needs a leader, and "
+                          "user root must exist");
+  }
+  return ReportOutcome(session, status, {{"user", kRootName}}, "user root has a new password");
+}
+
+}  // namespace cairn::client

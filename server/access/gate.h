@@ -1,0 +1,51 @@
+// The check between a connection and the handlers. The gRPC and HTTP servers ask the gate about every call.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_ACCESS_GATE_H_
+#define CAIRN_SERVER_ACCESS_GATE_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "proto/errors.h"
+#include "server/access/caller.h"
+#include "server/access/route.h"
+
+namespace cairn {
+
+// What a member knows about one client connection.
+struct Origin {
+  std::string address = {};      // the IP address
+  std::string common_name = {};  // of a verified client certificate that may log in
+  // The client is on another machine and has shown no certificate, and the operator has not allowed that.
+  bool needs_login = false;
+
+  // The gate keeps the connection's last login here.
+  std::string token = {};
+  std::shared_ptr<const Login> login = nullptr;
+  uint64_t valid_in = 0;
+};
+
+class Gate {
+ public:
+  virtual ~Gate() = default;
+
+  // Sets `*caller` and returns kOk, or returns the refusal. `token` is empty if the call has none.
+  // This member may not have applied a new token or right yet. After a refusal, a server therefore calls
+  // CatchUp() and asks once more with `caught_up`.
+  virtual ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool caught_up,
+                            Caller* caller) = 0;
+
+  // Calls `done` in a later iteration of the loop, within a second.
+  virtual void CatchUp(std::string_view token, absl::AnyInvocable<void()> done) = 0;
+
+  // Checks an admitted call again, after rights have changed.
+  virtual ClientError Recheck(const Origin& origin, const Caller& caller) = 0;
+};
+
+}  // namespace cairn
+
+#endif  // CAIRN_SERVER_ACCESS_GATE_H_

@@ -1,0 +1,109 @@
+#include "server/access_control.h"
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "server/api/access/access_service.h"
+#include "server/api/access/auth_service.h"
+#include "server/core/watch/watch_hub.h"
+
+namespace cairn::server {
+
+AccessControl::AccessControl(const Options& options, const Dependencies& dependencies)
+    : options_(options),
+      kernel_(dependencies.kernel),
+      tls_(dependencies.tls),
+      log_(dependencies.log),
+      gate_(kernel_, options.security.token_ttl),
+      hashes_(kernel_.loop(), std::thread::hardware_concurrency() >= 8 ? 2 : 1),
+      logins_(kernel_, gate_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
+      accounts_(kernel_, gate_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
+      callers_(kernel_, dependencies.queries, kernel_.rights().callers(),
+               [this] {
+                 RecheckServers();
+                 kernel_.watches().RecheckRights();
+               }),
+      root_reset_(kernel_, options.data_dir, log_) {
+  kernel_.rights().SetOnNarrowed([this] {
+    RecheckServers();
+    WarnOfOpenPeerPort();
+  });
+  WarnOfOpenPeerPort();
+}
+
+AccessControl::~AccessControl() { kernel_.rights().SetOnNarrowed(nullptr); }
+
+void AccessControl::RegisterServices(rpc::Server& server, const EtcdDoorOptions& etcd) {
+  RegisterAuthService(server, DoorContextPtr(new DoorContext(kernel_, etcd)), accounts_, logins_);
+  RegisterAccessService(server, kernel_, accounts_, callers_);
+}
+
+void AccessControl::Guard(rpc::Server& server) {
+  server.SetGate(&gate_);
+  rechecks_.emplace_back([&server] { server.RecheckCalls(); });
+  for (const rpc::Method* method : server.methods()) LogRoute("grpc", method->route);
+}
+
+void AccessControl::Guard(std::string_view port, HttpServer& server) {
+  BrowserGuard browsers{options_.security.cors, options_.security.host_whitelist, {}};
+  for (const Url& url : options_.AllListenUrls()) {
+    if (!url.tls && url.IsLoopback()) browsers.plain_loopback_ports.push_back(url.port);
+  }
+  server.SetGate(&gate_, std::move(browsers));
+  rechecks_.emplace_back([&server] { server.RecheckRequests(); });
+  if (!log_.Enabled(LogLevel::kDebug)) return;
+  for (const auto& [method, path] : server.router().Routes()) LogRoute(port, RouteOfHttp(method, path));
+}
+
+void AccessControl::LogRoute(std::string_view port, const Route& route) {
+  log_.Debug("route", {{"port", port}, {"call", route.name}, {"rule", NameOf(route.rule)}});
+}
+
+void AccessControl::RecheckServers() {
+  for (const std::function<void()>& recheck : rechecks_) recheck();
+}
+
+void AccessControl::WarnOfOpenPeerPort() {
+  const SecurityState state = State();
+  if (!state.auth_enabled || !state.peer_port_lacks_certificates || std::exchange(has_warned_, true)) return;
+  log_.Warn(
+      "authentication is on, but whoever reaches a peer port can act as root: use https with "
+      "--peer-trusted-ca-file",
+      {{"peer_urls", JoinUrls(options_.listen_peer_urls)}});
+}
+
+SecurityState AccessControl::State() const {
+  const storage::AuthTable& table = kernel_.rights().table();
+  SecurityState state;
+  state.now = absl::Now();
+  state.auth_enabled = table.enabled();
+  state.is_open = table.is_open();
+  state.peer_port_lacks_certificates = !options_.security.peer_tls.knows_its_clients() ||
+                                       !std::ranges::all_of(options_.listen_peer_urls, &Url::tls);
+  state.clients_can_pose_as_members = tls_.clients_can_pose_as_members();
+  if (tls_.clients() != nullptr) state.client_tls = tls_.clients()->status();
+  if (tls_.peers() != nullptr) state.peer_tls = tls_.peers()->status();
+  return state;
+}
+
+void AccessControl::AddMetrics(MetricFamilies* out) const {
+  const Rights& rights = kernel_.rights();
+  const storage::AuthTable& table = rights.table();
+  out->Gauge("cairn_auth_enabled", "1 while authentication is on.", table.enabled() ? 1 : 0);
+  out->Gauge("cairn_auth_open", "1 while callers without a login may do everything.",
+             !table.enabled() || table.is_open() ? 1 : 0);
+  out->Gauge("cairn_auth_tokens", "Valid session tokens.", table.tokens().size());
+  out->Counter("cairn_auth_logins_total", "Logins by password that succeeded at this member.",
+               logins_.stats().succeeded);
+  out->Counter("cairn_auth_login_failures_total", "Logins with a wrong name or password at this member.",
+               logins_.stats().failed);
+  out->Counter("cairn_auth_login_hashes_total", "Logins that needed a password hash.",
+               logins_.stats().hashes);
+  out->Gauge("cairn_auth_hashes_waiting", "Password hashes that wait for their thread.", hashes_.waiting());
+  out->Counter("cairn_auth_refusals_total",
+               "Checks of a right that failed. A member checks most refused calls twice.", rights.refusals());
+  tls_.AddMetrics(out);
+}
+
+}  // namespace cairn::server

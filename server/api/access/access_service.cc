@@ -1,0 +1,92 @@
+#include "server/api/access/access_service.h"
+
+#include <string>
+#include <utility>
+
+#include "proto/cairn/v1/access.pb.h"
+#include "server/api/shared/service_door.h"
+#include "server/core/kernel/client_status.h"
+
+namespace cairn::server {
+namespace {
+
+// Calls `answer(call, table)` if the caller has the right.
+template <typename Answer>
+void ReadAccess(Accounts& accounts, const rpc::CallPtr& call, storage::Need::Kind need, Answer answer) {
+  accounts.Read(call->caller(), need, "", [call, answer](ClientError error, const storage::AuthTable& table) {
+    error == ClientError::kOk ? answer(call, table) : Fail(*call, StatusOf(error));
+  });
+}
+
+void AnswerWhoAmI(const rpc::CallPtr& call, const storage::AuthTable& table) {
+  const Caller caller = call->caller();
+  v1::WhoAmIResponse response;
+  response.set_user(std::string(caller.user()));
+  response.set_by_certificate(!caller.user().empty() && caller.credentials() == 0);
+  response.set_enabled(table.enabled());
+  if (const auto* user = table.FindUser(caller.user())) *response.mutable_roles() = user->record().roles();
+  call->Respond(response);
+}
+
+v1::DescribeAccessResponse DescribeAccess(const Kernel& kernel, const storage::AuthTable& table) {
+  v1::DescribeAccessResponse response;
+  response.set_enabled(table.enabled());
+  response.set_open(table.is_open());
+  response.set_in_use(kernel.store_status().revision() > storage::Revision(1));
+  for (const std::string& name : table.UserNames()) {
+    const internal::UserRecord& record = table.FindUser(name)->record();
+    v1::AccessUser& user = *response.add_users();
+    user.set_name(name);
+    *user.mutable_roles() = record.roles();
+    user.set_has_password(!record.hash().empty());
+  }
+  return response;
+}
+
+void ChangeGrant(Accounts& accounts, const rpc::CallPtr& call, const v1::ChangeGrantRequest& request,
+                 bool granted) {
+  if (request.grant().kind() != v1::Grant::KIND_EVERYTHING || request.role() != storage::kAnonymousRole) {
+    return call->Finish(GrpcCode::kInvalidArgument,
+                        "cairn: the only grant is `everything`, and only role anonymous can hold it");
+  }
+  internal::AuthCommand change;
+  change.set_set_everything(granted);
+  accounts.Change(call->caller(), std::move(change), [call](const storage::Result& result) {
+    if (result.error != ClientError::kOk) return Fail(*call, StatusOf(result.error));
+    call->Respond(v1::ChangeGrantResponse());
+  });
+}
+
+}  // namespace
+
+void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers) {
+  using enum storage::Need::Kind;
+  server.AddUnary<v1::WhoAmIRequest>("/cairn.v1.Access/WhoAmI", [&accounts](const rpc::CallPtr& call, auto&) {
+    ReadAccess(accounts, call, kLogin, AnswerWhoAmI);
+  });
+  server.AddUnary<v1::DescribeAccessRequest>(
+      "/cairn.v1.Access/DescribeAccess", [&kernel, &accounts](const rpc::CallPtr& call, auto&) {
+        ReadAccess(accounts, call, kRoot,
+                   [&kernel](const rpc::CallPtr& asked, const storage::AuthTable& table) {
+                     asked->Respond(DescribeAccess(kernel, table));
+                   });
+      });
+  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/AddGrant",
+                                          [&accounts](const rpc::CallPtr& call, auto& request) {
+                                            ChangeGrant(accounts, call, request, /*granted=*/true);
+                                          });
+  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/RemoveGrant",
+                                          [&accounts](const rpc::CallPtr& call, auto& request) {
+                                            ChangeGrant(accounts, call, request, /*granted=*/false);
+                                          });
+  server.AddUnary<v1::ListCallersRequest>(
+      "/cairn.v1.Access/ListCallers", [&accounts, &callers](const rpc::CallPtr& call, auto&) {
+        ReadAccess(
+            accounts, call, kRoot,
+            [&callers](const rpc::CallPtr& asked, const storage::AuthTable& /*table*/) {
+              callers.Collect([asked](const v1::ListCallersResponse& response) { asked->Respond(response); });
+            });
+      });
+}
+
+}  // namespace cairn::server

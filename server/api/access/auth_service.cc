@@ -1,0 +1,261 @@
+#include "server/api/access/auth_service.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "common/crypto/password.h"
+#include "proto/etcd/auth.pb.h"
+#include "server/core/kernel/client_status.h"
+
+namespace cairn::server {
+namespace {
+
+namespace pb = etcdserverpb;
+using internal::AuthCommand;
+using NeedKind = storage::Need::Kind;
+
+// etcd's clients compare etcd's texts whole. cairn's own errors also get their next step.
+void FailAuthCall(UnaryCall& call, ClientError error) {
+  if (!InfoOf(error).text.starts_with("cairn:")) return call.Fail(error);
+  call.Fail(InfoOf(error).code, std::string(StatusOf(error).message()));
+}
+
+Kernel::Done AnswerChange(UnaryCall call) {
+  return [call = std::move(call)](const storage::Result& result) mutable {
+    if (result.error != ClientError::kOk) return FailAuthCall(call, result.error);
+    call.Answer(result.revision, "");
+  };
+}
+
+void AnswerNow(UnaryCall& call, const google::protobuf::MessageLite& response) {
+  call.Answer(call.door().kernel().store_status().revision(), response.SerializeAsString());
+}
+
+// Each request is copied field by field, so that fields of a later etcd stay out of the log.
+class AuthService {
+ public:
+  AuthService(Accounts& accounts, Logins& logins) : accounts_(accounts), logins_(logins) {}
+
+  void Authenticate(UnaryCall call, pb::AuthenticateRequest& request) {
+    const auto shared = std::make_shared<UnaryCall>(std::move(call));
+    logins_.Authenticate({shared->caller(), request.name(), Secret::Take(request.mutable_password()),
+                          [shared] { return shared->cancelled(); },
+                          [shared](ClientError error, const Secret& token) {
+                            if (error != ClientError::kOk) return shared->Fail(error);
+                            pb::AuthenticateResponse response;
+                            response.set_token(std::string(token.Reveal()));
+                            AnswerNow(*shared, response);
+                          }});
+  }
+
+  void AuthStatus(UnaryCall call, pb::AuthStatusRequest& /*request*/) {
+    accounts_.ReadStatus([call = std::move(call)](bool enabled, uint64_t revision) mutable {
+      pb::AuthStatusResponse response;
+      response.set_enabled(enabled);
+      response.set_authrevision(revision);
+      AnswerNow(call, response);
+    });
+  }
+
+  void AuthEnable(UnaryCall call, pb::AuthEnableRequest& /*request*/) {
+    const Caller caller = call.caller();
+    accounts_.Enable(caller, AnswerChange(std::move(call)));
+  }
+
+  void AuthDisable(UnaryCall call, pb::AuthDisableRequest& /*request*/) {
+    AuthCommand change;
+    change.set_set_enabled(false);
+    Change(std::move(call), std::move(change));
+  }
+
+  void UserAdd(UnaryCall call, pb::AuthUserAddRequest& request) {
+    Secret password = Secret::Take(request.mutable_password());
+    AuthCommand change;
+    change.mutable_add_user()->set_user(request.name());
+    change.mutable_add_user()->set_no_password(request.options().no_password());
+    if (request.options().no_password()) return Change(std::move(call), std::move(change));
+    if (password.empty() && !request.hashedpassword().empty()) {
+      return ChangeWithHash(std::move(call), std::move(change), request.hashedpassword());
+    }
+    ChangeWithPassword(std::move(call), std::move(change), std::move(password));
+  }
+
+  // As in etcd, an empty password leaves the user without a usable one.
+  void UserChangePassword(UnaryCall call, pb::AuthUserChangePasswordRequest& request) {
+    Secret password = Secret::Take(request.mutable_password());
+    AuthCommand change;
+    change.mutable_change_password()->set_user(request.name());
+    if (!request.hashedpassword().empty())
+      return ChangeWithHash(std::move(call), std::move(change), request.hashedpassword());
+    if (password.empty()) return Change(std::move(call), std::move(change));
+    ChangeWithPassword(std::move(call), std::move(change), std::move(password));
+  }
+
+  void UserDelete(UnaryCall call, pb::AuthUserDeleteRequest& request) {
+    AuthCommand change;
+    change.set_delete_user(request.name());
+    Change(std::move(call), std::move(change));
+  }
+
+  void UserGrantRole(UnaryCall call, pb::AuthUserGrantRoleRequest& request) {
+    AuthCommand change;
+    change.mutable_grant_role()->set_user(request.user());
+    change.mutable_grant_role()->set_role(request.role());
+    Change(std::move(call), std::move(change));
+  }
+
+  void UserRevokeRole(UnaryCall call, pb::AuthUserRevokeRoleRequest& request) {
+    AuthCommand change;
+    change.mutable_revoke_role()->set_user(request.name());
+    change.mutable_revoke_role()->set_role(request.role());
+    Change(std::move(call), std::move(change));
+  }
+
+  void RoleAdd(UnaryCall call, pb::AuthRoleAddRequest& request) {
+    AuthCommand change;
+    change.set_add_role(request.name());
+    Change(std::move(call), std::move(change));
+  }
+
+  void RoleDelete(UnaryCall call, pb::AuthRoleDeleteRequest& request) {
+    AuthCommand change;
+    change.set_delete_role(request.role());
+    Change(std::move(call), std::move(change));
+  }
+
+  void RoleGrantPermission(UnaryCall call, pb::AuthRoleGrantPermissionRequest& request) {
+    AuthCommand change;
+    change.mutable_grant_permission()->set_role(request.name());
+    if (request.has_perm()) {
+      authpb::Permission& permission = *change.mutable_grant_permission()->mutable_permission();
+      permission.set_permtype(request.perm().permtype());
+      permission.set_key(request.perm().key());
+      permission.set_range_end(request.perm().range_end());
+    }
+    Change(std::move(call), std::move(change));
+  }
+
+  void RoleRevokePermission(UnaryCall call, pb::AuthRoleRevokePermissionRequest& request) {
+    AuthCommand change;
+    change.mutable_revoke_permission()->set_role(request.role());
+    change.mutable_revoke_permission()->mutable_permission()->set_key(request.key());
+    change.mutable_revoke_permission()->mutable_permission()->set_range_end(request.range_end());
+    Change(std::move(call), std::move(change));
+  }
+
+  void UserGet(UnaryCall call, pb::AuthUserGetRequest& request) {
+    Read(std::move(call), NeedKind::kUserOrRoot, request.name(),
+         [name = request.name()](UnaryCall& asked, const storage::AuthTable& table) {
+           const storage::AuthTable::User* user = table.FindUser(name);
+           if (user == nullptr) return asked.Fail(ClientError::kUserNotFound);
+           pb::AuthUserGetResponse response;
+           *response.mutable_roles() = user->record().roles();
+           AnswerNow(asked, response);
+         });
+  }
+
+  void UserList(UnaryCall call, pb::AuthUserListRequest& /*request*/) {
+    Read(std::move(call), NeedKind::kRoot, "", [](UnaryCall& asked, const storage::AuthTable& table) {
+      pb::AuthUserListResponse response;
+      for (std::string& name : table.UserNames()) response.add_users(std::move(name));
+      AnswerNow(asked, response);
+    });
+  }
+
+  void RoleGet(UnaryCall call, pb::AuthRoleGetRequest& request) {
+    Read(std::move(call), NeedKind::kRoleOrRoot, request.role(),
+         [name = request.role()](UnaryCall& asked, const storage::AuthTable& table) {
+           const internal::RoleRecord* role = table.FindRole(name);
+           if (role == nullptr) return asked.Fail(ClientError::kRoleNotFound);
+           pb::AuthRoleGetResponse response;
+           if (name == storage::kRootRole) {
+             authpb::Permission& all_keys = *response.add_perm();
+             all_keys.set_permtype(authpb::Permission::READWRITE);
+             all_keys.set_range_end(std::string(storage::kNoRangeEnd));
+           } else {
+             *response.mutable_perm() = role->permissions();
+           }
+           AnswerNow(asked, response);
+         });
+  }
+
+  void RoleList(UnaryCall call, pb::AuthRoleListRequest& /*request*/) {
+    Read(std::move(call), NeedKind::kRoot, "", [](UnaryCall& asked, const storage::AuthTable& table) {
+      pb::AuthRoleListResponse response;
+      for (const auto& [name, role] : table.roles()) response.add_roles(name);
+      AnswerNow(asked, response);
+    });
+  }
+
+ private:
+  void Change(UnaryCall call, AuthCommand change) {
+    const Caller caller = call.caller();
+    accounts_.Change(caller, std::move(change), AnswerChange(std::move(call)));
+  }
+
+  void ChangeWithPassword(UnaryCall call, AuthCommand change, Secret password) {
+    const Caller caller = call.caller();
+    accounts_.ChangeWithPassword(caller, std::move(change), std::move(password),
+                                 AnswerChange(std::move(call)));
+  }
+
+  void ChangeWithHash(UnaryCall call, AuthCommand change, const std::string& base64) {
+    std::string& hash =
+        *(change.has_add_user() ? change.mutable_add_user() : change.mutable_change_password())
+             ->mutable_hash();
+    if (!absl::Base64Unescape(base64, &hash) || !IsBcryptHash(hash))
+      return FailAuthCall(call, ClientError::kPasswordUnusable);
+    Change(std::move(call), std::move(change));
+  }
+
+  void Read(UnaryCall call, NeedKind need, const std::string& name,
+            absl::AnyInvocable<void(UnaryCall&, const storage::AuthTable&)> answer) {
+    const Caller caller = call.caller();
+    accounts_.Read(caller, need, name,
+                   [call = std::move(call), answer = std::move(answer)](
+                       ClientError error, const storage::AuthTable& table) mutable {
+                     error == ClientError::kOk ? answer(call, table) : call.Fail(error);
+                   });
+  }
+
+  Accounts& accounts_;
+  Logins& logins_;
+};
+
+}  // namespace
+
+void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts,
+                         Logins& logins) {
+  const auto service = std::make_shared<AuthService>(accounts, logins);
+  const auto add = [&]<typename Request>(const std::string& name,
+                                         void (AuthService::*handle)(UnaryCall, Request&),
+                                         OnLearner on_learner = OnLearner::kRefused) {
+    door->AddUnary<Request>(
+        server, "/etcdserverpb.Auth/" + name,
+        [service, handle](DoorContext&, UnaryCall call, Request& request) {
+          ((*service).*handle)(std::move(call), request);
+        },
+        on_learner);
+  };
+  add("Authenticate", &AuthService::Authenticate, OnLearner::kServed);
+  add("AuthStatus", &AuthService::AuthStatus, OnLearner::kServed);
+  add("AuthEnable", &AuthService::AuthEnable);
+  add("AuthDisable", &AuthService::AuthDisable);
+  add("UserAdd", &AuthService::UserAdd);
+  add("UserGet", &AuthService::UserGet);
+  add("UserList", &AuthService::UserList);
+  add("UserDelete", &AuthService::UserDelete);
+  add("UserChangePassword", &AuthService::UserChangePassword);
+  add("UserGrantRole", &AuthService::UserGrantRole);
+  add("UserRevokeRole", &AuthService::UserRevokeRole);
+  add("RoleAdd", &AuthService::RoleAdd);
+  add("RoleGet", &AuthService::RoleGet);
+  add("RoleList", &AuthService::RoleList);
+  add("RoleDelete", &AuthService::RoleDelete);
+  add("RoleGrantPermission", &AuthService::RoleGrantPermission);
+  add("RoleRevokePermission", &AuthService::RoleRevokePermission);
+}
+
+}  // namespace cairn::server

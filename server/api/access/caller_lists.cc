@@ -1,0 +1,74 @@
+#include "server/api/access/caller_lists.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/time/clock.h"
+#include "server/core/kernel/ask_members.h"
+
+namespace cairn::server {
+namespace {
+
+v1::ListCallersResponse MergeCallerLists(const std::vector<MemberInfo>& members,
+                                         const MemberAnswers& answers) {
+  v1::ListCallersResponse all;
+  std::map<std::tuple<std::string, std::string, std::string>, v1::SeenCaller> latest;
+  for (const auto& [id, answer] : answers) {
+    v1::CallerSource& source = *all.add_sources();
+    source.set_member_id(id);
+    const auto member = std::ranges::find(members, raft::NodeId(id), &MemberInfo::id);
+    if (member != members.end()) source.set_name(member->name);
+    v1::ListCallersResponse part;
+    if (!answer.ok() || !part.ParseFromString(*answer) || part.sources().empty()) {
+      source.set_problem(answer.ok() ? "its answer does not parse" : std::string(answer.status().message()));
+      continue;
+    }
+    source.set_since_unix_s(part.sources(0).since_unix_s());
+    for (const v1::SeenCaller& caller : part.callers()) {
+      v1::SeenCaller& known = latest[{caller.address(), caller.user(), caller.call()}];
+      if (known.last_seen_unix_s() <= caller.last_seen_unix_s()) known = caller;
+    }
+  }
+  for (auto& [key, caller] : latest) *all.add_callers() = std::move(caller);
+  return all;
+}
+
+}  // namespace
+
+CallerLists::CallerLists(Kernel& kernel, MemberQueries& queries, CallerLog& log,
+                         std::function<void()> recheck_streams)
+    : kernel_(kernel), queries_(queries), log_(log), recheck_streams_(std::move(recheck_streams)) {
+  queries_.SetHandler(QueryKind::kCallers, [this](std::string_view /*question*/) { return OwnList(); });
+}
+
+CallerLists::~CallerLists() { queries_.SetHandler(QueryKind::kCallers, nullptr); }
+
+void CallerLists::Collect(absl::AnyInvocable<void(const v1::ListCallersResponse&)> done) {
+  AskMembers(kernel_, queries_, QueryKind::kCallers, "", OwnList(), absl::Seconds(2),
+             [members = kernel_.Members(), done = std::move(done)](const MemberAnswers& answers) mutable {
+               done(MergeCallerLists(members, answers));
+             });
+}
+
+std::string CallerLists::OwnList() {
+  recheck_streams_();  // A watch that has been open for days still depends on its right.
+  const absl::Duration now = kernel_.loop().Now();
+  const absl::Time origin = absl::Now() - now;
+  v1::ListCallersResponse list;
+  for (const CallerLog::Row& row : log_.Rows(now)) {
+    v1::SeenCaller& caller = *list.add_callers();
+    caller.set_address(row.address);
+    caller.set_user(row.user);
+    caller.set_api(std::string(NameOf(row.api)));
+    caller.set_call(row.call);
+    caller.set_last_seen_unix_s(absl::ToUnixSeconds(origin + row.last_seen));
+    caller.set_tried_login(row.tried_login);
+  }
+  list.add_sources()->set_since_unix_s(absl::ToUnixSeconds(origin + log_.CompleteSince(now)));
+  return list.SerializeAsString();
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,80 @@
+#include "server/api/admin/security_findings.h"
+
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr absl::Duration kWarnBeforeExpiry = absl::Hours(30 * 24);
+
+v1::Finding SecurityFinding(v1::Finding::Severity severity, const char* check, uint64_t member,
+                            const std::string& text, const std::string& next_step = "") {
+  v1::Finding finding;
+  finding.set_severity(severity);
+  finding.set_check(check);
+  finding.set_member_id(member);
+  finding.set_text(text);
+  finding.set_next_step(next_step);
+  return finding;
+}
+
+void JudgeTls(uint64_t member, const char* side, const wire::TlsStatus& tls, absl::Time now,
+              std::vector<v1::Finding>* all) {
+  const auto add = [&](v1::Finding::Severity severity, const std::string& text,
+                       const std::string& next_step) {
+    all->push_back(SecurityFinding(severity, "certificate", member,
+                                   absl::StrCat("the ", side, " port's ", text), next_step));
+  };
+  const auto judge_expiry = [&](const char* what, absl::Time expiry, const char* next_step) {
+    const std::string day = absl::FormatTime("%F", expiry, absl::UTCTimeZone());
+    if (expiry < now) return add(v1::Finding::CRITICAL, absl::StrCat(what, " expired on ", day), next_step);
+    const bool is_soon = expiry < now + kWarnBeforeExpiry;
+    add(is_soon ? v1::Finding::WARNING : v1::Finding::OK, absl::StrCat(what, " expires on ", day),
+        is_soon ? next_step : "");
+  };
+  judge_expiry("certificate", tls.certificate_expiry,
+               "issue a new certificate and replace the files; no restart is needed");
+  if (tls.authority_expiry < now + kWarnBeforeExpiry) {
+    judge_expiry("certificate authority", tls.authority_expiry,
+                 "replace the authority as docs/security.md describes");
+  }
+  if (!tls.reload_problem.empty()) {
+    add(v1::Finding::WARNING, "new TLS files are not in use: " + tls.reload_problem,
+        "correct the files before the member restarts");
+  }
+  if (tls.has_outdated_list)
+    add(v1::Finding::WARNING, "revocation list is past its next update",
+        "get a current list from the authority");
+}
+
+}  // namespace
+
+std::vector<v1::Finding> JudgeSecurity(uint64_t member, const SecurityState& state) {
+  std::vector<v1::Finding> all;
+  if (state.client_tls.has_value()) JudgeTls(member, "client", *state.client_tls, state.now, &all);
+  if (state.peer_tls.has_value()) JudgeTls(member, "peer", *state.peer_tls, state.now, &all);
+  if (!state.auth_enabled) return all;
+  all.push_back(
+      state.is_open
+          ? SecurityFinding(v1::Finding::WARNING, "access", 0,
+                            "authentication is on, but callers without a login may still do everything",
+                            "give the callers of cairn auth callers a login, then run cairn auth close")
+          : SecurityFinding(v1::Finding::OK, "access", 0, "authentication is on"));
+  if (state.peer_port_lacks_certificates) {
+    all.push_back(
+        SecurityFinding(v1::Finding::WARNING, "access", member,
+                        "a peer port asks for no certificate, so whoever reaches it can act as root",
+                        "use https peer URLs with --peer-trusted-ca-file"));
+  } else if (state.clients_can_pose_as_members) {
+    all.push_back(SecurityFinding(
+        v1::Finding::WARNING, "access", member,
+        "the peer port accepts the certificates of clients, so a client that reaches it can act as root",
+        "give members an authority of their own, or set --peer-cert-allowed-cn"));
+  }
+  return all;
+}
+
+}  // namespace cairn::server

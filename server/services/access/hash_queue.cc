@@ -1,0 +1,38 @@
+#include "server/services/access/hash_queue.h"
+
+#include <utility>
+
+namespace cairn::server {
+
+HashQueue::HashQueue(Loop& loop, size_t threads)
+    : loop_(loop), threads_(threads), pool_(threads, /*niceness=*/10) {}
+
+void HashQueue::Add(Job job) {
+  if (waiting_.size() >= kMaxWaiting) return job.done(ClientError::kTooManyRequests);
+  waiting_.push_back(std::move(job));
+  StartNext();
+}
+
+void HashQueue::StartNext() {
+  while (!waiting_.empty() && running_.size() < threads_) {
+    Job next = std::move(waiting_.front());
+    waiting_.pop_front();
+    if (!next.is_needed()) {
+      next.done(ClientError::kOk);
+      continue;
+    }
+    const auto job = running_.insert(running_.end(), std::move(next));
+    auto back = lifetime_.Guard([this, job] {
+      Job finished = std::move(*job);
+      running_.erase(job);
+      finished.done(ClientError::kOk);
+      StartNext();
+    });
+    pool_.Post([&loop = loop_, &work = job->work, back = std::move(back)]() mutable {
+      work();
+      loop.Post(std::move(back));
+    });
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,50 @@
+// Runs password hashes on threads of low priority, and bounds the number that wait.
+//
+// Thread safety: the core loop's thread. Only Job::work runs on another thread.
+// Lifetime:      the destructor waits for the running hashes, and calls no callback.
+#ifndef CAIRN_SERVER_SERVICES_ACCESS_HASH_QUEUE_H_
+#define CAIRN_SERVER_SERVICES_ACCESS_HASH_QUEUE_H_
+
+#include <cstddef>
+#include <deque>
+#include <list>
+
+#include "absl/functional/any_invocable.h"
+#include "common/lifetime.h"
+#include "common/worker_pool.h"
+#include "proto/errors.h"
+#include "server/loop/ports.h"
+
+namespace cairn::server {
+
+class HashQueue {
+ public:
+  static constexpr size_t kMaxWaiting = 256;
+
+  struct Job {
+    // Asked just before the work starts. False skips the work, for example because the client has left.
+    absl::AnyInvocable<bool()> is_needed;
+    absl::AnyInvocable<void()> work;
+    // Gets kOk, or kTooManyRequests at once.
+    absl::AnyInvocable<void(ClientError)> done;
+  };
+
+  HashQueue(Loop& loop, size_t threads);
+
+  void Add(Job job);
+  size_t waiting() const { return waiting_.size(); }
+
+ private:
+  void StartNext();
+
+  Loop& loop_;
+  const size_t threads_;
+  std::deque<Job> waiting_;
+  std::list<Job> running_;
+  Lifetime lifetime_;
+  WorkerPool pool_;  // Its work points into running_, so it must end first.
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_ACCESS_HASH_QUEUE_H_

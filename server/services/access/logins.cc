@@ -1,0 +1,153 @@
+#include "server/services/access/logins.h"
+
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/check.h"
+#include "common/crypto/password.h"
+#include "server/services/access/session_token.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr absl::Duration kShareTokenFor = absl::Seconds(60);
+constexpr size_t kMaxRememberedUsers = 10'000;
+constexpr size_t kMaxLoginNameBytes = 4096;
+
+}  // namespace
+
+struct Logins::Attempt {
+  Request request;
+  bool is_usable;
+  // The user's record when the check began. `hash` is empty for an unknown user.
+  std::string hash = {};
+  uint64_t credentials = 0;
+  std::string proof = {};
+  bool matches = false;
+};
+
+void Logins::Authenticate(Request request) {
+  // A waiting attempt must not hold a megabyte.
+  const bool is_usable = IsUsablePassword(request.password) && request.user.size() <= kMaxLoginNameBytes;
+  if (!is_usable) {
+    request.password = Secret();
+    request.user = request.user.substr(0, kMaxLoginNameBytes);
+  }
+  const auto attempt = std::make_shared<Attempt>(Attempt{std::move(request), is_usable});
+  if (kernel_.rights().table().enabled()) return AwaitCurrentUsers(attempt);
+  // While authentication is off, a client must get its answer also without a quorum.
+  gate_.CatchUp("", lifetime_.Guard([this, attempt] {
+    kernel_.rights().table().enabled() ? AwaitCurrentUsers(attempt) : CheckPassword(attempt);
+  }));
+}
+
+void Logins::AwaitCurrentUsers(const AttemptPtr& attempt) {
+  kernel_.LinearizableBarrier(MemberKernel::own(), lifetime_.Guard([this, attempt](ClientError error) {
+    error == ClientError::kOk ? CheckPassword(attempt) : Finish(*attempt, error);
+  }));
+}
+
+void Logins::CheckPassword(const AttemptPtr& attempt) {
+  Rights& rights = kernel_.rights();
+  const Request& request = attempt->request;
+  if (!rights.table().enabled()) {
+    rights.callers().AddLoginAttempt(request.caller, request.user, kernel_.loop().Now());
+    return Finish(*attempt, ClientError::kAuthNotEnabled);
+  }
+  if (const storage::AuthTable::User* user = rights.table().FindUser(request.user)) {
+    if (user->record().no_password()) return Finish(*attempt, ClientError::kNoPasswordUser);
+    attempt->hash = user->record().hash();
+    attempt->credentials = user->record().credentials();
+  }
+  if (!attempt->is_usable) return Finish(*attempt, ClientError::kAuthFailed);
+  attempt->proof = ProofOf(request.password, attempt->hash);
+  if (IsRemembered(*attempt)) return OnPasswordChecked(attempt);
+  hashes_.Add({
+      // When a crowd logs in as one user, the first hash serves all the others.
+      .is_needed =
+          [this, attempt] {
+            if (attempt->request.is_cancelled() || IsRemembered(*attempt)) return false;
+            ++stats_.hashes;
+            return true;
+          },
+      .work =
+          [&state = *attempt, cost = options_.bcrypt_cost] {
+            // An unknown user also costs a hash, so that response times do not reveal names.
+            if (state.hash.empty()) (void)HashPassword(state.request.password, cost);
+            state.matches = PasswordMatches(state.request.password, state.hash);
+          },
+      .done =
+          [this, attempt](ClientError error) {
+            error == ClientError::kOk ? OnPasswordChecked(attempt) : Finish(*attempt, error);
+          },
+  });
+}
+
+std::string Logins::ProofOf(const Secret& password, const std::string& hash) {
+  if (proof_key_.empty()) proof_key_ = Secret::RandomBytes(32);
+  // The hash is part of the key, so a new password makes the remembered proof useless.
+  const std::string key = std::string(proof_key_.Reveal()) + hash;
+  unsigned char proof[EVP_MAX_MD_SIZE];
+  unsigned size = 0;
+  const char* text = password.empty() ? "" : password.Reveal().data();
+  CAIRN_CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                   reinterpret_cast<const unsigned char*>(text), password.Reveal().size(), proof,
+                   &size) != nullptr);
+  return {reinterpret_cast<const char*>(proof), size};
+}
+
+bool Logins::IsRemembered(const Attempt& attempt) const {
+  const auto found = remembered_.find(attempt.request.user);
+  return found != remembered_.end() && found->second.proof.size() == attempt.proof.size() &&
+         CRYPTO_memcmp(found->second.proof.data(), attempt.proof.data(), attempt.proof.size()) == 0;
+}
+
+void Logins::OnPasswordChecked(const AttemptPtr& attempt) {
+  const storage::AuthTable& table = kernel_.rights().table();
+  const storage::AuthTable::User* user = table.FindUser(attempt->request.user);
+  const bool is_current = user != nullptr && user->record().credentials() == attempt->credentials;
+  if (!is_current || !(attempt->matches || IsRemembered(*attempt)))
+    return Finish(*attempt, ClientError::kAuthFailed);
+
+  if (remembered_.size() >= kMaxRememberedUsers) remembered_.clear();
+  Remembered& remembered = remembered_[attempt->request.user];
+  remembered.proof = attempt->proof;
+  // The lease lasts a third longer than a token, so a shared token still has its whole lifetime.
+  const bool is_recent =
+      kernel_.loop().Now() - remembered.token_made_at < std::min(kShareTokenFor, options_.token_ttl / 3);
+  if (is_recent && !remembered.token.empty() &&
+      table.FindToken(DigestOfToken(remembered.token.Reveal())) != nullptr) {
+    return Finish(*attempt, ClientError::kOk, remembered.token);
+  }
+  ProposeToken(attempt);
+}
+
+void Logins::ProposeToken(const AttemptPtr& attempt) {
+  const Secret secret = NewTokenSecret();
+  internal::Command command;
+  internal::AuthCommand::Token& token = *command.mutable_auth()->mutable_add_token();
+  token.set_digest(DigestOfToken(secret.Reveal()));
+  token.set_user(attempt->request.user);
+  token.set_credentials(attempt->credentials);
+  token.set_ttl_s(absl::ToInt64Seconds(absl::Ceil(options_.token_ttl * 4 / 3, absl::Seconds(1))));
+  kernel_.Propose(
+      MemberKernel::own(), std::move(command),
+      lifetime_.Guard([this, attempt, secret, began = kernel_.loop().Now()](const storage::Result& result) {
+        if (result.error != ClientError::kOk) return Finish(*attempt, result.error);
+        Remembered& remembered = remembered_[attempt->request.user];
+        remembered.token = CompleteToken(secret, result.body);
+        remembered.token_made_at = began;
+        Finish(*attempt, ClientError::kOk, remembered.token);
+      }));
+}
+
+void Logins::Finish(Attempt& attempt, ClientError error, const Secret& token) {
+  if (error == ClientError::kOk) ++stats_.succeeded;
+  if (error == ClientError::kAuthFailed || error == ClientError::kNoPasswordUser) ++stats_.failed;
+  attempt.request.done(error, token);
+}
+
+}  // namespace cairn::server

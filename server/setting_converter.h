@@ -1,0 +1,111 @@
+// Checks raw settings and converts them to their types.
+//
+// Thread safety: none.
+#ifndef CAIRN_SERVER_SETTING_CONVERTER_H_
+#define CAIRN_SERVER_SETTING_CONVERTER_H_
+
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "common/url.h"
+#include "server/options.h"
+#include "server/settings.h"
+
+namespace cairn::server {
+
+// The converter keeps the first error. The results of later calls then have no meaning.
+class Converter {
+ public:
+  explicit Converter(const RawSettings& raw) : raw_(raw) {}
+
+  const absl::Status& status() const { return status_; }
+  // The warning, if the first error is in a value that must not stop the start.
+  const std::optional<StartNote>& lenient_error() const { return lenient_error_; }
+
+  bool IsSet(std::string_view name) const { return raw_.values.contains(name); }
+
+  std::string Text(std::string_view name) const {
+    const auto found = raw_.values.find(name);
+    if (found != raw_.values.end()) return found->second.text;
+    for (const SettingInfo& setting : Settings()) {
+      if (setting.name == name) return std::string(setting.default_value);
+    }
+    return {};
+  }
+
+  int64_t Integer(std::string_view name, int64_t min, int64_t max) {
+    const std::string text = Text(name);
+    int64_t value = 0;
+    if (!absl::SimpleAtoi(text, &value) || value < min || value > max) {
+      Fail(name, absl::StrCat("\"", text, "\" is not a whole number from ", min, " to ", max));
+    }
+    return value;
+  }
+
+  bool Boolean(std::string_view name) {
+    bool value = false;
+    if (!absl::SimpleAtob(Text(name), &value)) {
+      Fail(name, absl::StrCat("\"", Text(name), "\" is neither true nor false"));
+    }
+    return value;
+  }
+
+  absl::Duration Duration(std::string_view name, absl::Duration min, absl::Duration max) {
+    absl::Duration value;
+    if (!absl::ParseDuration(Text(name), &value) || value < min || value > max) {
+      Fail(name, absl::StrCat("\"", Text(name), "\" is not a duration from ", absl::FormatDuration(min),
+                              " to ", absl::FormatDuration(max), ": write it like 30s or 10m"));
+    }
+    return value;
+  }
+
+  std::vector<Url> Urls(std::string_view name, std::string_view scheme = "http") {
+    absl::StatusOr<std::vector<Url>> urls = ParseUrls(Text(name), scheme);
+    if (!urls.ok()) {
+      Fail(name, std::string(urls.status().message()));
+      return {};
+    }
+    return *std::move(urls);
+  }
+
+  template <typename T>
+  T Choice(std::string_view name, std::initializer_list<std::pair<std::string_view, T>> choices) {
+    const std::string text = Text(name);
+    std::vector<std::string> names;
+    for (const auto& [choice, value] : choices) {
+      if (choice == text) return value;
+      names.emplace_back(choice);
+    }
+    Fail(name, absl::StrCat("\"", text, "\" is none of ", absl::StrJoin(names, ", ")));
+    return choices.begin()->second;
+  }
+
+  void Fail(std::string_view name, const std::string& why) {
+    if (!status_.ok()) return;
+    const auto found = raw_.values.find(name);
+    const std::string origin = found != raw_.values.end() ? found->second.origin : "--" + std::string(name);
+    status_ = absl::InvalidArgumentError(absl::StrCat(origin, ": ", why));
+    if (found != raw_.values.end() && found->second.is_lenient) {
+      lenient_error_ = {LogLevel::kWarn, "a setting is ignored", origin, why};
+    }
+  }
+
+ private:
+  const RawSettings& raw_;
+  absl::Status status_;
+  std::optional<StartNote> lenient_error_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SETTING_CONVERTER_H_

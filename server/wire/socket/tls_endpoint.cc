@@ -1,0 +1,246 @@
+#include "server/wire/socket/tls_endpoint.h"
+
+#include <sys/stat.h>
+
+#include <chrono>
+#include <filesystem>
+#include <map>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "boost/asio/post.hpp"
+#include "boost/asio/steady_timer.hpp"
+#include "common/crypto/certificate_authority.h"
+#include "common/lifetime.h"
+#include "common/worker_pool.h"
+#include "server/wire/socket/handshaker.h"
+#include "server/wire/socket/tls_session.h"
+
+namespace cairn::wire {
+namespace {
+
+constexpr std::chrono::seconds kReloadInterval(5);
+constexpr absl::Duration kFailureLogInterval = absl::Minutes(1);
+constexpr absl::Duration kRenewSelfSignedBefore = absl::Hours(60 * 24);
+
+// stat() follows links, so the text also changes when Kubernetes swaps the link of a mounted secret.
+std::string StampOf(const TlsSettings& settings) {
+  std::string stamp;
+  for (const std::string* path : {&settings.cert_file, &settings.key_file, &settings.client_cert_file,
+                                  &settings.client_key_file, &settings.trusted_ca_file, &settings.crl_file}) {
+    struct stat file = {};
+    if (!path->empty()) (void)stat(path->c_str(), &file);
+    absl::StrAppend(&stamp, file.st_ino, " ", file.st_size, " ", file.st_ctim.tv_sec, " ",
+                    file.st_ctim.tv_nsec, " ");
+  }
+  return stamp;
+}
+
+absl::Status WriteSelfSigned(const TlsSettings& settings) {
+  std::error_code ignored;  // The write below reports the problem.
+  std::filesystem::create_directories(std::filesystem::path(settings.cert_file).parent_path(), ignored);
+  return IssueCertificate({CertificateRequest::Use::kServerAndClient, "cairn", settings.self_signed_hosts,
+                           settings.self_signed_validity},
+                          nullptr, {settings.cert_file, settings.key_file});
+}
+
+struct TlsFiles {
+  std::string stamp;
+  absl::StatusOr<std::shared_ptr<const TlsContext>> context;
+};
+
+TlsFiles ReadTlsFiles(const TlsSettings& settings) {
+  TlsFiles files{StampOf(settings), TlsContext::Load(settings)};
+  const bool is_good =
+      files.context.ok() && (*files.context)->certificate_expiry() > absl::Now() + kRenewSelfSignedBefore;
+  if (!settings.is_self_signed() || is_good) return files;
+  if (absl::Status status = WriteSelfSigned(settings); !status.ok()) return {files.stamp, status};
+  return {StampOf(settings), TlsContext::Load(settings)};
+}
+
+HandshakeLimits LimitsOf(const TlsSettings& settings) {
+  // Members are few, and their handshakes must not wait for a thread of low priority.
+  if (settings.connects) return {.max_running = 64, .max_open = 256};
+  return {.threads = std::thread::hardware_concurrency() >= 8 ? 2U : 1U, .niceness = 5};
+}
+
+class ReloadingEndpoint final : public TlsEndpoint {
+ public:
+  ReloadingEndpoint(boost::asio::io_context& io, const TlsSettings& settings, std::string side, Logger& log,
+                    TlsFiles files)
+      : io_(io),
+        settings_(settings),
+        side_(std::move(side)),
+        log_(log),
+        stamp_(std::move(files.stamp)),
+        context_(*std::move(files.context)),
+        handshaker_(io, LimitsOf(settings), [this] { return context_; }),
+        timer_(io) {
+    WarnOfOutdatedList();
+    ReloadLater();
+  }
+
+  void Accept(Socket::Tcp::socket socket, absl::AnyInvocable<void(Socket)> on_socket) override {
+    boost::system::error_code ignored;
+    const boost::asio::ip::address remote = socket.remote_endpoint(ignored).address();
+    handshaker_.Accept(std::move(socket),
+                       [this, remote, on_socket = std::move(on_socket)](
+                           Socket::Tcp::socket accepted, SslPtr ssl, const std::string& problem) mutable {
+                         if (ssl != nullptr)
+                           return on_socket(MakeSocket(std::move(accepted), std::move(ssl)));
+                         if (!problem.empty()) CountFailure(remote, problem);
+                       });
+  }
+
+  void Connect(Socket::Tcp::socket socket, const std::string& host, Done done) override {
+    handshaker_.Connect(std::move(socket), host,
+                        [this, done = std::move(done)](Socket::Tcp::socket connected, SslPtr ssl,
+                                                       const std::string& problem) mutable {
+                          if (ssl != nullptr) return done(MakeSocket(std::move(connected), std::move(ssl)));
+                          ++status_.failed_handshakes;
+                          done(absl::UnavailableError("TLS: " + problem));
+                        });
+  }
+
+  void Reload() override {
+    const bool must_read =
+        !status_.reload_problem.empty() ||
+        (settings_.is_self_signed() && context_->certificate_expiry() < absl::Now() + kRenewSelfSignedBefore);
+    worker_.Post([this, known = must_read ? "" : stamp_, back = lifetime_.Guard([this](TlsFiles files) {
+      OnFilesRead(std::move(files));
+    })]() mutable {
+      if (StampOf(settings_) == known) return;
+      TlsFiles files = ReadTlsFiles(settings_);
+      if (StampOf(settings_) != files.stamp)
+        return;  // Somebody is still writing. The next look reads the files again.
+      boost::asio::post(
+          io_, [back = std::move(back), files = std::move(files)]() mutable { back(std::move(files)); });
+    });
+  }
+
+  const TlsSettings& settings() const override { return settings_; }
+
+  TlsStatus status() const override {
+    TlsStatus status = status_;
+    status.open_handshakes = handshaker_.open();
+    status.certificate_expiry = context_->certificate_expiry();
+    status.authority_expiry = context_->authority_expiry();
+    status.has_outdated_list = context_->HasOutdatedList();
+    return status;
+  }
+
+ private:
+  using Chains = std::vector<std::pair<uint64_t, ShownChain>>;
+  using Refused = std::vector<std::pair<uint64_t, std::string>>;
+
+  Socket MakeSocket(Socket::Tcp::socket socket, SslPtr ssl) {
+    ++status_.handshakes;
+    return {std::move(socket), std::make_unique<TlsSession>(std::move(ssl), settings_, registry_)};
+  }
+
+  void CountFailure(const boost::asio::ip::address& remote, const std::string& problem) {
+    ++status_.failed_handshakes;
+    const absl::Time now = absl::Now();
+    // The reasons come from fixed lists, so the map stays small.
+    absl::Time& logged_at = failures_logged_at_[problem];
+    if (absl::AbsDuration(now - logged_at) < kFailureLogInterval) return;
+    logged_at = now;
+    log_.Warn("a TLS handshake failed", {{"port", side_},
+                                         {"remote", remote.to_string()},
+                                         {"reason", problem},
+                                         {"failures", status_.failed_handshakes}});
+  }
+
+  void ReloadLater() {
+    timer_.expires_after(kReloadInterval);
+    timer_.async_wait(lifetime_.Guard([this](const boost::system::error_code&) {
+      Reload();
+      ReloadLater();
+    }));
+  }
+
+  void OnFilesRead(TlsFiles files) {
+    if (!files.context.ok()) {
+      const std::string problem(files.context.status().message());
+      if (std::exchange(status_.reload_problem, problem) == problem) return;
+      return log_.Error("the new TLS files are not used, and the old ones stay in force",
+                        {{"port", side_}, {"reason", problem}});
+    }
+    // The timer and SIGHUP can both find the same new files.
+    if (files.stamp == stamp_ && status_.reload_problem.empty()) return;
+    status_.reload_problem.clear();
+    ++status_.reloads;
+    stamp_ = std::move(files.stamp);
+    context_ = *std::move(files.context);
+    log_.Info("TLS files reloaded",
+              {{"port", side_},
+               {"expires", absl::FormatTime("%F", context_->certificate_expiry(), absl::UTCTimeZone())}});
+    WarnOfOutdatedList();
+    RecheckSessions();
+  }
+
+  void WarnOfOutdatedList() {
+    if (!context_->HasOutdatedList()) return;
+    log_.Warn("a revocation list is past its next update, and still counts", {{"file", settings_.crl_file}});
+  }
+
+  void RecheckSessions() {
+    Chains chains;
+    chains.reserve(registry_->sessions.size());
+    for (const auto& [id, session] : registry_->sessions) chains.emplace_back(id, session->chain());
+    worker_.Post(
+        [&io = io_, context = context_, chains = std::move(chains),
+         back = lifetime_.Guard([this](const Refused& refused) { CloseSessions(refused); })]() mutable {
+          Refused refused;
+          for (const auto& [id, chain] : chains) {
+            if (std::string why = context->WhyRefused(chain); !why.empty())
+              refused.emplace_back(id, std::move(why));
+          }
+          boost::asio::post(
+              io, [back = std::move(back), refused = std::move(refused)]() mutable { back(refused); });
+        });
+  }
+
+  void CloseSessions(const Refused& refused) {
+    std::map<std::pair<std::string, std::string>, size_t> counts;
+    for (const auto& [id, why] : refused) {
+      const auto found = registry_->sessions.find(id);
+      if (found == registry_->sessions.end()) continue;
+      ++counts[{CommonNameOf(found->second->certificate()), why}];
+      ++status_.revoked_connections;
+      found->second->Revoke();
+    }
+    for (const auto& [cause, count] : counts) {
+      log_.Warn("closed connections whose certificate is no longer accepted",
+                {{"port", side_}, {"name", cause.first}, {"reason", cause.second}, {"connections", count}});
+    }
+  }
+
+  boost::asio::io_context& io_;
+  const TlsSettings settings_;
+  const std::string side_;
+  Logger& log_;
+  std::string stamp_;
+  std::shared_ptr<const TlsContext> context_;
+  const std::shared_ptr<TlsSession::Registry> registry_ = std::make_shared<TlsSession::Registry>();
+  TlsStatus status_;
+  std::map<std::string, absl::Time> failures_logged_at_;
+  Handshaker handshaker_;
+  boost::asio::steady_timer timer_;
+  Lifetime lifetime_;
+  WorkerPool worker_;  // Its work reads the fields above, so it must end first.
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<TlsEndpoint>> TlsEndpoint::Create(boost::asio::io_context& io,
+                                                                 const TlsSettings& settings,
+                                                                 std::string side, Logger& log) {
+  TlsFiles files = ReadTlsFiles(settings);
+  if (!files.context.ok()) return files.context.status();
+  return std::make_unique<ReloadingEndpoint>(io, settings, std::move(side), log, std::move(files));
+}
+
+}  // namespace cairn::wire

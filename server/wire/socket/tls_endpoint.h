@@ -1,0 +1,61 @@
+// A member's TLS towards clients, or towards other members: handshakes, reload and revocation.
+//
+// A worker looks at the files every 5 s. New files count only if they are whole. After a reload, open
+// connections are checked again, and those that a handshake would now refuse are closed.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      the io_context and the log outlive it. Sockets may outlive it.
+#ifndef CAIRN_SERVER_WIRE_SOCKET_TLS_ENDPOINT_H_
+#define CAIRN_SERVER_WIRE_SOCKET_TLS_ENDPOINT_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "boost/asio/io_context.hpp"
+#include "common/log.h"
+#include "server/wire/socket/socket.h"
+#include "server/wire/socket/tls_settings.h"
+
+namespace cairn::wire {
+
+struct TlsStatus {
+  uint64_t handshakes = 0;  // that succeeded
+  uint64_t failed_handshakes = 0;
+  size_t open_handshakes = 0;
+  uint64_t reloads = 0;
+  uint64_t revoked_connections = 0;
+  std::string reload_problem;  // why the files on disk are not in use; empty if they are
+  absl::Time certificate_expiry;
+  absl::Time authority_expiry;
+  bool has_outdated_list = false;
+};
+
+class TlsEndpoint {
+ public:
+  using Done = absl::AnyInvocable<void(absl::StatusOr<Socket>)>;
+
+  // Reads the files, and blocks meanwhile. `side` is "client" or "peer".
+  static absl::StatusOr<std::unique_ptr<TlsEndpoint>> Create(boost::asio::io_context& io,
+                                                             const TlsSettings& settings, std::string side,
+                                                             Logger& log);
+  virtual ~TlsEndpoint() = default;
+
+  // Calls `on_socket` in a later iteration of the loop, unless the handshake fails.
+  virtual void Accept(Socket::Tcp::socket socket, absl::AnyInvocable<void(Socket)> on_socket) = 0;
+  // Checks the other side's certificate against `host`. Calls `done` in a later iteration of the loop.
+  virtual void Connect(Socket::Tcp::socket socket, const std::string& host, Done done) = 0;
+
+  // Looks at the files without waiting for the next interval.
+  virtual void Reload() = 0;
+
+  virtual const TlsSettings& settings() const = 0;
+  virtual TlsStatus status() const = 0;
+};
+
+}  // namespace cairn::wire
+
+#endif  // CAIRN_SERVER_WIRE_SOCKET_TLS_ENDPOINT_H_

@@ -1,0 +1,259 @@
+#include "storage/auth/auth_rules.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace cairn::storage {
+namespace {
+
+using internal::AuthCommand;
+
+std::string RowKey(std::string_view prefix, std::string_view name) {
+  return std::string(prefix).append(name);
+}
+
+bool IsValidRange(const authpb::Permission& permission) {
+  const std::string& end = permission.range_end();
+  return !permission.key().empty() && (end.empty() || end == kNoRangeEnd || permission.key() < end);
+}
+
+bool IsSameRange(const authpb::Permission& a, const authpb::Permission& b) {
+  return a.key() == b.key() && a.range_end() == b.range_end();
+}
+
+class AuthChange {
+ public:
+  explicit AuthChange(AuthTxn* txn) : txn_(*txn), table_(txn->table()) {}
+
+  ClientError SetEnabled(bool enabled) {
+    if (enabled == table_.enabled()) return ClientError::kOk;
+    if (!enabled) {
+      EndTokens([](const internal::TokenRecord&) { return true; });
+      return WriteState(false, table_.revision() + 1);
+    }
+    const AuthTable::User* root = table_.FindUser(kRootUser);
+    if (root == nullptr) return ClientError::kRootUserNotExist;
+    if (!root->is_root()) return ClientError::kRootRoleNotExist;
+    return WriteState(true, table_.revision());  // etcd counts disabling as a change, and not enabling.
+  }
+
+  ClientError AddUser(const AuthCommand::Password& request) {
+    if (request.user().empty()) return ClientError::kUserEmpty;
+    if (table_.FindUser(request.user()) != nullptr) return ClientError::kUserExists;
+    internal::UserRecord user;
+    user.set_no_password(request.no_password());
+    return SetPassword(request.user(), std::move(user), request.hash());
+  }
+
+  ClientError DeleteUser(const std::string& name) {
+    if (table_.enabled() && name == kRootUser) return ClientError::kInvalidAuthManagement;
+    if (table_.FindUser(name) == nullptr) return ClientError::kUserNotFound;
+    EndTokensOf(name);
+    txn_.DeleteRow(RowKey(kUserPrefix, name));
+    return CountChange();
+  }
+
+  ClientError ChangePassword(const AuthCommand::Password& request) {
+    const AuthTable::User* user = table_.FindUser(request.user());
+    if (user == nullptr) return ClientError::kUserNotFound;
+    return SetPassword(request.user(), user->record(), request.hash());
+  }
+
+  ClientError ResetRoot(const std::string& hash) {
+    const AuthTable::User* root = table_.FindUser(kRootUser);
+    if (root == nullptr) return ClientError::kRootUserNotExist;
+    internal::UserRecord record = root->record();
+    record.set_no_password(false);
+    return SetPassword(kRootUser, std::move(record), hash);
+  }
+
+  ClientError GrantRole(const AuthCommand::UserRole& request) {
+    const AuthTable::User* user = table_.FindUser(request.user());
+    if (user == nullptr) return ClientError::kUserNotFound;
+    if (request.role() != kRootRole && table_.FindRole(request.role()) == nullptr)
+      return ClientError::kRoleNotFound;
+    if (user->HasRole(request.role())) return ClientError::kOk;
+    internal::UserRecord record = user->record();
+    record.add_roles(request.role());
+    std::sort(record.mutable_roles()->begin(), record.mutable_roles()->end());
+    txn_.PutRow(RowKey(kUserPrefix, request.user()), record.SerializeAsString());
+    return CountChange();
+  }
+
+  ClientError RevokeRole(const AuthCommand::UserRole& request) {
+    if (table_.enabled() && request.user() == kRootUser && request.role() == kRootRole) {
+      return ClientError::kInvalidAuthManagement;
+    }
+    if (table_.FindUser(request.user()) == nullptr) return ClientError::kUserNotFound;
+    return TakeRole(request.user(), request.role()) ? CountChange() : ClientError::kRoleNotGranted;
+  }
+
+  ClientError AddRole(const std::string& name) {
+    if (name.empty()) return ClientError::kRoleEmpty;
+    if (table_.FindRole(name) != nullptr) return ClientError::kRoleExists;
+    return WriteRole(name, {});
+  }
+
+  ClientError DeleteRole(const std::string& name) {
+    if (table_.enabled() && name == kRootRole) return ClientError::kInvalidAuthManagement;
+    if (table_.FindRole(name) == nullptr) return ClientError::kRoleNotFound;
+    txn_.DeleteRow(RowKey(kRolePrefix, name));
+    for (const std::string& user : table_.UserNames()) TakeRole(user, name);
+    return CountChange();
+  }
+
+  // A second permission on the same range replaces the first.
+  ClientError GrantPermission(const AuthCommand::RolePermission& request) {
+    if (!request.has_permission()) return ClientError::kPermissionNotGiven;
+    const authpb::Permission& granted = request.permission();
+    if (!IsValidRange(granted)) return ClientError::kInvalidAuthManagement;
+    const internal::RoleRecord* found = table_.FindRole(request.role());
+    if (found == nullptr) return ClientError::kRoleNotFound;
+    internal::RoleRecord role = *found;
+    auto& all = *role.mutable_permissions();
+    const auto same =
+        std::find_if(all.begin(), all.end(), [&](const auto& one) { return IsSameRange(one, granted); });
+    *(same == all.end() ? all.Add() : &*same) = granted;
+    std::stable_sort(all.pointer_begin(), all.pointer_end(),
+                     [](const auto* a, const auto* b) { return a->key() < b->key(); });
+    return WriteRole(request.role(), role);
+  }
+
+  ClientError RevokePermission(const AuthCommand::RolePermission& request) {
+    const internal::RoleRecord* found = table_.FindRole(request.role());
+    if (found == nullptr) return ClientError::kRoleNotFound;
+    internal::RoleRecord role = *found;
+    auto& all = *role.mutable_permissions();
+    const auto same = std::find_if(all.begin(), all.end(),
+                                   [&](const auto& one) { return IsSameRange(one, request.permission()); });
+    if (same == all.end()) return ClientError::kPermissionNotGranted;
+    all.erase(same);
+    return WriteRole(request.role(), role);
+  }
+
+  ClientError SetEverything(bool granted) {
+    const internal::RoleRecord* found = table_.FindRole(kAnonymousRole);
+    if (found == nullptr) return ClientError::kRoleNotFound;
+    if (found->everything() == granted) return ClientError::kOk;
+    internal::RoleRecord role = *found;
+    role.set_everything(granted);
+    return WriteRole(kAnonymousRole, role);
+  }
+
+  ClientError AddToken(const AuthCommand::Token& request) {
+    if (!table_.enabled()) return ClientError::kAuthNotEnabled;
+    const AuthTable::User* user = table_.FindUser(request.user());
+    if (user == nullptr || user->record().credentials() != request.credentials())
+      return ClientError::kAuthFailed;
+    if (table_.FindToken(request.digest()) != nullptr) return ClientError::kAuthFailed;
+    internal::TokenRecord token;
+    token.set_user(request.user());
+    token.set_credentials(request.credentials());
+    token.set_lease(txn_.GrantLease(request.ttl_s()));
+    txn_.PutRow(RowKey(kTokenPrefix, request.digest()), token.SerializeAsString());
+    return ClientError::kOk;
+  }
+
+ private:
+  ClientError WriteState(bool enabled, uint64_t revision) {
+    internal::AuthStateRecord state;
+    state.set_enabled(enabled);
+    state.set_revision(revision);
+    txn_.PutRow(std::string(kAuthStateKey), state.SerializeAsString());
+    return ClientError::kOk;
+  }
+
+  ClientError CountChange() { return WriteState(table_.enabled(), table_.revision() + 1); }
+
+  ClientError WriteRole(std::string_view name, const internal::RoleRecord& role) {
+    txn_.PutRow(RowKey(kRolePrefix, name), role.SerializeAsString());
+    return CountChange();
+  }
+
+  ClientError SetPassword(std::string_view name, internal::UserRecord user, const std::string& hash) {
+    if (!user.no_password()) user.set_hash(hash);
+    user.set_credentials(table_.revision() + 1);
+    EndTokensOf(name);
+    txn_.PutRow(RowKey(kUserPrefix, name), user.SerializeAsString());
+    return CountChange();
+  }
+
+  // Returns false if the user does not have the role.
+  bool TakeRole(const std::string& name, const std::string& role) {
+    const AuthTable::User& user = *table_.FindUser(name);
+    if (!user.HasRole(role)) return false;
+    internal::UserRecord record = user.record();
+    record.mutable_roles()->erase(std::find(record.roles().begin(), record.roles().end(), role));
+    txn_.PutRow(RowKey(kUserPrefix, name), record.SerializeAsString());
+    return true;
+  }
+
+  void EndTokensOf(std::string_view user) {
+    EndTokens([user](const internal::TokenRecord& token) { return token.user() == user; });
+  }
+
+  template <typename Predicate>
+  void EndTokens(Predicate ends) {
+    std::vector<int64_t> leases;
+    for (const auto& [digest, token] : table_.tokens()) {
+      if (ends(token)) leases.push_back(token.lease());
+    }
+    for (const int64_t lease : leases) {
+      OnTokenLeaseExpired(lease, &txn_);
+      txn_.EndLease(lease);
+    }
+  }
+
+  AuthTxn& txn_;
+  const AuthTable& table_;
+};
+
+}  // namespace
+
+ClientError ApplyAuthCommand(const AuthCommand& command, AuthTxn* txn) {
+  AuthChange change(txn);
+  switch (command.change_case()) {
+    case AuthCommand::kSetEnabled:
+      return change.SetEnabled(command.set_enabled());
+    case AuthCommand::kAddUser:
+      return change.AddUser(command.add_user());
+    case AuthCommand::kDeleteUser:
+      return change.DeleteUser(command.delete_user());
+    case AuthCommand::kChangePassword:
+      return change.ChangePassword(command.change_password());
+    case AuthCommand::kGrantRole:
+      return change.GrantRole(command.grant_role());
+    case AuthCommand::kRevokeRole:
+      return change.RevokeRole(command.revoke_role());
+    case AuthCommand::kAddRole:
+      return change.AddRole(command.add_role());
+    case AuthCommand::kDeleteRole:
+      return change.DeleteRole(command.delete_role());
+    case AuthCommand::kGrantPermission:
+      return change.GrantPermission(command.grant_permission());
+    case AuthCommand::kRevokePermission:
+      return change.RevokePermission(command.revoke_permission());
+    case AuthCommand::kSetEverything:
+      return change.SetEverything(command.set_everything());
+    case AuthCommand::kAddToken:
+      return change.AddToken(command.add_token());
+    case AuthCommand::kResetRoot:
+      return change.ResetRoot(command.reset_root());
+    case AuthCommand::CHANGE_NOT_SET:
+      break;
+  }
+  return ClientError::kInvalidAuthManagement;
+}
+
+void OnTokenLeaseExpired(int64_t lease, AuthTxn* txn) {
+  if (const std::string* digest = txn->table().DigestOfLease(lease))
+    txn->DeleteRow(RowKey(kTokenPrefix, *digest));
+}
+
+bool MayNarrowRights(const AuthCommand& command) {
+  return !command.has_add_user() && !command.has_add_role() && !command.has_grant_role() &&
+         !command.has_add_token();
+}
+
+}  // namespace cairn::storage

@@ -1,0 +1,42 @@
+// What each AuthCommand changes. The errors and their order are those of etcd 3.7.
+//
+// Thread safety: free functions, called while the store applies an entry.
+#ifndef CAIRN_STORAGE_AUTH_AUTH_RULES_H_
+#define CAIRN_STORAGE_AUTH_AUTH_RULES_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "proto/errors.h"
+#include "proto/internal/auth.pb.h"
+#include "storage/auth/auth_table.h"
+
+namespace cairn::storage {
+
+class AuthTxn {
+ public:
+  virtual ~AuthTxn() = default;
+
+  // Shows each write at once.
+  virtual const AuthTable& table() const = 0;
+  virtual void PutRow(const std::string& key, const std::string& value) = 0;
+  virtual void DeleteRow(const std::string& key) = 0;
+
+  // Grants or ends one of the store's own leases, which holds no key.
+  virtual int64_t GrantLease(int64_t ttl_s) = 0;
+  virtual void EndLease(int64_t id) = 0;
+};
+
+// A command that fails changes nothing.
+ClientError ApplyAuthCommand(const internal::AuthCommand& command, AuthTxn* txn);
+
+// Removes the session token that the lease belongs to, if there is one.
+void OnTokenLeaseExpired(int64_t lease, AuthTxn* txn);
+
+// False if the command cannot take a right from any caller.
+bool MayNarrowRights(const internal::AuthCommand& command);
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_AUTH_AUTH_RULES_H_

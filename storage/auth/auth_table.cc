@@ -1,0 +1,132 @@
+#include "storage/auth/auth_table.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/absl_view.h"
+
+namespace cairn::storage {
+namespace {
+
+bool ParseRow(std::string_view value, google::protobuf::MessageLite* record) {
+  return record->ParseFromArray(value.data(), static_cast<int>(value.size()));
+}
+
+void AddPermissions(const internal::RoleRecord* role, KeyRights* rights) {
+  if (role == nullptr) return;
+  for (const authpb::Permission& permission : role->permissions()) {
+    const bool both = permission.permtype() == authpb::Permission::READWRITE;
+    if (both || permission.permtype() == authpb::Permission::READ)
+      rights->read.Add(permission.key(), permission.range_end());
+    if (both || permission.permtype() == authpb::Permission::WRITE)
+      rights->write.Add(permission.key(), permission.range_end());
+  }
+}
+
+}  // namespace
+
+bool AuthTable::User::HasRole(std::string_view role) const {
+  return std::binary_search(record_.roles().begin(), record_.roles().end(), role);
+}
+
+bool AuthTable::SetRow(std::string_view key, std::string_view value) {
+  if (key == kAuthStateKey) {
+    internal::AuthStateRecord state;
+    if (!ParseRow(value, &state)) return false;
+    enabled_ = state.enabled();
+    revision_ = state.revision();
+  } else if (key.starts_with(kUserPrefix)) {
+    User user;
+    if (!ParseRow(value, &user.record_)) return false;
+    user.is_root_ = user.HasRole(kRootRole);
+    last_found_ = nullptr;
+    users_[std::string(key.substr(kUserPrefix.size()))] = std::move(user);
+  } else if (key.starts_with(kRolePrefix)) {
+    if (!ParseRow(value, &roles_[std::string(key.substr(kRolePrefix.size()))])) return false;
+    OnRolesChanged();
+  } else if (key.starts_with(kTokenPrefix)) {
+    const std::string digest(key.substr(kTokenPrefix.size()));
+    internal::TokenRecord& token = tokens_[digest];
+    if (!ParseRow(value, &token)) return false;
+    digests_[token.lease()] = digest;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void AuthTable::EraseRow(std::string_view key) {
+  if (key.starts_with(kUserPrefix)) {
+    last_found_ = nullptr;
+    users_.erase(ToAbsl(key.substr(kUserPrefix.size())));
+  } else if (key.starts_with(kRolePrefix)) {
+    roles_.erase(std::string(key.substr(kRolePrefix.size())));
+    OnRolesChanged();
+  } else if (const auto token = tokens_.find(key.substr(kTokenPrefix.size())); token != tokens_.end()) {
+    digests_.erase(token->second.lease());
+    tokens_.erase(token);
+  }
+}
+
+void AuthTable::OnRolesChanged() {
+  ++roles_version_;
+  const internal::RoleRecord* anonymous = FindRole(kAnonymousRole);
+  is_open_ = anonymous != nullptr && anonymous->everything();
+}
+
+const AuthTable::User* AuthTable::FindUser(std::string_view name) const {
+  if (last_found_ == nullptr || last_found_->first != name) {
+    const auto found = users_.find(ToAbsl(name));
+    if (found == users_.end()) return nullptr;
+    last_found_ = &*found;
+  }
+  return &last_found_->second;
+}
+
+const internal::RoleRecord* AuthTable::FindRole(std::string_view name) const {
+  const auto found = roles_.find(name);
+  return found == roles_.end() ? nullptr : &found->second;
+}
+
+const internal::TokenRecord* AuthTable::FindToken(std::string_view digest) const {
+  const auto found = tokens_.find(digest);
+  return found == tokens_.end() ? nullptr : &found->second;
+}
+
+const std::string* AuthTable::DigestOfLease(int64_t lease) const {
+  const auto found = digests_.find(lease);
+  return found == digests_.end() ? nullptr : &found->second;
+}
+
+std::vector<std::string> AuthTable::UserNames() const {
+  std::vector<std::string> names;
+  names.reserve(users_.size());
+  for (const auto& [name, user] : users_) names.push_back(name);
+  std::ranges::sort(names);
+  return names;
+}
+
+const KeyRights& AuthTable::OwnRights(const User& user) const {
+  return Merged(user, /*with_anonymous=*/false);
+}
+
+const KeyRights& AuthTable::AllRights(const User* user) const {
+  return Merged(user == nullptr ? nobody_ : *user, /*with_anonymous=*/FindRole(kAnonymousRole) != nullptr);
+}
+
+const KeyRights& AuthTable::Merged(const User& user, bool with_anonymous) const {
+  if (std::exchange(user.merged_at_, roles_version_) != roles_version_) {
+    user.own_.reset();
+    user.with_anonymous_.reset();
+  }
+  std::optional<KeyRights>& cached = with_anonymous ? user.with_anonymous_ : user.own_;
+  if (cached.has_value()) return *cached;
+  KeyRights& rights = cached.emplace();
+  for (const std::string& role : user.record_.roles()) AddPermissions(FindRole(role), &rights);
+  if (with_anonymous) AddPermissions(FindRole(kAnonymousRole), &rights);
+  rights.read.Merge();
+  rights.write.Merge();
+  return rights;
+}
+
+}  // namespace cairn::storage

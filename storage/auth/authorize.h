@@ -1,0 +1,58 @@
+// Decides every call, below all APIs. A member asks before it proposes or reads, and again when it applies a
+// command.
+//
+// The decision never depends on whether a key exists, so a refusal reveals nothing.
+// These rules decide what Apply writes, so a change needs a feature level (docs/hacking.md).
+//
+// Thread safety: as AuthTable.
+#ifndef CAIRN_STORAGE_AUTH_AUTHORIZE_H_
+#define CAIRN_STORAGE_AUTH_AUTHORIZE_H_
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "proto/errors.h"
+#include "storage/auth/auth_table.h"
+#include "storage/auth/needs.h"
+
+namespace cairn::storage {
+
+// The fields mean the same as in internal::Actor.
+struct Actor {
+  bool member = false;
+  std::string_view user = {};
+  uint64_t credentials = 0;
+};
+
+class LeaseKeys {
+ public:
+  virtual ~LeaseKeys() = default;
+
+  // True if `test` accepts each key of etcd's space that the lease holds. The order of the keys is arbitrary.
+  virtual bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const = 0;
+};
+
+struct Verdict {
+  ClientError error = ClientError::kOk;
+  bool by_anonymous = false;  // Only role `anonymous` allows the call.
+};
+
+// `needs` passes each need of the call to its argument.
+Verdict AuthorizeNeeds(const AuthTable& table, const LeaseKeys& leases, const Actor& actor,
+                       absl::FunctionRef<void(NeedVisitor)> needs);
+
+// `request` is anything that NeedsOf() takes.
+template <typename Request>
+Verdict Authorize(const AuthTable& table, const LeaseKeys& leases, const Actor& actor,
+                  const Request& request) {
+  if (!table.enabled()) return {};
+  return AuthorizeNeeds(table, leases, actor, [&request](NeedVisitor visit) { NeedsOf(request, visit); });
+}
+
+// True for the errors that Authorize() returns.
+bool IsRefusal(ClientError error);
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_AUTH_AUTHORIZE_H_
