@@ -152,7 +152,7 @@ TEST_F(GrpcppTest, UnknownMethodAndServiceAreUnimplemented) {
 TEST_F(GrpcppTest, MetadataTravelsBothWaysAlsoBinary) {
   const std::string bytes("\0\x01\xff,=\n", 6);
   grpc::ClientContext context;
-  context.AddMetadata("token", "abc.1");
+  context.AddMetadata("label", "abc.1");
   context.AddMetadata("raw-bin", bytes);
   EchoRequest request;
   request.set_echo_metadata(true);
@@ -160,8 +160,8 @@ TEST_F(GrpcppTest, MetadataTravelsBothWaysAlsoBinary) {
   ASSERT_TRUE(stub_->Unary(&context, request, &reply).ok());
   const auto& headers = context.GetServerInitialMetadata();
   const auto& trailers = context.GetServerTrailingMetadata();
-  ASSERT_EQ(headers.count("echo-h-token"), 1u);
-  EXPECT_EQ(headers.find("echo-h-token")->second, "abc.1");
+  ASSERT_EQ(headers.count("echo-h-label"), 1u);
+  EXPECT_EQ(headers.find("echo-h-label")->second, "abc.1");
   ASSERT_EQ(headers.count("echo-h-raw-bin"), 1u);
   EXPECT_EQ(headers.find("echo-h-raw-bin")->second, grpc::string_ref(bytes.data(), bytes.size()));
   ASSERT_EQ(trailers.count("echo-t-raw-bin"), 1u);

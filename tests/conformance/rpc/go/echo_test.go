@@ -209,12 +209,12 @@ func TestStatusAndUnknownMethods(t *testing.T) {
 func TestMetadataAlsoBinary(t *testing.T) {
 	e := start(t)
 	raw := string([]byte{0, 1, 0xff, ',', '='})
-	ctx := metadata.AppendToOutgoingContext(deadline(t), "token", "t.1", "raw-bin", raw)
+	ctx := metadata.AppendToOutgoingContext(deadline(t), "label", "t.1", "raw-bin", raw)
 	var headers, trailers metadata.MD
 	if _, err := e.call(ctx, "Unary", numberField(6, 1), grpc.Header(&headers), grpc.Trailer(&trailers)); err != nil {
 		t.Fatal(err)
 	}
-	if got := headers.Get("echo-h-token"); len(got) != 1 || got[0] != "t.1" {
+	if got := headers.Get("echo-h-label"); len(got) != 1 || got[0] != "t.1" {
 		t.Errorf("headers %v", headers)
 	}
 	if got := headers.Get("echo-h-raw-bin"); len(got) != 1 || got[0] != raw {

@@ -109,11 +109,11 @@ echoTest('an unknown method is unimplemented', async (client) => {
 echoTest('metadata travels both ways, also binary', async (client) => {
   const metadata = new grpc.Metadata();
   const raw = Buffer.from([0, 1, 255, 44, 61]);
-  metadata.set('token', 't.1');
+  metadata.set('label', 't.1');
   metadata.set('raw-bin', raw);
   const unary = client.Unary({ echoMetadata: true }, metadata, () => {});
   const [[headers], [status]] = await Promise.all([once(unary, 'metadata'), once(unary, 'status')]);
-  assert.deepEqual(headers.get('echo-h-token'), ['t.1']);
+  assert.deepEqual(headers.get('echo-h-label'), ['t.1']);
   assert.ok(raw.equals(headers.get('echo-h-raw-bin')[0]));
   assert.ok(raw.equals(status.metadata.get('echo-t-raw-bin')[0]));
 });

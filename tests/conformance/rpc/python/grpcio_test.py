@@ -100,9 +100,9 @@ class GrpcioTest(unittest.TestCase):
     def test_metadata_also_binary(self):
         raw = bytes(range(256))
         request = echo_pb2.EchoRequest(echo_metadata=True)
-        _, call = self.stub.unary.with_call(request, metadata=(("token", "t.1"), ("raw-bin", raw)))
+        _, call = self.stub.unary.with_call(request, metadata=(("label", "t.1"), ("raw-bin", raw)))
         headers, trailers = dict(call.initial_metadata()), dict(call.trailing_metadata())
-        self.assertEqual(headers["echo-h-token"], "t.1")
+        self.assertEqual(headers["echo-h-label"], "t.1")
         self.assertEqual(headers["echo-h-raw-bin"], raw)
         self.assertEqual(trailers["echo-t-raw-bin"], raw)
 
