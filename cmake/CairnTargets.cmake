@@ -41,6 +41,8 @@ elseif(CAIRN_SANITIZE)
   set(cairn_test_prefix asan_)
 endif()
 
+set(CAIRN_SANITIZED_TESTS "." CACHE STRING "A sanitizer build has only the tests whose names match this expression")
+
 # The programs of the tests that have the label `unit`, and of the tests of a sanitizer build.
 if(PROJECT_IS_TOP_LEVEL)
   add_custom_target(unit_tests)
@@ -51,7 +53,7 @@ endif()
 function(cairn_add_test name)
   cmake_parse_arguments(ARG "" "PROGRAM;TIMEOUT" "ARGUMENTS;LABELS" ${ARGN})
   if(CAIRN_SANITIZE)
-    if(NOT cairn_sanitizer_label IN_LIST ARG_LABELS)
+    if(NOT cairn_sanitizer_label IN_LIST ARG_LABELS OR NOT name MATCHES "${CAIRN_SANITIZED_TESTS}")
       return()
     endif()
     add_dependencies(sanitized_tests ${ARG_PROGRAM})
