@@ -236,7 +236,8 @@ def test_oversized_message_is_refused(shared_cluster, client, megabytes, code, t
 
 
 def test_message_that_unpacks_to_too_much_is_refused(shared_cluster, client):
-    request = shared_cluster.api.PutRequest(key=b"big", value=bytes(256 << 20))
+    # The client compresses within the deadline, and needs seconds of CPU for a much larger value.
+    request = shared_cluster.api.PutRequest(key=b"big", value=bytes(32 << 20))
     with pytest.raises(grpc.RpcError) as refused:
         client.KV.Put(request, timeout=20, compression=grpc.Compression.Gzip)
     assert refused.value.code() == grpc.StatusCode.RESOURCE_EXHAUSTED
