@@ -116,7 +116,8 @@ absl::StatusOr<ConnectionSettings> SettingsOfFile(const std::string& path) {
 
 std::string FirstSetting(SettingSources sources, Setting setting, std::string_view otherwise = "") {
   for (const ConnectionSettings* source : sources) {
-    if ((source->*setting).has_value()) return *(source->*setting);
+    const std::optional<std::string>& value = source->*setting;
+    if (value.has_value()) return *value;
   }
   return std::string(otherwise);
 }

@@ -17,7 +17,7 @@ absl::StatusOr<Response> CallStub(Client& client, CallKind kind,
                                                                Response*),
                                   const std::type_identity_t<Request>& request = {}) {
   Response response;
-  const absl::Status status = client.Run(kind, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
+  absl::Status status = client.Run(kind, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
     response.Clear();
     if constexpr (std::is_same_v<Stub, AuthStub>) {
       return (endpoint.auth().*method)(&context, request, &response);

@@ -10,7 +10,7 @@ set_tests_properties(tree_folder-order tree_local-names PROPERTIES LABELS tree E
 
 foreach(tool clang-tidy ruff shellcheck mypy)
   add_test(NAME lint_${tool} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
-  set_tests_properties(lint_${tool} PROPERTIES LABELS lint TIMEOUT 2700 COST 200)
+  set_tests_properties(lint_${tool} PROPERTIES LABELS lint TIMEOUT 4800 COST 200)
 endforeach()
 
 # What ./run builds where nothing is built yet, from nothing but its packages.

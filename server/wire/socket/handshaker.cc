@@ -71,7 +71,7 @@ Handshaker::~Handshaker() {
   threads_.Stop();
   for (const HandshakePtr& handshake : open_) {
     boost::system::error_code ignored;
-    handshake->socket.close(ignored);
+    ignored = handshake->socket.close(ignored);
     handshake->done = nullptr;
   }
 }
@@ -82,8 +82,8 @@ Handshaker::HandshakePtr Handshaker::Open(Tcp::socket socket, Done done) {
     if (oldest != open_.end()) End(*oldest, "too many handshakes are under way");
   }
   boost::system::error_code ignored;
-  socket.set_option(Tcp::no_delay(true), ignored);
-  socket.non_blocking(true, ignored);
+  ignored = socket.set_option(Tcp::no_delay(true), ignored);
+  ignored = socket.non_blocking(true, ignored);
   auto handshake = std::make_shared<Handshake>(std::move(socket), std::move(done));
   handshake->deadline = Clock::now() + limits_.time_limit;
   handshake->in_open = open_.insert(open_.end(), handshake);

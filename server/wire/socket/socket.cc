@@ -42,19 +42,19 @@ bool Socket::CertificateAllowsHost(const std::string& host) const {
 void Socket::close() {
   if (tls_ != nullptr) tls_->Close();
   ErrorCode ignored;
-  tcp_.close(ignored);
+  ignored = tcp_.close(ignored);
 }
 
 void Socket::cancel() {
   ++cancels_;
   ErrorCode ignored;
-  tcp_.cancel(ignored);
+  ignored = tcp_.cancel(ignored);
 }
 
 void Socket::shutdown_send() {
   if (tls_ != nullptr) tls_->SayGoodbye();
   ErrorCode ignored;
-  tcp_.shutdown(Tcp::socket::shutdown_send, ignored);
+  ignored = tcp_.shutdown(Tcp::socket::shutdown_send, ignored);
 }
 
 size_t Socket::ReadTls(boost::asio::mutable_buffer space, ErrorCode& error) {

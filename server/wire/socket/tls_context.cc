@@ -83,8 +83,9 @@ absl::Status TlsContext::LoadTrust() {
   }
   if (settings_.crl_file.empty()) return absl::OkStatus();
   absl::StatusOr<std::vector<RevocationListPtr>> lists = ReadRevocationLists(settings_.crl_file);
-  if (lists.ok()) revocation_lists_ = *std::move(lists);
-  return lists.status();
+  if (!lists.ok()) return lists.status();
+  revocation_lists_ = *std::move(lists);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string& cert_file,
