@@ -11,17 +11,22 @@ endif()
 function(cairn_generate out)
   cmake_parse_arguments(ARG "GRPC" "" "PROTOS" ${ARGN})
   set(sources)
+  # Unchanged outputs keep their time, so a change of one proto does not rebuild the users of the others.
+  set(fresh ${CMAKE_CURRENT_BINARY_DIR}/fresh)
+  file(MAKE_DIRECTORY ${fresh})
   foreach(proto ${ARG_PROTOS})
     string(REGEX REPLACE "\\.proto$" "" stem ${proto})
     if(ARG_GRPC)
       set(stem ${stem}.grpc)
-      set(flags --grpc_out=${PROJECT_BINARY_DIR} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
+      set(flags --grpc_out=${fresh} --plugin=protoc-gen-grpc=$<TARGET_FILE:gRPC::grpc_cpp_plugin>)
     else()
-      set(flags --cpp_out=${PROJECT_BINARY_DIR})
+      set(flags --cpp_out=${fresh})
     endif()
     add_custom_command(
       OUTPUT ${PROJECT_BINARY_DIR}/${stem}.pb.cc ${PROJECT_BINARY_DIR}/${stem}.pb.h
       COMMAND protobuf::protoc -I ${PROJECT_SOURCE_DIR} ${flags} ${PROJECT_SOURCE_DIR}/${proto}
+      COMMAND ${CMAKE_COMMAND} -E copy_if_different ${fresh}/${stem}.pb.cc ${PROJECT_BINARY_DIR}/${stem}.pb.cc
+      COMMAND ${CMAKE_COMMAND} -E copy_if_different ${fresh}/${stem}.pb.h ${PROJECT_BINARY_DIR}/${stem}.pb.h
       DEPENDS ${PROJECT_SOURCE_DIR}/${proto} ${all_protos}
       VERBATIM)
     list(APPEND sources ${PROJECT_BINARY_DIR}/${stem}.pb.cc ${PROJECT_BINARY_DIR}/${stem}.pb.h)
@@ -31,7 +36,8 @@ endfunction()
 
 set(messages proto/etcd/auth.proto proto/etcd/authpb.proto proto/etcd/election.proto proto/etcd/kv.proto proto/etcd/lock.proto proto/etcd/rpc.proto
     proto/internal/auth.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
-    proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto
+    proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/overview.proto
+    proto/cairn/v1/registry.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 

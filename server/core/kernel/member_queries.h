@@ -26,6 +26,8 @@ enum class QueryKind : uint32_t {
   kGetUpgrade = 5,           // nothing; a cairn.v1.GetUpgradeResponse
   kFinishUpgrade = 6,        // nothing; a cairn.v1.GetUpgradeResponse from before the raise
   kCallers = 7,              // nothing; a cairn.v1.ListCallersResponse of that member alone
+  kAuditEvents = 8,          // a cairn.v1.ListAuditEventsRequest; the response of that member alone
+  kOverview = 9,             // a cairn.v1.GetOverviewRequest; the response of that member alone
 };
 
 class MemberQueries {
