@@ -1,0 +1,11 @@
+# The client libraries of client/python, client/go and client/node, each installed outside the checkout.
+# test_NAME.py is the test library_NAME.
+file(GLOB library_tests CONFIGURE_DEPENDS test_*.py)
+foreach(path ${library_tests})
+  cmake_path(GET path STEM name)
+  string(REGEX REPLACE "^test_" "library_" name ${name})
+  add_test(NAME ${name}
+    COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST} ${path})
+  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS libraries
+    ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+endforeach()
