@@ -5,6 +5,11 @@
 // Thread safety: all calls and all callbacks on the core loop's thread.
 // Every callback is called exactly once, also when the member stops. Errors are statuses with the text that a
 // client is to see: INVALID_ARGUMENT (a name, a limit), NOT_FOUND, UNAVAILABLE, RESOURCE_EXHAUSTED, …
+//
+// Rights: the calls from Register to Watch check their caller on each service that they name, and one refusal
+// refuses the whole call. Their lists show only what the caller may see. Barrier and the calls after it check
+// nothing: an API must check a single service with Kernel::Authorize, and filter a list with
+// Kernel::VisibleTo.
 #ifndef CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
 #define CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
 
@@ -70,6 +75,8 @@ class Registry {
   virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                             std::string peer_address,
                                                             TableWatchSink* sink) = 0;
+
+  // --- These calls check no rights. ---
 
   // Calls back when this member's catalog is as fresh as `read` asks for. ChangedAt and Visit called within
   // `done` show the header's revision.
