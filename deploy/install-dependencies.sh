@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `test` adds
-# what ./test needs, and `all` adds debootstrap, HAProxy, Go and Node for ./test --all. The script prints
+# what ./test needs, and `all` adds debootstrap, HAProxy and Node for ./test --all. The script prints
 # nothing if all packages are installed.
 set -euo pipefail
 
@@ -22,7 +22,7 @@ test_packages=(
 )
 toolchain_packages=(debootstrap haproxy)
 # Go and Node from another source work too.
-command -v go >/dev/null || toolchain_packages+=(golang-go)
+command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || toolchain_packages+=(nodejs)
 command -v npm >/dev/null || toolchain_packages+=(npm)
 

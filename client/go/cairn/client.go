@@ -1,0 +1,221 @@
+// Package cairn registers and finds services, and follows configurations, in a cairn cluster.
+//
+// A context limits the call that it is passed to. A call tries one member after another until it gets an
+// answer or its context ends. A Registration or Watch lives until it or its Client is closed.
+// A member's refusal is a gRPC status error. All methods are safe for concurrent use.
+package cairn
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"math"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	firstPause   = 50 * time.Millisecond
+	longestPause = 2 * time.Second
+	maxLogins    = 3 // in a row, for one call
+	maxNoteBytes = 1024
+)
+
+// Client is a connection to a cluster.
+type Client struct {
+	options       Options
+	login         login
+	members       []*member
+	current       atomic.Int32    // index of the member that gets the next call
+	registrations sync.Map        // the keys are the open *Registration values
+	life          context.Context // ends with Close
+	end           context.CancelFunc
+}
+
+type member struct {
+	address string
+	conn    *grpc.ClientConn
+	failing atomic.Bool // keeps an outage from being reported on every attempt
+}
+
+// New checks the options and returns a client. It does not wait for a member.
+func New(options Options) (*Client, error) {
+	if err := options.check(); err != nil {
+		return nil, err
+	}
+	if len(options.Endpoints) == 0 {
+		options.Endpoints = []string{"127.0.0.1:2379"}
+	}
+	if options.Timeout == 0 {
+		options.Timeout = 5 * time.Second
+	}
+	if options.OnError == nil {
+		options.OnError = func(err error) { log.Print("cairn: ", err) }
+	}
+	c := &Client{options: options}
+	c.login.options, c.login.fetching = &c.options, make(chan struct{}, 1)
+	c.life, c.end = context.WithCancel(context.Background())
+	for _, endpoint := range options.Endpoints {
+		if err := c.addMember(endpoint); err != nil {
+			c.Close()
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+func (c *Client) addMember(endpoint string) error {
+	address, useTLS, err := c.options.parseEndpoint(endpoint)
+	if err != nil {
+		return err
+	}
+	transport := insecure.NewCredentials()
+	if useTLS {
+		if transport, err = readTLS(&c.options); err != nil {
+			return err
+		}
+		transport = tlsFiles{transport, &c.options}
+	}
+	conn, err := grpc.Dial("passthrough:///"+address,
+		grpc.WithTransportCredentials(transport),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 2, Jitter: 0.2, MaxDelay: longestPause},
+			MinConnectTimeout: c.options.Timeout,
+		}))
+	if err == nil {
+		c.members = append(c.members, &member{address: address, conn: conn})
+	}
+	return err
+}
+
+// Close deregisters the instances that are still registered, ends all watches and closes the connections.
+// It waits up to Options.Timeout for each member. An instance that it cannot deregister expires.
+func (c *Client) Close() (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), c.options.Timeout*time.Duration(len(c.members)))
+	defer cancel()
+	c.registrations.Range(func(registration, _ any) bool {
+		if failure := registration.(*Registration).Close(ctx); failure != nil {
+			err = failure
+		}
+		return true
+	})
+	c.end()
+	for _, m := range c.members {
+		m.conn.Close()
+	}
+	return err
+}
+
+// request is one attempt at one member. Its context carries the token.
+type request func(context.Context, *member) error
+
+// within gives each attempt of a unary request a time limit.
+func within(limit time.Duration, send request) request {
+	return func(ctx context.Context, m *member) error {
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		err := send(ctx, m)
+		if err == nil {
+			m.failing.Store(false)
+		}
+		return err
+	}
+}
+
+// call sends a request to one member after another until a member answers. The request must be safe to repeat.
+func (c *Client) call(ctx context.Context, send request) error {
+	var lastFault error
+	pause := firstPause
+	for failures := 1; ; failures++ {
+		index := c.current.Load()
+		m, began := c.members[index], time.Now()
+		err := c.callMember(ctx, m, send)
+		switch {
+		case err == nil:
+			return nil
+		case c.life.Err() != nil:
+			return ErrClosed
+		case ctx.Err() != nil && lastFault != nil:
+			return fmt.Errorf("cairn: %w: %v", ctx.Err(), lastFault)
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case !isMemberFault(err):
+			return err
+		}
+		lastFault = fmt.Errorf("%s does not answer: %s", m.address, status.Convert(err).Message())
+		if !m.failing.Swap(true) {
+			c.options.OnError(lastFault)
+		}
+		c.current.CompareAndSwap(index, (index+1)%int32(len(c.members)))
+		if time.Since(began) > longestPause {
+			pause = firstPause // A stream that ran for a while does not inherit the pause of an earlier outage.
+		}
+		if failures%len(c.members) == 0 {
+			pause = backOff(ctx, pause)
+		}
+	}
+}
+
+// callMember sends a request with the token, and again with a new token if the member refuses the old one.
+func (c *Client) callMember(ctx context.Context, m *member, send request) error {
+	for refusals := 0; ; {
+		token, err := c.login.token(ctx, m.conn)
+		if err != nil {
+			return err
+		}
+		withToken := ctx
+		if token != "" {
+			withToken = metadata.AppendToOutgoingContext(ctx, "token", token)
+		}
+		if err = send(withToken, m); !c.login.forgetIfRefused(token, err) {
+			return err
+		}
+		if status.Code(err) == codes.Unavailable {
+			// The member accepted the token, and ended the running stream when the token expired.
+			refusals = 0
+			backOff(ctx, firstPause)
+		} else if refusals++; refusals == maxLogins {
+			return err
+		}
+	}
+}
+
+// backOff waits for the pause or the end of ctx, and returns the next pause.
+func backOff(ctx context.Context, pause time.Duration) time.Duration {
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	if pause > longestPause/2 {
+		return longestPause
+	}
+	return 2 * pause
+}
+
+// plainText makes text acceptable as a name, note or reason: one line of UTF-8 with up to maxBytes bytes.
+func plainText(text string, maxBytes int) string {
+	text = strings.Map(func(r rune) rune {
+		if r < ' ' || r == 0x7f {
+			return ' '
+		}
+		return r
+	}, text)
+	if len(text) > maxBytes {
+		text = strings.ToValidUTF8(text[:maxBytes], "")
+	}
+	return text
+}

@@ -1,0 +1,203 @@
+package cairn
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	api "cairn.dev/api/v1"
+)
+
+// ConfigOptions name a configuration and the client that follows it.
+type ConfigOptions struct {
+	Namespace string // tenant/environment/application
+	// ID should be stable over restarts and different for each process.
+	// A client without an ID sends no reports, and no rollout selects it.
+	ID string
+	// Labels and Zone let a rollout select this client.
+	Labels map[string]string
+	Zone   string
+	// Apply receives each configuration, including the local copy, one at a time. An error rejects the
+	// configuration: the watch keeps the previous one, and the cluster gets the error's text.
+	// A nil Apply accepts everything. Apply must not close the watch.
+	Apply func(*Config) error
+}
+
+// Config is a namespace's items, with the inherited ones. Goroutines share it, so do not change it.
+type Config struct {
+	Values  map[string]string
+	Release uint64 // 0 if the namespace has no release
+	Cached  bool   // the configuration is the local copy
+}
+
+// FollowConfig follows a configuration, and reports whether Apply accepted each release. It returns when Apply has
+// accepted a configuration. If Apply rejects the first release, it gets the local copy. If that fails too,
+// FollowConfig returns the rejection.
+func (c *Client) FollowConfig(ctx context.Context, options ConfigOptions) (*Watch[*Config], error) {
+	s := &configSource{
+		client: c,
+		watch:  newWatch[*Config](),
+		copy:   c.localCopy("config", options.Namespace),
+		apply:  options.Apply,
+		request: &api.WatchConfigRequest{
+			Namespace:  options.Namespace,
+			Client:     &api.ConfigClientIdentity{Id: options.ID, Labels: options.Labels, Zone: options.Zone},
+			ClientName: programName(),
+		},
+		stopReport: func() {},
+	}
+	if s.apply == nil {
+		s.apply = func(*Config) error { return nil }
+	}
+	return s.watch.start(ctx, c, s)
+}
+
+// configSource builds configurations from the responses of Config.WatchConfig.
+type configSource struct {
+	client   *Client
+	watch    *Watch[*Config]
+	copy     localCopy
+	applying sync.Mutex
+	apply    func(*Config) error
+
+	request    *api.WatchConfigRequest
+	items      map[string]*api.ConfigItem // as last received, even if rejected
+	verdict    *api.ReportConfigRequest   // about items
+	stopReport context.CancelFunc
+}
+
+func (s *configSource) open(ctx context.Context, m *member) (func() error, error) {
+	stream, err := api.NewConfigClient(m.conn).WatchConfig(ctx, s.request)
+	if err == nil && s.verdict != nil {
+		s.startReport(ctx, m) // The member that serves a watch counts its report.
+	}
+	return func() error {
+		change, err := s.receive(stream)
+		if err != nil || change == nil {
+			return err
+		}
+		rejection := s.judge(change)
+		reported := s.startReport(ctx, m)
+		if rejection != nil {
+			s.useLocalCopy()
+		}
+		if isClosed(s.watch.ready) {
+			return nil
+		}
+		// The program will probably exit, and a rollout's guard needs the report first.
+		limited, cancel := context.WithTimeout(ctx, s.client.options.Timeout)
+		defer cancel()
+		select {
+		case <-reported:
+		case <-limited.Done():
+		}
+		return rejectedError{change.Release, rejection}
+	}, err
+}
+
+// receive reads one complete change and returns the whole configuration. It returns nil if nothing has changed.
+func (s *configSource) receive(stream api.Config_WatchConfigClient) (*api.GetConfigResponse, error) {
+	var parts []*api.WatchConfigResponse
+	for len(parts) == 0 || !parts[len(parts)-1].Complete {
+		part, err := stream.Recv()
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, part)
+	}
+	first, last := parts[0], parts[len(parts)-1]
+	s.request.AfterRevision = last.Header.GetRevision()
+	if first.FullState {
+		s.items = map[string]*api.ConfigItem{}
+	} else if last.Version == "" {
+		return nil, nil
+	}
+	s.request.AfterVersion = last.Version
+	for _, part := range parts {
+		for _, key := range part.Removed {
+			delete(s.items, key)
+		}
+		for _, item := range part.Items {
+			s.items[item.Key] = item
+		}
+	}
+	whole := &api.GetConfigResponse{Version: last.Version, Release: last.Release}
+	for _, item := range s.items {
+		whole.Items = append(whole.Items, item)
+	}
+	return whole, nil
+}
+
+// judge passes a configuration to Apply, records the verdict and returns Apply's result.
+func (s *configSource) judge(whole *api.GetConfigResponse) error {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.verdict = &api.ReportConfigRequest{
+		Namespace: s.request.Namespace, ClientId: s.request.Client.Id, Version: whole.Version,
+	}
+	config := configOf(whole)
+	if err := s.apply(config); err != nil {
+		s.verdict.Rejected, s.verdict.Reason = true, plainText(err.Error(), maxNoteBytes)
+		return err
+	}
+	s.copy.save(whole)
+	s.watch.set(config)
+	return nil
+}
+
+// startReport repeats the verdict until the member counts it, the stream ends or a newer verdict replaces it.
+// It returns a channel that is closed then.
+func (s *configSource) startReport(ctx context.Context, m *member) <-chan struct{} {
+	s.stopReport()
+	// The stream's context carries a token that may have expired, so the report only shares its end.
+	ctx, s.stopReport = context.WithCancel(withoutValues{ctx})
+	verdict, ended := s.verdict, make(chan struct{})
+	counted, complained := verdict.ClientId == "", false
+	send := within(s.client.options.Timeout, func(ctx context.Context, m *member) error {
+		response, err := api.NewConfigClient(m.conn).ReportConfig(ctx, verdict)
+		counted = response.GetCounted()
+		return err
+	})
+	go func() {
+		defer close(ended)
+		for pause := firstPause; !counted && ctx.Err() == nil; {
+			err := s.client.callMember(ctx, m, send)
+			if err != nil && !isMemberFault(err) && ctx.Err() == nil && !complained {
+				complained = true
+				s.client.options.OnError(fmt.Errorf("cannot report on %s: %w", verdict.Namespace, err))
+			}
+			if !counted {
+				pause = backOff(ctx, pause)
+			}
+		}
+	}()
+	return ended
+}
+
+type withoutValues struct{ context.Context }
+
+func (withoutValues) Value(any) any { return nil }
+
+func (s *configSource) useLocalCopy() {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	var saved api.GetConfigResponse
+	if isClosed(s.watch.ready) || !s.copy.load(&saved) {
+		return
+	}
+	config := configOf(&saved)
+	config.Cached = true
+	if err := s.apply(config); err != nil {
+		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, err))
+		return
+	}
+	s.watch.set(config)
+}
+
+func configOf(whole *api.GetConfigResponse) *Config {
+	config := &Config{Values: make(map[string]string, len(whole.Items)), Release: whole.Release}
+	for _, item := range whole.Items {
+		config.Values[item.Key] = item.Value
+	}
+	return config
+}

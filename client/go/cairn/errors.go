@@ -1,0 +1,76 @@
+package cairn
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+var (
+	// ErrNoInstance means that a service has no healthy instance to pick.
+	ErrNoInstance = errors.New("cairn: the service has no healthy instance")
+	// ErrClosed means that the client was closed.
+	ErrClosed = errors.New("cairn: the client is closed")
+)
+
+// Members send these texts (proto/errors.def). Their gRPC codes alone do not tell the errors apart.
+const (
+	textAuthOff      = "etcdserver: authentication is not enabled"
+	textBusy         = "etcdserver: too many requests"
+	textDenied       = "etcdserver: permission denied"
+	textInvalidToken = "etcdserver: invalid auth token"
+	textLearner      = "etcdserver: rpc not supported for learner"
+	textNoLeader     = "etcdserver: no leader"
+	textNoLogin      = "etcdserver: user name is empty"
+	textOldLogin     = "etcdserver: revision of auth store is old"
+)
+
+// textBadRequest comes from gRPC itself, for a name that is not UTF-8.
+const textBadRequest = "grpc: error while marshaling"
+
+// rejectedError wraps the result of ConfigOptions.Apply.
+type rejectedError struct {
+	release uint64
+	reason  error
+}
+
+func (e rejectedError) Error() string {
+	return fmt.Sprintf("cairn: release %d was rejected: %v", e.release, e.reason)
+}
+
+func (e rejectedError) Unwrap() error { return e.reason }
+
+func says(err error, texts ...string) bool {
+	for _, text := range texts {
+		if strings.HasPrefix(status.Convert(err).Message(), text) {
+			return true
+		}
+	}
+	return false
+}
+
+// isMemberFault is true if another member, or a later attempt, may succeed.
+func isMemberFault(err error) bool {
+	if errors.As(err, &rejectedError{}) {
+		return false // Apply may have returned the gRPC error of another server.
+	}
+	switch status.Code(err) {
+	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
+		return true
+	}
+	return err == io.EOF || says(err, textBusy, textLearner)
+}
+
+// asStreamEnd makes a member fault of a stream that a full member refused, or that a proxy reset.
+func asStreamEnd(err error) error {
+	code := status.Code(err)
+	isElsewhere := code == codes.ResourceExhausted || code == codes.Internal && !says(err, textBadRequest)
+	if !isElsewhere || errors.As(err, &rejectedError{}) {
+		return err
+	}
+	return status.Error(codes.Unavailable, status.Convert(err).Message())
+}

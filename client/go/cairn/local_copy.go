@@ -1,0 +1,81 @@
+package cairn
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+)
+
+// localCopy is a JSON file with the last value of a watch. A crash leaves the old or the new content.
+// Problems go to OnError, because a watch works without its copy.
+type localCopy struct {
+	path    string // empty if the client keeps no copies
+	onError func(error)
+}
+
+// localCopy names the file by a hash of subject, so that different queries never share a file.
+func (c *Client) localCopy(kind string, subject any) localCopy {
+	if c.options.CacheDir == "" {
+		return localCopy{}
+	}
+	text, _ := json.Marshal(subject) // Strings and a Query always have a JSON form.
+	hash := sha256.Sum256(text)
+	return localCopy{filepath.Join(c.options.CacheDir, fmt.Sprintf("%s-%x.json", kind, hash[:12])), c.options.OnError}
+}
+
+func (l localCopy) load(message proto.Message) bool {
+	if l.path == "" {
+		return false
+	}
+	content, err := os.ReadFile(l.path)
+	if err == nil {
+		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(content, message)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.onError(fmt.Errorf("cannot read the local copy %s: %w", l.path, err))
+	}
+	return err == nil
+}
+
+func (l localCopy) save(message proto.Message) {
+	if l.path == "" {
+		return
+	}
+	content, err := protojson.Marshal(message)
+	if err == nil {
+		err = replaceFile(l.path, content)
+	}
+	if err != nil {
+		l.onError(fmt.Errorf("cannot write the local copy %s: %w", l.path, err))
+	}
+}
+
+// replaceFile writes a file that only its owner can read, because a configuration may hold secrets.
+func replaceFile(path string, content []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), ".new-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	if _, err := file.Write(content); err != nil {
+		return err
+	}
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
+}

@@ -1,0 +1,109 @@
+package cairn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+// login holds the token that all calls of a client share.
+type login struct {
+	options  *Options
+	current  atomic.Pointer[string] // nil until a token is fetched; empty while authentication is off
+	fetching chan struct{}          // a lock that a context can interrupt
+}
+
+// token returns the current token. If there is none, it logs in through conn or reads the token file.
+func (l *login) token(ctx context.Context, conn *grpc.ClientConn) (token string, err error) {
+	if !l.isRenewable() {
+		return l.options.Token, nil
+	}
+	select {
+	case l.fetching <- struct{}{}:
+		defer func() { <-l.fetching }()
+	case <-ctx.Done():
+		return "", ctx.Err()
+	}
+	if current := l.current.Load(); current != nil {
+		return *current, nil
+	}
+	if l.options.TokenFile != "" {
+		token, err = readToken(l.options.TokenFile)
+	} else {
+		token, err = authenticate(ctx, conn, l.options)
+	}
+	if err == nil {
+		l.current.Store(&token)
+	}
+	return token, err
+}
+
+func (l *login) isRenewable() bool { return l.options.User != "" || l.options.TokenFile != "" }
+
+// forgetIfRefused drops the token and returns true if another token may cure err.
+func (l *login) forgetIfRefused(token string, err error) bool {
+	refused := says(err, textInvalidToken, textNoLogin, textOldLogin) ||
+		// A client that started while authentication was off has no token yet.
+		token == "" && says(err, textDenied)
+	if !refused || !l.isRenewable() {
+		return false
+	}
+	// Another goroutine may have fetched a newer token already.
+	if current := l.current.Load(); current != nil && *current == token {
+		l.current.CompareAndSwap(current, nil)
+	}
+	return true
+}
+
+func isToken(text string) bool {
+	isOdd := func(r rune) bool { return r <= ' ' || r > '~' }
+	return text != "" && len(text) <= 4096 && strings.IndexFunc(text, isOdd) < 0
+}
+
+func readToken(path string) (string, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("cairn: cannot read the token: %w", err)
+	}
+	token := strings.TrimSpace(string(content))
+	if !isToken(token) {
+		return "", fmt.Errorf("cairn: the token file %s must hold one token", path)
+	}
+	return token, nil
+}
+
+// authenticate calls etcd's Authenticate. Generated messages would register the same protobuf names as
+// etcd's Go client, so the fields travel as the unknown fields of an empty message.
+func authenticate(ctx context.Context, conn *grpc.ClientConn, options *Options) (string, error) {
+	const nameField, passwordField, tokenField = 1, 2, 2
+	fields := protowire.AppendString(protowire.AppendTag(nil, nameField, protowire.BytesType), options.User)
+	fields = protowire.AppendString(protowire.AppendTag(fields, passwordField, protowire.BytesType), options.Password)
+	var request, response emptypb.Empty
+	request.ProtoReflect().SetUnknown(fields)
+
+	ctx, cancel := context.WithTimeout(ctx, options.Timeout)
+	defer cancel()
+	if err := conn.Invoke(ctx, "/etcdserverpb.Auth/Authenticate", &request, &response); says(err, textAuthOff) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	// Invoke has parsed the response, so every length is valid.
+	for fields = response.ProtoReflect().GetUnknown(); len(fields) > 0; {
+		number, kind, length := protowire.ConsumeTag(fields)
+		fields = fields[length:]
+		if number == tokenField && kind == protowire.BytesType {
+			token, _ := protowire.ConsumeString(fields)
+			return token, nil
+		}
+		fields = fields[protowire.ConsumeFieldValue(number, kind, fields):]
+	}
+	return "", errors.New("cairn: the answer to the login has no token")
+}
