@@ -1,6 +1,7 @@
 // Logs in with Go's clientv3 over TLS: logins HOST:PORT,… METRICS_URL CA_FILE CERT_FILE KEY_FILE
 //
 // The certificate names the user ann. The first two members demand a certificate, and the third asks for none.
+// With a single member, the program checks only that a token survives a restart.
 // The users ann and bob may use the keys below their names, and their passwords are their names.
 // The program writes "kill N" or "restart N" to its parent and reads "done". Exit code 0 means that all checks held.
 package main
@@ -22,6 +23,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 )
 
@@ -93,6 +95,20 @@ func waitForEvent(watch clientv3.WatchChan, key string) {
 	must("the event of "+key, io.EOF)
 }
 
+// checkTokenOverRestart sends the token itself, because a client that knows the password would log in again.
+func checkTokenOverRestart(ctx context.Context, endpoints []string, asAnn *tls.Config) {
+	client, err := connect(endpoints, asAnn, "", "")
+	must("certificate", err)
+	login, err := client.Authenticate(ctx, "bob", "bob")
+	must("login", err)
+	asBob := metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, login.Token)
+	ask("kill 0")
+	ask("restart 0")
+	must("a token after a restart", putDespiteFailOver(asBob, client, "bob/a"))
+	expect("a token after a restart", putDespiteFailOver(asBob, client, "ann/a"), rpctypes.ErrPermissionDenied)
+	fmt.Println("ok: a token after a restart")
+}
+
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -105,6 +121,10 @@ func main() {
 	trusted.AppendCertsFromPEM(authority)
 	nameless := &tls.Config{RootCAs: trusted}
 	asAnn := &tls.Config{RootCAs: trusted, Certificates: []tls.Certificate{pair}}
+	if len(endpoints) == 1 {
+		checkTokenOverRestart(ctx, endpoints, asAnn)
+		return
+	}
 
 	stranger, err := connect(endpoints[2:], nameless, "", "")
 	must("no login", err)
