@@ -10,15 +10,27 @@
 
 namespace cairn::server {
 
+namespace {
+
+AuditScope AuditScopeOf(const SecurityOptions& options) {
+  if (options.audit_file.empty()) return options.audits ? AuditScope::kSecurity : AuditScope::kNothing;
+  return options.audits_reads ? AuditScope::kReads : AuditScope::kWrites;
+}
+
+}  // namespace
+
 AccessControl::AccessControl(const Options& options, const Dependencies& dependencies)
     : options_(options),
       kernel_(dependencies.kernel),
       tls_(dependencies.tls),
       log_(dependencies.log),
-      gate_(kernel_, options.security.token_ttl),
+      audit_(kernel_, log_, {options.name, AuditScopeOf(options.security), options.security.audit_file}),
+      audit_lists_(kernel_, dependencies.queries, audit_),
+      catch_ups_(kernel_),
       hashes_(kernel_.loop(), std::thread::hardware_concurrency() >= 8 ? 2 : 1),
-      logins_(kernel_, gate_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
-      accounts_(kernel_, gate_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
+      logins_(kernel_, catch_ups_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
+      gate_(kernel_, catch_ups_, logins_, options.security.token_ttl),
+      accounts_(kernel_, catch_ups_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
       callers_(kernel_, dependencies.queries, kernel_.rights().callers(),
                [this] {
                  RecheckServers();
@@ -36,7 +48,7 @@ AccessControl::~AccessControl() { kernel_.rights().SetOnNarrowed(nullptr); }
 
 void AccessControl::RegisterServices(rpc::Server& server, const EtcdDoorOptions& etcd) {
   RegisterAuthService(server, DoorContextPtr(new DoorContext(kernel_, etcd)), accounts_, logins_);
-  RegisterAccessService(server, kernel_, accounts_, callers_);
+  RegisterAccessService(server, kernel_, accounts_, callers_, audit_lists_);
 }
 
 void AccessControl::Guard(rpc::Server& server) {
@@ -53,7 +65,8 @@ void AccessControl::Guard(std::string_view port, HttpServer& server) {
   server.SetGate(&gate_, std::move(browsers));
   rechecks_.emplace_back([&server] { server.RecheckRequests(); });
   if (!log_.Enabled(LogLevel::kDebug)) return;
-  for (const auto& [method, path] : server.router().Routes()) LogRoute(port, RouteOfHttp(method, path));
+  const HttpRouter& router = server.router();
+  for (const auto& [method, path] : router.Routes()) LogRoute(port, *router.AccessOf(method, path));
 }
 
 void AccessControl::LogRoute(std::string_view port, const Route& route) {
@@ -81,6 +94,8 @@ SecurityState AccessControl::State() const {
   state.is_open = table.is_open();
   state.peer_port_lacks_certificates = !options_.security.peer_tls.knows_its_clients() ||
                                        !std::ranges::all_of(options_.listen_peer_urls, &Url::tls);
+  state.listen_client_urls = options_.listen_client_urls;
+  state.listen_peer_urls = options_.listen_peer_urls;
   state.clients_can_pose_as_members = tls_.clients_can_pose_as_members();
   if (tls_.clients() != nullptr) state.client_tls = tls_.clients()->status();
   if (tls_.peers() != nullptr) state.peer_tls = tls_.peers()->status();
@@ -93,16 +108,20 @@ void AccessControl::AddMetrics(MetricFamilies* out) const {
   out->Gauge("cairn_auth_enabled", "1 while authentication is on.", table.enabled() ? 1 : 0);
   out->Gauge("cairn_auth_open", "1 while callers without a login may do everything.",
              !table.enabled() || table.is_open() ? 1 : 0);
-  out->Gauge("cairn_auth_tokens", "Valid session tokens.", table.tokens().size());
+  out->Gauge("cairn_auth_tokens", "Valid session tokens.", table.session_token_count());
   out->Counter("cairn_auth_logins_total", "Logins by password that succeeded at this member.",
                logins_.stats().succeeded);
   out->Counter("cairn_auth_login_failures_total", "Logins with a wrong name or password at this member.",
                logins_.stats().failed);
+  out->Counter("cairn_auth_logins_limited_total", "Logins that a limit has turned away at this member.",
+               logins_.stats().limited);
   out->Counter("cairn_auth_login_hashes_total", "Logins that needed a password hash.",
                logins_.stats().hashes);
   out->Gauge("cairn_auth_hashes_waiting", "Password hashes that wait for their thread.", hashes_.waiting());
   out->Counter("cairn_auth_refusals_total",
-               "Checks of a right that failed. A member checks most refused calls twice.", rights.refusals());
+               "Calls and watches that this member has refused for a missing login or right.",
+               rights.refusals());
+  audit_.AddMetrics(out);
   tls_.AddMetrics(out);
 }
 

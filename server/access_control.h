@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/api/access/audit_lists.h"
 #include "server/api/access/caller_lists.h"
 #include "server/api/admin/security_findings.h"
 #include "server/api/etcd/door.h"
@@ -38,6 +39,8 @@ class AccessControl {
   AccessControl(const Options& options, const Dependencies& dependencies);
   ~AccessControl();
 
+  absl::Status StartAuditLog() { return audit_.Start(); }
+
   // Adds etcd's Auth service and cairn.v1.Access.
   void RegisterServices(rpc::Server& server, const EtcdDoorOptions& etcd);
 
@@ -57,9 +60,12 @@ class AccessControl {
   MemberKernel& kernel_;
   const MemberTls& tls_;
   Logger& log_;
-  Gatekeeper gate_;
+  AuditLog audit_;
+  AuditLists audit_lists_;
+  CatchUps catch_ups_;
   HashQueue hashes_;
   Logins logins_;
+  Gatekeeper gate_;
   Accounts accounts_;
   CallerLists callers_;
   RootReset root_reset_;

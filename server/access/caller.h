@@ -15,16 +15,22 @@
 namespace cairn {
 
 namespace server {
+struct CallRights;
 class MemberKernel;
-}
+}  // namespace server
 
 struct Route;
 
-// All calls of one connection with the same token or certificate share this object.
+enum class LoginKind : uint8_t { kNone, kCertificate, kPassword, kSessionToken, kFixedToken, kBadToken };
+
+// The calls of one connection with the same token or certificate share this object, unless they have `call`.
 struct Login {
   std::string user = {};     // empty without a login
   uint64_t credentials = 0;  // as in internal::Actor
   std::string address = {};  // the client's IP address
+  LoginKind kind = LoginKind::kNone;
+  std::string fixed_token = {};                        // as in internal::Actor
+  std::shared_ptr<server::CallRights> call = nullptr;  // only for a route with `keeps_rights`
 };
 
 class Caller {
@@ -50,6 +56,11 @@ class Caller {
   std::string_view user() const { return login_ == nullptr ? std::string_view() : login_->user; }
   uint64_t credentials() const { return login_ == nullptr ? 0 : login_->credentials; }
   std::string_view address() const { return login_ == nullptr ? std::string_view() : login_->address; }
+  LoginKind login_kind() const { return login_ == nullptr ? LoginKind::kNone : login_->kind; }
+  std::string_view fixed_token() const {
+    return login_ == nullptr ? std::string_view() : login_->fixed_token;
+  }
+  server::CallRights* call_rights() const { return login_ == nullptr ? nullptr : login_->call.get(); }
   const Route* route() const { return route_; }
 
  private:

@@ -12,6 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "proto/errors.h"
 #include "server/access/caller.h"
+#include "server/access/refusal.h"
 #include "server/access/route.h"
 
 namespace cairn {
@@ -33,17 +34,22 @@ class Gate {
  public:
   virtual ~Gate() = default;
 
-  // Sets `*caller` and returns kOk, or returns the refusal. `token` is empty if the call has none.
-  // This member may not have applied a new token or right yet. After a refusal, a server therefore calls
-  // CatchUp() and asks once more with `caught_up`.
-  virtual ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool caught_up,
+  // Sets `*caller`, and returns kOk or the refusal. `token` is the call's token or its Authorization header,
+  // or empty. This member may not have applied a new token or right yet, or may have to hash a password.
+  // After a refusal, a server therefore calls Prepare() and asks once more with `prepared`.
+  virtual ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
                             Caller* caller) = 0;
 
-  // Calls `done` in a later iteration of the loop, within a second.
-  virtual void CatchUp(std::string_view token, absl::AnyInvocable<void()> done) = 0;
+  // Calls `done` in a later iteration of the loop. An error is the call's final refusal.
+  virtual void Prepare(const Origin& origin, const Route& route, std::string_view token,
+                       absl::AnyInvocable<void(ClientError)> done) = 0;
 
-  // Checks an admitted call again, after rights have changed.
+  // Checks an admitted call again, after rights have changed. The check covers the rights that the call
+  // keeps.
   virtual ClientError Recheck(const Origin& origin, const Caller& caller) = 0;
+
+  // The refusal that a call has met below its handler, if its route has `keeps_rights`.
+  virtual Refusal RefusalOf(const Caller& caller) const = 0;
 };
 
 }  // namespace cairn

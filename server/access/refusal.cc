@@ -2,17 +2,31 @@
 
 namespace cairn {
 
-RefusalText DescribeRefusal(const Route& route, ClientError error) {
-  const ErrorInfo& info = InfoOf(error);
+RefusalText DescribeRefusal(const Route* route, const Refusal& refusal) {
+  const ErrorInfo& info = InfoOf(refusal.error);
   const std::string text(info.text);
   const std::string with_next_step = text + ": " + std::string(info.next_step);
-  if (error == ClientError::kAuthRequired) return {info.code, with_next_step};
-  if (route.api == Api::kEtcd) return {info.code, text};  // etcd's clients compare the whole text.
-  if (error != ClientError::kPermissionDenied && error != ClientError::kUserNotFound) {
-    return {GrpcCode::kUnauthenticated, with_next_step};
+  if (refusal.error == ClientError::kAuthRequired) return {info.code, with_next_step};
+  if (route != nullptr && route->api == Api::kEtcd)
+    return {info.code, text};  // etcd's clients compare the whole text.
+  switch (refusal.error) {
+    case ClientError::kPermissionDenied:
+    case ClientError::kUserNotFound: {
+      const bool by_rule = refusal.missing_right.empty() && route != nullptr;
+      return {GrpcCode::kPermissionDenied,
+              std::string(InfoOf(ClientError::kPermissionDenied).text) + ": " +
+                  (route == nullptr ? "the call" : route->name) + " needs " +
+                  (by_rule ? std::string(RightOf(route->rule)) : refusal.missing_right)};
+    }
+    case ClientError::kUserEmpty:
+    case ClientError::kInvalidAuthToken:
+    case ClientError::kAuthOldRevision:
+    case ClientError::kAuthFailed:
+    case ClientError::kNoPasswordUser:
+      return {GrpcCode::kUnauthenticated, with_next_step};
+    default:
+      return {info.code, with_next_step};
   }
-  return {GrpcCode::kPermissionDenied,
-          std::string(InfoOf(ClientError::kPermissionDenied).text) + ": " + route.name + " needs role root"};
 }
 
 }  // namespace cairn

@@ -1,4 +1,4 @@
-// How the gRPC APIs and cairn's own HTTP routes word a refusal by a Gate.
+// How the gRPC APIs and cairn's own HTTP routes word a refusal.
 //
 // Thread safety: a free function.
 #ifndef CAIRN_SERVER_ACCESS_REFUSAL_H_
@@ -17,7 +17,13 @@ struct RefusalText {
   std::string text;
 };
 
-RefusalText DescribeRefusal(const Route& route, ClientError error);
+struct Refusal {
+  ClientError error = ClientError::kOk;
+  std::string missing_right = {};  // empty: the right of the route's rule
+};
+
+// `route` is null for a call without a connection.
+RefusalText DescribeRefusal(const Route* route, const Refusal& refusal);
 
 // Ends a call that may have been carried out before its caller lost the right.
 inline constexpr std::string_view kRightsChanged =

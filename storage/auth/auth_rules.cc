@@ -1,6 +1,7 @@
 #include "storage/auth/auth_rules.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -22,6 +23,18 @@ bool IsSameRange(const authpb::Permission& a, const authpb::Permission& b) {
   return a.key() == b.key() && a.range_end() == b.range_end();
 }
 
+bool GrantComesFirst(const internal::GrantRecord& a, const internal::GrantRecord& b) {
+  const auto order = [](const internal::GrantRecord& grant) {
+    return std::make_tuple(grant.right(), std::string_view(grant.namespace_()),
+                           std::string_view(grant.name()), grant.prefix());
+  };
+  return order(a) < order(b);
+}
+
+void DeleteTokenRow(const std::string& digest, AuthTxn* txn) {
+  txn->DeleteRow(RowKey(txn->table().FindToken(digest)->fixed() ? kFixedTokenPrefix : kTokenPrefix, digest));
+}
+
 class AuthChange {
  public:
   explicit AuthChange(AuthTxn* txn) : txn_(*txn), table_(txn->table()) {}
@@ -29,7 +42,7 @@ class AuthChange {
   ClientError SetEnabled(bool enabled) {
     if (enabled == table_.enabled()) return ClientError::kOk;
     if (!enabled) {
-      EndTokens([](const internal::TokenRecord&) { return true; });
+      EndSessionTokens([](const internal::TokenRecord&) { return true; });
       return WriteState(false, table_.revision() + 1);
     }
     const AuthTable::User* root = table_.FindUser(kRootUser);
@@ -41,6 +54,7 @@ class AuthChange {
   ClientError AddUser(const AuthCommand::Password& request) {
     if (request.user().empty()) return ClientError::kUserEmpty;
     if (table_.FindUser(request.user()) != nullptr) return ClientError::kUserExists;
+    if (IsFull(table_.user_count(), kMaxUsers)) return ClientError::kAuthTableFull;
     internal::UserRecord user;
     user.set_no_password(request.no_password());
     return SetPassword(request.user(), std::move(user), request.hash());
@@ -49,7 +63,8 @@ class AuthChange {
   ClientError DeleteUser(const std::string& name) {
     if (table_.enabled() && name == kRootUser) return ClientError::kInvalidAuthManagement;
     if (table_.FindUser(name) == nullptr) return ClientError::kUserNotFound;
-    EndTokensOf(name);
+    EndSessionTokensOf(name);
+    for (const std::string& digest : table_.FixedTokensOf(name)) EndToken(digest);
     txn_.DeleteRow(RowKey(kUserPrefix, name));
     return CountChange();
   }
@@ -92,6 +107,7 @@ class AuthChange {
   ClientError AddRole(const std::string& name) {
     if (name.empty()) return ClientError::kRoleEmpty;
     if (table_.FindRole(name) != nullptr) return ClientError::kRoleExists;
+    if (IsFull(table_.roles().size(), kMaxRoles)) return ClientError::kAuthTableFull;
     return WriteRole(name, {});
   }
 
@@ -114,6 +130,7 @@ class AuthChange {
     auto& all = *role.mutable_permissions();
     const auto same =
         std::find_if(all.begin(), all.end(), [&](const auto& one) { return IsSameRange(one, granted); });
+    if (same == all.end() && IsFull(*found)) return ClientError::kAuthTableFull;
     *(same == all.end() ? all.Add() : &*same) = granted;
     std::stable_sort(all.pointer_begin(), all.pointer_end(),
                      [](const auto* a, const auto* b) { return a->key() < b->key(); });
@@ -147,6 +164,7 @@ class AuthChange {
     if (user == nullptr || user->record().credentials() != request.credentials())
       return ClientError::kAuthFailed;
     if (table_.FindToken(request.digest()) != nullptr) return ClientError::kAuthFailed;
+    if (IsFull(table_.session_token_count(), kMaxSessionTokens)) return ClientError::kTooManyRequests;
     internal::TokenRecord token;
     token.set_user(request.user());
     token.set_credentials(request.credentials());
@@ -155,7 +173,62 @@ class AuthChange {
     return ClientError::kOk;
   }
 
+  ClientError ChangeGrant(const AuthCommand::RoleGrant& request, bool granted) {
+    if (!txn_.knows_grants()) return ClientError::kLevelTooLow;
+    if (!IsValidGrant(request.grant())) return ClientError::kGrantInvalid;
+    const internal::RoleRecord* found = table_.FindRole(request.role());
+    if (found == nullptr) return ClientError::kRoleNotFound;
+    internal::RoleRecord role = *found;
+    auto& all = *role.mutable_grants();
+    const auto [begin, end] = std::equal_range(all.begin(), all.end(), request.grant(), GrantComesFirst);
+    if (granted == (begin != end)) return ClientError::kOk;
+    if (granted && IsFull(role)) return ClientError::kAuthTableFull;
+    if (granted) {
+      const auto place = begin - all.begin();
+      *all.Add() = request.grant();
+      std::rotate(all.pointer_begin() + place, all.pointer_end() - 1, all.pointer_end());
+    } else {
+      all.erase(begin);
+    }
+    return WriteRole(request.role(), role);
+  }
+
+  ClientError AddFixedToken(const AuthCommand::FixedToken& request) {
+    if (!txn_.knows_grants()) return ClientError::kLevelTooLow;
+    if (table_.FindUser(request.user()) == nullptr) return ClientError::kUserNotFound;
+    if (table_.FindToken(request.digest()) != nullptr) return ClientError::kTokenExists;
+    if (IsFull(table_.FixedTokensOf(request.user()).size(), kMaxFixedTokensOfUser))
+      return ClientError::kTooManyRequests;
+    internal::TokenRecord token;
+    token.set_user(request.user());
+    token.set_fixed(true);
+    token.set_remark(request.remark());
+    token.set_created_unix_s(request.created_unix_s());
+    if (request.ttl_s() > 0) {
+      token.set_lease(txn_.GrantLease(request.ttl_s()));
+      token.set_expires_unix_s(request.created_unix_s() + request.ttl_s());
+    }
+    txn_.PutRow(RowKey(kFixedTokenPrefix, request.digest()), token.SerializeAsString());
+    return CountChange();
+  }
+
+  ClientError RemoveFixedToken(const AuthCommand::FixedToken& request) {
+    if (!txn_.knows_grants()) return ClientError::kLevelTooLow;
+    if (table_.FindUser(request.user()) == nullptr) return ClientError::kUserNotFound;
+    for (const std::string& digest : table_.FixedTokensOf(request.user())) {
+      if (request.digest().empty() || !digest.starts_with(request.digest())) continue;
+      EndToken(digest);
+      return CountChange();
+    }
+    return ClientError::kTokenNotFound;
+  }
+
  private:
+  bool IsFull(size_t count, size_t limit) const { return count >= limit && txn_.knows_grants(); }
+  bool IsFull(const internal::RoleRecord& role) const {
+    return IsFull(role.permissions_size() + role.grants_size(), kMaxRightsOfRole);
+  }
+
   ClientError WriteState(bool enabled, uint64_t revision) {
     internal::AuthStateRecord state;
     state.set_enabled(enabled);
@@ -174,7 +247,7 @@ class AuthChange {
   ClientError SetPassword(std::string_view name, internal::UserRecord user, const std::string& hash) {
     if (!user.no_password()) user.set_hash(hash);
     user.set_credentials(table_.revision() + 1);
-    EndTokensOf(name);
+    EndSessionTokensOf(name);
     txn_.PutRow(RowKey(kUserPrefix, name), user.SerializeAsString());
     return CountChange();
   }
@@ -189,20 +262,23 @@ class AuthChange {
     return true;
   }
 
-  void EndTokensOf(std::string_view user) {
-    EndTokens([user](const internal::TokenRecord& token) { return token.user() == user; });
+  void EndSessionTokensOf(std::string_view user) {
+    EndSessionTokens([user](const internal::TokenRecord& token) { return token.user() == user; });
   }
 
   template <typename Predicate>
-  void EndTokens(Predicate ends) {
-    std::vector<int64_t> leases;
+  void EndSessionTokens(Predicate ends) {
+    std::vector<std::string> digests;
     for (const auto& [digest, token] : table_.tokens()) {
-      if (ends(token)) leases.push_back(token.lease());
+      if (!token.fixed() && ends(token)) digests.push_back(digest);
     }
-    for (const int64_t lease : leases) {
-      OnTokenLeaseExpired(lease, &txn_);
-      txn_.EndLease(lease);
-    }
+    for (const std::string& digest : digests) EndToken(digest);
+  }
+
+  void EndToken(const std::string& digest) {
+    const int64_t lease = table_.FindToken(digest)->lease();
+    DeleteTokenRow(digest, &txn_);
+    if (lease != 0) txn_.EndLease(lease);
   }
 
   AuthTxn& txn_;
@@ -240,20 +316,31 @@ ClientError ApplyAuthCommand(const AuthCommand& command, AuthTxn* txn) {
       return change.AddToken(command.add_token());
     case AuthCommand::kResetRoot:
       return change.ResetRoot(command.reset_root());
+    case AuthCommand::kAddGrant:
+      return change.ChangeGrant(command.add_grant(), /*granted=*/true);
+    case AuthCommand::kRemoveGrant:
+      return change.ChangeGrant(command.remove_grant(), /*granted=*/false);
+    case AuthCommand::kAddFixedToken:
+      return change.AddFixedToken(command.add_fixed_token());
+    case AuthCommand::kRemoveFixedToken:
+      return change.RemoveFixedToken(command.remove_fixed_token());
     case AuthCommand::CHANGE_NOT_SET:
       break;
   }
   return ClientError::kInvalidAuthManagement;
 }
 
-void OnTokenLeaseExpired(int64_t lease, AuthTxn* txn) {
-  if (const std::string* digest = txn->table().DigestOfLease(lease))
-    txn->DeleteRow(RowKey(kTokenPrefix, *digest));
+bool OnTokenLeaseExpired(int64_t lease, AuthTxn* txn) {
+  const std::string* digest = txn->table().DigestOfLease(lease);
+  if (digest == nullptr) return false;
+  const bool fixed = txn->table().FindToken(*digest)->fixed();
+  DeleteTokenRow(*digest, txn);
+  return fixed;
 }
 
 bool MayNarrowRights(const AuthCommand& command) {
   return !command.has_add_user() && !command.has_add_role() && !command.has_grant_role() &&
-         !command.has_add_token();
+         !command.has_add_token() && !command.has_add_grant() && !command.has_add_fixed_token();
 }
 
 }  // namespace cairn::storage

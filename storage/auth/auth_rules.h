@@ -4,6 +4,7 @@
 #ifndef CAIRN_STORAGE_AUTH_AUTH_RULES_H_
 #define CAIRN_STORAGE_AUTH_AUTH_RULES_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -14,9 +15,19 @@
 
 namespace cairn::storage {
 
+// These limits hold from feature level kGrants on.
+inline constexpr size_t kMaxUsers = 10'000;
+inline constexpr size_t kMaxRoles = 10'000;
+inline constexpr int kMaxRightsOfRole = 1000;  // key ranges and grants together
+inline constexpr size_t kMaxSessionTokens = 100'000;
+inline constexpr size_t kMaxFixedTokensOfUser = 1000;
+
 class AuthTxn {
  public:
   virtual ~AuthTxn() = default;
+
+  // True from feature level kGrants on.
+  virtual bool knows_grants() const = 0;
 
   // Shows each write at once.
   virtual const AuthTable& table() const = 0;
@@ -31,8 +42,9 @@ class AuthTxn {
 // A command that fails changes nothing.
 ClientError ApplyAuthCommand(const internal::AuthCommand& command, AuthTxn* txn);
 
-// Removes the session token that the lease belongs to, if there is one.
-void OnTokenLeaseExpired(int64_t lease, AuthTxn* txn);
+// Removes the token that the lease belongs to, if there is one. Returns true for a fixed token, whose end
+// takes rights away.
+bool OnTokenLeaseExpired(int64_t lease, AuthTxn* txn);
 
 // False if the command cannot take a right from any caller.
 bool MayNarrowRights(const internal::AuthCommand& command);

@@ -12,9 +12,12 @@ bool ParseRow(std::string_view value, google::protobuf::MessageLite* record) {
   return record->ParseFromArray(value.data(), static_cast<int>(value.size()));
 }
 
-void AddPermissions(const internal::RoleRecord* role, KeyRights* rights) {
-  if (role == nullptr) return;
-  for (const authpb::Permission& permission : role->permissions()) {
+std::string_view DigestInRowKey(std::string_view key) {
+  return key.substr((key.starts_with(kTokenPrefix) ? kTokenPrefix : kFixedTokenPrefix).size());
+}
+
+void AddPermissions(const internal::RoleRecord& role, MergedRights* rights) {
+  for (const authpb::Permission& permission : role.permissions()) {
     const bool both = permission.permtype() == authpb::Permission::READWRITE;
     if (both || permission.permtype() == authpb::Permission::READ)
       rights->read.Add(permission.key(), permission.range_end());
@@ -24,6 +27,20 @@ void AddPermissions(const internal::RoleRecord* role, KeyRights* rights) {
 }
 
 }  // namespace
+
+MergedRights MergedRights::Of(const std::vector<const internal::RoleRecord*>& roles) {
+  MergedRights rights;
+  auto grants = std::make_shared<GrantSet>();
+  for (const internal::RoleRecord* role : roles) {
+    if (role == nullptr) continue;
+    AddPermissions(*role, &rights);
+    for (const internal::GrantRecord& grant : role->grants()) grants->Add(grant);
+  }
+  rights.read.Merge();
+  rights.write.Merge();
+  rights.grants = std::move(grants);
+  return rights;
+}
 
 bool AuthTable::User::HasRole(std::string_view role) const {
   return std::binary_search(record_.roles().begin(), record_.roles().end(), role);
@@ -44,11 +61,12 @@ bool AuthTable::SetRow(std::string_view key, std::string_view value) {
   } else if (key.starts_with(kRolePrefix)) {
     if (!ParseRow(value, &roles_[std::string(key.substr(kRolePrefix.size()))])) return false;
     OnRolesChanged();
-  } else if (key.starts_with(kTokenPrefix)) {
-    const std::string digest(key.substr(kTokenPrefix.size()));
+  } else if (key.starts_with(kTokenPrefix) || key.starts_with(kFixedTokenPrefix)) {
+    const std::string digest(DigestInRowKey(key));
     internal::TokenRecord& token = tokens_[digest];
     if (!ParseRow(value, &token)) return false;
-    digests_[token.lease()] = digest;
+    if (token.lease() != 0) digests_[token.lease()] = digest;
+    if (token.fixed()) fixed_tokens_.emplace(token.user(), digest);
   } else {
     return false;
   }
@@ -62,7 +80,8 @@ void AuthTable::EraseRow(std::string_view key) {
   } else if (key.starts_with(kRolePrefix)) {
     roles_.erase(std::string(key.substr(kRolePrefix.size())));
     OnRolesChanged();
-  } else if (const auto token = tokens_.find(key.substr(kTokenPrefix.size())); token != tokens_.end()) {
+  } else if (const auto token = tokens_.find(DigestInRowKey(key)); token != tokens_.end()) {
+    if (token->second.fixed()) fixed_tokens_.erase({token->second.user(), token->first});
     digests_.erase(token->second.lease());
     tokens_.erase(token);
   }
@@ -106,27 +125,34 @@ std::vector<std::string> AuthTable::UserNames() const {
   return names;
 }
 
-const KeyRights& AuthTable::OwnRights(const User& user) const {
+std::vector<std::string> AuthTable::FixedTokensOf(std::string_view user) const {
+  std::vector<std::string> digests;
+  for (auto at = fixed_tokens_.lower_bound({std::string(user), ""});
+       at != fixed_tokens_.end() && at->first == user; ++at) {
+    digests.push_back(at->second);
+  }
+  return digests;
+}
+
+const MergedRights& AuthTable::OwnRights(const User& user) const {
   return Merged(user, /*with_anonymous=*/false);
 }
 
-const KeyRights& AuthTable::AllRights(const User* user) const {
+const MergedRights& AuthTable::AllRights(const User* user) const {
   return Merged(user == nullptr ? nobody_ : *user, /*with_anonymous=*/FindRole(kAnonymousRole) != nullptr);
 }
 
-const KeyRights& AuthTable::Merged(const User& user, bool with_anonymous) const {
+const MergedRights& AuthTable::Merged(const User& user, bool with_anonymous) const {
   if (std::exchange(user.merged_at_, roles_version_) != roles_version_) {
     user.own_.reset();
     user.with_anonymous_.reset();
   }
-  std::optional<KeyRights>& cached = with_anonymous ? user.with_anonymous_ : user.own_;
+  std::optional<MergedRights>& cached = with_anonymous ? user.with_anonymous_ : user.own_;
   if (cached.has_value()) return *cached;
-  KeyRights& rights = cached.emplace();
-  for (const std::string& role : user.record_.roles()) AddPermissions(FindRole(role), &rights);
-  if (with_anonymous) AddPermissions(FindRole(kAnonymousRole), &rights);
-  rights.read.Merge();
-  rights.write.Merge();
-  return rights;
+  std::vector<const internal::RoleRecord*> roles;
+  for (const std::string& role : user.record_.roles()) roles.push_back(FindRole(role));
+  if (with_anonymous) roles.push_back(FindRole(kAnonymousRole));
+  return cached.emplace(MergedRights::Of(roles));
 }
 
 }  // namespace cairn::storage

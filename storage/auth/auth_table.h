@@ -1,4 +1,4 @@
-// Users, roles and session tokens in memory. The table mirrors the rows below "auth/" in the state's meta
+// Users, roles and tokens in memory. The table mirrors the rows below "auth/" in the state's meta
 // family.
 //
 // Thread safety: none, also for const methods, which fill a cache.
@@ -9,7 +9,9 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +19,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "proto/internal/auth.pb.h"
+#include "storage/auth/grant_set.h"
 #include "storage/auth/key_ranges.h"
 
 namespace cairn::storage {
@@ -26,15 +29,20 @@ inline constexpr std::string_view kAuthStateKey = "auth/state";
 inline constexpr std::string_view kUserPrefix = "auth/user/";
 inline constexpr std::string_view kRolePrefix = "auth/role/";
 inline constexpr std::string_view kTokenPrefix = "auth/token/";
+inline constexpr std::string_view kFixedTokenPrefix = "auth/fixed/";
 
 inline constexpr std::string_view kRootUser = "root";
 inline constexpr std::string_view kRootRole = "root";
 inline constexpr std::string_view kAnonymousRole = "anonymous";
 
-// The merged permissions of some roles.
-struct KeyRights {
+// The merged permissions and grants of some roles.
+struct MergedRights {
+  // Null roles are skipped.
+  static MergedRights Of(const std::vector<const internal::RoleRecord*>& roles);
+
   KeyRanges read;
   KeyRanges write;
+  std::shared_ptr<const GrantSet> grants;  // never null
 };
 
 class AuthTable {
@@ -52,8 +60,8 @@ class AuthTable {
     bool is_root_ = false;
     // A change of a role only raises roles_version_. The next call of each user then merges its ranges again.
     mutable uint64_t merged_at_ = 0;
-    mutable std::optional<KeyRights> own_;
-    mutable std::optional<KeyRights> with_anonymous_;
+    mutable std::optional<MergedRights> own_;
+    mutable std::optional<MergedRights> with_anonymous_;
   };
 
   using Roles = std::map<std::string, internal::RoleRecord, std::less<>>;
@@ -80,14 +88,17 @@ class AuthTable {
 
   std::vector<std::string> UserNames() const;  // sorted
   const Roles& roles() const { return roles_; }
-  const Tokens& tokens() const { return tokens_; }
+  size_t user_count() const { return users_.size(); }
+  const Tokens& tokens() const { return tokens_; }  // session tokens and fixed tokens
+  size_t session_token_count() const { return tokens_.size() - fixed_tokens_.size(); }
+  std::vector<std::string> FixedTokensOf(std::string_view user) const;  // sorted digests
 
-  const KeyRights& OwnRights(const User& user) const;
+  const MergedRights& OwnRights(const User& user) const;
   // Includes the permissions of role `anonymous`. `user` is null for a caller that is not a user.
-  const KeyRights& AllRights(const User* user) const;
+  const MergedRights& AllRights(const User* user) const;
 
  private:
-  const KeyRights& Merged(const User& user, bool with_anonymous) const;
+  const MergedRights& Merged(const User& user, bool with_anonymous) const;
   void OnRolesChanged();
 
   bool enabled_ = false;
@@ -100,7 +111,8 @@ class AuthTable {
   Roles roles_;
   uint64_t roles_version_ = 1;
   Tokens tokens_;
-  absl::flat_hash_map<int64_t, std::string> digests_;  // by lease
+  std::set<std::pair<std::string, std::string>> fixed_tokens_;  // user and digest
+  absl::flat_hash_map<int64_t, std::string> digests_;           // by lease
 };
 
 }  // namespace cairn::storage

@@ -23,14 +23,22 @@ struct Actor {
   bool member = false;
   std::string_view user = {};
   uint64_t credentials = 0;
+  std::string_view fixed_token = {};
 };
 
-class LeaseKeys {
+// What a decision needs to know of the store.
+class StoreFacts {
  public:
-  virtual ~LeaseKeys() = default;
+  virtual ~StoreFacts() = default;
+
+  // True from feature level kGrants on.
+  virtual bool knows_grants() const = 0;
 
   // True if `test` accepts each key of etcd's space that the lease holds. The order of the keys is arbitrary.
   virtual bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const = 0;
+  // The same for the keys that a session of Consul's API holds.
+  virtual bool AllKeysOfSession(std::string_view session,
+                                absl::FunctionRef<bool(std::string_view key)> test) const = 0;
 };
 
 struct Verdict {
@@ -38,16 +46,17 @@ struct Verdict {
   bool by_anonymous = false;  // Only role `anonymous` allows the call.
 };
 
-// `needs` passes each need of the call to its argument.
-Verdict AuthorizeNeeds(const AuthTable& table, const LeaseKeys& leases, const Actor& actor,
-                       absl::FunctionRef<void(NeedVisitor)> needs);
+// Passes each need of a call to its argument.
+using NeedSource = absl::FunctionRef<void(NeedVisitor)>;
+
+Verdict AuthorizeNeeds(const AuthTable& table, const StoreFacts& facts, const Actor& actor, NeedSource needs);
 
 // `request` is anything that NeedsOf() takes.
 template <typename Request>
-Verdict Authorize(const AuthTable& table, const LeaseKeys& leases, const Actor& actor,
+Verdict Authorize(const AuthTable& table, const StoreFacts& facts, const Actor& actor,
                   const Request& request) {
   if (!table.enabled()) return {};
-  return AuthorizeNeeds(table, leases, actor, [&request](NeedVisitor visit) { NeedsOf(request, visit); });
+  return AuthorizeNeeds(table, facts, actor, [&request](NeedVisitor visit) { NeedsOf(request, visit); });
 }
 
 // True for the errors that Authorize() returns.

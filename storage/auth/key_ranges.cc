@@ -36,4 +36,18 @@ bool KeyRanges::Covers(std::string_view key, std::string_view range_end) const {
   return end.empty() || (key < end && range_end != kNoRangeEnd && range_end <= end);
 }
 
+bool KeyRanges::CoversPrefix(std::string_view prefix) const {
+  std::string end(prefix);
+  while (!end.empty() && end.back() == '\xff') end.pop_back();
+  if (!end.empty()) ++end.back();
+  // No key is empty, so the first key is one NUL.
+  return Covers(prefix.empty() ? kNoRangeEnd : prefix, end.empty() ? kNoRangeEnd : end);
+}
+
+bool KeyRanges::Overlaps(std::string_view key, std::string_view range_end) const {
+  return Covers(key, {}) || std::ranges::any_of(ranges_, [&](const Range& range) {
+           return key < range.begin && (range_end == kNoRangeEnd || range.begin < range_end);
+         });
+}
+
 }  // namespace cairn::storage

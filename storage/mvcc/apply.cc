@@ -73,7 +73,9 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   ClientError error = CheckAlarms(command);
   if (error == ClientError::kOk && auth().enabled()) {
     const cairn::internal::Actor& actor = command.actor();
-    error = Authorize(auth(), *this, {actor.member(), actor.user(), actor.credentials()}, command).error;
+    error = Authorize(auth(), *this, {actor.member(), actor.user(), actor.credentials(), actor.fixed_token()},
+                      command)
+                .error;
   }
   if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   EndTxn(&txn, outcome);

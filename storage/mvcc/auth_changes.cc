@@ -1,10 +1,11 @@
-// Applies changes of users, roles and session tokens. storage/auth has the rules.
+// Applies changes of users, roles and tokens. storage/auth has the rules.
 #include <algorithm>
 #include <string>
 
 #include "common/check.h"
 #include "storage/auth/auth_rules.h"
 #include "storage/mvcc/store_impl.h"
+#include "storage/tables/consul/consul_records.h"
 
 namespace cairn::storage {
 
@@ -12,6 +13,7 @@ class StoreImpl::AuthRows final : public AuthTxn {
  public:
   AuthRows(StoreImpl* store, Outcome* outcome) : store_(*store), outcome_(*outcome) {}
 
+  bool knows_grants() const override { return store_.knows_grants(); }
   const AuthTable& table() const override { return store_.auth(); }
 
   void PutRow(const std::string& key, const std::string& value) override {
@@ -56,7 +58,7 @@ ClientError StoreImpl::ApplyAuth(const cairn::internal::AuthCommand& command, st
 
 void StoreImpl::ExpireToken(int64_t lease, Outcome* outcome) {
   AuthRows rows(this, outcome);
-  OnTokenLeaseExpired(lease, &rows);
+  outcome->rights_narrowed |= OnTokenLeaseExpired(lease, &rows);
 }
 
 bool StoreImpl::AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const {
@@ -65,6 +67,16 @@ bool StoreImpl::AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string
          std::all_of(found->keys.begin(), found->keys.end(), [&](const KeyRecord* record) {
            return record->space != Space::kEtcd || test(record->key());
          });
+}
+
+bool StoreImpl::AllKeysOfSession(std::string_view session,
+                                 absl::FunctionRef<bool(std::string_view key)> test) const {
+  const std::string prefix = ConsulHeldKey(session, "");
+  auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
+  for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
+    if (cursor.record()->newest.live() && !test(cursor.record()->key().substr(prefix.size()))) return false;
+  }
+  return true;
 }
 
 }  // namespace cairn::storage

@@ -79,7 +79,7 @@ absl::Status RewriteForRestore(const RestoreChanges& changes, StateEngine* engin
   HashedBatch batch(engine, record.state_hash);
   status = batch.DeleteAll(*engine, kMemberPrefix);
   if (status.ok()) status = batch.DeleteAll(*engine, kAlarmPrefix);
-  // The leases of the tokens stay, and expire without an effect.
+  // Fixed tokens stay with their users. The leases of dropped tokens expire without an effect.
   if (status.ok()) status = batch.DeleteAll(*engine, changes.keep_auth ? kTokenPrefix : kAuthPrefix);
   if (!status.ok()) return status;
   batch.Put(kClusterIdKey, EncodeClusterId(changes.cluster_id));

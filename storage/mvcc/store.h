@@ -216,7 +216,7 @@ class StoreStatus {
   virtual uint64_t live_bytes() const = 0;  // of keys and values at the current revision, of all spaces
 };
 
-class Store : public StoreStatus, public LeaseKeys {
+class Store : public StoreStatus, public StoreFacts {
  public:
   // Loads checkpoint and events. Blocks: called before the loop starts, or off it; the store belongs to the
   // loop from its first use there on.

@@ -105,6 +105,9 @@ class StoreImpl : public Store {
   bool corrupt() const override;
   const AuthTable& auth() const override { return state_.cluster.auth; }
   bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const override;
+  bool AllKeysOfSession(std::string_view session,
+                        absl::FunctionRef<bool(std::string_view key)> test) const override;
+  bool knows_grants() const override { return level() >= Level::kGrants; }
 
   BackgroundWork DoBackgroundWork(absl::Duration budget) override;
   void Flush() override { flusher_.Start(); }

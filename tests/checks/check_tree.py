@@ -24,7 +24,7 @@ SLEEP = re.compile(r"\b(sleep_for|sleep_until|SleepFor|usleep|nanosleep)\s*\(|\b
 WALL_CLOCK = re.compile(
     r"\babsl::Now\(|\bGetCurrentTimeNanos\(|\bsystem_clock\b|\bCLOCK_REALTIME\b|\bgettimeofday\(|\btime\((nullptr|NULL|0)\)"
 )
-# Where the time is only shown, or compared with the dates of a certificate.
+# Where the time is only shown, or compared with the dates of a certificate or a token.
 MAY_READ_WALL_CLOCK = {
     "server/api/admin/admin_service.cc",
     "server/doors.cc",
@@ -35,6 +35,9 @@ MAY_READ_WALL_CLOCK = {
     "server/api/v2keys/v2_answer.cc",
     "server/api/access/caller_lists.cc",
     "server/access_control.cc",
+    "server/services/access/accounts.cc",
+    "server/services/access/gatekeeper.cc",
+    "server/services/audit/audit_log.cc",
     "common/crypto/certificate_authority.cc",
     "server/wire/socket/tls_context.cc",
     "server/wire/socket/tls_endpoint.cc",

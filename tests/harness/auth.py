@@ -6,6 +6,7 @@ with secured(server) as cluster:
     assert outcome(ann.KV.Put, key=b"a") == DENIED
 """
 
+import base64
 import contextlib
 import functools
 import http.client
@@ -33,7 +34,7 @@ WRONG_PASSWORD = ("INVALID_ARGUMENT", "etcdserver: authentication failed, invali
 WATCH_NO_LOGIN = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 WATCH_DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
-_PROTOS = "etcd/rpc etcd/auth etcd/lock etcd/election cairn/v1/access cairn/v1/admin cairn/v1/registry"
+_PROTOS = "etcd/rpc etcd/auth etcd/lock etcd/election cairn/v1/access cairn/v1/admin cairn/v1/registry cairn/v1/config"
 
 
 @functools.cache
@@ -139,6 +140,31 @@ def add_user(root, name, *permissions):
         change(root.Auth.RoleGrantPermission, name=name, perm=fields)
 
 
+def grant_of(right, namespace="", name="", prefix=False):
+    """Returns the fields of a cairn.v1.Grant. `right` is for example "service write"."""
+    kind, action = right.upper().split()
+    fields = {"namespace": namespace, "name": name, "prefix": prefix}
+    return {"kind": f"KIND_{kind}", "action": f"ACTION_{action}", **fields}
+
+
+def grant(root, role, *right, **options):
+    """Gives a grant to a role. The other arguments are those of `grant_of`."""
+    change(root.Access.AddGrant, role=role, grant=grant_of(*right, **options))
+
+
+def revoke(root, role, *right, **options):
+    change(root.Access.RemoveGrant, role=role, grant=grant_of(*right, **options))
+
+
+def fixed_token(root, user, **fields):
+    return despite_elections(lambda: root.Access.AddToken(user=user, **fields)).token
+
+
+def basic(user, password=None):
+    """Returns the headers of a login by password."""
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password or password_of(user)}".encode()).decode()}
+
+
 def open_ports(cluster):
     """Gives each member a registry, a Consul and a metrics port. `member.ports` has their endpoints by name."""
     for member in cluster.members:
@@ -199,16 +225,16 @@ def secured(program, members=1, flags=()):
         yield cluster
 
 
-def send_http(endpoint, method, target, body=None):
+def send_http(endpoint, method, target, body=None, headers=None):
     """Sends a request and returns its connection. A body that is a dict is sent as JSON."""
     connection = http.client.HTTPConnection(endpoint, timeout=PATIENCE_SECONDS)
-    connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body)
+    connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body, headers or {})
     return connection
 
 
-def ask_http(endpoint, method, target, body=None):
+def ask_http(endpoint, method, target, body=None, headers=None):
     """Returns the status, the headers and the text of the answer."""
-    with contextlib.closing(send_http(endpoint, method, target, body)) as connection:
+    with contextlib.closing(send_http(endpoint, method, target, body, headers)) as connection:
         answer = connection.getresponse()
         return answer.status, answer.headers, answer.read().decode(errors="replace")
 

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "proto/cairn/v1/access.pb.h"
+#include "server/api/access/roles.h"
+#include "server/api/access/token_service.h"
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
 
@@ -18,11 +20,26 @@ void ReadAccess(Accounts& accounts, const rpc::CallPtr& call, storage::Need::Kin
   });
 }
 
+template <typename Response>
+void RespondOrFail(const rpc::CallPtr& call, const absl::StatusOr<Response>& response) {
+  response.ok() ? call->Respond(*response) : Fail(*call, response.status());
+}
+
+void AnswerCheckAccess(Accounts& accounts, const rpc::CallPtr& call, const v1::CheckAccessRequest& request) {
+  accounts.Read(call->caller(), storage::Need::Kind::kUserOrRoot, request.user(),
+                [call, request](ClientError error, const storage::AuthTable& table) {
+                  if (error == ClientError::kOk) return RespondOrFail(call, CheckAccess(table, request));
+                  const RefusalText refusal = DescribeRefusal(
+                      call->caller().route(), {error, "role root for the rights of other users"});
+                  call->Finish(refusal.code, refusal.text);
+                });
+}
+
 void AnswerWhoAmI(const rpc::CallPtr& call, const storage::AuthTable& table) {
   const Caller caller = call->caller();
   v1::WhoAmIResponse response;
   response.set_user(std::string(caller.user()));
-  response.set_by_certificate(!caller.user().empty() && caller.credentials() == 0);
+  response.set_by_certificate(caller.login_kind() == LoginKind::kCertificate);
   response.set_enabled(table.enabled());
   if (const auto* user = table.FindUser(caller.user())) *response.mutable_roles() = user->record().roles();
   call->Respond(response);
@@ -45,12 +62,21 @@ v1::DescribeAccessResponse DescribeAccess(const Kernel& kernel, const storage::A
 
 void ChangeGrant(Accounts& accounts, const rpc::CallPtr& call, const v1::ChangeGrantRequest& request,
                  bool granted) {
-  if (request.grant().kind() != v1::Grant::KIND_EVERYTHING || request.role() != storage::kAnonymousRole) {
-    return call->Finish(GrpcCode::kInvalidArgument,
-                        "cairn: the only grant is `everything`, and only role anonymous can hold it");
-  }
   internal::AuthCommand change;
-  change.set_set_everything(granted);
+  if (request.grant().kind() == v1::Grant::KIND_EVERYTHING) {
+    if (request.role() != storage::kAnonymousRole) {
+      return call->Finish(GrpcCode::kInvalidArgument,
+                          "cairn: only role anonymous can hold the grant `everything`");
+    }
+    change.set_set_everything(granted);
+  } else {
+    absl::StatusOr<internal::GrantRecord> grant = RecordOfGrant(request.grant());
+    if (!grant.ok()) return Fail(*call, grant.status());
+    internal::AuthCommand::RoleGrant& role_grant =
+        granted ? *change.mutable_add_grant() : *change.mutable_remove_grant();
+    role_grant.set_role(request.role());
+    *role_grant.mutable_grant() = *std::move(grant);
+  }
   accounts.Change(call->caller(), std::move(change), [call](const storage::Result& result) {
     if (result.error != ClientError::kOk) return Fail(*call, StatusOf(result.error));
     call->Respond(v1::ChangeGrantResponse());
@@ -59,7 +85,8 @@ void ChangeGrant(Accounts& accounts, const rpc::CallPtr& call, const v1::ChangeG
 
 }  // namespace
 
-void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers) {
+void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers,
+                           AuditLists& audits) {
   using enum storage::Need::Kind;
   server.AddUnary<v1::WhoAmIRequest>("/cairn.v1.Access/WhoAmI", [&accounts](const rpc::CallPtr& call, auto&) {
     ReadAccess(accounts, call, kLogin, AnswerWhoAmI);
@@ -87,6 +114,23 @@ void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accoun
               callers.Collect([asked](const v1::ListCallersResponse& response) { asked->Respond(response); });
             });
       });
+  server.AddUnary<v1::ListRolesRequest>("/cairn.v1.Access/ListRoles", [&accounts](const rpc::CallPtr& call,
+                                                                                  auto& request) {
+    ReadAccess(accounts, call, kRoot, [request](const rpc::CallPtr& asked, const storage::AuthTable& table) {
+      RespondOrFail(asked, ListRoles(table, request));
+    });
+  });
+  server.AddUnary<v1::CheckAccessRequest>(
+      "/cairn.v1.Access/CheckAccess",
+      [&accounts](const rpc::CallPtr& call, auto& request) { AnswerCheckAccess(accounts, call, request); });
+  // This call needs no barrier, because an operator also wants to see the events while the cluster has no
+  // leader.
+  server.AddUnary<v1::ListAuditEventsRequest>(
+      "/cairn.v1.Access/ListAuditEvents", [&audits](const rpc::CallPtr& call, auto& request) {
+        audits.Collect(request,
+                       [call](const v1::ListAuditEventsResponse& response) { call->Respond(response); });
+      });
+  RegisterTokenCalls(server, accounts);
 }
 
 }  // namespace cairn::server

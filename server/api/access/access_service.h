@@ -4,6 +4,7 @@
 #ifndef CAIRN_SERVER_API_ACCESS_ACCESS_SERVICE_H_
 #define CAIRN_SERVER_API_ACCESS_ACCESS_SERVICE_H_
 
+#include "server/api/access/audit_lists.h"
 #include "server/api/access/caller_lists.h"
 #include "server/core/kernel/kernel.h"
 #include "server/services/access/accounts.h"
@@ -12,7 +13,8 @@
 namespace cairn::server {
 
 // The other arguments must outlive the server.
-void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers);
+void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers,
+                           AuditLists& audits);
 
 }  // namespace cairn::server
 

@@ -1,13 +1,12 @@
 #include "server/api/access/caller_lists.h"
 
-#include <algorithm>
 #include <map>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "server/core/kernel/ask_members.h"
+#include "server/api/access/member_lists.h"
 
 namespace cairn::server {
 namespace {
@@ -16,22 +15,12 @@ v1::ListCallersResponse MergeCallerLists(const std::vector<MemberInfo>& members,
                                          const MemberAnswers& answers) {
   v1::ListCallersResponse all;
   std::map<std::tuple<std::string, std::string, std::string>, v1::SeenCaller> latest;
-  for (const auto& [id, answer] : answers) {
-    v1::CallerSource& source = *all.add_sources();
-    source.set_member_id(id);
-    const auto member = std::ranges::find(members, raft::NodeId(id), &MemberInfo::id);
-    if (member != members.end()) source.set_name(member->name);
-    v1::ListCallersResponse part;
-    if (!answer.ok() || !part.ParseFromString(*answer) || part.sources().empty()) {
-      source.set_problem(answer.ok() ? "its answer does not parse" : std::string(answer.status().message()));
-      continue;
-    }
-    source.set_since_unix_s(part.sources(0).since_unix_s());
+  ReadMemberLists(members, answers, &all, [&latest](const v1::ListCallersResponse& part) {
     for (const v1::SeenCaller& caller : part.callers()) {
       v1::SeenCaller& known = latest[{caller.address(), caller.user(), caller.call()}];
       if (known.last_seen_unix_s() <= caller.last_seen_unix_s()) known = caller;
     }
-  }
+  });
   for (auto& [key, caller] : latest) *all.add_callers() = std::move(caller);
   return all;
 }

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -27,15 +28,18 @@ void AskMembers(const Kernel& kernel, MemberQueries& queries, QueryKind kind, co
                 absl::AnyInvocable<void(MemberAnswers answers)> done);
 
 // Response: a message with `more` and `unanswered`, and parts of the same kind in the answers. `items`: its
-// list, which gets at most `limit` in the order that `key_of` an item gives.
-template <typename Response, typename Items, typename KeyOf>
+// list, which gets at most `limit` in the order that `key_of` an item gives. It leaves out each item for
+// which `is_shown` is false.
+template <typename Response, typename Items, typename KeyOf, typename IsShown>
 void PutTogether(const MemberAnswers& answers, Items* (Response::*items)(), int limit, const KeyOf& key_of,
-                 Response* response) {
+                 const IsShown& is_shown, Response* response) {
   Items& all = *(response->*items)();
   for (const auto& [member, answer] : answers) {
     Response part;
     if (answer.ok() && part.ParseFromString(*answer)) {
-      all.MergeFrom(*(part.*items)());
+      for (auto& item : *(part.*items)()) {
+        if (is_shown(item)) *all.Add() = std::move(item);
+      }
       if (part.more()) response->set_more(true);
       continue;
     }

@@ -15,4 +15,10 @@ absl::Status StatusOf(ClientError error) {
                       next_step.empty() ? std::string(text) : absl::StrCat(text, ": ", next_step));
 }
 
+absl::Status ServiceStatusOf(ClientError error) {
+  const absl::Status status = StatusOf(error);
+  const bool lacks_login = error == ClientError::kUserEmpty || error == ClientError::kAuthOldRevision;
+  return lacks_login ? absl::UnauthenticatedError(status.message()) : status;
+}
+
 }  // namespace cairn::server

@@ -11,6 +11,8 @@ namespace cairn::server {
 
 // The error's text and its next step.
 absl::Status StatusOf(ClientError error);
+// The same, but a missing or outdated login is UNAUTHENTICATED, and not etcd's INVALID_ARGUMENT.
+absl::Status ServiceStatusOf(ClientError error);
 
 }  // namespace cairn::server
 

@@ -1,5 +1,6 @@
 // What the APIs know of a member. Every call that reads or changes users' data or the cluster takes the
-// caller first, and checks its rights. MemberKernel adds what only the member's own work needs.
+// caller first. The call checks the caller's rights, unless its comment says otherwise. MemberKernel adds
+// what only the member's own work needs.
 //
 // Thread safety: all calls and callbacks run on the core loop.
 // Every callback is called exactly once, also when the member stops (kStopped) or the time limit passes.
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "proto/errors.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
@@ -20,6 +22,7 @@
 #include "server/access/caller.h"
 #include "server/core/kernel/integrity_status.h"
 #include "server/core/kernel/kernel_stats.h"
+#include "server/core/kernel/visible.h"
 #include "storage/mvcc/store.h"
 #include "storage/ports/snapshot.h"
 #include "storage/ports/types.h"
@@ -95,6 +98,19 @@ class Kernel {
   // leader since the start.
   virtual bool IsCatchingUp() const = 0;
 
+  // --- Rights on what the kernel does not read itself: services, configurations and records of the system
+  // space --- Checks against the rights that this member has applied, so call it in the turn that makes the
+  // answer. The status is worded for the cairn APIs. A refusal is audited. See also Route::keeps_rights.
+  virtual absl::Status Check(const Caller& caller, const storage::Need& need) = 0;
+  // The same for the start of a call: a refusal is final only after a linearizable barrier. Calls `done` at
+  // once if the caller has the rights.
+  virtual void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs,
+                         absl::AnyInvocable<void(absl::Status)> done) = 0;
+  // Asks without any consequence, for an answer that leaves out what the caller may not see.
+  virtual bool Allows(const Caller& caller, const storage::Need& need) = 0;
+  // What a list may show. `right` is the right by which the list is filtered.
+  virtual Visible VisibleTo(const Caller& caller, internal::Right right) = 0;
+
   // --- Writes ---
   // Replicates `command`, and answers when this member has applied it. The API checks the form first
   // (StoreStatus::Check). After a timeout or kLeaderChanged, the outcome is unknown.
@@ -105,10 +121,11 @@ class Kernel {
   virtual void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) = 0;
   // Runs a transaction without writes or nested transactions.
   virtual void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) = 0;
-  // Calls `done` when this member has applied everything that was committed before the call.
+  // Calls `done` when this member has applied everything that was committed before the call. Needs no right.
   virtual void LinearizableBarrier(const Caller& caller, ErrorDone done) = 0;
   virtual void HashKv(const Caller& caller, storage::Revision at, Done done) = 0;
-  // Runs Store::StartScan on this member's state. The result has no body.
+  // Runs Store::StartScan on this member's state. The result has no body. Only the scopes in etcd's space are
+  // checked: the API must check what it shows of the system space.
   virtual void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                     storage::Store::ScanVisitor visit, Done done) = 0;
 
@@ -116,7 +133,7 @@ class Kernel {
   virtual ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) = 0;
   virtual ClientError KeysOfLease(const Caller& caller, storage::LeaseId id,
                                   std::vector<std::string>* keys) = 0;
-  // These two calls and AddSystemListener() show all data. Only routes with Rule::kEverything may use them.
+  // These two calls and AddSystemListener() check nothing. The API must check what it shows of their data.
   virtual std::shared_ptr<const std::string> KeyValueAt(const Caller& caller, storage::Space space,
                                                         storage::EventPosition position) = 0;
   virtual absl::StatusOr<storage::Revision> ScanEvents(const Caller& caller, storage::Revision from,
@@ -125,6 +142,8 @@ class Kernel {
                                                        std::function<void()> wake) = 0;
 
   // --- Leases. Grants and revocations are writes. ---
+  // A lease of the store's own needs only a login here. The API must check the right on what the lease keeps
+  // alive.
   virtual void LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) = 0;
   virtual void LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) = 0;
 

@@ -27,6 +27,27 @@ class MemberKernel : public Kernel {
   virtual void CheckLog(raft::LogIndex from, size_t bytes,
                         absl::AnyInvocable<void(storage::CheckedEntries)> done) = 0;
 
+  absl::Status Check(const Caller& caller, const storage::Need& need) final {
+    return rights().CheckAndExplain(caller, [&need](storage::NeedVisitor visit) { visit(need); });
+  }
+  void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs,
+                 absl::AnyInvocable<void(absl::Status)> done) final {
+    const bool is_allowed = rights().Ask(caller, needs) == ClientError::kOk;
+    // Without a barrier, this member's own state decides.
+    auto decide = [this, caller, needs = std::move(needs),
+                   done = std::move(done)](ClientError /*error*/) mutable {
+      done(rights().CheckAndExplain(
+          caller, [&needs](storage::NeedVisitor visit) { storage::NeedsOf(needs, visit); }));
+    };
+    is_allowed ? decide(ClientError::kOk) : LinearizableBarrier(caller, std::move(decide));
+  }
+  bool Allows(const Caller& caller, const storage::Need& need) final {
+    return rights().Ask(caller, need) == ClientError::kOk;
+  }
+  Visible VisibleTo(const Caller& caller, internal::Right right) final {
+    return rights().VisibleTo(caller, right);
+  }
+
   ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) final {
     std::vector<storage::LeaseInfo> all = store().Leases();
     for (const storage::LeaseInfo& lease : all) {

@@ -6,16 +6,30 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <set>
+#include <string>
 #include <utility>
 
+#include "absl/status/status.h"
 #include "proto/errors.h"
 #include "server/access/caller.h"
+#include "server/access/refusal.h"
+#include "server/core/kernel/audit.h"
 #include "server/core/kernel/caller_log.h"
+#include "server/core/kernel/visible.h"
 #include "server/loop/ports.h"
 #include "storage/auth/authorize.h"
 #include "storage/mvcc/store.h"
 
 namespace cairn::server {
+
+// What one call of a route with `keeps_rights` remembers.
+struct CallRights {
+  std::set<storage::OwnedNeed> reads;
+  std::map<internal::Right, Visible> lists;  // what the call's latest list was allowed to show
+  Refusal refusal;
+};
 
 class Rights {
  public:
@@ -26,26 +40,42 @@ class Rights {
   // Valid only in this iteration of the loop.
   const storage::AuthTable& table() const { return store_().auth(); }
 
-  // `request` is anything that storage::NeedsOf() takes.
+  // `request` is anything that storage::NeedsOf() takes. A refusal is final, so it is counted and audited.
   template <typename Request>
   ClientError Check(const Caller& caller, const Request& request) {
-    const storage::Store& store = store_();
-    const storage::AuthTable& table = store.auth();
-    if (!table.enabled()) return ClientError::kOk;
-    const storage::Verdict verdict =
-        storage::Authorize(table, store, {caller.is_member(), caller.user(), caller.credentials()}, request);
-    if (verdict.error != ClientError::kOk) {
-      ++refusals_;
-    } else if (verdict.by_anonymous) {
-      callers_.AddAnonymous(caller, loop_.Now());
+    const auto needs = [&request](storage::NeedVisitor visit) { storage::NeedsOf(request, visit); };
+    const ClientError error = Decide(caller, needs);
+    if (error != ClientError::kOk) {
+      Refuse(caller, error, needs);
+    } else if (caller.call_rights() != nullptr || audit_.Covers(AuditScope::kReads)) {
+      NoteReads(caller, needs);
     }
-    return verdict.error;
+    return error;
   }
+
+  // The same check for the cairn APIs. The status names the missing right.
+  absl::Status CheckAndExplain(const Caller& caller, storage::NeedSource needs);
+
+  // Decides as Check() does. The call does not keep the right, and nothing is counted or audited.
+  template <typename Request>
+  ClientError Ask(const Caller& caller, const Request& request) {
+    return Decide(caller, [&request](storage::NeedVisitor visit) { storage::NeedsOf(request, visit); });
+  }
+
+  // What a list of `right` may show. The call ends if it later may see less.
+  Visible VisibleTo(const Caller& caller, internal::Right right);
+
+  // Checks the rights that the call has kept.
+  ClientError CheckKept(const Caller& caller);
+
+  // Counts and audits a final refusal, and lets the call remember it.
+  void Refuse(const Caller& caller, const Refusal& refusal, std::string_view target);
 
   // Rises with each change of a user, a role or a token.
   uint64_t version() const { return version_; }
   uint64_t refusals() const { return refusals_; }
   CallerLog& callers() { return callers_; }
+  Audit& audit() { return audit_; }
 
   // The callback must check all open streams again. It runs before any event of the same or a later entry is
   // sent.
@@ -57,9 +87,25 @@ class Rights {
   }
 
  private:
+  static storage::Actor ActorOf(const Caller& caller) {
+    return {caller.is_member(), caller.user(), caller.credentials(), caller.fixed_token()};
+  }
+
+  ClientError Decide(const Caller& caller, storage::NeedSource needs) {
+    const storage::Store& store = store_();
+    const storage::AuthTable& table = store.auth();
+    return table.enabled() ? DecideWhileOn(store, table, caller, needs) : ClientError::kOk;
+  }
+  ClientError DecideWhileOn(const storage::Store& store, const storage::AuthTable& table,
+                            const Caller& caller, storage::NeedSource needs);
+  Refusal Refuse(const Caller& caller, ClientError error, storage::NeedSource needs);
+  void NoteReads(const Caller& caller, storage::NeedSource needs);
+  Visible CurrentlyVisible(const Caller& caller) const;
+
   Loop& loop_;
   const std::function<const storage::Store&()> store_;
   CallerLog callers_;
+  Audit audit_;
   uint64_t version_ = 1;
   uint64_t refusals_ = 0;
   std::function<void()> on_narrowed_;

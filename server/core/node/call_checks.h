@@ -22,12 +22,11 @@ class CallChecks {
   // takes, and must own its data.
   template <typename Request, typename Next>
   void Run(const Caller& caller, Request&& request, Next&& next) {
-    const ClientError refusal = rights_.Check(caller, request);
-    if (refusal == ClientError::kOk) return next(refusal, request);
+    if (rights_.Ask(caller, request) == ClientError::kOk) return next(ClientError::kOk, request);
     size_t bytes = kBytesPerCall;
     if constexpr (requires { request.ByteSizeLong(); }) bytes += request.ByteSizeLong();
     if (waiting_bytes_ + bytes > kMaxWaitingBytes || reads_.BarrierRefusal() != ClientError::kOk)
-      return next(refusal, request);
+      return next(rights_.Check(caller, request), request);
     waiting_bytes_ += bytes;
     reads_.Barrier([this, caller, bytes, request = std::forward<Request>(request),
                     next = std::forward<Next>(next)](ClientError error) mutable {

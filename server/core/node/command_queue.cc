@@ -107,6 +107,7 @@ std::string CommandQueue::Serialize(const Caller& caller, internal::Command& com
   actor_.set_member(caller.is_member());
   if (actor_.user() != caller.user()) actor_.set_user(std::string(caller.user()));
   actor_.set_credentials(caller.credentials());
+  if (actor_.fixed_token() != caller.fixed_token()) actor_.set_fixed_token(std::string(caller.fixed_token()));
   command.unsafe_arena_set_allocated_actor(&actor_);
   std::string bytes = proposals_.Serialize(command);
   (void)command.unsafe_arena_release_actor();

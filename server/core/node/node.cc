@@ -8,7 +8,7 @@
 namespace cairn::server {
 namespace {
 
-constexpr storage::Need kNeedsEverything{storage::Need::Kind::kEverything};
+constexpr storage::Need kNeedsOperate = storage::Need::Cluster(internal::CLUSTER_OPERATE);
 
 WatchHubOptions HubOptions(const NodeOptions& options, Rights& rights, std::function<raft::Term()> term) {
   WatchHubOptions hub = options.watch;
@@ -16,10 +16,7 @@ WatchHubOptions HubOptions(const NodeOptions& options, Rights& rights, std::func
   hub.member_id = options.self.value();
   hub.term = std::move(term);
   hub.may_read = [&rights](const Caller& caller, std::string_view key, std::string_view range_end) {
-    const ClientError error = rights.Check(caller, storage::Need{storage::Need::Kind::kRead, key, range_end});
-    // Only a stream that was opened with an invalid token has credentials without a user.
-    return error == ClientError::kAuthOldRevision && caller.user().empty() ? ClientError::kInvalidAuthToken
-                                                                           : error;
+    return rights.Check(caller, storage::Need{storage::Need::Kind::kRead, key, range_end});
   };
   return hub;
 }
@@ -111,13 +108,41 @@ void Node::Stop() {
 // --- Calls that are checked before they start ---
 
 void Node::Propose(const Caller& caller, internal::Command command, Done done) {
-  if (rights_.Check(caller, command) == ClientError::kOk)
-    return commands_.Propose(caller, command, std::move(done));
+  if (rights_.Ask(caller, command) == ClientError::kOk)
+    return ProposeChecked(caller, command, std::move(done));
   checks_.Run(caller, std::move(command),
               [this, caller, done = std::move(done)](ClientError error, internal::Command& checked) mutable {
                 if (error != ClientError::kOk) return done({.error = error});
-                commands_.Propose(caller, checked, std::move(done));
+                ProposeChecked(caller, checked, std::move(done));
               });
+}
+
+void Node::ProposeChecked(const Caller& caller, internal::Command& command, Done&& done) {
+  const bool is_audited = rights_.audit().Covers(caller, command);
+  if (!is_audited && caller.call_rights() == nullptr)
+    return commands_.Propose(caller, command, std::move(done));
+  commands_.Propose(caller, command,
+                    [this, caller, is_audited, is_auth = command.has_auth(),
+                     target = is_audited ? Audit::TargetOf(command) : "",
+                     done = std::move(done)](storage::Result&& result) mutable {
+                      // A change of users can fail with the same errors as a refusal.
+                      if (storage::IsRefusal(result.error) && !is_auth) {
+                        rights_.Refuse(caller, {result.error}, target);
+                      } else if (is_audited) {
+                        rights_.audit().Record({.caller = caller,
+                                                .target = target,
+                                                .result = result.error,
+                                                .revision = result.revision.value()});
+                      }
+                      done(std::move(result));
+                    });
+}
+
+Kernel::ErrorDone Node::Audited(const Caller& caller, std::string target, ErrorDone done) {
+  return [this, caller, target = std::move(target), done = std::move(done)](ClientError error) mutable {
+    rights_.audit().Record({caller, target, error});
+    done(error);
+  };
 }
 
 void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
@@ -126,7 +151,8 @@ void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone d
     leases_.Ask(id, /*keep_alive=*/true, std::move(done));
   };
   // The store's own leases belong to instances, sessions and tokens.
-  if (IsInternal(id)) return checks_.Run(caller, kNeedsEverything, std::move(renew));
+  if (IsInternal(id))
+    return checks_.Run(caller, storage::Need{storage::Need::Kind::kLogin}, std::move(renew));
   checks_.Run(caller, storage::LeaseUse{id.value()}, std::move(renew));
 }
 
@@ -139,26 +165,30 @@ void Node::LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone 
 }
 
 void Node::ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) {
-  checks_.Run(caller, kNeedsEverything,
+  checks_.Run(caller, kNeedsOperate,
               [this, caller, change = std::move(change), done = std::move(done)](ClientError error,
                                                                                  const auto&) mutable {
                 if (error != ClientError::kOk) return done(error);
-                membership_.Change(caller, std::move(change), std::move(done));
+                ErrorDone audited = Audited(caller, Audit::TargetOf(change), std::move(done));
+                membership_.Change(caller, std::move(change), std::move(audited));
               });
 }
 
 void Node::MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) {
-  checks_.Run(caller, kNeedsEverything,
-              [this, to, done = std::move(done)](ClientError error, const auto&) mutable {
+  checks_.Run(caller, kNeedsOperate,
+              [this, caller, to, done = std::move(done)](ClientError error, const auto&) mutable {
                 if (error != ClientError::kOk) return done(error);
-                leadership_.MoveLeader(to, std::move(done));
+                leadership_.MoveLeader(
+                    to, Audited(caller, absl::StrCat("move the leader to member ", absl::Hex(to.value())),
+                                std::move(done)));
               });
 }
 
 void Node::TakeSnapshot(const Caller& caller, SnapshotDone done) {
-  checks_.Run(caller, kNeedsEverything,
-              [this, done = std::move(done)](ClientError error, const auto&) mutable {
+  checks_.Run(caller, storage::Need::Cluster(internal::CLUSTER_BACKUP),
+              [this, caller, done = std::move(done)](ClientError error, const auto&) mutable {
                 if (error != ClientError::kOk) return done(StatusOf(error));
+                rights_.audit().Record({caller, "begin a snapshot"});
                 transfer_.TakeSnapshot(std::move(done));
               });
 }

@@ -125,6 +125,8 @@ class Node final : public MemberKernel, public NetEvents {
   void OnLeadershipChanged();
   void OnApplied(storage::Outcome outcome);
   void OnQuarantined();
+  void ProposeChecked(const Caller& caller, internal::Command& command, Done&& done);
+  ErrorDone Audited(const Caller& caller, std::string target, ErrorDone done);
   void OnRightsChanged(bool narrowed);
   void SetOutOfService(std::string_view reason);
   void SwitchState();

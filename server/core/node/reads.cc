@@ -59,15 +59,20 @@ void Reads::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::
 }
 
 void Reads::HashKv(const Caller& caller, storage::Revision at, Kernel::Done done) {
-  if (RefusesLocalRead(done) || RefusesCaller(caller, storage::Need{storage::Need::Kind::kEverything}, done))
+  if (RefusesLocalRead(done) ||
+      RefusesCaller(caller, storage::Need::Cluster(internal::CLUSTER_OPERATE), done))
     return;
   runner_.Run(store().StartHashKv(at), std::move(done));
 }
 
 void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                  storage::Store::ScanVisitor visit, Kernel::Done done) {
-  if (RefusesLocalRead(done) || RefusesCaller(caller, storage::Need{storage::Need::Kind::kEverything}, done))
-    return;
+  if (RefusesLocalRead(done)) return;
+  for (const storage::ScanScope& scope : scopes) {
+    const storage::Need need{scope.single ? storage::Need::Kind::kRead : storage::Need::Kind::kReadPrefix,
+                             scope.prefix};
+    if (scope.space == storage::Space::kEtcd && RefusesCaller(caller, need, done)) return;
+  }
   runner_.Run(store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
 }
 

@@ -2,7 +2,9 @@
 
 #include <memory>
 
+#include "absl/time/clock.h"
 #include "common/crypto/password.h"
+#include "server/services/access/session_token.h"
 
 namespace cairn::server {
 
@@ -15,7 +17,7 @@ void Accounts::Read(const Caller& caller, storage::Need::Kind need, std::string 
 }
 
 void Accounts::ReadStatus(absl::AnyInvocable<void(bool enabled, uint64_t revision)> done) {
-  gate_.CatchUp("", lifetime_.Guard([this, done = std::move(done)]() mutable {
+  catch_ups_.Wait(0, lifetime_.Guard([this, done = std::move(done)]() mutable {
     const storage::AuthTable& table = kernel_.rights().table();
     done(table.enabled(), table.revision());
   }));
@@ -45,6 +47,19 @@ void Accounts::ChangeWithPassword(const Caller& caller, internal::AuthCommand ch
             Change(caller, std::move(change), std::move(done));
           },
   });
+}
+
+void Accounts::AddFixedToken(
+    const Caller& caller, internal::AuthCommand::FixedToken token, const Secret& secret,
+    absl::AnyInvocable<void(ClientError, const internal::AuthCommand::FixedToken&)> done) {
+  token.set_digest(DigestOfToken(secret.Reveal()));
+  token.set_created_unix_s(absl::ToUnixSeconds(absl::Now()));
+  internal::AuthCommand change;
+  *change.mutable_add_fixed_token() = token;
+  Change(caller, std::move(change),
+         [token = std::move(token), done = std::move(done)](const storage::Result& result) mutable {
+           done(result.error, token);
+         });
 }
 
 void Accounts::Enable(const Caller& caller, Kernel::Done done) {

@@ -12,8 +12,8 @@
 #include "common/crypto/secret.h"
 #include "common/lifetime.h"
 #include "proto/internal/auth.pb.h"
-#include "server/access/gate.h"
 #include "server/core/kernel/member_kernel.h"
+#include "server/services/access/catch_ups.h"
 #include "server/services/access/hash_queue.h"
 
 namespace cairn::server {
@@ -28,8 +28,8 @@ class Accounts {
   // The table is valid only during the call, and only with kOk.
   using ReadDone = absl::AnyInvocable<void(ClientError error, const storage::AuthTable& table)>;
 
-  Accounts(MemberKernel& kernel, Gate& gate, HashQueue& hashes, Options options)
-      : kernel_(kernel), gate_(gate), hashes_(hashes), options_(std::move(options)) {}
+  Accounts(MemberKernel& kernel, CatchUps& catch_ups, HashQueue& hashes, Options options)
+      : kernel_(kernel), catch_ups_(catch_ups), hashes_(hashes), options_(std::move(options)) {}
 
   // Linearizable. `name` is the Need's key.
   void Read(const Caller& caller, storage::Need::Kind need, std::string name, ReadDone done);
@@ -40,12 +40,15 @@ class Accounts {
   // `change` is add_user or change_password, without the hash.
   void ChangeWithPassword(const Caller& caller, internal::AuthCommand change, Secret password,
                           Kernel::Done done);
+  // `token` has the user, the lifetime and the remark. `done` gets it back with the digest and the time.
+  void AddFixedToken(const Caller& caller, internal::AuthCommand::FixedToken token, const Secret& secret,
+                     absl::AnyInvocable<void(ClientError, const internal::AuthCommand::FixedToken&)> done);
   // Refuses if registered instances would lose their heartbeats by accident.
   void Enable(const Caller& caller, Kernel::Done done);
 
  private:
   MemberKernel& kernel_;
-  Gate& gate_;
+  CatchUps& catch_ups_;
   HashQueue& hashes_;
   const Options options_;
   Lifetime lifetime_;

@@ -1,50 +1,95 @@
 #include "server/services/access/gatekeeper.h"
 
+#include <optional>
 #include <utility>
 
+#include "absl/time/clock.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
 namespace {
 
-constexpr absl::Duration kCatchUpLimit = absl::Seconds(1);
-constexpr absl::Duration kCatchUpPoll = absl::Milliseconds(10);
-constexpr size_t kMaxCatchingUp = 1000;
-// Credentials without a user fail every check.
-constexpr uint64_t kNobodysCredentials = 1;
+storage::Need NeedOfRule(Rule rule) {
+  using enum storage::Need::Kind;
+  switch (rule) {
+    case Rule::kLogin:
+      return {kLogin};
+    case Rule::kKeys:
+      return {kAnyKey};
+    case Rule::kServiceList:
+      return {.kind = kLoginOrAnyGrant, .right = internal::SERVICE_READ};
+    case Rule::kConfigList:
+      return {.kind = kLoginOrAnyGrant, .right = internal::CONFIG_READ};
+    case Rule::kServiceRead:
+      return {.kind = kAnyGrant, .right = internal::SERVICE_READ};
+    case Rule::kServiceWrite:
+      return {.kind = kAnyGrant, .right = internal::SERVICE_WRITE};
+    case Rule::kConfigRead:
+      return {.kind = kAnyGrant, .right = internal::CONFIG_READ};
+    case Rule::kConfigDraft:
+      return {.kind = kAnyGrant, .right = internal::CONFIG_DRAFT};
+    case Rule::kConfigPublish:
+      return {.kind = kAnyGrant, .right = internal::CONFIG_PUBLISH};
+    case Rule::kConfigRollout:
+      return {.kind = kAnyGrant, .right = internal::CONFIG_ROLLOUT};
+    case Rule::kConfigApprove:
+      return {.kind = kAnyGrant, .right = internal::CONFIG_APPROVE};
+    case Rule::kClusterRead:
+      return {.kind = kAnyGrant, .right = internal::CLUSTER_READ};
+    case Rule::kClusterOperate:
+      return {.kind = kAnyGrant, .right = internal::CLUSTER_OPERATE};
+    case Rule::kClusterBackup:
+      return {.kind = kAnyGrant, .right = internal::CLUSTER_BACKUP};
+    case Rule::kEverything:
+      return {kEverything};
+    case Rule::kOpen:
+    case Rule::kByRequest:
+    case Rule::kRoot:
+    case Rule::kMissing:
+      break;
+  }
+  return {kRoot};
+}
+
+Caller CallerWith(Login login, const Route& route) {
+  return {std::make_shared<const Login>(std::move(login)), &route};
+}
 
 }  // namespace
 
-ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, bool caught_up,
+ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
                               Caller* caller) {
   // etcd's clients send their expired token along when they log in again.
   if (route.rule == Rule::kOpen) token = {};
   if (origin.valid_in != version() || origin.token != token) {
-    const ClientError error = Identify(origin, token, caught_up);
-    // etcd keeps a watch stream open and refuses each watch, and its clients then log in again.
-    if (error != ClientError::kOk && caught_up && route.name == "/etcdserverpb.Watch/Watch") {
-      caller->Set(std::make_shared<const Login>(Login{.credentials = kNobodysCredentials}), &route);
-      return ClientError::kOk;
+    const ClientError error = Identify(origin, route, token, prepared);
+    if (error != ClientError::kOk) {
+      if (!prepared) return error;
+      *caller = CallerWith({.address = origin.address, .kind = LoginKind::kBadToken}, route);
+      if (route.outlives_bad_token) return ClientError::kOk;
+      rights_.Refuse(*caller, {error}, "a login");
+      return error;
     }
-    if (error != ClientError::kOk) return error;
   }
-  caller->Set(origin.login, &route);
-  return Recheck(origin, *caller);
+  if (route.keeps_rights) {
+    Login login = *origin.login;
+    login.call = std::make_shared<CallRights>();
+    *caller = CallerWith(std::move(login), route);
+  } else {
+    caller->Set(origin.login, &route);
+  }
+  return ApplyRule(origin, *caller, /*is_final=*/prepared);
 }
 
-ClientError Gatekeeper::Identify(Origin& origin, std::string_view token, bool caught_up) {
-  const storage::AuthTable& table = rights_.table();
-  Login login{.user = origin.common_name, .address = origin.address};
-  if (!token.empty() && table.enabled()) {
-    const internal::TokenRecord* record = table.FindToken(DigestOfToken(token));
-    if (record == nullptr) return ClientError::kInvalidAuthToken;
-    login.user = record->user();
-    login.credentials = record->credentials();
-    Renew(record->lease());
-  } else if (!token.empty() && !caught_up &&
-             IndexOfToken(token) > kernel_.store_status().applied_index().value()) {
-    return ClientError::kInvalidAuthToken;  // Authentication may be on in entries that this member has not
-                                            // applied.
+ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string_view token, bool prepared) {
+  Login login{.user = origin.common_name,
+              .address = origin.address,
+              .kind = origin.common_name.empty() ? LoginKind::kNone : LoginKind::kCertificate};
+  if (!token.empty()) {
+    const std::optional<BasicLogin> basic = ReadBasicLogin(token);
+    const ClientError error =
+        basic.has_value() ? ReadPassword(*basic, route, &login) : ReadToken(token, route, prepared, &login);
+    if (error != ClientError::kOk) return error;
   }
   origin.token = token;
   origin.login = std::make_shared<const Login>(std::move(login));
@@ -52,28 +97,99 @@ ClientError Gatekeeper::Identify(Origin& origin, std::string_view token, bool ca
   return ClientError::kOk;
 }
 
-ClientError Gatekeeper::Recheck(const Origin& origin, const Caller& caller) {
+// While the cluster is open, nobody is cut off who still sends a login that was meant for a proxy or for
+// another server.
+bool Gatekeeper::Ignores(const BasicLogin& basic) const {
+  const storage::AuthTable& table = rights_.table();
+  return !table.enabled() || (table.is_open() && table.FindUser(basic.user) == nullptr);
+}
+
+ClientError Gatekeeper::ReadPassword(const BasicLogin& basic, const Route& route, Login* login) {
+  if (Ignores(basic)) {
+    constexpr size_t kMaxListedNameBytes = 256;
+    if (!rights_.table().enabled() && !basic.user.empty() && basic.user.size() <= kMaxListedNameBytes) {
+      rights_.callers().AddLoginAttempt(CallerWith(*login, route), basic.user, kernel_.loop().Now());
+    }
+    return ClientError::kOk;
+  }
+  login->credentials = logins_.Recognize(login->address, basic.user, basic.password);
+  login->user = basic.user;
+  login->kind = LoginKind::kPassword;
+  return login->credentials == 0 ? ClientError::kAuthFailed : ClientError::kOk;
+}
+
+ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bool prepared, Login* login) {
+  const storage::AuthTable& table = rights_.table();
+  if (!table.enabled()) {
+    // Authentication may be on in entries that this member has not applied.
+    const bool is_ahead = IndexOfToken(token) > kernel_.store_status().applied_index().value();
+    return is_ahead && !prepared ? ClientError::kInvalidAuthToken : ClientError::kOk;
+  }
+  std::string digest = DigestOfToken(token);
+  const internal::TokenRecord* record = table.FindToken(digest);
+  if (record == nullptr) {
+    // As in Ignores(). The client of an expired session token must learn that it has to log in again.
+    const bool is_foreign = route.is_http && table.is_open() && IndexOfToken(token) == 0;
+    return is_foreign ? ClientError::kOk : ClientError::kInvalidAuthToken;
+  }
+  login->user = record->user();
+  login->credentials = record->credentials();
+  if (!record->fixed()) {
+    login->kind = LoginKind::kSessionToken;
+    Renew(record->lease());
+    return ClientError::kOk;
+  }
+  login->kind = LoginKind::kFixedToken;
+  login->fixed_token = std::move(digest);
+  // The token's lease does not count the time for which the cluster was down.
+  const bool has_ended =
+      record->expires_unix_s() != 0 && absl::ToUnixSeconds(absl::Now()) > record->expires_unix_s();
+  return has_ended ? ClientError::kInvalidAuthToken : ClientError::kOk;
+}
+
+void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token,
+                         absl::AnyInvocable<void(ClientError)> done) {
+  std::optional<BasicLogin> basic = ReadBasicLogin(token);
+  if (!basic.has_value() || Ignores(*basic) ||
+      logins_.Recognize(origin.address, basic->user, basic->password) != 0) {
+    return catch_ups_.Wait(basic.has_value() ? 0 : IndexOfToken(token),
+                           [done = std::move(done)]() mutable { done(ClientError::kOk); });
+  }
+  logins_.Authenticate({.caller = CallerWith({.address = origin.address}, route),
+                        .user = std::move(basic->user),
+                        .password = std::move(basic->password),
+                        .is_cancelled = [] { return false; },
+                        .done =
+                            [&loop = kernel_.loop(), done = std::move(done)](
+                                ClientError error, const Secret& /*token*/) mutable {
+                              if (error == ClientError::kAuthNotEnabled) error = ClientError::kOk;
+                              loop.Post([error, done = std::move(done)]() mutable { done(error); });
+                            },
+                        .wants_token = false});
+}
+
+ClientError Gatekeeper::ApplyRule(const Origin& origin, const Caller& caller, bool is_final) {
   const Rule rule = caller.route()->rule;
   if (origin.needs_login && rule != Rule::kOpen) {
     const storage::AuthTable& table = rights_.table();
-    if (!table.enabled()) return ClientError::kAuthRequired;
     // The grant `everything` keeps existing callers working, and this port has had no such callers.
-    if (table.is_open() && caller.user().empty()) return ClientError::kUserEmpty;
+    if (!table.enabled() || (table.is_open() && caller.user().empty())) {
+      const ClientError error = table.enabled() ? ClientError::kUserEmpty : ClientError::kAuthRequired;
+      if (is_final) rights_.Refuse(caller, {error}, "a login");
+      return error;
+    }
   }
-  using Kind = storage::Need::Kind;
-  switch (rule) {
-    case Rule::kOpen:
-    case Rule::kByRequest:
-      return ClientError::kOk;
-    case Rule::kLogin:
-      return rights_.Check(caller, storage::Need{Kind::kLogin});
-    case Rule::kEverything:
-      return rights_.Check(caller, storage::Need{Kind::kEverything});
-    case Rule::kRoot:
-    case Rule::kMissing:
-      break;
-  }
-  return rights_.Check(caller, storage::Need{Kind::kRoot});
+  if (rule == Rule::kOpen || rule == Rule::kByRequest) return ClientError::kOk;
+  return is_final ? rights_.Check(caller, NeedOfRule(rule)) : rights_.Ask(caller, NeedOfRule(rule));
+}
+
+ClientError Gatekeeper::Recheck(const Origin& origin, const Caller& caller) {
+  const ClientError error = rights_.CheckKept(caller);
+  return error == ClientError::kOk ? ApplyRule(origin, caller, /*is_final=*/true) : error;
+}
+
+Refusal Gatekeeper::RefusalOf(const Caller& caller) const {
+  return caller.call_rights() == nullptr ? Refusal() : caller.call_rights()->refusal;
 }
 
 // Each round invalidates the logins that connections keep. The hot path therefore needs no clock.
@@ -86,30 +202,6 @@ void Gatekeeper::Renew(int64_t lease) {
     ++renewal_rounds_;
     round_timer_.reset();
   });
-}
-
-void Gatekeeper::CatchUp(std::string_view token, absl::AnyInvocable<void()> done) {
-  if (waiters_.size() >= kMaxCatchingUp) return kernel_.loop().Post(lifetime_.Guard(std::move(done)));
-  const uint64_t id = ++last_waiter_;
-  waiters_.emplace(id, Waiter{std::move(done), IndexOfToken(token),
-                              kernel_.loop().After(kCatchUpLimit, [this, id] { Release(id); }), nullptr});
-  if (!kernel_.leader()) return AwaitIndex(id);
-  kernel_.LinearizableBarrier(MemberKernel::own(), lifetime_.Guard([this, id](ClientError error) {
-    error == ClientError::kOk ? Release(id) : AwaitIndex(id);
-  }));
-}
-
-// A learner has no barrier, and neither has a member without a leader.
-void Gatekeeper::AwaitIndex(uint64_t waiter) {
-  const auto found = waiters_.find(waiter);
-  if (found == waiters_.end()) return;
-  if (kernel_.store_status().applied_index().value() >= found->second.index) return Release(waiter);
-  found->second.poll = kernel_.loop().After(kCatchUpPoll, [this, waiter] { AwaitIndex(waiter); });
-}
-
-void Gatekeeper::Release(uint64_t waiter) {
-  auto found = waiters_.extract(waiter);
-  if (!found.empty()) kernel_.loop().Post(lifetime_.Guard(std::move(found.mapped().done)));
 }
 
 }  // namespace cairn::server

@@ -8,6 +8,8 @@
 #include <cstddef>
 #include <deque>
 #include <list>
+#include <map>
+#include <string>
 
 #include "absl/functional/any_invocable.h"
 #include "common/lifetime.h"
@@ -20,8 +22,13 @@ namespace cairn::server {
 class HashQueue {
  public:
   static constexpr size_t kMaxWaiting = 256;
+  static constexpr size_t kMaxOfNetwork = 4;
 
   struct Job {
+    // A network can have kMaxOfNetwork different `input`s waiting or running. An empty network has no such
+    // limit.
+    std::string network = {};
+    std::string input = {};
     // Asked just before the work starts. False skips the work, for example because the client has left.
     absl::AnyInvocable<bool()> is_needed;
     absl::AnyInvocable<void()> work;
@@ -36,11 +43,13 @@ class HashQueue {
 
  private:
   void StartNext();
+  void Finish(Job job);
 
   Loop& loop_;
   const size_t threads_;
   std::deque<Job> waiting_;
   std::list<Job> running_;
+  std::map<std::string, std::map<std::string, size_t>> inputs_;  // the number of jobs, by network and input
   Lifetime lifetime_;
   WorkerPool pool_;  // Its work points into running_, so it must end first.
 };

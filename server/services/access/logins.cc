@@ -8,6 +8,7 @@
 
 #include "common/check.h"
 #include "common/crypto/password.h"
+#include "server/access/network.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
@@ -22,11 +23,14 @@ constexpr size_t kMaxLoginNameBytes = 4096;
 struct Logins::Attempt {
   Request request;
   bool is_usable;
+  std::string network;
   // The user's record when the check began. `hash` is empty for an unknown user.
   std::string hash = {};
   uint64_t credentials = 0;
   std::string proof = {};
   bool matches = false;
+  bool was_hashed = false;
+  bool was_blocked = false;  // The hash was skipped, because the network had too many failures meanwhile.
 };
 
 void Logins::Authenticate(Request request) {
@@ -36,15 +40,28 @@ void Logins::Authenticate(Request request) {
     request.password = Secret();
     request.user = request.user.substr(0, kMaxLoginNameBytes);
   }
-  const auto attempt = std::make_shared<Attempt>(Attempt{std::move(request), is_usable});
+  std::string network = NetworkOf(request.caller.address());
+  const auto attempt = std::make_shared<Attempt>(Attempt{std::move(request), is_usable, std::move(network)});
   if (kernel_.rights().table().enabled()) return AwaitCurrentUsers(attempt);
   // While authentication is off, a client must get its answer also without a quorum.
-  gate_.CatchUp("", lifetime_.Guard([this, attempt] {
+  catch_ups_.Wait(0, lifetime_.Guard([this, attempt] {
     kernel_.rights().table().enabled() ? AwaitCurrentUsers(attempt) : CheckPassword(attempt);
   }));
 }
 
+// A blocked network gets no answer here either, or it could try passwords at full speed.
+uint64_t Logins::Recognize(std::string_view address, const std::string& user, const Secret& password) {
+  const storage::AuthTable::User* found = kernel_.rights().table().FindUser(user);
+  if (found == nullptr || failures_.IsBlocked(NetworkOf(address), kernel_.loop().Now())) return 0;
+  return IsRemembered(user, ProofOf(password, found->record().hash())) ? found->record().credentials() : 0;
+}
+
+bool Logins::IsBlocked(const Attempt& attempt) const {
+  return failures_.IsBlocked(attempt.network, kernel_.loop().Now());
+}
+
 void Logins::AwaitCurrentUsers(const AttemptPtr& attempt) {
+  if (IsBlocked(*attempt)) return Finish(*attempt, ClientError::kTooManyRequests);
   kernel_.LinearizableBarrier(MemberKernel::own(), lifetime_.Guard([this, attempt](ClientError error) {
     error == ClientError::kOk ? CheckPassword(attempt) : Finish(*attempt, error);
   }));
@@ -57,6 +74,7 @@ void Logins::CheckPassword(const AttemptPtr& attempt) {
     rights.callers().AddLoginAttempt(request.caller, request.user, kernel_.loop().Now());
     return Finish(*attempt, ClientError::kAuthNotEnabled);
   }
+  if (IsBlocked(*attempt)) return Finish(*attempt, ClientError::kTooManyRequests);
   if (const storage::AuthTable::User* user = rights.table().FindUser(request.user)) {
     if (user->record().no_password()) return Finish(*attempt, ClientError::kNoPasswordUser);
     attempt->hash = user->record().hash();
@@ -66,11 +84,16 @@ void Logins::CheckPassword(const AttemptPtr& attempt) {
   attempt->proof = ProofOf(request.password, attempt->hash);
   if (IsRemembered(*attempt)) return OnPasswordChecked(attempt);
   hashes_.Add({
+      .network = attempt->network,
+      .input = attempt->proof + request.user,
       // When a crowd logs in as one user, the first hash serves all the others.
       .is_needed =
           [this, attempt] {
-            if (attempt->request.is_cancelled() || IsRemembered(*attempt)) return false;
+            attempt->was_blocked = IsBlocked(*attempt);
+            if (attempt->was_blocked || attempt->request.is_cancelled() || IsRemembered(*attempt))
+              return false;
             ++stats_.hashes;
+            attempt->was_hashed = true;
             return true;
           },
       .work =
@@ -81,6 +104,10 @@ void Logins::CheckPassword(const AttemptPtr& attempt) {
           },
       .done =
           [this, attempt](ClientError error) {
+            if (attempt->was_blocked) error = ClientError::kTooManyRequests;
+            // A client that has left is not a failed login.
+            if (error == ClientError::kOk && !attempt->was_hashed && attempt->request.is_cancelled())
+              error = ClientError::kTimeout;
             error == ClientError::kOk ? OnPasswordChecked(attempt) : Finish(*attempt, error);
           },
   });
@@ -99,10 +126,14 @@ std::string Logins::ProofOf(const Secret& password, const std::string& hash) {
   return {reinterpret_cast<const char*>(proof), size};
 }
 
+bool Logins::IsRemembered(const std::string& user, const std::string& proof) const {
+  const auto found = remembered_.find(user);
+  return found != remembered_.end() && found->second.proof.size() == proof.size() &&
+         CRYPTO_memcmp(found->second.proof.data(), proof.data(), proof.size()) == 0;
+}
+
 bool Logins::IsRemembered(const Attempt& attempt) const {
-  const auto found = remembered_.find(attempt.request.user);
-  return found != remembered_.end() && found->second.proof.size() == attempt.proof.size() &&
-         CRYPTO_memcmp(found->second.proof.data(), attempt.proof.data(), attempt.proof.size()) == 0;
+  return IsRemembered(attempt.request.user, attempt.proof);
 }
 
 void Logins::OnPasswordChecked(const AttemptPtr& attempt) {
@@ -115,6 +146,7 @@ void Logins::OnPasswordChecked(const AttemptPtr& attempt) {
   if (remembered_.size() >= kMaxRememberedUsers) remembered_.clear();
   Remembered& remembered = remembered_[attempt->request.user];
   remembered.proof = attempt->proof;
+  if (!attempt->request.wants_token) return Finish(*attempt, ClientError::kOk);
   // The lease lasts a third longer than a token, so a shared token still has its whole lifetime.
   const bool is_recent =
       kernel_.loop().Now() - remembered.token_made_at < std::min(kShareTokenFor, options_.token_ttl / 3);
@@ -145,8 +177,20 @@ void Logins::ProposeToken(const AttemptPtr& attempt) {
 }
 
 void Logins::Finish(Attempt& attempt, ClientError error, const Secret& token) {
-  if (error == ClientError::kOk) ++stats_.succeeded;
-  if (error == ClientError::kAuthFailed || error == ClientError::kNoPasswordUser) ++stats_.failed;
+  const bool has_failed = error == ClientError::kAuthFailed || error == ClientError::kNoPasswordUser;
+  const bool is_limited = error == ClientError::kTooManyRequests;
+  stats_.succeeded += error == ClientError::kOk ? 1 : 0;
+  stats_.failed += has_failed ? 1 : 0;
+  stats_.limited += is_limited ? 1 : 0;
+  if (has_failed) failures_.Add(attempt.network, kernel_.loop().Now());
+  const Audit& audit = kernel_.rights().audit();
+  if (has_failed || is_limited || (error == ClientError::kOk && audit.Covers(AuditScope::kWrites))) {
+    const Caller& caller = attempt.request.caller;
+    const Login login{
+        .user = attempt.request.user, .address = std::string(caller.address()), .kind = LoginKind::kPassword};
+    audit.Record({Caller(std::make_shared<const Login>(login), caller.route()), "log in", error,
+                  error != ClientError::kOk});
+  }
   attempt.request.done(error, token);
 }
 

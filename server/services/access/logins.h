@@ -16,8 +16,9 @@
 #include "absl/time/time.h"
 #include "common/crypto/secret.h"
 #include "common/lifetime.h"
-#include "server/access/gate.h"
 #include "server/core/kernel/member_kernel.h"
+#include "server/services/access/catch_ups.h"
+#include "server/services/access/failed_logins.h"
 #include "server/services/access/hash_queue.h"
 
 namespace cairn::server {
@@ -31,6 +32,7 @@ struct LoginStats {
   uint64_t succeeded = 0;
   uint64_t failed = 0;
   uint64_t hashes = 0;
+  uint64_t limited = 0;
 };
 
 class Logins {
@@ -41,12 +43,16 @@ class Logins {
     Secret password;
     std::function<bool()> is_cancelled;
     absl::AnyInvocable<void(ClientError error, const Secret& token)> done;
+    bool wants_token = true;
   };
 
-  Logins(MemberKernel& kernel, Gate& gate, HashQueue& hashes, const LoginOptions& options)
-      : kernel_(kernel), gate_(gate), hashes_(hashes), options_(options) {}
+  Logins(MemberKernel& kernel, CatchUps& catch_ups, HashQueue& hashes, const LoginOptions& options)
+      : kernel_(kernel), catch_ups_(catch_ups), hashes_(hashes), options_(options) {}
 
   void Authenticate(Request request);
+
+  // Checks a password at once, if this member remembers it. Returns the user's `credentials`, or else 0.
+  uint64_t Recognize(std::string_view address, const std::string& user, const Secret& password);
 
   const LoginStats& stats() const { return stats_; }
 
@@ -62,19 +68,22 @@ class Logins {
 
   void AwaitCurrentUsers(const AttemptPtr& attempt);
   void CheckPassword(const AttemptPtr& attempt);
+  bool IsRemembered(const std::string& user, const std::string& proof) const;
   bool IsRemembered(const Attempt& attempt) const;
+  bool IsBlocked(const Attempt& attempt) const;
   void OnPasswordChecked(const AttemptPtr& attempt);
   void ProposeToken(const AttemptPtr& attempt);
   void Finish(Attempt& attempt, ClientError error, const Secret& token = {});
   std::string ProofOf(const Secret& password, const std::string& hash);
 
   MemberKernel& kernel_;
-  Gate& gate_;
+  CatchUps& catch_ups_;
   HashQueue& hashes_;
   const LoginOptions options_;
   Secret proof_key_;                                         // made at the first login
   absl::flat_hash_map<std::string, Remembered> remembered_;  // by user
   LoginStats stats_;
+  FailedLogins failures_;
   Lifetime lifetime_;
 };
 

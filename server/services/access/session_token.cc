@@ -4,6 +4,8 @@
 
 #include <charconv>
 
+#include "server/services/access/presented_login.h"
+
 namespace cairn::server {
 
 Secret NewTokenSecret() { return Secret::RandomLettersAndDigits(22); }
@@ -16,8 +18,7 @@ Secret CompleteToken(const Secret& secret, std::string_view index) {
 }
 
 std::string DigestOfToken(std::string_view token) {
-  constexpr std::string_view kBearer = "Bearer ";
-  if (token.starts_with(kBearer)) token.remove_prefix(kBearer.size());
+  token = WithoutBearer(token);
   token = token.substr(0, token.find('.'));
   std::string digest(SHA256_DIGEST_LENGTH, '\0');
   SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(),

@@ -39,12 +39,21 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
 std::string_view View(boost::beast::string_view text) { return {text.data(), text.size()}; }
 
-struct Refusal {
+std::string_view TokenOf(const HttpRequest& request, const Route& route) {
+  constexpr size_t kMaxLoginBytes = 8 << 10;
+  const auto given = [](const std::string* text) { return text != nullptr && !text->empty(); };
+  const std::string* token = route.api == Api::kConsul ? request.Query("token") : nullptr;
+  if (!given(token)) token = request.Header("x-consul-token");
+  if (!given(token)) token = request.Header("authorization");
+  return given(token) ? std::string_view(*token).substr(0, kMaxLoginBytes) : std::string_view();
+}
+
+struct ParseFailure {
   int status = 0;  // 0: nothing is said, the client is gone
   std::string what;
 };
 
-Refusal RefusalOf(const boost::system::error_code& error) {
+ParseFailure FailureOf(const boost::system::error_code& error) {
   if (error == http::error::end_of_stream || error == http::error::partial_message) return {};
   if (error == http::error::header_limit || error == http::error::buffer_overflow) {
     return {431, "the request's headers are too large"};
@@ -167,11 +176,13 @@ void HttpServer::Connection::Stop() {
 void HttpServer::Connection::Recheck() {
   if (closed_ || !caller_.has_value()) return;
   const Route& route = *caller_->route();
+  // A change of users can end its own caller's login. Accounts checks those calls when it answers.
+  if (route.rule == Rule::kRoot) return;
   const ClientError error = core_->gate->Recheck(origin_, *caller_);
   if (error == ClientError::kOk) return;
   // A write may already be in the log, so its outcome is unknown.
   if (route.changes && !ClientIsWatched()) return EndWaiting(std::string(kRightsChanged));
-  EndWaiting(RefusalResponse(route, error));
+  EndWaiting(RefusalResponse(route, {error, core_->gate->RefusalOf(*caller_).missing_right}, from_script_));
 }
 
 void HttpServer::Connection::EndWaiting(const std::string& why) {
@@ -305,29 +316,47 @@ void HttpServer::Connection::Serve() {
     return core->router.Serve(request, HttpReply(std::make_shared<Responder>(weak_from_this(), request_)));
   if (BrowserGuard::IsFromBrowser(request)) {
     ErrorCode ignored;
-    const std::string why =
-        core->browsers.WhyRefused(request, route->changes, socket_.tcp().local_endpoint(ignored).port());
+    // A port can serve both http and https. The rule for plain ports does not apply to a TLS connection.
+    const uint16_t plain_port = socket_.is_tls() ? 0 : socket_.tcp().local_endpoint(ignored).port();
+    const std::string why = core->browsers.WhyRefused(request, route->changes, plain_port);
     if (!why.empty()) return Write(HttpResponse::Text(403, why + "\n"));
   }
-  Admit(std::move(request), *route, /*caught_up=*/false);
+  from_script_ = request.Header("x-requested-with") != nullptr;
+  Admit(std::move(request), *route, /*prepared=*/false);
 }
 
-void HttpServer::Connection::Admit(HttpRequest request, const Route& route, bool caught_up) {
+void HttpServer::Connection::Admit(HttpRequest request, const Route& route, bool prepared) {
   Caller caller = Caller::Anonymous();
-  const ClientError error = core_->gate->Admit(origin_, route, /*token=*/"", caught_up, &caller);
+  const std::string_view token = TokenOf(request, route);
+  const ClientError error = core_->gate->Admit(origin_, route, token, prepared, &caller);
   if (error == ClientError::kOk) {
     caller_ = caller;
     return core_->router.Serve(request,
                                HttpReply(std::make_shared<Responder>(weak_from_this(), request_), caller));
   }
-  if (caught_up) return Write(RefusalResponse(route, error));
-  core_->gate->CatchUp("", [self = shared_from_this(), request = std::move(request), &route]() mutable {
-    if (!self->closed_) self->Admit(std::move(request), route, /*caught_up=*/true);
-  });
+  if (prepared) return Write(RefusalResponse(route, {error}, from_script_));
+  const std::string kept_token(token);
+  core_->gate->Prepare(
+      origin_, route, kept_token,
+      [self = shared_from_this(), request = std::move(request), &route](ClientError refusal) mutable {
+        if (self->closed_) return;
+        if (refusal != ClientError::kOk)
+          return self->Write(RefusalResponse(route, {refusal}, self->from_script_));
+        self->Admit(std::move(request), route, /*prepared=*/true);
+      });
+}
+
+bool HttpServer::Connection::EndIfRefused() {
+  if (!caller_.has_value()) return false;
+  const Refusal refusal = core_->gate->RefusalOf(*caller_);
+  if (refusal.error == ClientError::kOk) return false;
+  Write(RefusalResponse(*caller_->route(), refusal, from_script_));
+  ++request_;  // The handler's further calls do nothing.
+  return true;
 }
 
 void HttpServer::Connection::Refuse(const ErrorCode& error) {
-  const Refusal refusal = RefusalOf(error);
+  const ParseFailure refusal = FailureOf(error);
   if (refusal.status == 0) return Close();
   Refuse(refusal.status, refusal.what);
 }
@@ -386,7 +415,7 @@ void HttpServer::Connection::WhenGone(uint64_t request, HttpResponder::Callback 
 void HttpServer::Connection::Answer(uint64_t request, HttpResponse answer) {
   if (closed_ || request != request_) return;
   gone_ = nullptr;
-  Write(std::move(answer));
+  if (!EndIfRefused()) Write(std::move(answer));
 }
 
 void HttpServer::Connection::Write(HttpResponse answer) {

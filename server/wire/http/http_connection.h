@@ -102,7 +102,9 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   void OnHeader();
   void ReadBody();
   void Serve();
-  void Admit(HttpRequest request, const Route& route, bool caught_up);
+  void Admit(HttpRequest request, const Route& route, bool prepared);
+  // Answers with the refusal that the request has met below its handler, if there is one.
+  bool EndIfRefused();
   void Refuse(const ErrorCode& error);
   void Refuse(int status, const std::string& what);
   // While a reply is held or a stream runs: a client that goes is noticed.
@@ -150,6 +152,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   bool head_ = false;
   bool serving_ = false;
   std::optional<Caller> caller_;  // set while a handler owes its answer, or feeds a stream
+  bool from_script_ = false;      // The request comes from a page's script.
   HttpResponder::Callback gone_;
   bool waits_ = false;  // counts in Core::stats.waiting
 

@@ -82,23 +82,33 @@ HttpResponse JsonError(const absl::Status& status, const std::string& hint) {
   return JsonError(HttpStatusOf(status.code()), status, hint);
 }
 
-HttpResponse RefusalResponse(const Route& route, ClientError error) {
-  const RefusalText refusal = DescribeRefusal(route, error);
-  const bool is_closed = error == ClientError::kAuthRequired;
-  if (route.api == Api::kConsul)
-    return HttpResponse::Text(403, is_closed ? refusal.text : "Permission denied");
+HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool from_script) {
+  const RefusalText described = DescribeRefusal(&route, refusal);
+  const absl::Status status(static_cast<absl::StatusCode>(described.code), described.text);
+  const bool lacks_right = described.code == GrpcCode::kPermissionDenied;
+  const bool lacks_login = described.code == GrpcCode::kUnauthenticated;
+  const int code = refusal.error == ClientError::kAuthRequired ? 403 : HttpStatusOf(status.code());
   HttpResponse response;
-  if (route.api == Api::kV2 && !is_closed) {
+  if (route.api == Api::kConsul) {
+    const bool has_bad_token = lacks_login && refusal.error != ClientError::kUserEmpty;
+    response = lacks_right || lacks_login
+                   ? HttpResponse::Text(403, has_bad_token ? "ACL not found" : "Permission denied")
+                   : HttpResponse::Text(code, described.text);
+  } else if (route.api == Api::kV2 && (lacks_right || lacks_login)) {
     response = HttpResponse::Text(401, R"({"message":"Insufficient credentials"})");
     response.content_type = "application/json";
   } else {
-    const absl::Status status(static_cast<absl::StatusCode>(refusal.code), refusal.text);
-    response = JsonError(
-        is_closed ? 403 : HttpStatusOf(status.code()), status,
-        "over HTTP, log in with the client certificate of a user with role root: see docs/security.md");
+    response = JsonError(code, status,
+                         lacks_right ? "an operator can give the right with cairn role grant"
+                         : lacks_login
+                             ? "log in with curl --user NAME, or with the header Authorization: Bearer TOKEN"
+                             : "");
   }
-  if (response.status == 401)
-    response.headers.emplace_back("www-authenticate", "Certificate realm=\"cairn\"");
+  if (response.status == 401) {
+    response.headers.emplace_back("www-authenticate", from_script
+                                                          ? R"(Bearer realm="cairn")"
+                                                          : R"(Basic realm="cairn", charset="UTF-8")");
+  }
   return response;
 }
 

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "proto/errors.h"
+#include "server/access/refusal.h"
 #include "server/access/route.h"
 #include "server/wire/http/http_message.h"
 
@@ -24,8 +25,9 @@ HttpResponse JsonError(const absl::Status& status, const std::string& hint = "")
 // With another HTTP status than the code's.
 HttpResponse JsonError(int http_status, const absl::Status& status, const std::string& hint);
 
-// Words a refusal by the gate as the clients of the route's API expect it.
-HttpResponse RefusalResponse(const Route& route, ClientError error);
+// Words a refusal as the clients of the route's API expect it. With `from_script`, a browser shows no login
+// dialog.
+HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool from_script);
 
 }  // namespace cairn::server
 

@@ -253,29 +253,33 @@ void Stream::OnHeadersComplete(bool end_stream) {
     const absl::Duration timeout = std::min(timeout_, absl::Hours(24 * 36500));
     core.timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(timeout));
   }
-  Admit(/*caught_up=*/false);
+  Admit(/*prepared=*/false);
   if (end_stream) OnEndStream();
 }
 
-void Stream::Admit(bool caught_up) {
+void Stream::Admit(bool prepared) {
   Gate* const gate = connection_->core().gate;
   const ClientError error =
       gate == nullptr ? ClientError::kOk
-                      : gate->Admit(connection_->origin(), method_->route, token_, caught_up, &caller_);
+                      : gate->Admit(connection_->origin(), method_->route, token_, prepared, &caller_);
   if (error == ClientError::kOk) return Start();
-  if (caught_up) {
-    ++method_->stats.started;
-    started_ = true;
-    return FailRefused(error);
-  }
+  if (prepared) return RefuseAtStart(error);
   admitting_ = true;
-  gate->CatchUp(token_, [stream = boost::intrusive_ptr<Stream>(this)] { stream->AdmitAgain(); });
+  gate->Prepare(
+      connection_->origin(), method_->route, token_,
+      [stream = boost::intrusive_ptr<Stream>(this)](ClientError refusal) { stream->AdmitAgain(refusal); });
 }
 
-void Stream::AdmitAgain() {
+void Stream::RefuseAtStart(ClientError error) {
+  ++method_->stats.started;
+  started_ = true;
+  FailRefused({error});
+}
+
+void Stream::AdmitAgain(ClientError refusal) {
   admitting_ = false;
   if (connection_ == nullptr || finished_) return;
-  Admit(/*caught_up=*/true);
+  refusal == ClientError::kOk ? Admit(/*prepared=*/true) : RefuseAtStart(refusal);
   if (!finished_ && is_stream()) Deliver();
   if (!finished_ && !is_stream() && remote_ended_) DeliverUnary();
   KeepChunk();
@@ -287,15 +291,17 @@ void Stream::AdmitAgain() {
 void Stream::Recheck() {
   // A change of users can end its own caller's login. Accounts checks those calls when it answers.
   if (!started_ || finished_ || method_->route.rule == Rule::kRoot) return;
-  const ClientError error = connection_->core().gate->Recheck(connection_->origin(), caller_);
+  Gate& gate = *connection_->core().gate;
+  const ClientError error = gate.Recheck(connection_->origin(), caller_);
+  if (error == ClientError::kOk) return;
   // A unary call may be a write that is already in the log, so its outcome is unknown.
-  if (error != ClientError::kOk)
-    is_stream() ? FailRefused(error) : Fail(CancelReason::kRefused, GrpcCode::kUnavailable, kRightsChanged);
+  if (!is_stream()) return Fail(CancelReason::kRefused, GrpcCode::kUnavailable, kRightsChanged);
+  FailRefused({error, gate.RefusalOf(caller_).missing_right});
 }
 
-void Stream::FailRefused(ClientError error) {
-  const RefusalText refusal = DescribeRefusal(method_->route, error);
-  Fail(CancelReason::kRefused, refusal.code, refusal.text);
+void Stream::FailRefused(const cairn::Refusal& refusal) {
+  const RefusalText described = DescribeRefusal(&method_->route, refusal);
+  Fail(CancelReason::kRefused, described.code, described.text);
 }
 
 void Stream::DropMetadata() {

@@ -104,9 +104,10 @@ class Stream final : public Call, private TimerEntry {
   void ResetMalformed();
   // Of a call that is not begun.
   void DropMetadata();
-  void Admit(bool caught_up);
-  void AdmitAgain();
-  void FailRefused(ClientError error);
+  void Admit(bool prepared);
+  void AdmitAgain(ClientError refusal);
+  void RefuseAtStart(ClientError error);
+  void FailRefused(const cairn::Refusal& refusal);
   void Start();
   void CheckUnary();
   void DeliverUnary();
@@ -159,7 +160,7 @@ class Stream final : public Call, private TimerEntry {
   size_t withheld_window_ = 0;  // bytes received and not given back to the client's window
   bool paused_ = false;
   bool resuming_ = false;   // a later turn will deliver
-  bool admitting_ = false;  // The request waits until the gate has caught up.
+  bool admitting_ = false;  // The request waits until the gate is prepared.
   bool remote_ended_ = false;
   bool half_close_delivered_ = false;
 

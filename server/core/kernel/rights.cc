@@ -1,0 +1,106 @@
+#include "server/core/kernel/rights.h"
+
+#include "storage/auth/need_text.h"
+
+namespace cairn::server {
+namespace {
+
+bool IsReadNeed(const storage::Need& need) {
+  using enum storage::Need::Kind;
+  return need.kind == kRead || need.kind == kReadPrefix ||
+         (need.kind == kGrant &&
+          (need.right == internal::SERVICE_READ || need.right == internal::CONFIG_READ));
+}
+
+}  // namespace
+
+ClientError Rights::DecideWhileOn(const storage::Store& store, const storage::AuthTable& table,
+                                  const Caller& caller, storage::NeedSource needs) {
+  if (caller.login_kind() == LoginKind::kBadToken) return ClientError::kInvalidAuthToken;
+  const storage::Verdict verdict = storage::AuthorizeNeeds(table, store, ActorOf(caller), needs);
+  if (verdict.by_anonymous && verdict.error == ClientError::kOk) callers_.AddAnonymous(caller, loop_.Now());
+  return verdict.error;
+}
+
+absl::Status Rights::CheckAndExplain(const Caller& caller, storage::NeedSource needs) {
+  const ClientError error = Decide(caller, needs);
+  if (error == ClientError::kOk) {
+    NoteReads(caller, needs);
+    return absl::OkStatus();
+  }
+  const RefusalText refusal = DescribeRefusal(caller.route(), Refuse(caller, error, needs));
+  return {static_cast<absl::StatusCode>(refusal.code), refusal.text};
+}
+
+Visible Rights::VisibleTo(const Caller& caller, internal::Right right) {
+  Visible visible = CurrentlyVisible(caller);
+  if (CallRights* call = caller.call_rights()) call->lists.insert_or_assign(right, visible);
+  if (audit_.Covers(AuditScope::kReads) && !caller.is_member()) {
+    audit_.Record({caller, "list by " + storage::DescribeNeed(
+                                            {.kind = storage::Need::Kind::kAnyGrant, .right = right})});
+  }
+  return visible;
+}
+
+Visible Rights::CurrentlyVisible(const Caller& caller) const {
+  const storage::Store& store = store_();
+  const storage::AuthTable& table = store.auth();
+  const storage::Actor actor = ActorOf(caller);
+  const ClientError error =
+      storage::Authorize(table, store, actor, storage::Need{storage::Need::Kind::kEverything}).error;
+  if (error == ClientError::kOk) return {};
+  const bool has_lost_login =
+      error == ClientError::kAuthOldRevision || error == ClientError::kInvalidAuthToken;
+  return Visible(table.AllRights(has_lost_login ? nullptr : table.FindUser(actor.user)).grants);
+}
+
+ClientError Rights::CheckKept(const Caller& caller) {
+  const CallRights* call = caller.call_rights();
+  if (call == nullptr) return ClientError::kOk;
+  const auto reads = [call](storage::NeedVisitor visit) {
+    for (const storage::OwnedNeed& need : call->reads) visit(need.view());
+  };
+  if (const ClientError error = Decide(caller, reads); error != ClientError::kOk)
+    return Refuse(caller, error, reads).error;
+  for (const auto& [right, shown] : call->lists) {
+    if (CurrentlyVisible(caller).Includes(shown, right)) continue;
+    const Refusal refusal{caller.user().empty() ? ClientError::kUserEmpty : ClientError::kPermissionDenied,
+                          "the rights with which the list began"};
+    Refuse(caller, refusal, refusal.missing_right);
+    return refusal.error;
+  }
+  return ClientError::kOk;
+}
+
+Refusal Rights::Refuse(const Caller& caller, ClientError error, storage::NeedSource needs) {
+  const storage::Store& store = store_();
+  Refusal refusal{error};
+  needs([&](const storage::Need& need) {
+    if (refusal.missing_right.empty() &&
+        storage::Authorize(store.auth(), store, ActorOf(caller), need).error != ClientError::kOk) {
+      refusal.missing_right = storage::DescribeNeed(need);
+    }
+  });
+  Refuse(caller, refusal, refusal.missing_right);
+  return refusal;
+}
+
+void Rights::Refuse(const Caller& caller, const Refusal& refusal, std::string_view target) {
+  ++refusals_;
+  if (CallRights* call = caller.call_rights()) call->refusal = refusal;
+  audit_.Record({.caller = caller, .target = target, .result = refusal.error, .is_refusal = true});
+}
+
+void Rights::NoteReads(const Caller& caller, storage::NeedSource needs) {
+  CallRights* const call = caller.call_rights();
+  const bool audits = audit_.Covers(AuditScope::kReads) && !caller.is_member();
+  if (call == nullptr && !audits) return;
+  // A call that waits checks the same right again and again, and the audit log gets one line for it.
+  bool has_new_read = false;
+  needs([&](const storage::Need& need) {
+    if (IsReadNeed(need)) has_new_read |= call == nullptr || call->reads.emplace(need).second;
+  });
+  if (audits && has_new_read) audit_.Record({caller, Audit::TargetOf(needs)});
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,141 @@
+#include "server/services/audit/audit_log.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/time/clock.h"
+#include "common/absl_view.h"
+#include "common/utf8.h"
+
+namespace cairn::server {
+namespace {
+
+std::string_view NameOfLogin(const Caller& caller) {
+  constexpr std::string_view kNames[] = {"none",          "certificate", "password",
+                                         "session token", "fixed token", "none"};
+  return caller.is_member() ? "member" : kNames[static_cast<size_t>(caller.login_kind())];
+}
+
+// A stranger chooses the name of a failed login.
+std::string ShownName(std::string_view name) {
+  constexpr size_t kMaxShownNameBytes = 256;
+  name = name.substr(0, kMaxShownNameBytes);
+  return IsUtf8(name) ? std::string(name) : absl::CHexEscape(ToAbsl(name));
+}
+
+void AppendAuditField(std::string_view name, std::string_view text, std::string* line) {
+  line->append(",\"").append(name).append("\":\"");
+  for (const char letter : text) {
+    if (static_cast<unsigned char>(letter) < ' ') {
+      absl::StrAppendFormat(line, "\\u%04x", letter);
+      continue;
+    }
+    if (letter == '"' || letter == '\\') line->push_back('\\');
+    line->push_back(letter);
+  }
+  line->push_back('"');
+}
+
+}  // namespace
+
+AuditLog::AuditLog(MemberKernel& kernel, Logger& log, Options options)
+    : kernel_(kernel), log_(log), options_(std::move(options)), complete_since_(absl::Now()) {}
+
+AuditLog::~AuditLog() { kernel_.rights().audit().SetSink(AuditScope::kNothing, nullptr); }
+
+absl::Status AuditLog::Start() {
+  if (!options_.file.empty()) {
+    absl::StatusOr<std::unique_ptr<AuditFile>> file = AuditFile::Open({options_.file});
+    if (!file.ok()) return file.status();
+    file_ = *std::move(file);
+  }
+  kernel_.rights().audit().SetSink(options_.scope, [this](const AuditEntry& entry) { Record(entry); });
+  return absl::OkStatus();
+}
+
+void AuditLog::Record(const AuditEntry& entry) {
+  ++events_;
+  LogLimiter& limiter = entry.result == ClientError::kAuthFailed ? failed_logins_ : refusals_;
+  const bool is_within_limit = !entry.is_refusal || limiter.Allow(kernel_.loop().Now());
+  if (file_ == nullptr && !is_within_limit) {
+    ++left_out_of_log_;
+    return;
+  }
+  v1::AuditEvent event = EventOf(entry);
+  file_ == nullptr ? WriteToLog(event) : WriteToFile(event);
+  if (!is_within_limit) return;
+  recent_.push_front(std::move(event));
+  if (recent_.size() <= kMaxRecent) return;
+  complete_since_ = absl::FromUnixMillis(recent_.back().unix_ms());
+  recent_.pop_back();
+}
+
+v1::AuditEvent AuditLog::EventOf(const AuditEntry& entry) const {
+  const Caller& caller = entry.caller;
+  const storage::StoreStatus& store = kernel_.store_status();
+  v1::AuditEvent event;
+  event.set_unix_ms(absl::ToUnixMillis(absl::Now()));
+  event.set_member(options_.member_name);
+  event.set_index(store.applied_index().value());
+  event.set_revision(entry.revision != 0 ? entry.revision : store.revision().value());
+  event.set_user(ShownName(caller.user()));
+  event.set_login(std::string(NameOfLogin(caller)));
+  event.set_address(std::string(caller.address()));
+  event.set_api(std::string(NameOf(caller.route() == nullptr ? Api::kCairn : caller.route()->api)));
+  if (caller.route() != nullptr) event.set_call(caller.route()->name);
+  event.set_target(std::string(entry.target));
+  event.set_result(entry.result == ClientError::kOk ? "ok" : std::string(InfoOf(entry.result).text));
+  return event;
+}
+
+void AuditLog::WriteToLog(const v1::AuditEvent& event) {
+  log_.Info("audit", {{"member", event.member()},
+                      {"index", event.index()},
+                      {"revision", event.revision()},
+                      {"user", event.user()},
+                      {"login", event.login()},
+                      {"address", event.address()},
+                      {"api", event.api()},
+                      {"call", event.call()},
+                      {"target", event.target()},
+                      {"result", event.result()}});
+}
+
+void AuditLog::WriteToFile(const v1::AuditEvent& event) {
+  std::string line = absl::StrCat(
+      R"({"time":")",
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(event.unix_ms()), absl::UTCTimeZone()),
+      "\"");
+  AppendAuditField("member", event.member(), &line);
+  absl::StrAppend(&line, R"(,"index":)", event.index(), R"(,"revision":)", event.revision());
+  AppendAuditField("user", event.user(), &line);
+  AppendAuditField("login", event.login(), &line);
+  AppendAuditField("address", event.address(), &line);
+  AppendAuditField("api", event.api(), &line);
+  AppendAuditField("call", event.call(), &line);
+  AppendAuditField("target", event.target(), &line);
+  AppendAuditField("result", event.result(), &line);
+  line.push_back('}');
+  file_->Append(line);
+
+  const uint64_t dropped = file_->dropped();
+  if (dropped == drops_warned_of_ || kernel_.loop().Now() - warned_at_ < absl::Minutes(1)) return;
+  warned_at_ = kernel_.loop().Now();
+  log_.Warn(
+      "the audit log drops lines, because its disk is full or slow: free space, or move --audit-log to "
+      "another disk",
+      {{"file", options_.file}, {"dropped", dropped}});
+  drops_warned_of_ = dropped;
+}
+
+void AuditLog::AddMetrics(MetricFamilies* out) const {
+  out->Counter("cairn_audit_events_total", "Audit events of this member.", events_);
+  out->Counter("cairn_audit_dropped_total",
+               "Audit events that were not written: refusals above 10 a second in the log, or lines that the "
+               "audit file's disk did not take.",
+               file_ == nullptr ? left_out_of_log_ : file_->dropped());
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,98 @@
+#include "storage/auth/grant_set.h"
+
+#include <algorithm>
+#include <atomic>
+
+#include "common/absl_view.h"
+
+namespace cairn::storage {
+namespace {
+
+constexpr size_t kMaxGrantNameBytes = 1024;
+
+// The right that each right of the same kind includes.
+internal::Right ReadRightOf(internal::Right right) {
+  if (right <= internal::SERVICE_WRITE) return internal::SERVICE_READ;
+  return right <= internal::CONFIG_APPROVE ? internal::CONFIG_READ : internal::CLUSTER_READ;
+}
+
+// A prefix grant covers each subject that begins with the grant's own subject. The separators keep
+// `acme/prod` from covering `acme/production`.
+std::string SubjectOf(internal::Right right, std::string_view name_space, std::string_view name) {
+  const internal::Right kind = ReadRightOf(right);
+  std::string subject(1, static_cast<char>(kind));
+  if (name_space.empty()) return subject;
+  subject.append(name_space).push_back(kind == internal::SERVICE_READ ? '\0' : '/');
+  return subject.append(name);
+}
+
+bool IsGrantName(const std::string& name) {
+  return name.size() <= kMaxGrantNameBytes && name.find('\0') == std::string::npos;
+}
+
+bool IsConfigScope(const std::string& path, bool prefix) {
+  if (path.empty()) return prefix;
+  if (path.front() == '/' || path.back() == '/' || path.find("//") != std::string::npos) return false;
+  const auto slashes = std::ranges::count(path, '/');
+  return prefix ? slashes <= 2 : slashes == 2;
+}
+
+}  // namespace
+
+bool IsValidGrant(const internal::GrantRecord& grant) {
+  if (grant.right() < internal::SERVICE_READ || grant.right() > internal::CLUSTER_BACKUP) return false;
+  if (!IsGrantName(grant.namespace_()) || !IsGrantName(grant.name())) return false;
+  const bool has_namespace = !grant.namespace_().empty();
+  const bool has_name = !grant.name().empty();
+  switch (ReadRightOf(grant.right())) {
+    case internal::SERVICE_READ:
+      return grant.prefix() ? has_namespace || !has_name : has_namespace && has_name;
+    case internal::CONFIG_READ:
+      return !has_name && IsConfigScope(grant.namespace_(), grant.prefix());
+    default:
+      return !has_namespace && !has_name && !grant.prefix();
+  }
+}
+
+GrantSet::GrantSet() {
+  static std::atomic<uint64_t> last_id = 0;
+  id_ = ++last_id;
+}
+
+void GrantSet::Add(const internal::GrantRecord& grant) {
+  const uint32_t rights = 1U << grant.right() | 1U << ReadRightOf(grant.right());
+  const std::string subject = SubjectOf(grant.right(), grant.namespace_(), grant.name());
+  all_rights_ |= rights;
+  (grant.prefix() ? prefixes_ : exact_)[subject] |= rights;
+  if (grant.prefix()) prefix_sizes_.insert(subject.size());
+}
+
+bool GrantSet::Allows(internal::Right right, std::string_view name_space, std::string_view name) const {
+  return HasAny(right) && (RightsOn(SubjectOf(right, name_space, name)) >> right & 1) != 0;
+}
+
+bool GrantSet::Includes(const GrantSet& other, internal::Right right) const {
+  const uint32_t bit = 1U << right;
+  return std::ranges::all_of(
+             other.exact_, [&](const auto& one) { return (one.second & bit & ~RightsOn(one.first)) == 0; }) &&
+         std::ranges::all_of(other.prefixes_, [&](const auto& one) {
+           return (one.second & bit & ~RightsByPrefix(one.first)) == 0;
+         });
+}
+
+uint32_t GrantSet::RightsByPrefix(std::string_view subject) const {
+  uint32_t rights = 0;
+  for (const size_t size : prefix_sizes_) {
+    if (size > subject.size()) break;
+    if (const auto found = prefixes_.find(ToAbsl(subject.substr(0, size))); found != prefixes_.end())
+      rights |= found->second;
+  }
+  return rights;
+}
+
+uint32_t GrantSet::RightsOn(const std::string& subject) const {
+  const auto found = exact_.find(subject);
+  return RightsByPrefix(subject) | (found == exact_.end() ? 0 : found->second);
+}
+
+}  // namespace cairn::storage
