@@ -1,0 +1,27 @@
+"""Service registration, discovery and configuration with a cairn cluster."""
+
+from ._client import AsyncClient, Client
+from ._config import Config, ConfigFollower
+from ._errors import ClosedError, Error, NoInstanceError, RefusedError, RejectedError, UnavailableError
+from ._instance import Instance, Port, Selector, State
+from ._registration import Registration
+from ._service import Service
+
+__all__ = [
+    "AsyncClient",
+    "Client",
+    "ClosedError",
+    "Config",
+    "ConfigFollower",
+    "Error",
+    "Instance",
+    "NoInstanceError",
+    "Port",
+    "RefusedError",
+    "Registration",
+    "RejectedError",
+    "Selector",
+    "Service",
+    "State",
+    "UnavailableError",
+]

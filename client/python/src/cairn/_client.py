@@ -1,0 +1,213 @@
+"""The entry points for threads and for asyncio."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import inspect
+import math
+import threading
+import weakref
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from typing import Self, TypeVar
+
+from ._config import Config, ConfigFollower
+from ._connection import Connection
+from ._errors import ClosedError
+from ._instance import Instance, Selector, fields_of, instance_of
+from ._registration import Registration
+from ._service import Service
+from ._settings import Login, Path, Tls, parse_endpoints
+from ._task import Task
+from ._wire import DISCOVER
+
+_Task = TypeVar("_Task", bound=Task)
+
+
+class _BaseClient:
+    def __init__(
+        self,
+        endpoints: str | Sequence[str] | None = None,
+        *,
+        cacert: Path | None = None,
+        cert: Path | None = None,
+        key: Path | None = None,
+        user: str | None = None,
+        password: str | None = None,
+        token: str | None = None,
+        token_file: Path | None = None,
+        timeout: float = 10,
+    ) -> None:
+        """A setting that is None comes from its CAIRN_* variable. `timeout` covers all attempts of a call, in seconds.
+
+        The client connects with its first call. Bad settings raise ValueError, and unreadable files raise OSError.
+        """
+        if not 0 < timeout < math.inf:
+            raise ValueError("the timeout must be a positive number of seconds")
+        tls, login = Tls(cacert, cert, key), Login(user, password, token, token_file)
+        self._connection = Connection(parse_endpoints(endpoints, tls.is_configured), tls, login, timeout)
+        self._tasks: weakref.WeakSet[Task] = weakref.WeakSet()
+        self._lock = threading.Lock()
+        self._closed = False
+
+    def _start(self, task: Task) -> None:
+        with self._lock:
+            if self._closed:
+                raise ClosedError("the client is closed")
+            task._thread.start()
+            self._tasks.add(task)
+
+    def _discover(self, service: str, namespace: str, selector: Selector | None) -> list[Instance]:
+        request = DISCOVER.request(namespace=namespace, service=service, selector=fields_of(selector or Selector()))
+        return [instance_of(message) for message in self._connection.call(DISCOVER, request).instances]
+
+    def _close(self) -> None:
+        with self._lock:
+            self._closed = True
+        with contextlib.ExitStack() as stack:
+            stack.callback(self._connection.close)
+            for task in list(self._tasks):
+                stack.callback(task.close)
+
+
+class Client(_BaseClient):
+    """A thread-safe client of one cluster. Closing it closes its registrations and watches."""
+
+    def register(self, instance: Instance, *, wait: bool = True) -> Registration:
+        """Registers an instance and keeps it registered. With `wait=False`, the call returns before any answer."""
+        return self._open(Registration(self._connection, instance), wait)
+
+    def discover(self, service: str, *, namespace: str = "default", selector: Selector | None = None) -> list[Instance]:
+        """Returns the selected instances, ordered by id. The default selector takes all healthy ones."""
+        return self._discover(service, namespace, selector)
+
+    def watch(
+        self,
+        service: str,
+        *,
+        namespace: str = "default",
+        selector: Selector | None = None,
+        cache_file: Path | None = None,
+    ) -> Service:
+        """Returns when the instances are known. They come from `cache_file` if no member answers in time."""
+        return self._open(Service(self._connection, service, namespace, selector, cache_file))
+
+    def follow_config(
+        self,
+        namespace: str,
+        apply: Callable[[Config], object] | None = None,
+        *,
+        client_id: str = "",
+        labels: Mapping[str, str] | None = None,
+        zone: str = "",
+        cache_file: Path | None = None,
+    ) -> ConfigFollower:
+        """Returns when `apply` has accepted a first configuration.
+
+        `apply` gets each configuration, one at a time, and rejects it by raising an exception. It gets the content of
+        `cache_file` if no member answers in time, or if it rejects the cluster's first configuration.
+        Only a client with a `client_id` reports and takes part in rollouts.
+        """
+        if inspect.iscoroutinefunction(apply):
+            raise TypeError("a coroutine function needs AsyncClient")
+        identity = {"id": client_id, "labels": dict(labels or {}), "zone": zone}
+        return self._open(ConfigFollower(self._connection, namespace, apply, identity, cache_file))
+
+    def close(self) -> None:
+        self._close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _open(self, task: _Task, wait: bool = True) -> _Task:
+        self._start(task)
+        try:
+            if wait:
+                task._wait_until_ready()
+        except BaseException:
+            task.close()
+            raise
+        return task
+
+
+class AsyncClient(_BaseClient):
+    """Client's methods for asyncio. Use `register`, `watch` and `follow_config` with `async with`.
+
+    Heartbeats and watches run in threads, so they continue while the event loop is busy.
+    """
+
+    def register(
+        self, instance: Instance, *, wait: bool = True
+    ) -> contextlib.AbstractAsyncContextManager[Registration]:
+        return self._open(Registration(self._connection, instance), wait)
+
+    async def discover(
+        self, service: str, *, namespace: str = "default", selector: Selector | None = None
+    ) -> list[Instance]:
+        return await asyncio.to_thread(self._discover, service, namespace, selector)
+
+    def watch(
+        self,
+        service: str,
+        *,
+        namespace: str = "default",
+        selector: Selector | None = None,
+        cache_file: Path | None = None,
+    ) -> contextlib.AbstractAsyncContextManager[Service]:
+        return self._open(Service(self._connection, service, namespace, selector, cache_file))
+
+    def follow_config(
+        self,
+        namespace: str,
+        apply: Callable[[Config], object] | None = None,
+        *,
+        client_id: str = "",
+        labels: Mapping[str, str] | None = None,
+        zone: str = "",
+        cache_file: Path | None = None,
+    ) -> contextlib.AbstractAsyncContextManager[ConfigFollower]:
+        """`apply` runs in the event loop. It can be a function or a coroutine function."""
+        identity = {"id": client_id, "labels": dict(labels or {}), "zone": zone}
+        in_loop = None if apply is None else _in_running_loop(apply)
+        return self._open(ConfigFollower(self._connection, namespace, in_loop, identity, cache_file))
+
+    async def close(self) -> None:
+        await asyncio.to_thread(self._close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    @contextlib.asynccontextmanager
+    async def _open(self, task: _Task, wait: bool = True) -> AsyncIterator[_Task]:
+        self._start(task)
+        try:
+            if wait:
+                await asyncio.to_thread(task._wait_until_ready)
+            yield task
+        finally:
+            await asyncio.to_thread(task.close)
+
+
+def _in_running_loop(apply: Callable[[Config], object]) -> Callable[[Config], None]:
+    """Returns a function for another thread, which runs `apply` in the caller's event loop and waits for it."""
+    loop = asyncio.get_running_loop()
+
+    async def run(config: Config) -> None:
+        if inspect.isawaitable(result := apply(config)):
+            await result
+
+    def run_and_wait(config: Config) -> None:
+        # The end of the loop is not a rejection, which could abort a rollout.
+        if loop.is_closed():
+            raise ClosedError("the event loop is closed")
+        try:
+            asyncio.run_coroutine_threadsafe(run(config), loop).result()
+        except concurrent.futures.CancelledError:
+            raise ClosedError("the event loop has cancelled apply") from None
+
+    return run_and_wait

@@ -1,0 +1,182 @@
+"""Follows a configuration, passes each version to the program, and reports the program's answer."""
+
+import threading
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from ._connection import Connection, log
+from ._errors import ClosedError, Error, RejectedError, UnavailableError
+from ._local_copy import LocalCopy
+from ._settings import Path
+from ._task import PAUSE_AFTER_ERROR_S, Follower
+from ._wire import GET_CONFIG, REPORT_CONFIG, WATCH_CONFIG, plain_text
+
+_FIRST_REPORT_PAUSE_S = 0.1
+
+
+class Config(Mapping[str, str]):
+    """One whole configuration, as a read-only mapping of keys to values.
+
+    `release` is the number of the namespace's own release, or 0 if it has none. `version` also covers the releases of
+    the parents. `from_cache` is true if the configuration comes from the local copy.
+    """
+
+    def __init__(self, items: Mapping[str, str], release: int, version: str, from_cache: bool = False) -> None:
+        self._items = dict(items)
+        self.release, self.version, self.from_cache = release, version, from_cache
+
+    def __getitem__(self, key: str) -> str:
+        return self._items[key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._items)
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def __repr__(self) -> str:
+        # Values may be secrets, so they stay out of logs.
+        return f"<Config release={self.release} items={len(self)}>"
+
+
+class ConfigFollower(Follower[Config]):
+    """The newest configuration that the program has accepted. It stays known while the cluster is away."""
+
+    def __init__(
+        self,
+        connection: Connection,
+        namespace: str,
+        apply: Callable[[Config], object] | None,
+        identity: Mapping[str, object],
+        cache_file: Path | None,
+    ) -> None:
+        super().__init__(connection, f"configuration {namespace}")
+        self._request = WATCH_CONFIG.request(namespace=namespace, client=identity)
+        self._apply = apply
+        self._applying = threading.Lock()
+        self._copy = LocalCopy(cache_file, namespace.encode()) if cache_file else None
+        self._received: Config | None = None
+        self._rejection: str | None = None  # The reason why the program rejected `_received`.
+        self._report: Any = None  # The report that the member of the open stream has not counted yet.
+        self._reporter = threading.Thread(target=self._send_reports, name=f"cairn: reports of {namespace}", daemon=True)
+
+    @property
+    def current(self) -> Config:
+        assert self._state is not None, "the client returns only followers that have a configuration"
+        return self._state
+
+    def close(self) -> None:
+        """Ends the watch. A pending report is sent first, because a program often exits right after a rejection."""
+        with self._changed:
+            self._changed.wait_for(lambda: self._report is None, self._connection.timeout)
+        super().close()
+
+    def _run(self) -> None:
+        self._reporter.start()
+        super()._run()
+        self._reporter.join()
+
+    def _wait_until_ready(self) -> None:
+        failure: Error | None = None
+        try:
+            super()._wait_until_ready()
+        except UnavailableError as error:
+            failure = error
+        with self._applying:
+            if self._state is not None:
+                return
+            if saved := self._copy and self._copy.load(GET_CONFIG.response):
+                items = {item.key: item.value for item in saved.items}
+                if self._offer(Config(items, saved.release, saved.version, from_cache=True)) is None:
+                    return
+        raise failure or RejectedError(f"{self._name} was rejected: {self._rejection}")
+
+    def _step(self) -> None:
+        parts: list[Any] = []
+        try:
+            for response in self._connection.stream(WATCH_CONFIG, self._request, self._stop):
+                parts.append(response)
+                if not response.complete:
+                    continue
+                report = self._take(parts) if response.version else None  # Progress has no version.
+                # The request never names `after_version`. A member would then stay silent until the next change, like
+                # a member that hangs. So each stream starts with a full state, and the new member gets its own report.
+                self._request.after_revision = response.header.revision
+                parts = []
+                with self._changed:
+                    if report is not None and report.client_id:
+                        self._report = report
+                    self._set_outcome(None)
+        finally:
+            with self._changed:
+                self._report = None
+                self._changed.notify_all()
+        self._pause_between_streams()
+
+    def _take(self, parts: list[Any]) -> Any:
+        """Offers a configuration to the program unless it is a repeat, and returns the report."""
+        before = self._received
+        items = {} if before is None or any(part.full_state for part in parts) else dict(before)
+        for part in parts:
+            for key in part.removed:
+                items.pop(key, None)
+            items.update((item.key, item.value) for item in part.items)
+        config = self._received = Config(dict(sorted(items.items())), parts[-1].release, parts[-1].version)
+        # A restored cluster can use a version again for other items.
+        if before is None or before.version != config.version or before != config:
+            with self._applying:
+                self._rejection = self._offer(config)
+            if self._rejection is None and self._copy:
+                saved = [{"key": key, "value": value} for key, value in config.items()]
+                self._copy.save(GET_CONFIG.response(items=saved, release=config.release, version=config.version))
+        return REPORT_CONFIG.request(
+            namespace=self._request.namespace,
+            client_id=self._request.client.id,
+            version=config.version,
+            rejected=self._rejection is not None,
+            reason=self._rejection,
+        )
+
+    def _offer(self, config: Config) -> str | None:
+        """Passes a configuration to the program. Returns the reason of a rejection, or None."""
+        try:
+            if self._apply is not None:
+                self._apply(config)
+        except ClosedError:
+            raise
+        except Exception as error:
+            reason = plain_text(str(error) or type(error).__name__)
+            log.warning("rejected release %d: %s (%s)", config.release, reason, self._name)
+            return reason
+        self._publish(config)
+        return None
+
+    def _send_reports(self) -> None:
+        while True:
+            with self._changed:
+                self._changed.wait_for(lambda: self._stop.is_set() or self._report is not None)
+                if self._stop.is_set():
+                    return
+                report = self._report
+            self._deliver(report)
+
+    def _deliver(self, report: Any) -> None:
+        """Repeats a report until it is counted or replaced, or its stream has ended."""
+
+        def is_obsolete() -> bool:
+            return self._stop.is_set() or self._report is not report
+
+        pause = _FIRST_REPORT_PAUSE_S
+        while True:
+            try:
+                counted = self._connection.call(REPORT_CONFIG, report, self._stop).counted
+            except Error as error:
+                log.info("%s: cannot report: %s", self._name, error)
+                counted = False
+            with self._changed:
+                if counted and self._report is report:
+                    self._report = None
+                    self._changed.notify_all()
+                if self._changed.wait_for(is_obsolete, pause):
+                    return
+            pause = min(2 * pause, PAUSE_AFTER_ERROR_S)

@@ -1,0 +1,211 @@
+"""Calls and streams that log in and fail over to the next member. All methods are thread-safe."""
+
+import logging
+import random
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
+
+import grpc
+
+from ._errors import ClosedError, RefusedError, UnavailableError
+from ._settings import Endpoint, Login, Tls
+from ._wire import AUTHENTICATE, Method
+
+log = logging.getLogger("cairn")
+
+_T = TypeVar("_T")
+_Metadata = list[tuple[str, str]]
+
+_CHANNEL_OPTIONS = [
+    ("grpc.max_receive_message_length", -1),
+    # Pings detect a machine that has stopped. Members accept one ping every 5 s at most.
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 5_000),
+    ("grpc.http2.max_pings_without_data", 0),
+    # A new channel must not inherit the reconnection delay of an earlier one.
+    ("grpc.use_local_subchannel_pool", 1),
+]
+_MEMBER_FAILURES = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED", "INTERNAL", "RESOURCE_EXHAUSTED", "DATA_LOSS"}
+# These texts are from proto/errors.def.
+_LEARNER = "etcdserver: rpc not supported for learner"
+_NO_SPACE = "etcdserver: mvcc: database space exceeded"
+_AUTH_IS_OFF = "etcdserver: authentication is not enabled"
+_DENIED = "etcdserver: permission denied"
+_BAD_LOGIN = (
+    "etcdserver: invalid auth token",
+    "etcdserver: user name is empty",
+    "etcdserver: revision of auth store is old",
+)
+_MAX_NEW_LOGINS = 3
+
+
+def _another_member_may_serve(code: str, text: str) -> bool:
+    return text.startswith(_LEARNER) or (code in _MEMBER_FAILURES and not text.startswith(_NO_SPACE))
+
+
+class Stop(threading.Event):
+    """An event that also cancels the stream of its owner."""
+
+    _stream: Any = None
+
+    def set(self) -> None:
+        super().set()
+        if self._stream is not None:
+            self._stream.cancel()
+
+    def attach(self, stream: Any) -> None:
+        self._stream = stream
+        if self.is_set():
+            stream.cancel()
+
+
+class Connection:
+    """One channel to one member at a time.
+
+    All streams move together, so a report reaches the member that serves the watch. Every request of this package is
+    safe to repeat.
+    """
+
+    def __init__(self, endpoints: list[Endpoint], tls: Tls, login: Login, timeout: float) -> None:
+        self.timeout = timeout
+        self._endpoints, self._tls, self._login = endpoints, tls, login
+        self._attempt_timeout = timeout / min(len(endpoints), 3)
+        self._token: str | None = None  # None: the next call logs in. "": calls need no token.
+        self._lock = threading.Lock()
+        self._closed = False
+        self._index = 0
+        self._channel = self._open()
+
+    def call(
+        self,
+        method: Method,
+        request: Any,
+        stop: Stop | None = None,
+        attempt_timeout: float | None = None,
+        check: Callable[[Any], None] | None = None,
+    ) -> Any:
+        """`check` can raise RefusedError for a status inside the response. That status counts like the call's own."""
+
+        def send(channel: Any, metadata: _Metadata, timeout: float) -> Any:
+            response = method.bind(channel.unary_unary)(request, metadata=metadata, timeout=timeout)
+            if check is not None:
+                check(response)
+            return response
+
+        return self._retry(send, stop or Stop(), min(attempt_timeout or self.timeout, self._attempt_timeout))
+
+    def stream(self, method: Method, request: Any, stop: Stop) -> Iterator[Any]:
+        """Yields the responses of the first member that answers, and returns when that stream breaks.
+
+        The request must make a member answer at once.
+        """
+
+        def start(channel: Any, metadata: _Metadata, timeout: float) -> tuple[Any, Any, Any]:
+            # With "hasleader", a member that is cut off from its cluster ends the stream.
+            responses = method.bind(channel.unary_stream)(request, metadata=[*metadata, ("hasleader", "true")])
+            stop.attach(responses)
+            # A gRPC deadline would also limit the life of the stream.
+            timer = threading.Timer(timeout, responses.cancel)
+            timer.daemon = True
+            timer.start()
+            try:
+                return channel, responses, next(responses, None)
+            finally:
+                timer.cancel()
+
+        channel, responses, first = self._retry(start, stop, self._attempt_timeout)
+        reason = "it ended the stream"
+        try:
+            if first is not None:
+                yield first
+                yield from responses
+        except grpc.RpcError as error:
+            reason = error.details() or ""
+        finally:
+            responses.cancel()
+        if not stop.is_set() and not reason.startswith((*_BAD_LOGIN, _DENIED)):
+            self._leave(channel, reason)
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+        self._channel.close()
+
+    def _retry(self, attempt: Callable[[Any, _Metadata, float], _T], stop: Stop, attempt_timeout: float) -> _T:
+        deadline = time.monotonic() + self.timeout
+        reasons: dict[str, str] = {}
+        failures = logins = 0
+        while not stop.is_set() and not self._closed:
+            with self._lock:
+                channel, address = self._channel, self._endpoints[self._index].address
+            timeout = min(attempt_timeout, deadline - time.monotonic())
+            if timeout <= 0:
+                details = "; ".join(f"{member}: {reason}" for member, reason in reasons.items())
+                raise UnavailableError(f"no member has answered within {self.timeout:g} s ({details})")
+            token = None
+            try:
+                token = self._log_in(channel, timeout)
+                return attempt(channel, [("token", token)] if token else [], timeout)
+            except ValueError:
+                # gRPC raises this error if another thread has closed the channel.
+                if channel is self._channel and not self._closed:
+                    raise
+                continue
+            except RefusedError as error:
+                code, text = error.code, str(error)
+            except grpc.RpcError as error:
+                code, text = error.code().name, error.details() or ""
+            if stop.is_set():
+                break
+            reasons[address] = text
+            # A client that started while authentication was off has no token. Its certificate then counts as its login.
+            needs_login = text.startswith(_BAD_LOGIN) or (token == "" and text.startswith(_DENIED))
+            if needs_login and self._login.is_renewable and logins < _MAX_NEW_LOGINS:
+                self._token = None
+                logins += 1
+                if logins == 1:
+                    continue
+                # A member that also refuses the new token may be behind its cluster.
+            elif needs_login or not _another_member_may_serve(code, text):
+                raise RefusedError(text, code)
+            self._leave(channel, text)
+            failures += 1
+            rounds, rest = divmod(failures, len(self._endpoints))
+            if rest == 0:
+                pause = min(0.05 * 2 ** min(rounds, 6), 1.0) * random.uniform(0.5, 1)
+                stop.wait(min(pause, deadline - time.monotonic()))
+        raise ClosedError("the client is closed")
+
+    def _log_in(self, channel: Any, timeout: float) -> str:
+        token = self._token
+        if token is None:
+            token = self._token = self._authenticate(channel, timeout) if self._login.user else self._login.token()
+        return token
+
+    def _authenticate(self, channel: Any, timeout: float) -> str:
+        request = AUTHENTICATE.request(name=self._login.user, password=self._login.password)
+        try:
+            return str(AUTHENTICATE.bind(channel.unary_unary)(request, timeout=timeout).token)
+        except grpc.RpcError as error:
+            if (error.details() or "").startswith(_AUTH_IS_OFF):
+                return ""
+            raise
+
+    def _leave(self, channel: Any, reason: str) -> None:
+        with self._lock:
+            if channel is not self._channel or self._closed:
+                return
+            left = self._endpoints[self._index].address
+            self._index = (self._index + 1) % len(self._endpoints)
+            self._channel = self._open()
+        log.info("%s does not answer (%s)", left, reason)
+        channel.close()
+
+    def _open(self) -> Any:
+        endpoint = self._endpoints[self._index]
+        target = f"dns:///{endpoint.address}"
+        if not endpoint.uses_tls:
+            return grpc.insecure_channel(target, _CHANNEL_OPTIONS)
+        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._tls.contents()), _CHANNEL_OPTIONS)

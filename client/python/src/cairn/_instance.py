@@ -1,0 +1,95 @@
+"""Instances and selectors, and their protobuf form. proto/cairn/v1/registry.proto gives the limit of each field."""
+
+import dataclasses
+import enum
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+
+class State(enum.IntEnum):
+    UNKNOWN = 0  # A newer cluster has sent a state that this package does not know.
+    STARTING = 1
+    PASSING = 2
+    WARNING = 3
+    CRITICAL = 4
+    DRAINING = 5
+
+    @classmethod
+    def _missing_(cls, value: object) -> "State":
+        return cls.UNKNOWN
+
+
+@dataclasses.dataclass(frozen=True)
+class Port:
+    number: int
+    name: str = ""
+    protocol: str = ""
+
+
+@dataclasses.dataclass(frozen=True)
+class Instance:
+    """One instance of a service. The registry sets `generation`, and raises it with every registration of the id."""
+
+    service: str
+    id: str
+    address: str
+    ports: Sequence[Port] = dataclasses.field(default=(), hash=False)
+    _: dataclasses.KW_ONLY
+    namespace: str = "default"
+    zone: str = ""
+    version: str = ""
+    weight: int = 1
+    priority: int = 0
+    tags: Sequence[str] = dataclasses.field(default=(), hash=False)
+    metadata: Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
+    ttl_s: int = 10
+    state: State = State.PASSING
+    generation: int = 0
+
+    @property
+    def healthy(self) -> bool:
+        return self.state in (State.PASSING, State.WARNING)
+
+    def target(self, port_name: str | None = None) -> str:
+        """Returns HOST:PORT of the named port, or of the first one. Raises LookupError if there is no such port."""
+        for port in self.ports:
+            if port_name in (None, port.name):
+                return f"[{self.address}]:{port.number}" if ":" in self.address else f"{self.address}:{port.number}"
+        raise LookupError(f"instance {self.id} has no port {port_name or ''}".rstrip())
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class Selector:
+    """Conditions that all must hold for an instance. An empty condition always holds."""
+
+    tags: Sequence[str] = ()
+    version: str = ""
+    zone: str = ""
+    metadata: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    only_healthy: bool = True
+
+
+def fields_of(value: Instance | Selector) -> dict[str, Any]:
+    """Returns the fields of the protobuf message."""
+    if isinstance(value.tags, str):
+        raise TypeError("tags must be a sequence of strings, not one string")
+    return dataclasses.asdict(dataclasses.replace(value, metadata=dict(value.metadata)))
+
+
+def instance_of(message: Any) -> Instance:
+    return Instance(
+        message.service,
+        message.id,
+        message.address,
+        tuple(Port(port.number, port.name, port.protocol) for port in message.ports),
+        namespace=message.namespace,
+        zone=message.zone,
+        version=message.version,
+        weight=message.weight if message.HasField("weight") else 1,
+        priority=message.priority,
+        tags=tuple(message.tags),
+        metadata=dict(message.metadata),
+        ttl_s=message.ttl_s,
+        state=State(message.state),
+        generation=message.generation,
+    )

@@ -1,0 +1,55 @@
+"""A file that keeps one protobuf message for the time when the cluster is away."""
+
+import hashlib
+import os
+import pathlib
+import tempfile
+from typing import Any
+
+from ._connection import log
+from ._settings import Path
+
+_DIGEST_BYTES = 32
+
+
+class LocalCopy:
+    """The file holds a SHA-256 digest, then the message.
+
+    The digest also covers `subject`, so it detects both damage and the copy of something else. Failures are only
+    logged, because the program can run without the file.
+    """
+
+    def __init__(self, path: Path, subject: bytes) -> None:
+        self._path = pathlib.Path(path).absolute()
+        self._subject = subject
+
+    def load(self, message_class: Any) -> Any:
+        """Returns the message, or None."""
+        try:
+            data = self._path.read_bytes()
+        except OSError as error:
+            log.warning("cannot read the local copy: %s", error)
+            return None
+        if data[:_DIGEST_BYTES] != self._digest(data[_DIGEST_BYTES:]):
+            log.warning("%s is damaged, or is the copy of something else", self._path)
+            return None
+        return message_class.FromString(data[_DIGEST_BYTES:])
+
+    def save(self, message: Any) -> None:
+        """Replaces the file in one step. Only its owner can read it."""
+        data = message.SerializeToString()
+        try:
+            descriptor, name = tempfile.mkstemp(prefix=f".{self._path.name}.", dir=self._path.parent)
+            try:
+                with open(descriptor, "wb") as file:
+                    file.write(self._digest(data) + data)
+                    file.flush()
+                    os.fsync(descriptor)
+                os.replace(name, self._path)
+            finally:
+                pathlib.Path(name).unlink(missing_ok=True)
+        except OSError as error:
+            log.warning("cannot write the local copy %s: %s", self._path, error)
+
+    def _digest(self, data: bytes) -> bytes:
+        return hashlib.sha256(hashlib.sha256(self._subject).digest() + data).digest()

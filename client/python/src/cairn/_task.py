@@ -1,0 +1,146 @@
+"""The background threads behind registrations and watches."""
+
+import abc
+import asyncio
+import contextlib
+import threading
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Generic, Self, TypeVar
+
+from ._connection import Connection, Stop, log
+from ._errors import ClosedError, Error, UnavailableError
+
+_T = TypeVar("_T")
+
+PAUSE_AFTER_ERROR_S = 2.0
+
+
+class Task(abc.ABC):
+    """Repeats `_step` in a thread until it is closed. `_changed` guards the state of subclasses too."""
+
+    def __init__(self, connection: Connection, name: str) -> None:
+        self._connection, self._name = connection, name
+        self._stop = Stop()
+        self._changed = threading.Condition()
+        self._error: Error | None = None
+        self._answered = False
+        self._thread = threading.Thread(target=self._run, name=f"cairn: {name}", daemon=True)
+
+    @property
+    def error(self) -> Error | None:
+        """The reason why the background work fails at present, or None. The work continues after every error."""
+        return self._error
+
+    def close(self) -> None:
+        """Ends the background work. A second call does nothing."""
+        self._end()
+        if self._thread is not threading.current_thread():
+            self._thread.join()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @abc.abstractmethod
+    def _step(self) -> None: ...
+
+    def _end(self) -> None:
+        with self._changed:
+            self._stop.set()
+            self._notify()
+
+    def _run(self) -> None:
+        try:
+            self._repeat_steps()
+        finally:
+            self._end()
+
+    def _repeat_steps(self) -> None:
+        while not self._stop.is_set():
+            try:
+                self._step()
+            except ClosedError:
+                return
+            except Error as error:
+                if type(error) is not type(self._error):
+                    log.warning("%s: %s", self._name, error)
+                self._set_outcome(error)
+                if not isinstance(error, UnavailableError):
+                    self._stop.wait(PAUSE_AFTER_ERROR_S)
+
+    def _set_outcome(self, error: Error | None) -> None:
+        with self._changed:
+            self._error, self._answered = error, True
+            self._changed.notify_all()
+
+    def _notify(self) -> None:
+        self._changed.notify_all()
+
+    def _wait_until_ready(self) -> None:
+        """Waits for the first outcome, and raises its error."""
+        with self._changed:
+            self._changed.wait_for(lambda: self._answered or self._stop.is_set())
+            if self._error is not None:
+                raise self._error
+            if not self._answered:
+                raise ClosedError(f"{self._name} is closed")
+
+
+class Follower(Task, Generic[_T]):
+    """A task that keeps the newest state of something.
+
+    `for` and `async for` yield the present state, then each new one until the follower is closed. A slow reader skips
+    to the newest state.
+    """
+
+    def __init__(self, connection: Connection, name: str) -> None:
+        super().__init__(connection, name)
+        self._state: _T | None = None
+        self._listeners: set[Callable[[], None]] = set()
+
+    def __iter__(self) -> Iterator[_T]:
+        seen, woken = None, threading.Event()
+        with self._listening(woken.set):
+            while not self._stop.is_set():
+                if (state := self._state) is not None and state is not seen:
+                    yield (seen := state)
+                woken.wait()
+                woken.clear()
+
+    async def __aiter__(self) -> AsyncIterator[_T]:
+        seen, woken, loop = None, asyncio.Event(), asyncio.get_running_loop()
+
+        def wake() -> None:
+            with contextlib.suppress(RuntimeError):  # The loop may be closed.
+                loop.call_soon_threadsafe(woken.set)
+
+        with self._listening(wake):
+            while not self._stop.is_set():
+                if (state := self._state) is not None and state is not seen:
+                    yield (seen := state)
+                await woken.wait()
+                woken.clear()
+
+    @contextlib.contextmanager
+    def _listening(self, listener: Callable[[], None]) -> Iterator[None]:
+        self._listeners.add(listener)
+        try:
+            yield
+        finally:
+            self._listeners.discard(listener)
+
+    def _publish(self, state: _T) -> None:
+        with self._changed:
+            self._state = state
+            self._notify()
+
+    def _notify(self) -> None:
+        super()._notify()
+        for listener in self._listeners.copy():
+            listener()
+
+    def _pause_between_streams(self) -> None:
+        """Keeps the thread from spinning if members end each stream right after its first response."""
+        self._stop.wait(0.05)
