@@ -9,6 +9,9 @@ import threading
 
 import etcd3
 import pytest
+from harness import despite_elections, wait_until
+from harness.auth import BAD_TOKEN, DENIED, NO_LOGIN, OK, WRONG_PASSWORD, outcome
+from login_clusters import login_cluster
 
 WAIT_SECONDS = 30
 
@@ -218,3 +221,57 @@ def put_across_election(client, key, value):
             client.transaction(compare=[of.value(key) == value], success=[], failure=[of.put(key, value)])
             return
     raise AssertionError("no leader took the put")
+
+
+def log_in(cluster, members, identity=None, **login):
+    """The library takes one host and one port, but gRPC reads "ipv4:A,B" as a list and fails over within it."""
+    host, _, port = ("ipv4:" + ",".join(cluster.endpoints[index] for index in members)).rpartition(":")
+    files = {"cert_cert": identity.cert, "cert_key": identity.key} if identity else {}
+    options = {"grpc.ssl_target_name_override": "localhost", "grpc.max_reconnect_backoff_ms": 1000}.items()
+    return despite_elections(
+        lambda: etcd3.client(host, port, cluster.trusted, timeout=WAIT_SECONDS, grpc_options=options, **files, **login)
+    )
+
+
+def put_despite_fail_over(client, key):
+    """Returns the outcome of a put. The library raises its own exceptions if the member or the leader was lost."""
+    return wait_until(lambda: outcome(client.put, key, ""), 2 * WAIT_SECONDS, f"an answer to the put of {key}")
+
+
+def test_logins_by_password_and_certificate_survive_fail_over_and_restarts(cluster):
+    with login_cluster(cluster.program) as secured, contextlib.ExitStack() as clients:
+        with log_in(secured, [2]) as stranger:
+            assert put_despite_fail_over(stranger, "bob/a") == NO_LOGIN
+        assert outcome(log_in, secured, [2], user="bob", password="wrong") == WRONG_PASSWORD
+
+        ann, bob = secured.ca.issue("ann"), {"user": "bob", "password": "bob"}
+        logins = {
+            "password": (clients.enter_context(log_in(secured, [2], **bob)), "bob/", "ann/"),
+            "certificate": (clients.enter_context(log_in(secured, [0, 1], ann)), "ann/", "bob/"),
+            "both": (clients.enter_context(log_in(secured, [0, 1], ann, **bob)), "bob/", "ann/"),
+        }
+
+        # The library logs in only once, so every check uses the first tokens.
+        def check_rights():
+            for name, (client, own, foreign) in logins.items():
+                outcomes = put_despite_fail_over(client, own), put_despite_fail_over(client, foreign)
+                assert outcomes == (OK, DENIED), name
+
+        check_rights()
+        for member in secured.members[:2]:
+            member.kill()
+            check_rights()
+            secured.start()
+        for member in secured.members:
+            member.kill()
+        secured.start()
+        check_rights()
+
+
+def test_an_expired_token_is_refused_and_a_new_login_works(cluster):
+    with login_cluster(cluster.program, members=1, flags=["--auth-token-ttl=3"]) as secured:
+        with log_in(secured, [0], user="bob", password="bob") as client:
+            wait_until(lambda: secured.metric(0, "cairn_auth_tokens") == 0, WAIT_SECONDS, "the expiry", every=0.2)
+            assert put_despite_fail_over(client, "bob/a") == BAD_TOKEN
+        with log_in(secured, [0], user="bob", password="bob") as client:
+            assert put_despite_fail_over(client, "bob/a") == OK
