@@ -1,6 +1,5 @@
 """The programs of client/examples, made as their README says, against three members, one of which is killed half-way."""
 
-import os
 import pathlib
 import shutil
 import signal
@@ -11,6 +10,7 @@ import urllib.request
 import pytest
 from harness import Cluster, build_go, despite_elections, find_server, prometheus
 from harness.api import SOURCE_ROOT, Api, Client
+from harness.node import install_library as install_node_library
 from harness.waiting import wait_until
 
 EXAMPLES = SOURCE_ROOT / "client" / "examples"
@@ -30,41 +30,19 @@ def run(command, **options):
     return done.stdout
 
 
-def make_python(directory):
-    plugin = shutil.which("grpc_python_plugin")
-    assert plugin, "grpc_python_plugin is missing: install Debian's package protobuf-compiler-grpc"
-    run(["protoc", "-I", SOURCE_ROOT, f"--python_out={directory}", f"--grpc_out={directory}",
-         f"--plugin=protoc-gen-grpc={plugin}", *PROTOS])  # fmt: skip
-    shutil.copy(EXAMPLES / "python" / "service.py", directory)
-    return ["/usr/bin/python3", directory / "service.py"]
+def make_python(_directory):
+    library = SOURCE_ROOT / "client" / "python" / "src"
+    return ["env", f"PYTHONPATH={library}", "/usr/bin/python3", EXAMPLES / "python" / "service.py"]
 
 
 def make_node(directory):
-    lock = (EXAMPLES / "node" / "package-lock.json").read_bytes()
-    installed = directory / "installed-lock.json"
-    for name in ("package.json", "package-lock.json", "service.js"):
-        shutil.copy(EXAMPLES / "node" / name, directory)
-    for proto in PROTOS:
-        (directory / proto).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(SOURCE_ROOT / proto, directory / proto)
-    if not installed.exists() or installed.read_bytes() != lock:
-        run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=directory)
-        installed.write_bytes(lock)
+    install_node_library(directory)
+    shutil.copy(EXAMPLES / "node" / "service.js", directory)
     return ["node", directory / "service.js"]
 
 
 def make_go(directory):
-    environment = {**os.environ, "GOTOOLCHAIN": "local"}
-    shutil.copytree(EXAMPLES / "go", directory, dirs_exist_ok=True)
-    plugins = directory / "plugins"
-    for package in ("google.golang.org/protobuf/cmd/protoc-gen-go", "google.golang.org/grpc/cmd/protoc-gen-go-grpc"):
-        build_go(directory, plugins / package.rpartition("/")[2], package)
-    with_plugins = {**environment, "PATH": f"{plugins}:{environment['PATH']}"}
-    run(["protoc", "-I", SOURCE_ROOT, f"--go_out={directory}", "--go_opt=module=cairn.dev", *PROTOS], env=with_plugins)
-    run(["protoc", "-I", SOURCE_ROOT, f"--go-grpc_out={directory}", "--go-grpc_opt=module=cairn.dev", *PROTOS],
-        env=with_plugins)  # fmt: skip
-    build_go(directory, directory / "service")
-    run(["nice", "go", "vet", "."], cwd=directory, env=environment)
+    build_go(EXAMPLES / "go", directory / "service")
     return [directory / "service"]
 
 

@@ -1,0 +1,65 @@
+import { randomUUID } from "node:crypto";
+import { open, readFile, rename, rm } from "node:fs/promises";
+import { status } from "@grpc/grpc-js";
+import { CairnError, messageOf } from "./errors.js";
+import { Queue } from "./waiting.js";
+
+const FORMAT = "cairn-node-1";
+
+/** The local copy of a watch's state, as JSON. A crash leaves the old or the new copy, never a mixture. */
+export class CacheFile<T> {
+  readonly #writes = new Queue();
+  #unsaved: T | undefined;
+
+  /** `subject` says what is watched, so that the copy of something else is refused. */
+  constructor(
+    private readonly path: string,
+    private readonly subject: string,
+    private readonly warn: (error: CairnError) => void,
+  ) {}
+
+  async load(): Promise<T | undefined> {
+    try {
+      const { format, subject, value } = JSON.parse(await readFile(this.path, "utf8"));
+      if (format === FORMAT && subject === this.subject) return value;
+      throw new Error("it is the copy of something else");
+    } catch (error) {
+      if (Object(error).code !== "ENOENT") this.#report("used", error);
+      return undefined;
+    }
+  }
+
+  /** Writes in the background. Values that arrive during a write share the next write. */
+  save(value: T): void {
+    this.#unsaved = value;
+    void this.flush();
+  }
+
+  flush(): Promise<void> {
+    return this.#writes.run(() => this.#write());
+  }
+
+  async #write(): Promise<void> {
+    const value = this.#unsaved;
+    if (value === undefined) return;
+    this.#unsaved = undefined;
+    const temporary = `${this.path}.${randomUUID()}`;
+    try {
+      const file = await open(temporary, "wx", 0o600);
+      try {
+        await file.writeFile(JSON.stringify({ format: FORMAT, subject: this.subject, value }));
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await rename(temporary, this.path);
+    } catch (error) {
+      this.#report("written", error);
+      await rm(temporary).catch(() => {});
+    }
+  }
+
+  #report(verb: string, error: unknown): void {
+    this.warn(new CairnError(status.DATA_LOSS, `the cache file ${this.path} cannot be ${verb}: ${messageOf(error)}`));
+  }
+}

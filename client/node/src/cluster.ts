@@ -1,0 +1,164 @@
+import { status } from "@grpc/grpc-js";
+import { CairnError, closedError, isTransient, toCairnError } from "./errors.js";
+import { Login } from "./login.js";
+import { Member } from "./member.js";
+import { type CairnOptions, endpointsOf, loginOf, tlsFilesOf } from "./settings.js";
+import { backoffMs, pause } from "./waiting.js";
+import type { Method } from "./wire.js";
+
+const MAX_NEW_LOGINS = 3;
+
+/** A stream that can resume on any member. */
+export interface Watch<Response> {
+  readonly method: Method<Response>;
+  /** Starts an attempt: discards an incomplete change and returns the request. */
+  open(member: Member): object;
+  /** Returns true if the response completes a change. */
+  take(response: Response): boolean;
+  /** Says that the stream has ended, and why. */
+  lost(error: CairnError): void;
+}
+
+/** Counts what went wrong since the last success of a call or stream. */
+class Attempts {
+  failures = 0;
+  newLogins = 0;
+}
+
+/** Sends calls and streams to one member, and moves on to the next member when that one fails. */
+export class Cluster {
+  readonly timeoutMs: number;
+  readonly #onError: (error: CairnError) => void;
+  readonly #members: Member[];
+  readonly #login: Login;
+  /** The members whose failure has been reported, and that have not answered since. */
+  readonly #failing = new Set<Member>();
+  #position = 0;
+  #closed = false;
+
+  constructor(options: CairnOptions) {
+    const files = tlsFilesOf(options);
+    this.#members = endpointsOf(options, files).map((endpoint) => new Member(endpoint, files));
+    this.#login = new Login(loginOf(options));
+    this.#onError = options.onError ?? ((error) => process.emitWarning(error));
+    this.timeoutMs = options.timeoutMs ?? 10_000;
+    if (!(this.timeoutMs > 0 && this.timeoutMs < 2 ** 31)) {
+      throw new CairnError(status.INVALID_ARGUMENT, "timeoutMs must be positive and below 2^31");
+    }
+  }
+
+  /** Passes a failure to `onError`. An exception of that callback is uncaught, and does not disturb the caller. */
+  warn(error: unknown): void {
+    queueMicrotask(() => this.#onError(toCairnError(error)));
+  }
+
+  /** Makes a call that is safe to repeat. One member gets at most a third of the time, unless it is the only one. */
+  async call<Response>(method: Method<Response>, request: object, timeoutMs = this.timeoutMs): Promise<Response> {
+    const deadline = performance.now() + timeoutMs;
+    const shareMs = timeoutMs / Math.min(this.#members.length, 3);
+    const attempts = new Attempts();
+    for (;;) {
+      if (this.#closed) throw closedError();
+      const member = this.#current;
+      const attemptMs = () => Math.min(shareMs, deadline - performance.now());
+      let token: string | undefined;
+      try {
+        token = await this.#login.token(member, attemptMs());
+        if (this.#closed) throw closedError();
+        const response = await member.call(method, request, token, attemptMs());
+        this.#failing.delete(member);
+        return response;
+      } catch (thrown) {
+        if (this.#closed) throw closedError();
+        const error = toCairnError(thrown);
+        await pause(Math.min(this.#recover(member, token, error, attempts), deadline - performance.now()));
+        // The last moments are too short for an answer, and their timeout would hide the real reason.
+        if (deadline - performance.now() < shareMs / 10) {
+          throw new CairnError(status.UNAVAILABLE, `no member has answered within ${timeoutMs} ms: ${error.message}`);
+        }
+      }
+    }
+  }
+
+  /** Makes one attempt at a given member. */
+  async callAt<Response>(member: Member, method: Method<Response>, request: object): Promise<Response> {
+    const token = await this.#login.token(member, this.timeoutMs);
+    if (this.#closed) throw closedError();
+    return member.call(method, request, token, this.timeoutMs).catch((error) => {
+      this.#login.forgetIfRefused(token, error);
+      throw error;
+    });
+  }
+
+  /** Keeps a stream open until the signal aborts. Rejects if the cluster refuses the stream. */
+  async follow<Response>(watch: Watch<Response>, signal: AbortSignal): Promise<void> {
+    let attempts = new Attempts();
+    let hasState = false;
+    let sawNoLeader = false;
+    while (!signal.aborted) {
+      const member = this.#current;
+      // The state of a member without a leader is better than none. The stream then starts again with a leader.
+      const needsLeader = hasState || !sawNoLeader || attempts.failures < this.#members.length;
+      let token: string | undefined;
+      try {
+        token = await this.#login.token(member, this.timeoutMs / Math.min(this.#members.length, 3));
+        if (signal.aborted) return;
+        const stream = member.stream(watch.method, watch.open(member), token, needsLeader);
+        const cancel = () => stream.cancel();
+        signal.addEventListener("abort", cancel);
+        stream.on("error", () => {}); // Cancelling raises an error after the loop has stopped listening.
+        try {
+          for await (const response of stream) {
+            if (!watch.take(response)) continue;
+            attempts = new Attempts();
+            hasState = true;
+            this.#failing.delete(member);
+            if (!needsLeader) break;
+          }
+        } finally {
+          signal.removeEventListener("abort", cancel);
+          cancel();
+        }
+        throw new CairnError(status.UNAVAILABLE, needsLeader ? "the stream has ended" : "etcdserver: no leader");
+      } catch (thrown) {
+        if (signal.aborted) return;
+        const error = toCairnError(thrown);
+        sawNoLeader ||= error.message.startsWith("etcdserver: no leader");
+        watch.lost(error);
+        await pause(this.#recover(member, token, error, attempts), signal);
+      }
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    for (const member of this.#members) member.close();
+  }
+
+  get #current(): Member {
+    return this.#members[this.#position] as Member;
+  }
+
+  /** Prepares the next attempt and returns the pause before it. Throws the error if no attempt can succeed. */
+  #recover(member: Member, token: string | undefined, error: CairnError, attempts: Attempts): number {
+    if (token !== undefined && this.#login.forgetIfRefused(token, error)) {
+      if (++attempts.newLogins > MAX_NEW_LOGINS) throw error;
+      // A member that also refuses the new token may be behind its cluster.
+      if (attempts.newLogins > 1) this.#leave(member);
+      return backoffMs(attempts.newLogins - 1);
+    }
+    if (!isTransient(error)) throw error;
+    if (!this.#failing.has(member)) {
+      this.#failing.add(member);
+      this.warn(new CairnError(error.code, `${member.endpoint.address} does not answer: ${error.message}`));
+    }
+    member.resetIfBroken();
+    this.#leave(member);
+    const rounds = ++attempts.failures / this.#members.length;
+    return Number.isInteger(rounds) ? backoffMs(rounds) : 0;
+  }
+
+  #leave(member: Member): void {
+    if (member === this.#current) this.#position = (this.#position + 1) % this.#members.length;
+  }
+}

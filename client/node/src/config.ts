@@ -1,0 +1,146 @@
+import { isDeepStrictEqual } from "node:util";
+import type { Cluster } from "./cluster.js";
+import { isTransient, messageOf, refusesLogin, toCairnError } from "./errors.js";
+import { Follower } from "./follower.js";
+import type { Member } from "./member.js";
+import { backoffMs, pause, waitAtMost } from "./waiting.js";
+import { api, plainLine, type WatchConfigResponse } from "./wire.js";
+
+/** One whole configuration, with the inherited items. */
+export interface Config {
+  /** The values by key. */
+  readonly items: Readonly<Record<string, string>>;
+  /** The namespace's own release, or 0 if it has none. */
+  readonly release: number;
+  /** Names all releases that make up the configuration. */
+  readonly version: string;
+}
+
+export interface ConfigOptions {
+  /** Stable over restarts and unique to the process. Without it, nothing is reported and no rollout selects the client. */
+  id?: string;
+  /** Rollouts select clients by labels and zone. */
+  labels?: Readonly<Record<string, string>>;
+  zone?: string;
+  /** Receives each configuration, one at a time. An exception rejects it, and operators see the message. */
+  apply?: (config: Config) => unknown;
+  /** A file that keeps the last applied configuration, for a start while the cluster is away. */
+  cacheFile?: string;
+  /** The name under which `cairn config clients` lists the watch. */
+  clientName?: string;
+}
+
+interface Report {
+  version: string;
+  rejected: boolean;
+  reason: string;
+}
+
+/** Follows a configuration. Iterate over it to get each configuration that was applied. */
+export class ConfigFollower extends Follower<Config> {
+  readonly namespace: string;
+  readonly #cluster: Cluster;
+  readonly #options: ConfigOptions;
+  /** The member that serves the watch. Only that member counts reports. */
+  #member: Member | undefined;
+  #report: Report | undefined;
+  #reporting: Promise<void> = Promise.resolve();
+  #reportNumber = 0;
+
+  /** @internal */
+  constructor(cluster: Cluster, namespace: string, options: ConfigOptions) {
+    super(cluster, namespace, options.cacheFile);
+    this.namespace = namespace;
+    this.#cluster = cluster;
+    this.#options = { ...options };
+  }
+
+  /** The last configuration that was applied. */
+  get current(): Config {
+    return this.value;
+  }
+
+  override async close(): Promise<void> {
+    // A service often exits because it has rejected a release, and the rollout's guard must still learn of it.
+    if (this.#report?.rejected && this.connected) await waitAtMost(this.#cluster.timeoutMs, this.#reporting);
+    await super.close();
+  }
+
+  /** @internal */
+  protected watch() {
+    const { id, labels, zone, clientName } = this.#options;
+    let known = new Map<string, string>();
+    /** The responses of a change that is not complete yet. */
+    let parts: WatchConfigResponse[] = [];
+    let last: Config | undefined;
+    let afterRevision = 0;
+    return {
+      method: api.watchConfig,
+      open: (member: Member) => {
+        this.#member = member;
+        parts = [];
+        // With after_version, a member would stay silent until the next change, and not show that it serves the watch.
+        return { namespace: this.namespace, client: { id, labels, zone }, clientName, afterRevision };
+      },
+      take: (response: WatchConfigResponse) => {
+        parts.push(response);
+        if (!response.complete) return false;
+        const isFullState = parts.some((part) => part.fullState);
+        if (isFullState) known = new Map();
+        for (const { items, removed } of parts.splice(0)) {
+          for (const key of removed) known.delete(key);
+          for (const { key, value } of items) known.set(key, value);
+        }
+        const { header, version, release } = response;
+        afterRevision = header?.revision || afterRevision;
+        if (!isFullState && !version) return true; // The response only shows progress.
+        const config = { items: Object.fromEntries(known), release, version };
+        if (isDeepStrictEqual(config, last)) {
+          this.#sendReport();
+        } else {
+          last = structuredClone(config);
+          this.offer(config);
+        }
+        return true;
+      },
+    };
+  }
+
+  /** @internal */
+  protected override async accept(config: Config, fromCluster: boolean): Promise<void> {
+    const report = { version: config.version, rejected: false, reason: "" };
+    try {
+      await this.#options.apply?.(config);
+    } catch (error) {
+      report.rejected = true;
+      report.reason = plainLine(messageOf(error));
+      throw error;
+    } finally {
+      if (fromCluster) {
+        this.#report = report;
+        this.#sendReport();
+      }
+    }
+  }
+
+  #sendReport(): void {
+    if (this.#options.id && this.#report) this.#reporting = this.#repeatUntilCounted(++this.#reportNumber);
+  }
+
+  async #repeatUntilCounted(number: number): Promise<void> {
+    const request = { ...this.#report, namespace: this.namespace, clientId: this.#options.id };
+    let hasWarned = false;
+    for (let failures = 0; number === this.#reportNumber && !this.signal.aborted; failures++) {
+      try {
+        if ((await this.#cluster.callAt(this.#member as Member, api.reportConfig, request)).counted) return;
+      } catch (thrown) {
+        const error = toCairnError(thrown);
+        if (!hasWarned && !isTransient(error) && !refusesLogin(error)) {
+          hasWarned = true;
+          this.#cluster.warn(error);
+        }
+      }
+      await pause(backoffMs(failures), this.signal);
+    }
+  }
+}

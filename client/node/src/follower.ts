@@ -1,0 +1,125 @@
+import { status } from "@grpc/grpc-js";
+import { CacheFile } from "./cache-file.js";
+import type { Cluster, Watch } from "./cluster.js";
+import { CairnError, closedError, messageOf, toCairnError } from "./errors.js";
+import { Notifier, Queue, waitAtMost } from "./waiting.js";
+
+/** Holds the latest state of a watch. Services and configurations share this life cycle. */
+export abstract class Follower<T> implements AsyncIterable<T> {
+  readonly #cluster: Cluster;
+  readonly #cache: CacheFile<T> | undefined;
+  readonly #stop = new AbortController();
+  readonly #changes = new Notifier();
+  /** States are accepted one at a time. */
+  readonly #accepting = new Queue();
+  #value: T | undefined;
+  #offered: T | undefined;
+  #connected = false;
+  /** Why there is no state yet. */
+  #obstacle = new CairnError(status.UNAVAILABLE, "no member has answered in time");
+  /** The refusal that has ended the watch. */
+  #refusal: CairnError | undefined;
+
+  /** @internal */
+  constructor(cluster: Cluster, subject: string, cacheFile: string | undefined) {
+    this.#cluster = cluster;
+    this.#cache = cacheFile ? new CacheFile(cacheFile, subject, (error) => cluster.warn(error)) : undefined;
+  }
+
+  /** False while no member keeps the state up to date. */
+  get connected(): boolean {
+    return this.#connected && !this.signal.aborted;
+  }
+
+  /** Yields the current state, then each new one. A slow loop skips to the latest state. */
+  async *[Symbol.asyncIterator](): AsyncIterator<T> {
+    for (let seen: T | undefined; !this.signal.aborted; ) {
+      if (seen === this.#value) {
+        await this.#changes.wait();
+      } else {
+        seen = this.value;
+        yield seen;
+      }
+    }
+    if (this.#refusal) throw this.#refusal;
+  }
+
+  /** Ends the watch and its loops. The last state stays readable. */
+  async close(): Promise<void> {
+    this.#end();
+    await this.#cache?.flush();
+  }
+
+  /** @internal */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** @internal Resolves with the first state, which comes from the cluster or else from the cache file. */
+  async start(): Promise<void> {
+    this.#follow().catch((error) => {
+      this.#refusal = toCairnError(error);
+      if (this.#value !== undefined) this.#cluster.warn(error);
+      this.#end();
+    });
+    await waitAtMost(this.#cluster.timeoutMs, this.#changes.wait());
+    await this.#accepting.run(async () => {
+      if (this.#value !== undefined || this.signal.aborted) return;
+      const cached = await this.#cache?.load();
+      if (cached) await this.#adopt(cached, false);
+    });
+    if (this.signal.aborted) throw this.#refusal ?? closedError();
+    if (this.#value === undefined) throw this.#obstacle;
+  }
+
+  /** @internal */
+  protected get value(): T {
+    return this.#value as T;
+  }
+
+  /** @internal Describes the stream. Its `take` passes each complete state to `offer`. */
+  protected abstract watch(): Omit<Watch<unknown>, "lost">;
+
+  /** @internal Throws to reject a state. */
+  protected async accept(_value: T, _fromCluster: boolean): Promise<void> {}
+
+  /** @internal */
+  protected offer(value: T): void {
+    this.#offered = value;
+    void this.#accepting.run(async () => {
+      const latest = this.#offered;
+      this.#offered = undefined;
+      if (latest !== undefined && !this.signal.aborted) await this.#adopt(latest, true);
+    });
+  }
+
+  #follow(): Promise<void> {
+    const watch = this.watch();
+    const take = (response: unknown) => {
+      const isComplete = watch.take(response);
+      this.#connected ||= isComplete;
+      return isComplete;
+    };
+    const lost = (error: CairnError) => {
+      this.#connected = false;
+      this.#obstacle = new CairnError(status.UNAVAILABLE, `no member has answered in time: ${error.message}`);
+    };
+    return this.#cluster.follow({ ...watch, take, lost }, this.signal);
+  }
+
+  async #adopt(value: T, fromCluster: boolean): Promise<void> {
+    try {
+      await this.accept(value, fromCluster);
+      this.#value = value;
+      if (fromCluster) this.#cache?.save(value);
+    } catch (error) {
+      this.#obstacle = new CairnError(status.FAILED_PRECONDITION, `apply has thrown: ${messageOf(error)}`);
+    }
+    this.#changes.notify();
+  }
+
+  #end(): void {
+    this.#stop.abort();
+    this.#changes.notify();
+  }
+}

@@ -1,0 +1,59 @@
+import { readFile } from "node:fs/promises";
+import { status } from "@grpc/grpc-js";
+import { CairnError, messageOf, refusesLogin } from "./errors.js";
+import type { Member } from "./member.js";
+import type { LoginSettings } from "./settings.js";
+import { api } from "./wire.js";
+
+/** Holds the token that all calls of a client share. The empty token means a certificate or no login. */
+export class Login {
+  readonly #settings: LoginSettings;
+  #token: string | undefined;
+  #fetching: Promise<string> | undefined;
+
+  constructor(settings: LoginSettings) {
+    this.#settings = settings;
+  }
+
+  async token(member: Member, timeoutMs: number): Promise<string> {
+    if (this.#token === undefined) {
+      this.#fetching ??= this.#fetch(member, timeoutMs).finally(() => {
+        this.#fetching = undefined;
+      });
+      this.#token = await this.#fetching;
+    }
+    return this.#token;
+  }
+
+  /** Forgets a token that a member has refused. Returns true if a new token may help. */
+  forgetIfRefused(token: string, error: CairnError): boolean {
+    if (!this.#settings.user && !this.#settings.tokenFile) return false;
+    // A client that began while authentication was off has no token, and members then judge it by its certificate.
+    if (!refusesLogin(error) && (token || error.code !== status.PERMISSION_DENIED)) return false;
+    if (this.#token === token) this.#token = undefined;
+    return true;
+  }
+
+  async #fetch(member: Member, timeoutMs: number): Promise<string> {
+    const { user, password } = this.#settings;
+    if (!user) return this.#givenToken();
+    try {
+      return (await member.call(api.authenticate, { name: user, password }, "", timeoutMs)).token;
+    } catch (error) {
+      if (messageOf(error).startsWith("etcdserver: authentication is not enabled")) return "";
+      throw error;
+    }
+  }
+
+  async #givenToken(): Promise<string> {
+    const { token, tokenFile } = this.#settings;
+    if (!token && !tokenFile) return "";
+    try {
+      const text = (token || (await readFile(tokenFile, "utf8"))).trim();
+      if (/^[!-~]{1,4096}$/.test(text)) return text;
+      throw new Error("it must be one word of printable ASCII");
+    } catch (error) {
+      throw new CairnError(status.INVALID_ARGUMENT, `the token is unusable: ${messageOf(error)}`);
+    }
+  }
+}

@@ -1,0 +1,86 @@
+import { readFileSync } from "node:fs";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
+import * as grpc from "@grpc/grpc-js";
+import { CairnError, messageOf, toCairnError } from "./errors.js";
+import type { Endpoint, TlsFiles } from "./settings.js";
+import type { Method } from "./wire.js";
+
+const CHANNEL_OPTIONS: grpc.ChannelOptions = {
+  // Pings reveal a machine that died without closing its connections.
+  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_timeout_ms": 5_000,
+  "grpc.max_receive_message_length": -1,
+  "grpc.use_local_subchannel_pool": 1,
+  "grpc.enable_retries": 0,
+};
+
+function metadataOf(token: string): grpc.Metadata {
+  const metadata = new grpc.Metadata();
+  if (token) metadata.set("token", token);
+  return metadata;
+}
+
+/** The connection to one member. */
+export class Member {
+  #client: grpc.Client | undefined;
+
+  constructor(
+    readonly endpoint: Endpoint,
+    private readonly files: TlsFiles,
+  ) {}
+
+  call<Response>(method: Method<Response>, request: object, token: string, timeoutMs: number): Promise<Response> {
+    const { path, requestSerialize, responseDeserialize } = method;
+    return new Promise((resolve, reject) => {
+      this.#connect().makeUnaryRequest(
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        metadataOf(token),
+        { deadline: Date.now() + timeoutMs },
+        (error, response) => (error ? reject(toCairnError(error)) : resolve(response as Response)),
+      );
+    });
+  }
+
+  /** With `needsLeader`, a member that is cut off from its cluster ends the stream instead of staying silent. */
+  stream<Response>(method: Method<Response>, request: object, token: string, needsLeader: boolean) {
+    const metadata = metadataOf(token);
+    if (needsLeader) metadata.set("hasleader", "true");
+    const { path, requestSerialize, responseDeserialize } = method;
+    return this.#connect().makeServerStreamRequest(path, requestSerialize, responseDeserialize, request, metadata);
+  }
+
+  /** Drops a broken connection, so that the next attempt connects at once and reads the TLS files again. */
+  resetIfBroken(): void {
+    if (this.#client?.getChannel().getConnectivityState(false) !== grpc.connectivityState.READY) this.close();
+  }
+
+  close(): void {
+    this.#client?.close();
+    this.#client = undefined;
+  }
+
+  #connect(): grpc.Client {
+    const { address, host, tls } = this.endpoint;
+    // TLS forbids an IP address as the server's name. The certificate is still checked against `host`.
+    const name = tls && isIP(host) ? { "grpc.ssl_target_name_override": "cairn.invalid" } : {};
+    this.#client ??= new grpc.Client(`dns:${address}`, this.#credentials(), { ...CHANNEL_OPTIONS, ...name });
+    return this.#client;
+  }
+
+  #credentials(): grpc.ChannelCredentials {
+    if (!this.endpoint.tls) return grpc.credentials.createInsecure();
+    const read = (file: string) => (file ? readFileSync(file) : null);
+    try {
+      return grpc.credentials.createSsl(read(this.files.caFile), read(this.files.keyFile), read(this.files.certFile), {
+        checkServerIdentity: (_, certificate) => checkServerIdentity(this.endpoint.host, certificate),
+      });
+    } catch (error) {
+      // The failure counts as transient, because the files may be in the middle of a renewal.
+      throw new CairnError(grpc.status.UNAVAILABLE, `the client's TLS files are unusable: ${messageOf(error)}`);
+    }
+  }
+}

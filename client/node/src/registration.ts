@@ -1,0 +1,108 @@
+import type { Cluster } from "./cluster.js";
+import { CairnError, closedError } from "./errors.js";
+import { type InstanceSpec, type ReportedState, targetOf, wireState } from "./instance.js";
+import { backoffMs, pause, Queue } from "./waiting.js";
+import { api, plainLine } from "./wire.js";
+
+/** Keeps one instance registered. It sends three heartbeats in a TTL, and registers a lost instance again. */
+export class Registration {
+  readonly id: string;
+  readonly #cluster: Cluster;
+  readonly #instance: object;
+  readonly #name: { namespace: string | undefined; service: string; id: string; generation: number };
+  readonly #stop = new AbortController();
+  /** Calls run in order, so that none overtakes the deregistration or uses an outdated generation. */
+  readonly #calls = new Queue();
+  #state: ReportedState;
+  #note = "";
+  #ttlMs = 0;
+  #drain: { note: string; generation: number } | undefined;
+  #closing: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(cluster: Cluster, spec: InstanceSpec) {
+    const ports = [...(spec.port === undefined ? [] : [{ number: spec.port }]), ...(spec.ports ?? [])];
+    this.id = spec.id ?? targetOf(spec.address, ports[0]);
+    this.#cluster = cluster;
+    this.#state = spec.state ?? "passing";
+    this.#name = { namespace: spec.namespace, service: spec.service, id: this.id, generation: 0 };
+    const times = { ttlS: spec.ttlSeconds ?? 10, removeAfterS: spec.removeAfterSeconds };
+    this.#instance = { ...structuredClone(spec), id: this.id, ports, ...times };
+  }
+
+  /** @internal */
+  get signal(): AbortSignal {
+    return this.#stop.signal;
+  }
+
+  /** @internal */
+  async start(): Promise<void> {
+    await this.#run(() => this.#register());
+    if (this.#ttlMs > 0) void this.#keepAlive();
+  }
+
+  /** Reports the instance's own state. If the call fails, later heartbeats still carry the state. */
+  setState(state: ReportedState, note = ""): Promise<void> {
+    this.#state = state;
+    this.#note = plainLine(note);
+    return this.#run(() => this.#heartbeat(this.#cluster.timeoutMs));
+  }
+
+  /** Takes the instance out of use, so that it can finish its work before `close`. */
+  drain(note = ""): Promise<void> {
+    this.#drain = { note: plainLine(note), generation: 0 };
+    return this.#run(() => this.#heartbeat(this.#cluster.timeoutMs));
+  }
+
+  /** Stops the heartbeats and deregisters the instance. If that call fails, the instance expires by its TTL. */
+  close(): Promise<void> {
+    this.#closing ??= this.#calls.run(async () => {
+      // Generation 0 would match an instance that another process has registered.
+      if (this.#name.generation !== 0) await this.#cluster.call(api.deregister, { instances: [this.#name] });
+    });
+    this.#stop.abort();
+    return this.#closing;
+  }
+
+  #run(call: () => Promise<void>): Promise<void> {
+    return this.#calls.run(() => (this.signal.aborted ? Promise.reject(closedError()) : call()));
+  }
+
+  async #register(): Promise<void> {
+    const instances = [{ ...this.#instance, state: wireState(this.#state) }];
+    const [result] = (await this.#cluster.call(api.register, { instances })).results;
+    if (result.code !== 0) throw new CairnError(result.code, result.error);
+    this.#name.generation = result.generation;
+    this.#ttlMs = result.ttlS * 1000;
+  }
+
+  async #heartbeat(timeoutMs: number): Promise<void> {
+    const heartbeats = [{ instance: this.#name, state: wireState(this.#state), note: this.#note }];
+    const { notFound } = await this.#cluster.call(api.heartbeat, { heartbeats }, timeoutMs);
+    if (this.signal.aborted) return;
+    if (notFound.length > 0) await this.#register();
+    // A registration ends draining, so each new generation is drained again.
+    const drain = this.#drain;
+    if (drain && drain.generation !== this.#name.generation) {
+      await this.#cluster.call(api.drain, { instance: this.#name, note: drain.note });
+      drain.generation = this.#name.generation;
+    }
+  }
+
+  /** No failure ends the loop, because an operator can restore a missing user or right. */
+  async #keepAlive(): Promise<void> {
+    let due = performance.now() + this.#ttlMs / 3;
+    for (let failures = 0; !this.signal.aborted; ) {
+      await pause(due - performance.now(), this.signal);
+      due = performance.now() + this.#ttlMs / 3;
+      try {
+        // A silent member gets a third of this limit, so the next member still answers within the TTL.
+        await this.#run(() => this.#heartbeat(Math.min(this.#ttlMs, this.#cluster.timeoutMs)));
+        failures = 0;
+      } catch (error) {
+        if (failures === 0 && !this.signal.aborted) this.#cluster.warn(error);
+        due = performance.now() + backoffMs(++failures);
+      }
+    }
+  }
+}

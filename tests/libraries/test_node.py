@@ -1,0 +1,120 @@
+"""client/node, installed from the file of `npm pack`. The scenarios are the TypeScript programs in node/."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import types
+
+import pytest
+from harness import Cluster, Conversation, node, wait_until
+from harness.api import SOURCE_ROOT
+from harness.cluster import free_port
+from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth, pair_files
+
+PROGRAMS = [
+    *sorted(pathlib.Path(__file__).with_name("node").iterdir()),
+    SOURCE_ROOT / "client/examples/node/service.js",
+]
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory):
+    """A user's project. Compiling its programs checks them and the installed type declarations."""
+    directory = tmp_path_factory.mktemp("node")
+    library = node.install_library(directory)
+    for program in PROGRAMS:
+        shutil.copy(program, directory)
+    node.compile_strictly(library, directory, *(program.name for program in PROGRAMS))
+    return types.SimpleNamespace(directory=directory, library=library)
+
+
+@pytest.fixture(scope="module")
+def single(server):
+    with Cluster(server, members=1) as cluster:
+        yield cluster
+
+
+def environment(cluster, **more):
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("CAIRN_", "ETCDCTL_"))}
+    return {**inherited, "CAIRN_ENDPOINTS": ",".join(cluster.endpoints), **{k: str(v) for k, v in more.items()}}
+
+
+@pytest.fixture
+def scenario(project, cli, tmp_path):
+    """Runs a program. It must end by itself, which shows that closing a client releases everything."""
+
+    def run(name, cluster, **variables):
+        command = ["node", project.directory / "out" / f"{name}.mjs"]
+        Conversation(cluster).run(command, timeout=300, cwd=tmp_path, env=environment(cluster, CLI=cli, **variables))
+
+    return run
+
+
+def test_biome_accepts_the_library_its_tests_and_its_example(project):
+    node.lint(project.library, *PROGRAMS)
+
+
+def test_the_lock_file_names_no_registry():
+    assert '"resolved"' not in (SOURCE_ROOT / "client/node/package-lock.json").read_text()
+
+
+def test_commonjs_and_esm_share_one_copy_of_the_library(project):
+    code = (
+        "import('cairn-client').then((esm) => console.log(esm.Cairn === require('cairn-client').Cairn, esm.Cairn.name))"
+    )
+    assert node.run(["node", "-e", code], project.directory) == "true Cairn\n"
+
+
+def test_the_program_of_the_readme(project, single, cli, tmp_path):
+    code = re.search(r"```js\n(.*?)```", (SOURCE_ROOT / "client/node/README.md").read_text(), re.DOTALL)[1]
+    assert len(code.splitlines()) <= 10
+    (project.directory / "readme.mjs").write_text(code)
+    variables, output = environment(single), tmp_path / "output"
+    node.run([cli, "--timeout=60s", "config", "set", "acme/prod/web", "greeting", "hello"], tmp_path, env=variables)
+    with output.open("w") as file:
+        program = subprocess.Popen(["node", project.directory / "readme.mjs"], stdout=file, env=variables)
+    try:
+        wait_until(lambda: "instances" in output.read_text() or program.poll() is not None, 60, "the first list")
+        assert output.read_text() == "greeting: hello\ncalling 10.0.0.7:8080\n1 instances\n"
+        program.terminate()
+        assert program.wait(60) == 0
+    finally:
+        program.kill()
+        program.wait()
+    listed = node.run([cli, "--timeout=60s", "-o", "json", "service", "list"], tmp_path, env=variables)
+    assert '"web"' not in listed
+
+
+def test_registrations_picks_configurations_and_bad_input(scenario, single):
+    scenario("features", single, CLOSED_PORT=free_port())
+
+
+def test_cache_files_bridge_an_outage(scenario, single):
+    scenario("outage", single)
+
+
+def test_the_grpc_resolver_follows_a_service_while_a_member_is_killed(scenario, server):
+    with Cluster(server) as cluster:
+        scenario("resolver", cluster)
+
+
+def test_passwords_and_token_files_outlive_their_tokens(scenario, server):
+    with TlsCluster(server, members=1, flags=["--auth-token-ttl=3"], start=False) as cluster:
+        member = cluster.members[0]
+        member.set_flags(client_cert_auth=None, trusted_ca_file=None, client_crl_file=None)
+        member.files.swap(pair_files("server", cluster.ca.issue(member.name, ["127.0.0.1"], usage="serverAuth")))
+        cluster.start()
+        enable_auth(member.endpoint, cluster.credentials())
+        login = {"CAIRN_CACERT": cluster.trusted, "CAIRN_USER": "root", "CAIRN_PASSWORD": ROOT_PASSWORD}
+        metrics = f"http://127.0.0.1:{member.ports['probes']}/metrics"
+        scenario("tokens", cluster, **login, OTHER_CA=cluster.peer_ca.cert, METRICS_URL=metrics)
+
+
+def test_clients_with_logins_survive_killed_members(scenario, server):
+    with TlsCluster(server) as cluster:
+        enable_auth(cluster.endpoints[0], cluster.credentials(), {"ann": b"ann/"})
+        login = {"CAIRN_CACERT": cluster.trusted, "CAIRN_CERT": cluster.root.cert, "CAIRN_KEY": cluster.root.key}
+        ann = cluster.ca.issue("ann")
+        scenario("fail-over", cluster, **login, ANN_CERT=ann.cert, ANN_KEY=ann.key, ROOT_PASSWORD=ROOT_PASSWORD)
