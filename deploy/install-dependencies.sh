@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `test` adds
-# what ./test needs, and `all` adds debootstrap, HAProxy and Node for ./test --all. The script prints
+# what ./test needs, and `all` adds debootstrap and HAProxy for ./test --all. The script prints
 # nothing if all packages are installed.
 set -euo pipefail
 
@@ -17,14 +17,15 @@ test_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev clang-format-19 clang-tidy-19 shellcheck mypy python3-venv
   etcd-server etcd-client nghttp2-client
   python3 python3-grpcio python3-grpc-tools python3-protobuf python3-pytest python3-etcd3 python3-yaml
-  python3-requests python3-consul python3-etcd python3-flask bind9-dnsutils curl openssl
+  python3-requests python3-consul python3-etcd python3-flask patroni bind9-dnsutils curl openssl
+  chromium chromium-driver python3-selenium fonts-dejavu-core
   procps strace faketime iproute2 nftables util-linux mount
 )
 toolchain_packages=(debootstrap haproxy)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
-command -v node >/dev/null || toolchain_packages+=(nodejs)
-command -v npm >/dev/null || toolchain_packages+=(npm)
+command -v node >/dev/null || build_packages+=(nodejs)
+command -v npm >/dev/null || build_packages+=(npm)
 
 case "${1:-}" in
   build) wanted=("${build_packages[@]}") ;;

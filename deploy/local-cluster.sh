@@ -190,6 +190,7 @@ done
 cat <<TEXT
 
 A cluster of $members runs. Endpoints: $endpoints
+Console: $scheme://127.0.0.1:${client_ports[0]}/console
 $open_doors
 Data and logs: $dir/   Ctrl-C stops it.
 

@@ -20,4 +20,4 @@ cairn_program(cairnd
   LINK cairn_malloc cairn_node cairn_etcd cairn_rpc cairn_transport cairn_loop cairn_watch cairn_storage cairn_mvcc
        cairn_raft cairn_registry_api cairn_config_api cairn_consul cairn_dns cairn_keys_api cairn_v2keys cairn_http
        cairn_registry cairn_config cairn_guard cairn_metrics cairn_messages cairn_net
-       cairn_access_api cairn_admin cairn_options cairn_prober)
+       cairn_access_api cairn_admin cairn_gateway cairn_options cairn_prober cairn_console)

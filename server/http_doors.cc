@@ -3,6 +3,7 @@
 #include <functional>
 
 #include "server/api/config/config_routes.h"
+#include "server/api/console/console_routes.h"
 #include "server/api/consul/consul_door.h"
 #include "server/api/metrics/health.h"
 #include "server/api/registry/plain_registry.h"
@@ -48,7 +49,7 @@ std::shared_ptr<ConsulStore> MakeConsulStore(const Options& options, MemberKerne
   return std::make_shared<ConsulStore>(consul);
 }
 
-std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, Kernel& kernel, Registry& registry,
+std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, MemberKernel& kernel, Registry& registry,
                                            Random& random) {
   ConsulDoorOptions consul;
   consul.registry = &registry;
@@ -62,6 +63,13 @@ std::shared_ptr<ConsulDoor> MakeConsulDoor(const Options& options, Kernel& kerne
   consul.level = [&kernel] { return kernel.store_status().level(); };
   consul.members = [&kernel] { return kernel.Members(); };
   consul.leader = [&kernel] { return kernel.leader(); };
+  consul.check = std::bind_front(&Kernel::Check, &kernel);
+  consul.authorize = std::bind_front(&Kernel::Authorize, &kernel);
+  consul.allows = std::bind_front(&Kernel::Allows, &kernel);
+  consul.visible_services = [&kernel](const Caller& caller) {
+    return kernel.VisibleTo(caller, internal::SERVICE_READ);
+  };
+  consul.auth_table = [&kernel]() -> const storage::AuthTable& { return kernel.rights().table(); };
   consul.leader_is_lost = LeaderIsLostAt(options, kernel);
   return std::make_shared<ConsulDoor>(consul);
 }
@@ -119,6 +127,7 @@ void HttpDoors::AddTo(HttpRouter& client_port) {
   v2_.AddTo(client_port);
   consul_->AddTo(client_port);
   consul_store_->AddTo(client_port);
+  RegisterConsole(client_port);
 }
 
 void HttpDoors::AddMetrics(MetricFamilies* out) const {

@@ -1,0 +1,78 @@
+#include "server/api/console/console_routes.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/check.h"
+#include "server/api/console/console_files.h"
+#include "server/wire/rpc/compression.h"
+
+namespace cairn::server {
+namespace {
+
+// The icons are data URLs in the style sheet. Trusted Types make the browser refuse every assignment of HTML.
+constexpr std::string_view kConsolePolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; "
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; "
+    "trusted-types 'none'";
+constexpr size_t kMaxConsoleFileBytes = size_t{4} << 20;
+
+bool AcceptsGzip(const HttpRequest& request) {
+  const std::string* accepted = request.Header("accept-encoding");
+  if (accepted == nullptr) return false;
+  for (const auto& coding : absl::StrSplit(*accepted, ',')) {
+    const std::pair<std::string, std::string> parts = absl::StrSplit(coding, ';');
+    if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(parts.first), "gzip")) continue;
+    // The weight "q=0" refuses the coding.
+    return parts.second.empty() || parts.second.find_first_of("123456789") != std::string::npos;
+  }
+  return false;
+}
+
+HttpResponse ConsoleResponse(const HttpRequest& request) {
+  const auto files = ConsoleFiles();
+  if (files.empty()) return HttpResponse::Text(404, "this cairnd was built with -DCAIRN_CONSOLE=OFF\n");
+  const std::string name = request.below.empty() ? "index.html" : request.below;
+  const auto file = std::ranges::find(files, name, &ConsoleFile::name);
+  if (file == files.end()) return HttpResponse::Text(404, "the console has no such file\n");
+
+  // The tag is weak because both encodings share it. With "no-cache", a browser notices an upgrade at once.
+  const std::string tag = absl::StrCat("\"", std::string(file->digest), "\"");
+  HttpResponse response;
+  response.content_type = file->content_type;
+  response.headers = {{"etag", "W/" + tag},
+                      {"cache-control", "no-cache"},
+                      {"vary", "accept-encoding"},
+                      {"content-security-policy", std::string(kConsolePolicy)},
+                      {"cross-origin-opener-policy", "same-origin"},
+                      {"referrer-policy", "same-origin"}};
+  const std::string* cached = request.Header("if-none-match");
+  if (cached != nullptr && absl::StrContains(*cached, tag)) {
+    response.status = 304;
+  } else if (AcceptsGzip(request)) {
+    response.headers.emplace_back("content-encoding", "gzip");
+    response.body = file->gzipped;
+  } else {
+    const rpc::GunzipResult result = rpc::Gunzip(file->gzipped, kMaxConsoleFileBytes, &response.body);
+    CAIRN_CHECK(result == rpc::GunzipResult::kOk) << "the build embeds valid gzip";
+  }
+  return response;
+}
+
+}  // namespace
+
+void RegisterConsole(HttpRouter& router) {
+  for (const char* path : {"/console", "/console/*"}) {
+    router.Add("GET", path,
+               [](const HttpRequest& request, HttpReply reply) { reply(ConsoleResponse(request)); });
+  }
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,98 @@
+// The calls of /v1/config. proto/cairn/v1/config.proto describes the fields.
+import { call } from "./http";
+
+/** The history shows this author while authentication is off. */
+export const AUTHOR = "console";
+
+export interface Item {
+  key: string;
+  value: string;
+  format: string;
+  hidden: boolean;
+  literalDots: number[];
+  release: string;
+  from: string;
+}
+
+export interface Release {
+  number: string;
+  base: string;
+  author: string;
+  comment: string;
+  timeMs: string;
+  parents: { namespace: string; release: string }[];
+  restored: string;
+  state: string;
+}
+
+export interface Draft {
+  draft: string;
+  base: string;
+  author: string;
+  timeMs: string;
+  revision: string;
+  edits: number;
+}
+
+export interface ConfigSummary {
+  namespace: string;
+  release: string;
+  items: number;
+  bytes: string;
+  rollingOut: boolean;
+  drafts: number;
+}
+
+export interface Diff {
+  items: { key: string; before?: Item; after?: Item }[];
+  schemaChanged: boolean;
+  parentsChanged: boolean;
+  more: boolean;
+}
+
+export interface Selector {
+  labels: Record<string, string>;
+  cidrs: string[];
+  zones: string[];
+  percent?: number;
+}
+
+export interface Rollout {
+  id: string;
+  base: string;
+  target: string;
+  plan: {
+    steps: { selectors: Selector[] }[];
+    guard?: { maxRejected?: number; maxRejectedPercent?: number; minAppliedPercent: number; withinS: number };
+  };
+  step: number;
+  state: string;
+  author: string;
+  timeMs: string;
+  reason: string;
+  selected: number;
+  applied: number;
+  rejected: number;
+  rejections: string[];
+  movedBy: string;
+  gone: number;
+}
+
+export interface Description {
+  summary: ConfigSummary;
+  current?: Release;
+  drafts: Draft[];
+  rollout?: Rollout;
+}
+
+export function config<T = unknown>(method: string, request: object): Promise<T> {
+  return call(`/v1/config/${method}`, request);
+}
+
+export function listConfigs(request: { prefix?: string; after?: string; limit: number }) {
+  return config<{ configs: ConfigSummary[]; more: boolean }>("list", request);
+}
+
+export async function diffOf(request: { namespace: string; from?: string; to?: string; draft?: string }) {
+  return (await config<{ diff: Diff }>("diff", request)).diff;
+}

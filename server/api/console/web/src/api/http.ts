@@ -1,0 +1,81 @@
+// Calls the member that served the page.
+import { Store } from "../store";
+
+/** A member answers within 7 s, if only with an error. */
+const TIMEOUT_MS = 10_000;
+
+export class ApiError extends Error {
+  /** `status` is the HTTP status, or 0 if the member did not answer. */
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+
+  /** etcd's gateway reports a missing login with status 400. */
+  get needsLogin(): boolean {
+    return this.status === 401 || this.message === "etcdserver: user name is empty";
+  }
+
+  get refused(): boolean {
+    return this.needsLogin || this.status === 403;
+  }
+}
+
+/** The token stays in memory, so neither another site nor a later visitor can use it. */
+export const token = new Store("");
+export const reachable = new Store(true);
+
+function unreachable(): ApiError {
+  reachable.set(false);
+  return new ApiError(0, `The member at ${location.host} does not answer.`);
+}
+
+async function post(path: string, body: object, signal: AbortSignal): Promise<Response> {
+  const sent = token.value;
+  // X-Requested-With keeps the browser from opening its own login dialog.
+  const headers = { "Content-Type": "application/json", "X-Requested-With": "cairn-console" };
+  const response = await fetch(path, {
+    method: "POST",
+    headers: sent ? { ...headers, Authorization: `Bearer ${sent}` } : headers,
+    body: JSON.stringify(body),
+    signal,
+  });
+  reachable.set(true);
+  if (response.ok) return response;
+  if (response.status === 401 && sent === token.value) token.set("");
+  const text = await response.text();
+  const isJson = response.headers.get("Content-Type")?.includes("json");
+  const error = isJson ? JSON.parse(text) : {};
+  throw new ApiError(response.status, error.message ?? error.error?.message ?? text);
+}
+
+export async function call<T = unknown>(path: string, body: object = {}): Promise<T> {
+  try {
+    return await (await post(path, body, AbortSignal.timeout(TIMEOUT_MS))).json();
+  } catch (error) {
+    throw error instanceof ApiError ? error : unreachable();
+  }
+}
+
+/** Yields the results of one of the gateway's streams. The stream ends with an error, or when `signal` aborts it. */
+export async function* stream<T>(path: string, body: object, signal: AbortSignal): AsyncGenerator<T> {
+  try {
+    const reader = (await post(path, body, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
+    let rest = "";
+    for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
+      const lines = (rest + part.value).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines.filter(Boolean)) {
+        const { result, error } = JSON.parse(line);
+        if (error) throw new ApiError(503, error.message);
+        yield result;
+      }
+    }
+  } catch (error) {
+    if (signal.aborted) return;
+    throw error instanceof ApiError ? error : unreachable();
+  }
+  throw new ApiError(503, "The member ended the stream.");
+}

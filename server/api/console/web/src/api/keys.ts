@@ -1,0 +1,200 @@
+// Keys and leases through etcd's JSON gateway. The gateway sends bytes as base64 and omits fields with default values.
+import { type Bytes, prefixEnd } from "../bytes";
+import { ApiError, call, stream } from "./http";
+
+interface WireKey {
+  key: string;
+  value?: string;
+  mod_revision: string;
+  version?: string;
+  lease?: string;
+}
+
+interface RangeResponse {
+  header: { revision: string };
+  kvs?: WireKey[];
+  count?: string;
+  more?: boolean;
+}
+
+export interface KeyValue {
+  key: Bytes;
+  value: Bytes;
+  revision: string;
+  version: number;
+  lease?: string;
+}
+
+function decode(kv: WireKey): KeyValue {
+  const lease = kv.lease === "0" ? undefined : kv.lease;
+  return {
+    key: atob(kv.key),
+    value: atob(kv.value ?? ""),
+    revision: kv.mod_revision,
+    version: Number(kv.version),
+    lease,
+  };
+}
+
+/** Returns the range from `from` to the end of the prefix. */
+export function prefixRange(prefix: Bytes, from = prefix) {
+  return { key: btoa(from || "\0"), range_end: btoa(prefixEnd(prefix)) };
+}
+
+export async function getKey(key: Bytes, revision?: string): Promise<KeyValue | undefined> {
+  return (await call<RangeResponse>("/v3/kv/range", { key: btoa(key), revision })).kvs?.map(decode)[0];
+}
+
+/** A key, or a folder: all keys that share a prefix up to the next slash. */
+export interface Entry {
+  key: Bytes;
+  /** Set for a folder. */
+  keys?: number;
+  /** Set for a key. */
+  kv?: KeyValue;
+  /** Set for a key unless the page's values are too large. */
+  value?: Bytes;
+}
+
+const FEW_KEYS = 10;
+const BATCH_VALUES = 10;
+const MAX_VALUE_BYTES = 256 << 10;
+
+async function addValues(entries: Entry[], revision: string): Promise<void> {
+  const waiting = entries.filter((entry) => entry.kv);
+  for (let bytes = 0; waiting.length && bytes < MAX_VALUE_BYTES; ) {
+    const batch = waiting.splice(0, BATCH_VALUES);
+    const success = batch.map((entry) => ({ request_range: { key: btoa(entry.key), revision } }));
+    const { responses } = await call<{ responses: { response_range: RangeResponse }[] }>("/v3/kv/txn", { success });
+    batch.forEach((entry, at) => {
+      entry.value = atob(responses[at]?.response_range.kvs?.[0]?.value ?? "");
+      bytes += entry.value.length;
+    });
+  }
+}
+
+/**
+ * Returns one page of the entries below a prefix, all at one revision. `total` counts the keys from `start` on.
+ * A large folder is skipped, not read. Its size is the difference between the counts before and after it.
+ */
+export async function listKeys(prefix: Bytes, start: Bytes, limit: number) {
+  const entries: Entry[] = [];
+  let revision: string | undefined;
+  let total: number | undefined;
+  let from: Bytes | undefined = start || prefix;
+  let next: Bytes | undefined;
+  let folder: { entry: Entry; keysFromStart: number } | undefined;
+  const closeFolder = (keysLeft: number) => {
+    if (folder) folder.entry.keys = folder.keysFromStart - keysLeft;
+    folder = undefined;
+  };
+
+  let batchKeys = limit + 1;
+  while (from !== undefined && next === undefined) {
+    const request: object = { ...prefixRange(prefix, from), limit: batchKeys, keys_only: true, revision };
+    const batch = await call<RangeResponse>("/v3/kv/range", request);
+    revision ??= batch.header.revision;
+    let keysLeft = Number(batch.count ?? 0);
+    total ??= keysLeft;
+    for (const kv of (batch.kvs ?? []).map(decode)) {
+      if (!folder || !kv.key.startsWith(folder.entry.key)) {
+        closeFolder(keysLeft);
+        if (entries.length === limit) {
+          next = kv.key;
+          break;
+        }
+        const slash = kv.key.indexOf("/", prefix.length);
+        const entry = slash < 0 ? { key: kv.key, kv } : { key: kv.key.slice(0, slash + 1) };
+        entries.push(entry);
+        if (slash >= 0) folder = { entry, keysFromStart: keysLeft };
+        from = slash < 0 ? `${kv.key}\0` : prefixEnd(entry.key);
+      }
+      keysLeft--;
+    }
+    if (!batch.more) from = undefined;
+    // After a large folder, another one is likely.
+    batchKeys = folder ? FEW_KEYS : limit + 1;
+  }
+  closeFolder(0);
+  await addValues(entries, revision ?? "0");
+  return { entries, next, total: total ?? 0, revision };
+}
+
+/** Returns up to `limit` versions of a key, the newest first, and why the list ends. */
+export async function keyHistory(newest: KeyValue, limit: number) {
+  const versions = [newest];
+  for (let last = newest; last.version > 1; ) {
+    if (versions.length === limit) return { versions, end: "limit" };
+    const older = await getKey(last.key, String(BigInt(last.revision) - 1n)).catch((error: Error) => {
+      if (!error.message.includes("compacted")) throw error;
+    });
+    if (!older) return { versions, end: "compacted" };
+    versions.push(older);
+    last = older;
+  }
+  return { versions, end: "created" };
+}
+
+/** Runs one operation if the key was last changed at `revision`. Revision 0 means that the key must not exist. */
+async function compareAndSwap(key: Bytes, revision: string, operation: object): Promise<string> {
+  const compare = [{ key: btoa(key), target: "MOD", result: "EQUAL", mod_revision: revision }];
+  const request = { compare, success: [operation] };
+  const { header, succeeded } = await call<{ header: { revision: string }; succeeded?: boolean }>(
+    "/v3/kv/txn",
+    request,
+  );
+  if (succeeded) return header.revision;
+  const problem = revision === "0" ? "The key exists already." : `The key was changed after revision ${revision}.`;
+  throw new ApiError(409, `${problem} Nothing was written.`);
+}
+
+/** An existing key keeps its lease. */
+export function putKey(key: Bytes, value: Bytes, revision: string) {
+  const put = { key: btoa(key), value: btoa(value), ignore_lease: revision !== "0" };
+  return compareAndSwap(key, revision, { request_put: put });
+}
+
+export function deleteKey(key: Bytes, revision: string) {
+  return compareAndSwap(key, revision, { request_delete_range: { key: btoa(key) } });
+}
+
+export interface Change extends KeyValue {
+  deleted: boolean;
+}
+
+interface WatchResponse {
+  canceled?: boolean;
+  cancel_reason?: string;
+  events?: { type?: string; kv: WireKey }[];
+}
+
+/** Yields an empty list when the watch has started, and then the changes below the prefix. */
+export async function* watchPrefix(prefix: Bytes, signal: AbortSignal): AsyncGenerator<Change[]> {
+  for await (const response of stream<WatchResponse>("/v3/watch", { create_request: prefixRange(prefix) }, signal)) {
+    const reason = response.cancel_reason ?? "The member ended the watch.";
+    if (response.canceled) throw new ApiError(reason.includes("permission denied") ? 403 : 503, reason);
+    yield (response.events ?? []).map((event) => ({ ...decode(event.kv), deleted: event.type === "DELETE" }));
+  }
+}
+
+export interface Lease {
+  id: string;
+  /** Negative if the lease has ended. */
+  leftS: number;
+  grantedS: number;
+  keys: Bytes[];
+}
+
+export async function leaseIds(): Promise<string[]> {
+  const { leases = [] } = await call<{ leases?: { ID: string }[] }>("/v3/lease/leases");
+  return leases.map((lease) => lease.ID).sort();
+}
+
+export async function getLease(id: string, keys: boolean): Promise<Lease> {
+  const lease = await call<{ TTL?: string; grantedTTL?: string; keys?: string[] }>("/v3/lease/timetolive", {
+    ID: id,
+    keys,
+  });
+  const attached = (lease.keys ?? []).map((key) => atob(key)).sort();
+  return { id, leftS: Number(lease.TTL ?? 0), grantedS: Number(lease.grantedTTL ?? 0), keys: attached };
+}

@@ -1,0 +1,66 @@
+// Who is logged in, and which members the cluster has.
+import { hexId } from "../format";
+import { Store } from "../store";
+import { ApiError, call, token } from "./http";
+
+export type Session =
+  | { state: "starting" }
+  | { state: "login"; ended: boolean }
+  /** `user` is empty without a login. `enabled` is true while authentication is on. */
+  | { state: "open"; user: string; enabled: boolean };
+
+interface MemberList {
+  header?: { member_id: string };
+  members: { ID: string; name?: string; clientURLs?: string[] }[];
+}
+
+export const session = new Store<Session>({ state: "starting" });
+export const memberList = new Store<MemberList>({ members: [] });
+
+// A 401 removes the token.
+token.subscribe(() => {
+  if (!token.value && session.value.state === "open") session.set({ state: "login", ended: true });
+});
+
+export function memberName(id: string): string {
+  return memberList.value.members.find((member) => member.ID === id)?.name ?? hexId(id);
+}
+
+export function openSession(user: string, enabled: boolean): void {
+  session.set({ state: "open", user, enabled });
+  // Without the list, the pages show ids in place of names.
+  call<MemberList>("/v3/cluster/member/list").then(
+    (list) => memberList.set(list),
+    () => {},
+  );
+}
+
+const whoAmI = () => call<{ user: string; enabled: boolean }>("/cairn.v1.Access/WhoAmI");
+
+/** Asks for a login unless authentication is off or the browser has sent a client certificate. */
+export async function startSession(): Promise<void> {
+  try {
+    const { user, enabled } = await whoAmI();
+    if (enabled && !user) askForLogin();
+    else openSession(user, enabled);
+  } catch (error) {
+    // Each page reports other errors itself, and the overview needs no quorum.
+    if (error instanceof ApiError && error.refused) askForLogin();
+    else openSession("", false);
+  }
+}
+
+/** Without a name, the password is a fixed token. */
+export async function logIn(name: string, password: string): Promise<void> {
+  token.set("");
+  if (!name && !/^[!-~]+$/.test(password)) throw new ApiError(401, "A token has only printable ASCII characters.");
+  token.set(name ? (await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token : password);
+  const { user, enabled } = await whoAmI();
+  openSession(user, enabled);
+}
+
+/** Forgets the token and shows the login page. */
+export function askForLogin(): void {
+  session.set({ state: "login", ended: false });
+  token.set("");
+}

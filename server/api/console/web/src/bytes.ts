@@ -1,0 +1,45 @@
+// Keys and values are bytes. A string of type Bytes has one character for each byte, so it sorts as the store does.
+export type Bytes = string;
+
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+export function fromText(text: string): Bytes {
+  return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
+}
+
+/** Returns undefined if the bytes are not UTF-8, or have control characters that a text field would lose. */
+export function toText(bytes: Bytes): string | undefined {
+  try {
+    const text = decoder.decode(Uint8Array.from(bytes, (char) => char.charCodeAt(0)));
+    return /[^\P{Cc}\n\t]/u.test(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Writes bytes on one line, with \\ for a backslash and \xHH for each byte that is not printable. */
+export function escaped(bytes: Bytes): string {
+  const hex = (part: Bytes) => Array.from(part, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
+  const doubled = bytes.replaceAll("\\", "\\\\");
+  return doubled.replace(/[\xc2-\xf4][\x80-\xbf]+|[^ -~]/g, (part) => {
+    const text = toText(part);
+    return text === undefined || /\p{C}/u.test(text) ? hex(part).join("") : text;
+  });
+}
+
+/** Reverses `escaped`. */
+export function unescaped(text: string): Bytes {
+  const byte = (_: string, hex?: string) => (hex ? String.fromCharCode(Number.parseInt(hex, 16)) : "\\");
+  return fromText(text).replace(/\\\\|\\x([0-9a-fA-F]{2})/g, byte);
+}
+
+/** Returns a value for display: as text if it is text, and escaped otherwise. */
+export function shown(bytes: Bytes): string {
+  return toText(bytes) ?? escaped(bytes);
+}
+
+/** Returns the first key after all keys with this prefix. A single NUL means "no end", as in etcd. */
+export function prefixEnd(prefix: Bytes): Bytes {
+  const stem = prefix.replace(/\xff+$/, "");
+  return stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : "\0";
+}

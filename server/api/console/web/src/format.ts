@@ -1,0 +1,46 @@
+// Numbers, sizes and times as text. The APIs send 64-bit numbers as strings.
+type Numeric = number | string;
+
+export function count(value: Numeric): string {
+  return Number(value).toLocaleString("en", { maximumFractionDigits: Number(value) < 100 ? 1 : 0 });
+}
+
+export function plural(value: Numeric, one: string, many = `${one}s`): string {
+  return `${count(value)} ${Number(value) === 1 ? one : many}`;
+}
+
+export function size(bytes: Numeric): string {
+  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(1, Number(bytes))) / 10));
+  return `${count(Number(bytes) / 1024 ** power)} ${units[power]}`;
+}
+
+export function duration(seconds: Numeric): string {
+  const value = Number(seconds);
+  if (value < 120) return `${Math.round(value)} s`;
+  if (value < 7200) return `${Math.round(value / 60)} min`;
+  return value < 172800 ? `${Math.round(value / 3600)} h` : `${Math.round(value / 86400)} days`;
+}
+
+/** Returns the local time, with the date unless that is today. */
+export function time(unixMs: Numeric): string {
+  const date = new Date(Number(unixMs));
+  const clock = date.toLocaleTimeString("en-GB");
+  if (date.toDateString() === new Date().toDateString()) return clock;
+  return `${date.toLocaleDateString("en-GB", { dateStyle: "medium" })} ${clock.slice(0, 5)}`;
+}
+
+/** Returns the id of a member or a lease as the command line shows it. */
+export function hexId(id: string): string {
+  return BigInt.asUintN(64, BigInt(id)).toString(16);
+}
+
+/** Turns an enum's value, such as INSTANCE_STATE_PASSING, into its last word. */
+export function lastWord(name: string): string {
+  return name.slice(name.lastIndexOf("_") + 1).toLowerCase();
+}
+
+/** Shortens a value for one row of a table. */
+export function oneLine(text: string): string {
+  return text.slice(0, 200).trimEnd().replaceAll("\n", " ↵ ");
+}

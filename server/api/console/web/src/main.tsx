@@ -1,0 +1,84 @@
+// Starts the console and shows the page that the URL names.
+import { type FunctionComponent, render } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { session, startSession } from "./api/session";
+import { AccessPage } from "./pages/access";
+import { AuditPage } from "./pages/audit";
+import { ConfigPage, DiffPage } from "./pages/config";
+import { ConfigsPage } from "./pages/configs";
+import { DependenciesPage } from "./pages/dependencies";
+import { DraftPage } from "./pages/draft";
+import { KeysPage } from "./pages/keys";
+import { LeasesPage } from "./pages/leases";
+import { LoginPage } from "./pages/login";
+import { OverviewPage } from "./pages/overview";
+import { RolloutPage } from "./pages/rollout";
+import { ServicePage } from "./pages/service";
+import { ServicesPage } from "./pages/services";
+import { type Params, route } from "./route";
+import { useStore } from "./store";
+import { restoreTheme } from "./theme";
+import { ActionDialog } from "./ui/action";
+import { CommandBar } from "./ui/command_bar";
+import { Finder } from "./ui/finder";
+import { FindButton, LostMember, Navigation } from "./ui/navigation";
+import { Head } from "./ui/parts";
+import { addShortcuts } from "./ui/shortcuts";
+import { Toasts } from "./ui/toast";
+
+const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
+  ["overview", OverviewPage],
+  ["services", ServicesPage],
+  ["service", ServicePage],
+  ["graph", DependenciesPage],
+  ["configs", ConfigsPage],
+  ["config", ConfigPage],
+  ["diff", DiffPage],
+  ["draft", DraftPage],
+  ["rollout", RolloutPage],
+  ["keys", KeysPage],
+  ["leases", LeasesPage],
+  ["access", AccessPage],
+  ["audit", AuditPage],
+]);
+
+const UnknownPage = () => <Head title="The console has no such page" command="cairn --help" />;
+
+function Frame({ user }: { user: string }) {
+  const { page, params } = useStore(route);
+  const [isFinding, setFinding] = useState(false);
+  const main = useRef<HTMLElement>(null);
+  useLayoutEffect(() => addShortcuts(() => setFinding(true)), []);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each page starts at its top.
+  useLayoutEffect(() => {
+    if (!main.current?.contains(document.activeElement)) main.current?.focus();
+    scrollTo(0, 0);
+  }, [page, params.after]);
+  const Page = PAGES.get(page) ?? UnknownPage;
+  return (
+    <div class="frame">
+      <Navigation user={user} onFind={() => setFinding(true)} />
+      <main ref={main} tabIndex={-1}>
+        <LostMember />
+        <Page params={params} />
+      </main>
+      <FindButton onClick={() => setFinding(true)} />
+      <CommandBar />
+      <ActionDialog />
+      {isFinding && <Finder onClose={() => setFinding(false)} />}
+      <Toasts />
+    </div>
+  );
+}
+
+function Console() {
+  const current = useStore(session);
+  if (current.state === "starting") return <p class="door more loading">Loading…</p>;
+  return current.state === "login" ? <LoginPage ended={current.ended} /> : <Frame user={current.user} />;
+}
+
+restoreTheme();
+document.addEventListener("DOMContentLoaded", () => {
+  render(<Console />, document.body.appendChild(document.createElement("div")));
+  startSession();
+});

@@ -1,0 +1,122 @@
+// The last 1,000 audit events of each member.
+import { access } from "../api/access";
+import { useQuery } from "../api/query";
+import type { Unanswered } from "../api/registry";
+import { cairn } from "../command";
+import { plural, time } from "../format";
+import { hrefWith, type Params } from "../route";
+import { Choice, Facts, Head, Loaded, MissingMembers, Panel, Search, State } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+
+interface WireEvent {
+  unixMs: string;
+  member: string;
+  revision: string;
+  user: string;
+  login: string;
+  address: string;
+  call: string;
+  target: string;
+  result: string;
+}
+
+interface AuditEvent extends WireEvent {
+  id: string;
+}
+
+async function loadEvents(): Promise<{ events: AuditEvent[]; missing: Unanswered[] }> {
+  const { events, sources } = await access<{ events: WireEvent[]; sources: { memberId: string; problem: string }[] }>(
+    "ListAuditEvents",
+  );
+  // An event's id is its member, its time, and its place among that member's events of the same millisecond.
+  const seen = new Map<string, number>();
+  const withId = (event: WireEvent) => {
+    const moment = `${event.member}-${event.unixMs}`;
+    seen.set(moment, (seen.get(moment) ?? 0) + 1);
+    return { ...event, id: `${moment}-${seen.get(moment)}` };
+  };
+  const missing = sources
+    .filter((source) => source.problem)
+    .map(({ memberId, problem }) => ({ memberId, reason: problem }));
+  return { events: events.reverse().map(withId).reverse(), missing };
+}
+
+/** Drops the package from a gRPC method's name. */
+const shortCall = (event: AuditEvent) => event.call.replace(/\/(\w+\.)+(?=\w+\/)/, "");
+
+const COLUMNS: Column<AuditEvent>[] = [
+  {
+    head: "Time",
+    width: 160,
+    cell: (event) => (
+      <>
+        <a class="num" href={hrefWith({ event: event.id })}>
+          {time(event.unixMs)}
+        </a>
+        <span class="small">{shortCall(event)}</span>
+      </>
+    ),
+  },
+  { head: "User", cell: (event) => event.user || "no login" },
+  { head: "Call", class: "m s", cell: shortCall },
+  { head: "Target", class: "m two s", cell: (event) => event.target },
+  { head: "Result", cell: ({ result }) => <State tone={result === "ok" ? "passing" : "critical"}>{result}</State> },
+  { head: "Member", class: "m l", width: 90, cell: (event) => event.member },
+];
+
+export function AuditPage({ params: { filter = "", show, event: selected } }: { params: Params }) {
+  const query = useQuery([], loadEvents, 10_000);
+  const matches = ({ user, call, target, address, member, result }: AuditEvent) =>
+    (!show || result !== "ok") &&
+    [user, call, target, address, member, result].some((text) => text.toLowerCase().includes(filter.toLowerCase()));
+  const rows = query.data?.events.filter(matches);
+  const event = query.data?.events.find((each) => each.id === selected);
+  return (
+    <>
+      <Head
+        title="Audit"
+        lead="The last 1,000 events of each member. Events name keys, but never values."
+        command={cairn("auth audit")}
+      />
+      <div class={event && "split"}>
+        <section class="sec">
+          <div class="filter">
+            <Search param="filter" label="User, call, target or address" />
+            <Choice param="show" choices={{ "": "All", failed: "Refused or failed" }} />
+            {rows && <span class="count">{plural(rows.length, "event")}, the newest first</span>}
+          </div>
+          <Loaded query={query}>
+            {({ missing }) => (
+              <>
+                <MissingMembers members={missing} />
+                <Table
+                  rows={rows ?? []}
+                  columns={COLUMNS}
+                  id={(row) => row.id}
+                  selected={selected}
+                  empty="No event matches."
+                />
+              </>
+            )}
+          </Loaded>
+        </section>
+        {event && (
+          <Panel key={event.id} title={time(event.unixMs)} param="event">
+            <Facts
+              facts={[
+                ["User", event.user],
+                ["Login", event.login],
+                ["Address", event.address],
+                ["Call", event.call],
+                ["Target", event.target],
+                ["Result", event.result],
+                ["Member", event.member],
+                ["Revision", event.revision],
+              ]}
+            />
+          </Panel>
+        )}
+      </div>
+    </>
+  );
+}

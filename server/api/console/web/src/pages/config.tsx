@@ -1,0 +1,281 @@
+// One configuration: its items with their origins, its drafts and its history.
+import { AUTHOR, config, type Description, diffOf, type Item, type Release } from "../api/config";
+import { ONCE, useQuery } from "../api/query";
+import { cairn } from "../command";
+import { lastWord, oneLine, plural, time } from "../format";
+import { go, href, hrefWith, type Params } from "../route";
+import { Action } from "../ui/action";
+import { ConfigDiff } from "../ui/diff";
+import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
+import { type Column, Pager, Table } from "../ui/table";
+import { COMMENT, configCrumbs, END_ROLLOUT, editDraft, SetItemAction } from "./config_parts";
+
+const HISTORY_ROWS = 10;
+
+/** Returns the items that a client gets, and the own items that hide a parent's item. */
+async function loadItems(namespace: string, release: string): Promise<Item[]> {
+  if (release === "0") return [];
+  const read = async (method: string) => (await config<{ items: Item[] }>(method, { namespace })).items;
+  const [effective, own] = await Promise.all([read("get"), read("release")]);
+  return [...effective, ...own.filter((item) => item.hidden)].sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+function Origin({ item }: { item: Item }) {
+  const source = item.from ? <a href={href("config", { namespace: item.from })}>{item.from}</a> : "own";
+  return (
+    <>
+      {source}, release {item.release}
+    </>
+  );
+}
+
+const valueLine = (item: Item) => (item.hidden ? "(hides the parent's value)" : oneLine(item.value));
+
+const COLUMNS: Column<Item>[] = [
+  {
+    head: "Key",
+    class: "m",
+    cell: (item) => (
+      <>
+        <a href={hrefWith({ item: item.key })}>{item.key}</a>
+        <span class="small">{valueLine(item)}</span>
+      </>
+    ),
+  },
+  { head: "Value", class: "m s", cell: valueLine },
+  { head: "Format", class: "dim l", width: 90, cell: (item) => (item.hidden ? "–" : lastWord(item.format)) },
+  { head: "Origin", class: "two", cell: (item) => <Origin item={item} /> },
+];
+
+function ItemPanel({ namespace, item }: { namespace: string; item: Item }) {
+  const { key } = item;
+  const fields = { draft: { label: "Draft", initial: "draft", required: true } };
+  return (
+    <Panel title={key} param="item">
+      <pre class="value">{item.hidden ? valueLine(item) : item.value}</pre>
+      <Facts
+        facts={[
+          ["Format", !item.hidden && lastWord(item.format)],
+          ["Origin", <Origin key="origin" item={item} />],
+        ]}
+      />
+      <div class="acts">
+        <SetItemAction label="Edit" look="main" namespace={namespace} item={item} />
+        {item.from ? (
+          <Action
+            label="Hide"
+            title={`Hide ${key}`}
+            text="Clients lose the inherited item when you publish the draft."
+            fields={fields}
+            command={({ draft }) => cairn("config set", [namespace, key], { hide: true, draft })}
+            run={({ draft }) => editDraft(namespace, draft, { set: [{ key, hidden: true }] })}
+          />
+        ) : (
+          <Action
+            label="Remove"
+            title={`Remove ${key}`}
+            text="Clients lose the item when you publish the draft. They get a parent's value if there is one."
+            fields={fields}
+            command={({ draft }) => cairn("config remove", [namespace, key], { draft })}
+            run={({ draft }) => editDraft(namespace, draft, { remove: [key] })}
+          />
+        )}
+      </div>
+    </Panel>
+  );
+}
+
+function Changes(request: { namespace: string; from: string; to: string }) {
+  const query = useQuery([request], () => diffOf(request), ONCE);
+  return <Loaded query={query}>{(diff) => <ConfigDiff diff={diff} />}</Loaded>;
+}
+
+function RollbackAction({ namespace, to, base }: { namespace: string; to: string; base: string }) {
+  return (
+    <Action
+      label="Roll back"
+      look="line"
+      title={`Roll back to release ${to}?`}
+      text={
+        <>
+          <p>All clients get a new release with these changes.</p>
+          <Changes namespace={namespace} from={base} to={to} />
+        </>
+      }
+      fields={{ comment: COMMENT, abort: END_ROLLOUT }}
+      confirm={namespace}
+      command={({ comment, abort }) =>
+        cairn("config rollback", [namespace, to], { base, comment, "abort-rollout": Boolean(abort) })
+      }
+      run={async ({ comment, abort }) => {
+        const request = { namespace, to, base, comment, abortRollout: Boolean(abort), author: AUTHOR };
+        const { release } = await config<{ release: Release }>("rollback", request);
+        return `Release ${release.number} has the content of release ${to}.`;
+      }}
+    />
+  );
+}
+
+function History({ namespace, current, before }: { namespace: string; current: string; before?: string }) {
+  const request = { namespace, before, limit: HISTORY_ROWS };
+  const query = useQuery([request], () => config<{ releases: Release[]; more: boolean }>("history", request));
+  return (
+    <Loaded query={query}>
+      {({ releases, more }) => (
+        <>
+          <ul class="list past">
+            {releases.map(({ number, base, state, comment, author, timeMs, restored }) => (
+              <li key={number}>
+                <div>
+                  <a href={href("diff", { namespace, from: base, to: number })}>Release {number}</a>{" "}
+                  {state === "RELEASE_STATE_CURRENT" && <State tone="passing">current</State>}
+                  {state === "RELEASE_STATE_ROLLING_OUT" && <State tone="moving">rolling out</State>}
+                  {state === "RELEASE_STATE_ABORTED" && <State tone="lost">aborted</State>}
+                  <p>{comment}</p>
+                  <small class="dim">
+                    {[author, time(timeMs), restored !== "0" && `restores release ${restored}`]
+                      .filter(Boolean)
+                      .join(", ")}
+                  </small>
+                </div>
+                {state === "RELEASE_STATE_PAST" && <RollbackAction namespace={namespace} to={number} base={current} />}
+              </li>
+            ))}
+          </ul>
+          <Pager next={more ? releases.at(-1)?.number : undefined} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Drafts({ namespace, drafts }: { namespace: string; drafts: Description["drafts"] }) {
+  if (!drafts.length) return null;
+  return (
+    <>
+      <h2>Drafts</h2>
+      <ul class="list">
+        {drafts.map(({ draft, edits, author }) => (
+          <li key={draft}>
+            <a class="m cut" href={href("draft", { namespace, draft })}>
+              {draft}
+            </a>
+            <span class="two cut n">{[plural(edits, "edit"), author].filter(Boolean).join(", ")}</span>
+          </li>
+        ))}
+      </ul>
+    </>
+  );
+}
+
+function DeleteAction({ namespace, base }: { namespace: string; base: string }) {
+  return (
+    <Action
+      label="Delete"
+      title={`Delete ${namespace}?`}
+      text="All releases and drafts are deleted. Clients lose their items at once."
+      fields={{ abort: END_ROLLOUT }}
+      confirm={namespace}
+      command={({ abort }) => cairn("config delete", [namespace], { base, "abort-rollout": Boolean(abort) })}
+      run={async ({ abort }) => {
+        await config("delete", { namespace, base, abortRollout: Boolean(abort), author: AUTHOR });
+        go(href("configs"));
+        return `${namespace} is deleted.`;
+      }}
+    />
+  );
+}
+
+export function ConfigPage({ params }: { params: Params }) {
+  const { namespace = "", filter = "", show, item: selected, after } = params;
+  const query = useQuery([namespace], async () => {
+    const description = await config<Description>("describe", { namespace });
+    return { ...description, items: await loadItems(namespace, description.summary.release) };
+  });
+  const { summary, current, rollout } = query.data ?? {};
+  const isShown = (item: Item) =>
+    (!show || (show === "own") === !item.from) && (item.key.includes(filter) || item.value.includes(filter));
+  const lead = summary && (
+    <>
+      <span>{summary.release === "0" ? "No release yet" : `Release ${summary.release}`}</span>
+      {rollout && summary.rollingOut && (
+        <a href={href("rollout", { namespace })}>
+          <State tone="moving" tag>
+            Release {rollout.target} is rolling out
+          </State>
+        </a>
+      )}
+      {current?.parents.map((parent) => (
+        <span key={parent.namespace}>
+          inherits from <a href={href("config", { namespace: parent.namespace })}>{parent.namespace}</a>
+        </span>
+      ))}
+    </>
+  );
+  return (
+    <>
+      <Head
+        title={namespace}
+        mono
+        crumbs={[["Config", href("configs")]]}
+        lead={lead}
+        command={cairn("config get", [namespace])}
+      >
+        {summary && <DeleteAction namespace={namespace} base={summary.release} />}
+        <SetItemAction label="Add an item" look="main" namespace={namespace} />
+      </Head>
+      <Loaded query={query}>
+        {({ items, drafts, summary }) => {
+          const item = items.find((each) => each.key === selected);
+          return (
+            <div class="split">
+              <section class="sec">
+                <div class="filter">
+                  <Search param="filter" label="Key or value" />
+                  <Choice param="show" choices={{ "": "All", own: "Own", inherited: "Inherited" }} />
+                </div>
+                <Table
+                  rows={items.filter(isShown)}
+                  columns={COLUMNS}
+                  id={(row) => row.key}
+                  selected={selected}
+                  empty="No item matches."
+                />
+              </section>
+              {item ? (
+                <ItemPanel key={item.key} namespace={namespace} item={item} />
+              ) : (
+                <aside class="side">
+                  <Drafts namespace={namespace} drafts={drafts} />
+                  <h2>History</h2>
+                  <History namespace={namespace} current={summary.release} before={after} />
+                </aside>
+              )}
+            </div>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+export function DiffPage({ params }: { params: Params }) {
+  const { namespace = "", from = "0", to = "0" } = params;
+  const target = to === "0" ? "the current release" : `release ${to}`;
+  return (
+    <>
+      <Head
+        title={from === "0" ? `All of ${target}` : `From release ${from} to ${target}`}
+        crumbs={configCrumbs(namespace)}
+        command={cairn("config diff", to === "0" ? [namespace, from] : [namespace, from, to])}
+      />
+      <div class="filter">
+        From <Search param="from" label="From release" secondary /> to{" "}
+        <Search param="to" label="To release" secondary />
+      </div>
+      <section>
+        <Changes namespace={namespace} from={from} to={to} />
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,74 @@
+// What the pages of a configuration share.
+import { AUTHOR, config, type Item } from "../api/config";
+import { cairn } from "../command";
+import { lastWord } from "../format";
+import { go, href } from "../route";
+import { Action, type Field } from "../ui/action";
+
+export function configCrumbs(namespace: string): [string, string][] {
+  return [
+    ["Config", href("configs")],
+    [namespace, href("config", { namespace })],
+  ];
+}
+
+export const COMMENT: Field = { label: "Comment", hint: "The history shows it." };
+export const END_ROLLOUT: Field = { label: "Abort the running rollout, if there is one", type: "checkbox" };
+
+export async function editDraft(namespace: string, draft: string, edit: object): Promise<string> {
+  await config("edit-draft", { namespace, draft, edit, author: AUTHOR });
+  go(href("draft", { namespace, draft }));
+  return `The change is in the draft “${draft}”.`;
+}
+
+interface SetItemProps {
+  label: string;
+  look?: string;
+  namespace?: string;
+  draft?: string;
+  item?: Item;
+}
+
+/** Sets an item in a draft. The dialog asks for the configuration, the draft and the key unless they are given. */
+export function SetItemAction({ label, look, namespace, draft, item }: SetItemProps) {
+  const formats = ["text", "json", "yaml", "toml", "properties"];
+  const fields: Record<string, Field> = {
+    ...(namespace
+      ? {}
+      : { namespace: { label: "Configuration", hint: "TENANT/ENVIRONMENT/APPLICATION", required: true } }),
+    ...(item ? {} : { key: { label: "Key", required: true } }),
+    value: { label: "Value", type: "lines", initial: item?.value },
+    format: { label: "Format", type: formats, initial: formats.find((each) => each === lastWord(item?.format ?? "")) },
+    ...(draft ? {} : { draft: { label: "Draft", initial: "draft", required: true } }),
+  };
+  function complete(values: Record<string, string>) {
+    const all = {
+      namespace: namespace ?? "",
+      draft: draft ?? "",
+      key: item?.key ?? "",
+      value: "",
+      format: "",
+      ...values,
+    };
+    // A text field turns CRLF into LF.
+    return item?.value.includes("\r\n") ? { ...all, value: all.value.replace(/\r?\n/g, "\r\n") } : all;
+  }
+  return (
+    <Action
+      label={label}
+      look={look}
+      title={item ? `Edit ${item.key}` : label}
+      text="Clients see the change when you publish the draft."
+      fields={fields}
+      command={(values) => {
+        const { namespace, key, value, format, draft } = complete(values);
+        return cairn("config set", [namespace, key, value], { format, draft });
+      }}
+      run={(values) => {
+        const { namespace, key, value, format, draft } = complete(values);
+        const set = [{ key, value, format: `CONFIG_FORMAT_${format.toUpperCase()}`, literalDots: item?.literalDots }];
+        return editDraft(namespace, draft, { set });
+      }}
+    />
+  );
+}

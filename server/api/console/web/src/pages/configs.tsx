@@ -1,0 +1,56 @@
+// The list of configurations.
+import { type ConfigSummary, listConfigs } from "../api/config";
+import { useQuery } from "../api/query";
+import { cairn } from "../command";
+import { count, size } from "../format";
+import { href, type Params } from "../route";
+import { Head, Loaded, Search, State } from "../ui/parts";
+import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
+import { SetItemAction } from "./config_parts";
+
+const COLUMNS: Column<ConfigSummary>[] = [
+  { head: "Name", class: "m", cell: ({ namespace }) => <a href={href("config", { namespace })}>{namespace}</a> },
+  { head: "Release", class: "n s", width: 90, cell: (row) => (row.release === "0" ? "–" : row.release) },
+  { head: "Items", class: "n s", width: 90, cell: (row) => count(row.items) },
+  { head: "Size", class: "n l", width: 110, cell: (row) => size(row.bytes) },
+  { head: "Drafts", class: "n s", width: 90, cell: (row) => (row.drafts ? count(row.drafts) : "–") },
+  {
+    head: "Rollout",
+    width: 120,
+    cell: ({ namespace, rollingOut }) =>
+      rollingOut && (
+        <a href={href("rollout", { namespace })}>
+          <State tone="moving">running</State>
+        </a>
+      ),
+  },
+];
+
+export function ConfigsPage({ params: { prefix, after } }: { params: Params }) {
+  const query = useQuery([prefix, after], () => listConfigs({ prefix, after, limit: PAGE_ROWS }));
+  return (
+    <>
+      <Head title="Configuration" command={cairn("config list", prefix ? [prefix] : [])}>
+        <SetItemAction label="New configuration" look="main" />
+      </Head>
+      <section class="sec">
+        <div class="filter">
+          <Search param="prefix" label="Name begins with" />
+        </div>
+        <Loaded query={query}>
+          {({ configs, more }) => (
+            <>
+              <Table
+                rows={configs}
+                columns={COLUMNS}
+                id={(row) => row.namespace}
+                empty={prefix ? "No configuration matches." : "There is no configuration yet."}
+              />
+              <Pager next={more ? configs.at(-1)?.namespace : undefined} />
+            </>
+          )}
+        </Loaded>
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,224 @@
+// One draft: its edits, their differences, and the ways to publish them.
+import { AUTHOR, config, type Description, type Diff, type Draft, diffOf, type Release } from "../api/config";
+import { ApiError } from "../api/http";
+import { ONCE, useQuery } from "../api/query";
+import { cairn } from "../command";
+import { time } from "../format";
+import { go, href, type Params } from "../route";
+import { Action } from "../ui/action";
+import { ConfigDiff, changeWord } from "../ui/diff";
+import { Head, Loaded, Section, State, Warning } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+import { COMMENT, configCrumbs, END_ROLLOUT, SetItemAction } from "./config_parts";
+import { parseStep } from "./rollout_steps";
+
+interface Target {
+  namespace: string;
+  draft: string;
+}
+
+/** Refuses to publish edits that the user has not seen: those that were made after `revision`. */
+async function publish(target: Target, revision: string, request: object): Promise<string> {
+  const { draft } = await config<{ draft: Draft }>("draft", target);
+  if (draft.revision !== revision)
+    throw new Error(`${draft.author} has changed the draft. Close this dialog and review it.`);
+  const answer = await config<{ release: Release; unchanged: boolean }>("publish", {
+    ...target,
+    ...request,
+    author: AUTHOR,
+  });
+  return answer.unchanged ? "The draft changes nothing." : `Release ${answer.release.number} is published.`;
+}
+
+function PublishActions({ revision, ...target }: Target & { revision: string }) {
+  const { namespace, draft } = target;
+  const lines = (text: string) =>
+    text
+      .split("\n")
+      .map((line) => line.trim())
+      .filter(Boolean);
+  return (
+    <div class="acts">
+      <Action
+        label="Publish"
+        look="main"
+        title={`Publish the draft “${draft}”`}
+        text="All clients get the new release at once."
+        fields={{ comment: COMMENT, abort: END_ROLLOUT }}
+        command={({ comment, abort }) =>
+          cairn("config publish", [namespace, draft], { comment, "abort-rollout": Boolean(abort) })
+        }
+        run={async ({ comment, abort }) => {
+          const message = await publish(target, revision, { comment, abortRollout: Boolean(abort) });
+          go(href("config", { namespace }));
+          return message;
+        }}
+      />
+      <Action
+        label="Roll out in steps"
+        title={`Roll out the draft “${draft}”`}
+        fields={{
+          steps: {
+            label: "Steps",
+            type: "lines",
+            initial: "10%\n50%",
+            required: true,
+            hint: "One step a line: label:KEY=VALUE, zone:ZONE, cidr:NETWORK or 10%. A comma means “and”, and | means “or”.",
+          },
+          rejected: {
+            label: "Rejections allowed",
+            type: "number",
+            hint: "One more aborts the rollout. Empty means no limit.",
+          },
+          comment: COMMENT,
+          abort: END_ROLLOUT,
+        }}
+        command={({ steps, rejected, comment, abort }) =>
+          cairn("config rollout start", [namespace, draft], {
+            step: lines(steps),
+            "max-rejected": rejected,
+            comment,
+            "abort-rollout": Boolean(abort),
+          })
+        }
+        run={async ({ steps, rejected, comment, abort }) => {
+          const rollout = {
+            steps: lines(steps).map(parseStep),
+            guard: rejected ? { maxRejected: Number(rejected) } : undefined,
+          };
+          const message = await publish(target, revision, { comment, rollout, abortRollout: Boolean(abort) });
+          go(href("rollout", { namespace }));
+          return message;
+        }}
+      />
+    </div>
+  );
+}
+
+/** Asks the member for a dry run whenever the draft or the current release changes. */
+function Validation({ version, ...target }: Target & { version: string }) {
+  const request = { ...target, dryRun: true, abortRollout: true };
+  const { data, error } = useQuery(
+    [request, version],
+    () =>
+      config<{ warnings: string[] }>("publish", request).catch((problem: Error) => {
+        if (problem instanceof ApiError && problem.status >= 400 && problem.status < 500) return problem;
+        throw problem;
+      }),
+    ONCE,
+  );
+  const problem = data instanceof Error ? data : error;
+  if (problem) {
+    return (
+      <p class="hint st critical" role="alert">
+        <span>{problem.message}</span>
+      </p>
+    );
+  }
+  if (!data || data instanceof Error) return <p class="hint">Checking…</p>;
+  return (
+    <>
+      <State tone="passing">The draft can be published.</State>
+      {data.warnings.map((warning) => (
+        <Warning key={warning}>{warning}</Warning>
+      ))}
+    </>
+  );
+}
+
+function DraftActions(target: Target) {
+  const { namespace, draft } = target;
+  return (
+    <>
+      <Action
+        label="Start over"
+        title={`Start the draft “${draft}” over?`}
+        text="The draft loses its edits and builds on the current release."
+        confirm={draft}
+        command={() => cairn("config draft restart", [namespace, draft])}
+        run={async () => {
+          await config("edit-draft", { ...target, restart: true, edit: {}, author: AUTHOR });
+          return "The draft is empty.";
+        }}
+      />
+      <Action
+        label="Discard"
+        title={`Discard the draft “${draft}”?`}
+        text="The draft and its edits are deleted."
+        confirm={draft}
+        command={() => cairn("config draft discard", [namespace, draft])}
+        run={async () => {
+          await config("discard-draft", target);
+          go(href("configs"));
+          return "The draft is discarded.";
+        }}
+      />
+    </>
+  );
+}
+
+export function DraftPage({ params: { namespace = "", draft = "draft" } }: { params: Params }) {
+  const target = { namespace, draft };
+  const query = useQuery([target], async () => {
+    // The draft's revision is read first, so the differences are at least as new.
+    const info = (await config<{ draft: Draft }>("draft", target)).draft;
+    const [diff, { summary }] = await Promise.all([diffOf(target), config<Description>("describe", { namespace })]);
+    return { info, diff, current: summary.release };
+  });
+  const columns: Column<Diff["items"][number]>[] = [
+    { head: "Key", class: "m", cell: (change) => change.key },
+    { head: "Change", class: "two", width: 90, cell: changeWord },
+    {
+      head: "Action",
+      class: "n tight",
+      width: 70,
+      cell: ({ before, after }) => <SetItemAction label="Edit" look="line" {...target} item={after ?? before} />,
+    },
+  ];
+  const { info, current } = query.data ?? {};
+  const lead = info && (
+    <>
+      <span>{info.base === "0" ? "The first release" : `Builds on release ${info.base}`}</span>
+      {info.base !== current && <State tone="warning">Release {current} was published in the meantime</State>}
+      <span>
+        Edited by {info.author || "an unnamed author"} at {time(info.timeMs)}
+      </span>
+    </>
+  );
+  return (
+    <>
+      <Head
+        title={`Draft “${draft}”`}
+        crumbs={configCrumbs(namespace)}
+        lead={lead}
+        command={cairn("config diff", [namespace], { draft })}
+      >
+        {info && <DraftActions {...target} />}
+      </Head>
+      <Loaded query={query}>
+        {({ info, diff, current }) => (
+          <div class="split half">
+            <div class="sections">
+              <Section title="Edited items" aside={<SetItemAction label="Add an item" look="line" {...target} />}>
+                <Table
+                  rows={diff.items}
+                  columns={columns}
+                  id={(change) => change.key}
+                  empty="The draft changes no item."
+                />
+              </Section>
+              <section class="form well">
+                <h2>Publish</h2>
+                <Validation {...target} version={`${info.revision} ${current}`} />
+                <PublishActions {...target} revision={info.revision} />
+              </section>
+            </div>
+            <Section title="What changes">
+              <ConfigDiff diff={diff} />
+            </Section>
+          </div>
+        )}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,118 @@
+// Leases and their keys.
+import { call } from "../api/http";
+import { getLease, type Lease, leaseIds } from "../api/keys";
+import { useQuery } from "../api/query";
+import { escaped } from "../bytes";
+import { cairn } from "../command";
+import { duration, hexId, plural } from "../format";
+import { href, hrefWith, type Params, setFilter } from "../route";
+import { Action } from "../ui/action";
+import { Facts, Head, Loaded, Panel } from "../ui/parts";
+import { type Column, Pager, Table } from "../ui/table";
+import { keyLink } from "./keys";
+
+/** Each row costs one call. */
+const LEASE_ROWS = 20;
+
+const timeLeft = (lease: Lease) => (lease.leftS < 0 ? "ended" : duration(lease.leftS));
+
+const COLUMNS: Column<Lease>[] = [
+  {
+    head: "Lease",
+    class: "m",
+    cell: ({ id }) => (
+      <a href={hrefWith({ lease: id })} data-cli={cairn("lease timetolive", [hexId(id)], { keys: true })}>
+        {hexId(id)}
+      </a>
+    ),
+  },
+  { head: "Time left", class: "n", width: 100, cell: timeLeft },
+  { head: "Granted", class: "n", width: 90, cell: (lease) => duration(lease.grantedS) },
+];
+
+function LeasePanel({ id }: { id: string }) {
+  const query = useQuery([id], () => getLease(id, true));
+  const name = hexId(id);
+  return (
+    <Panel title={name} param="lease">
+      <Loaded query={query}>
+        {(lease) => (
+          <>
+            <Facts
+              facts={[
+                ["Time left", timeLeft(lease)],
+                ["Granted", duration(lease.grantedS)],
+              ]}
+            />
+            <div class="acts">
+              <Action
+                label="Revoke"
+                title={`Revoke the lease ${name}?`}
+                text={`The lease ends, which deletes ${plural(lease.keys.length, "key")}.`}
+                confirm={name}
+                command={() => cairn("lease revoke", [name])}
+                run={async () => {
+                  await call("/v3/lease/revoke", { ID: id });
+                  setFilter({ lease: undefined });
+                  return "The lease is revoked.";
+                }}
+              />
+            </div>
+            <div>
+              <Table
+                rows={lease.keys}
+                columns={[{ head: "Key", class: "m", cell: (key) => <a href={keyLink(key)}>{escaped(key)}</a> }]}
+                id={(key) => key}
+                empty="The lease has no keys."
+              />
+            </div>
+          </>
+        )}
+      </Loaded>
+    </Panel>
+  );
+}
+
+export function LeasesPage({ params: { after = "", lease = "" } }: { params: Params }) {
+  const query = useQuery(
+    [after],
+    async () => {
+      // etcd's API cannot page the ids.
+      const all = await leaseIds();
+      const rest = all.filter((id) => id > after);
+      const rows = await Promise.all(rest.slice(0, LEASE_ROWS).map((id) => getLease(id, false)));
+      return { rows, total: all.length, more: rest.length > LEASE_ROWS };
+    },
+    5000,
+  );
+  const isSelected = /^-?\d+$/.test(lease);
+  return (
+    <>
+      <Head
+        title="Leases"
+        crumbs={[["Keys", href("keys")]]}
+        lead={query.data && plural(query.data.total, "lease")}
+        command={cairn("lease list")}
+      />
+      <div class={isSelected ? "split" : undefined}>
+        <section>
+          <Loaded query={query}>
+            {({ rows, more }) => (
+              <>
+                <Table
+                  rows={rows}
+                  columns={COLUMNS}
+                  id={(row) => row.id}
+                  selected={lease}
+                  empty="There are no leases."
+                />
+                <Pager next={more ? rows.at(-1)?.id : undefined} />
+              </>
+            )}
+          </Loaded>
+        </section>
+        {isSelected && <LeasePanel key={lease} id={lease} />}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,239 @@
+// The running or last rollout of a configuration, with live counts.
+import { AUTHOR, config, diffOf, type Rollout } from "../api/config";
+import { ONCE, useQuery } from "../api/query";
+import type { Unanswered } from "../api/registry";
+import { memberName } from "../api/session";
+import { cairn } from "../command";
+import { count, duration, lastWord, plural, time } from "../format";
+import type { Params } from "../route";
+import { Action } from "../ui/action";
+import { ConfigDiff } from "../ui/diff";
+import { Bar, Head, Loaded, MissingMembers, Section, State, type Tone, Warning } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+import { configCrumbs } from "./config_parts";
+import { formatStep } from "./rollout_steps";
+
+interface Client {
+  memberId: string;
+  clientId: string;
+  clientName: string;
+  peerAddress: string;
+  release: string;
+  state: string;
+  reason: string;
+  selected: boolean;
+}
+
+const CLIENT_STATES: Record<string, { tone: Tone; word: string; rank: number }> = {
+  CONFIG_CLIENT_STATE_REJECTED: { tone: "critical", word: "rejected", rank: 0 },
+  CONFIG_CLIENT_STATE_APPLIED: { tone: "passing", word: "applied", rank: 2 },
+};
+const stateOf = (client: Client) => CLIENT_STATES[client.state] ?? { tone: "starting", word: "silent", rank: 1 };
+const isRunning = (rollout: Rollout) => rollout.state === "ROLLOUT_STATE_RUNNING";
+
+const COLUMNS: Column<Client>[] = [
+  {
+    head: "Client",
+    cell: (client) => (
+      <>
+        <span class="m">{client.clientId || client.clientName || client.peerAddress}</span>
+        {client.reason && (
+          <span class="why" title={client.reason}>
+            {client.reason}
+          </span>
+        )}
+      </>
+    ),
+  },
+  { head: "State", width: 112, cell: (client) => <State tone={stateOf(client).tone}>{stateOf(client).word}</State> },
+  { head: "Release", class: "n", width: 84, cell: (client) => client.release },
+  { head: "From", class: "m two s", width: 160, cell: (client) => client.peerAddress },
+  { head: "Served by", class: "m l", width: 90, cell: (client) => memberName(client.memberId) },
+];
+
+function Clients({ namespace }: { namespace: string }) {
+  const query = useQuery([namespace], () =>
+    config<{ clients: Client[]; more: boolean; unanswered: Unanswered[] }>("clients", { namespace }),
+  );
+  const worstFirst = (a: Client, b: Client) =>
+    Number(b.selected) - Number(a.selected) || stateOf(a).rank - stateOf(b).rank;
+  return (
+    <Section title="Clients">
+      <Loaded query={query}>
+        {({ clients, more, unanswered }) => (
+          <>
+            <MissingMembers members={unanswered} />
+            <Table
+              rows={clients.map((client, at) => ({ ...client, at })).sort(worstFirst)}
+              columns={COLUMNS}
+              id={(client) => String(client.at)}
+              empty="No client watches this configuration."
+            />
+            {more && <Warning>The configuration has more clients than these.</Warning>}
+          </>
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+function Counts({ selected, applied, rejected, gone, rejections }: Rollout) {
+  const counts: [look: string, tone: Tone, label: string, value: number][] = [
+    ["applied", "passing", "Applied", applied],
+    ["silent", "starting", "Silent", Math.max(0, selected - applied - rejected - gone)],
+    ["left", "warning", "Left without a report", gone],
+    ["rejected", "critical", "Rejected", rejected],
+  ];
+  return (
+    <Section title={`${count(applied)} of ${plural(selected, "selected client")} applied the release`}>
+      <Bar kind="crowd" total={selected} shares={counts.map(([look, , , value]) => [look, value])} />
+      <dl class="legend">
+        {counts.map(([look, tone, label, value]) => (
+          <div key={look}>
+            <dt>
+              <State tone={tone}>{label}</State>
+            </dt>
+            <dd class="big">{count(value)}</dd>
+          </div>
+        ))}
+      </dl>
+      <ul class="finds gap">
+        {[...new Set(rejections)].map((text) => (
+          <li key={text}>
+            <State tone="critical">rejected</State>
+            <p>{text}</p>
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
+function guardRules({ plan: { guard } }: Rollout): string[] {
+  if (!guard) return [];
+  const { maxRejected, maxRejectedPercent, minAppliedPercent, withinS } = guard;
+  return [
+    maxRejected === undefined ? "" : `More than ${plural(maxRejected, "rejection")}`,
+    maxRejectedPercent === undefined ? "" : `Rejections by more than ${maxRejectedPercent} % of the selected clients`,
+    minAppliedPercent ? `Fewer than ${minAppliedPercent} % applied after ${duration(withinS)} of a step` : "",
+  ].filter(Boolean);
+}
+
+function Plan({ namespace, rollout }: { namespace: string; rollout: Rollout }) {
+  const request = { namespace, from: rollout.base, to: rollout.target };
+  const diff = useQuery([request], () => diffOf(request), ONCE);
+  const rules = guardRules(rollout);
+  return (
+    <aside class="side">
+      <h2>{rules.length ? "What aborts the rollout" : "The rollout has no guard"}</h2>
+      {rules.map((rule) => (
+        <p key={rule}>{rule}</p>
+      ))}
+      <h2>What changes</h2>
+      <Loaded query={diff}>{(changes) => <ConfigDiff diff={changes} />}</Loaded>
+    </aside>
+  );
+}
+
+function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Rollout }) {
+  const { id, base, target, step, plan } = rollout;
+  const isLast = step + 1 >= plan.steps.length;
+  const promote = (label: string, complete: boolean, look?: string) => (
+    <Action
+      label={label}
+      look={look}
+      title={`${label}?`}
+      text={`${complete ? "All" : "More"} clients get release ${target}. So far ${count(rollout.applied)} of ${count(rollout.selected)} applied it and ${count(rollout.rejected)} rejected it.`}
+      command={() => cairn("config rollout promote", [namespace], { id, complete })}
+      run={async () => {
+        await config("promote-rollout", { namespace, id, complete, author: AUTHOR });
+        return complete ? `All clients get release ${target}.` : "The next step has begun.";
+      }}
+    />
+  );
+  return (
+    <>
+      <Action
+        label="Abort"
+        title="Abort the rollout?"
+        text={`All clients get release ${base} again at once.`}
+        fields={{ reason: { label: "Reason" } }}
+        confirm={namespace}
+        command={({ reason }) => cairn("config rollout abort", [namespace], { id, reason })}
+        run={async ({ reason }) => {
+          await config("abort-rollout", { namespace, id, reason, author: AUTHOR });
+          return "The rollout is aborted.";
+        }}
+      />
+      {promote("Complete", true, isLast ? "main" : undefined)}
+      {!isLast && promote(`Go to step ${step + 2}`, false, "main")}
+    </>
+  );
+}
+
+function Steps({ plan, step, state }: Rollout) {
+  const done = state === "ROLLOUT_STATE_COMPLETED" ? step + 1 : step;
+  const labels = [...plan.steps.map((each, at) => `${at + 1}. ${formatStep(each)}`), "Everybody"];
+  return (
+    <ol class="steps" aria-label="Steps">
+      {labels.map((label, at) => (
+        <li
+          key={label}
+          class={at < done ? "done" : at === done ? "now" : undefined}
+          aria-current={at === done && "step"}
+        >
+          <b>{label}</b>
+          {at < done ? "done" : at === done && lastWord(state)}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+export function RolloutPage({ params: { namespace = "" } }: { params: Params }) {
+  const query = useQuery([namespace], () => config<{ rollout?: Rollout }>("rollout", { namespace }), 1000);
+  const rollout = query.data?.rollout;
+  let title = "Rollout";
+  if (rollout) {
+    title = isRunning(rollout)
+      ? `Release ${rollout.target} is rolling out`
+      : `The rollout of release ${rollout.target} is ${lastWord(rollout.state)}`;
+  }
+  const lead = rollout && (
+    <>
+      <span>
+        Started by {rollout.author || "an unnamed author"} at {time(rollout.timeMs)}
+      </span>
+      {rollout.movedBy && <span>Last changed by {rollout.movedBy}</span>}
+      {rollout.reason && <span>Reason: {rollout.reason}</span>}
+    </>
+  );
+  return (
+    <>
+      <Head
+        title={title}
+        crumbs={configCrumbs(namespace)}
+        lead={lead}
+        command={cairn("config rollout status", [namespace])}
+      >
+        {rollout && isRunning(rollout) && <RolloutActions namespace={namespace} rollout={rollout} />}
+      </Head>
+      <Loaded query={query}>
+        {({ rollout }) =>
+          rollout ? (
+            <>
+              <Steps {...rollout} />
+              {isRunning(rollout) && <Counts {...rollout} />}
+              <div class="split">
+                <Clients namespace={namespace} />
+                <Plan namespace={namespace} rollout={rollout} />
+              </div>
+            </>
+          ) : (
+            <p class="more">This configuration has had no rollout.</p>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,153 @@
+// The list of services.
+import { useQuery } from "../api/query";
+import { findServices, registry, type ServiceName, type ServiceSummary } from "../api/registry";
+import { cairn } from "../command";
+import { count } from "../format";
+import { href, type Params } from "../route";
+import { Action } from "../ui/action";
+import { Bar, Choice, Head, Loaded, Search, State, type Tone } from "../ui/parts";
+import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
+
+export const serviceLink = ({ namespace, service }: ServiceName) => href("service", { namespace, service });
+
+/** The command line needs no flag for the default namespace. */
+export const namespaceFlag = (namespace: string) => ({ namespace: namespace === "default" ? "" : namespace });
+
+export const healthyShare = ({ healthy, instances }: ServiceSummary) => `${count(healthy)} of ${count(instances)}`;
+
+function health({ degraded, healthy, instances }: ServiceSummary): [Tone, string] {
+  if (degraded) return ["critical", "degraded"];
+  if (!healthy) return ["critical", "none healthy"];
+  return healthy < instances ? ["warning", "partly healthy"] : ["passing", "healthy"];
+}
+
+export function RegisterAction({ namespace = "default", service }: Partial<ServiceName>) {
+  const tagsOf = (text: string) =>
+    text
+      .split(",")
+      .map((tag) => tag.trim())
+      .filter(Boolean);
+  return (
+    <Action
+      label="Register"
+      look="main"
+      title="Register an instance"
+      text="The instance stays until it is deregistered."
+      fields={{
+        namespace: { label: "Namespace", initial: namespace, required: true },
+        service: { label: "Service", initial: service, required: true },
+        id: { label: "Instance id", required: true },
+        address: { label: "Address", hint: "HOST, HOST:PORT or [IPV6]:PORT", required: true },
+        zone: { label: "Zone" },
+        version: { label: "Version" },
+        tags: { label: "Tags", hint: "Separated by commas" },
+      }}
+      command={({ namespace, service, id, address, zone, version, tags }) =>
+        cairn("service register", [service, address], {
+          id,
+          zone,
+          version,
+          tag: tagsOf(tags),
+          ...namespaceFlag(namespace),
+        })
+      }
+      run={async ({ address, tags, ...names }) => {
+        const [, ipv6, host, port] = /^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(address) ?? [];
+        const ports = port ? [{ number: Number(port) }] : [];
+        const instances = [{ ...names, address: ipv6 ?? host ?? address, ports, tags: tagsOf(tags) }];
+        // With ifUnchanged, a mistyped id cannot replace another instance.
+        const { results } = await registry<{ results: { error: string }[] }>("register", {
+          instances,
+          ifUnchanged: true,
+        });
+        if (results[0]?.error) throw new Error(results[0].error);
+        return `${names.id} is registered.`;
+      }}
+    />
+  );
+}
+
+const COLUMNS: Column<ServiceSummary>[] = [
+  {
+    head: "Service",
+    cell: (row) => (
+      <>
+        <a class="m" href={serviceLink(row)}>
+          {row.service}
+        </a>
+        <span class="small">
+          {row.namespace} · {healthyShare(row)} healthy
+        </span>
+      </>
+    ),
+  },
+  { head: "Namespace", class: "m two s", width: 160, cell: (row) => row.namespace },
+  { head: "State", width: 160, cell: (row) => <State tone={health(row)[0]}>{health(row)[1]}</State> },
+  {
+    head: "Healthy",
+    class: "n s",
+    width: 200,
+    cell: (row) => (
+      <>
+        {healthyShare(row)}
+        <Bar
+          kind="bar inline"
+          total={row.instances}
+          shares={[
+            ["used", row.healthy],
+            ["bad", row.instances - row.healthy],
+          ]}
+        />
+      </>
+    ),
+  },
+  { head: "Tags", class: "dim l", width: 260, cell: (row) => row.tags.join(" · ") },
+];
+
+export function ServicesPage({ params }: { params: Params }) {
+  const { namespace, prefix, show, after } = params;
+  const query = useQuery([namespace, prefix, show, after], () =>
+    findServices({
+      namespace,
+      prefix,
+      onlyFailing: Boolean(show),
+      after: after && JSON.parse(after),
+      limit: PAGE_ROWS,
+    }),
+  );
+  const isFiltered = namespace || prefix || show || after;
+  return (
+    <>
+      <Head title="Services" command={cairn("service list", [], { namespace, "all-namespaces": !namespace })}>
+        <a class="btn" href={href("graph")}>
+          Dependencies
+        </a>
+        <RegisterAction namespace={namespace} />
+      </Head>
+      <section class="sec">
+        <div class="filter">
+          <Search param="prefix" label="Name begins with" />
+          <Search param="namespace" label="Namespace" secondary />
+          <Choice param="show" choices={{ "": "All", failing: "Not healthy" }} />
+        </div>
+        <Loaded query={query}>
+          {({ rows, next }) => (
+            <>
+              <Table
+                rows={rows}
+                columns={COLUMNS}
+                id={serviceLink}
+                empty={
+                  isFiltered
+                    ? `No service matches${next ? " yet. The next page searches further." : "."}`
+                    : "No service is registered yet."
+                }
+              />
+              <Pager next={next && JSON.stringify(next)} />
+            </>
+          )}
+        </Loaded>
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,33 @@
+// The page and its parameters are in the URL's fragment, as in #/service?namespace=default&name=web.
+import { Store } from "./store";
+
+export type Params = Record<string, string | undefined>;
+
+function parse(): { page: string; params: Params } {
+  const [, page, query] = /^#\/([^?]*)\??(.*)$/.exec(location.hash) ?? [];
+  return { page: page || "overview", params: Object.fromEntries(new URLSearchParams(query)) };
+}
+
+export const route = new Store(parse());
+addEventListener("hashchange", () => route.set(parse()));
+
+/** Returns a link to a page. Empty parameters are left out. */
+export function href(page: string, params: Params = {}): string {
+  const given = Object.entries(params).filter((pair): pair is [string, string] => Boolean(pair[1]));
+  return `#/${page}${given.length ? `?${new URLSearchParams(given)}` : ""}`;
+}
+
+/** Returns a link to the current page with some parameters changed. */
+export function hrefWith(changes: Params): string {
+  return href(route.value.page, { ...route.value.params, ...changes });
+}
+
+export function go(link: string): void {
+  location.hash = link;
+}
+
+/** Changes a filter and returns to the first page of rows. The browser's history gets no new entry. */
+export function setFilter(changes: Params): void {
+  history.replaceState(null, "", hrefWith({ after: undefined, ...changes }));
+  route.set(parse());
+}

@@ -1,0 +1,216 @@
+// Every change is an action: a button with its `cairn` command, and usually a dialog.
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ApiError } from "../api/http";
+import { refresh } from "../api/query";
+import { Store, useStore } from "../store";
+import { toast } from "./toast";
+
+export interface Field {
+  label: string;
+  /** A checkbox has the value "on" or "". A list of choices makes a select. */
+  type?: "password" | "lines" | "checkbox" | "number" | string[];
+  initial?: string;
+  hint?: string;
+  required?: boolean;
+}
+
+type Values<Name extends string> = Record<Name, string>;
+
+export interface ActionSpec<Name extends string = string> {
+  label: string;
+  /** The dialog's heading. An action without a title runs at once. */
+  title?: string;
+  text?: ComponentChildren;
+  fields?: Record<Name, Field>;
+  /** Makes the action destructive: it waits until the user has typed this name. */
+  confirm?: string;
+  command: (values: Values<Name>) => string;
+  /** Returns the message for the user. A secret stays in the dialog until the user closes it. */
+  run: (values: Values<Name>) => Promise<string | { message: string; secret: string }>;
+}
+
+// The dialog is outside the pages, so it keeps its input while a page reloads or fails.
+const openAction = new Store<ActionSpec | undefined>(undefined);
+
+function initialValues({ fields = {} }: ActionSpec): Values<string> {
+  const initial = (field: Field) => field.initial ?? (Array.isArray(field.type) ? field.type[0] : "") ?? "";
+  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, initial(field)]));
+}
+
+function failure(error: unknown): string {
+  const message = error instanceof Error ? error.message : String(error);
+  if (!(error instanceof ApiError)) return message;
+  if (error.refused) return `Refused: ${message}`;
+  return error.status === 0 || error.status >= 503 ? `${message} The change may or may not have happened.` : message;
+}
+
+export function Action<Name extends string = never>(props: ActionSpec<Name> & { look?: string; disabled?: boolean }) {
+  const spec = props as ActionSpec;
+  const values = initialValues(spec);
+  // The bar shows the name of each required field in place of its value.
+  const example = { ...values };
+  for (const [name, field] of Object.entries(spec.fields ?? {}))
+    if (field.required) example[name] ||= name.toUpperCase();
+
+  async function start() {
+    if (spec.title) return openAction.set(spec);
+    try {
+      toast(String(await spec.run(values)));
+    } catch (error) {
+      toast(failure(error), true);
+    }
+    refresh();
+  }
+  const look = `btn ${props.look ?? ""}${spec.confirm === undefined ? "" : " end"}`;
+  return (
+    <button type="button" class={look} disabled={props.disabled} data-cli={spec.command(example)} onClick={start}>
+      {spec.label}
+    </button>
+  );
+}
+
+export function Input({ field, value, set }: { field: Field; value: string; set: (value: string) => void }) {
+  const { label, type, hint, required } = field;
+  if (type === "checkbox") {
+    return (
+      <label class="pick">
+        <input
+          type="checkbox"
+          checked={Boolean(value)}
+          onChange={(event) => set(event.currentTarget.checked ? "on" : "")}
+        />
+        <span>{label}</span>
+      </label>
+    );
+  }
+  const shared = {
+    class: "in m",
+    value,
+    required,
+    spellcheck: false,
+    onInput: (event: { currentTarget: { value: string } }) => set(event.currentTarget.value),
+  };
+  return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: each branch below is a control.
+    <label class="field">
+      <span class="lb">{label}</span>
+      {Array.isArray(type) ? (
+        <select {...shared} onChange={shared.onInput}>
+          {type.map((choice) => (
+            <option key={choice}>{choice}</option>
+          ))}
+        </select>
+      ) : type === "lines" ? (
+        <textarea {...shared} rows={6} />
+      ) : type === "password" ? (
+        <input {...shared} type="password" autocomplete="new-password" />
+      ) : type === "number" ? (
+        <input {...shared} type="number" min={0} />
+      ) : (
+        <input {...shared} type="text" autocomplete="off" autocapitalize="off" />
+      )}
+      {hint && <span class="hint">{hint}</span>}
+    </label>
+  );
+}
+
+/** A modal dialog. The browser keeps the focus inside it, and returns the focus when it closes. */
+export function Modal(props: { label: string; id?: string; onClose: () => void; children: ComponentChildren }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const element = dialog.current;
+    element?.showModal();
+    return () => element?.close();
+  }, []);
+  return (
+    <dialog ref={dialog} id={props.id} aria-label={props.label} onCancel={props.onClose}>
+      {props.children}
+    </dialog>
+  );
+}
+
+const close = () => openAction.set(undefined);
+
+function ActionForm({ spec }: { spec: ActionSpec }) {
+  const [values, setValues] = useState(() => initialValues(spec));
+  const [typed, setTyped] = useState("");
+  const [outcome, setOutcome] = useState<{ running?: true; error?: string; message?: string; secret?: string }>({});
+  const isReady = !outcome.running && typed === (spec.confirm ?? "");
+
+  async function submit(event: Event) {
+    event.preventDefault();
+    if (!isReady) return;
+    setOutcome({ running: true });
+    try {
+      const result = await spec.run(values);
+      if (typeof result === "string") {
+        if (openAction.value === spec) close();
+        toast(result);
+      } else {
+        setOutcome(result);
+      }
+    } catch (error) {
+      if (openAction.value === spec) setOutcome({ error: failure(error) });
+      else toast(failure(error), true);
+    }
+    refresh();
+  }
+
+  if (outcome.secret) {
+    return (
+      <form onSubmit={(event) => event.preventDefault()}>
+        <h2>{outcome.message}</h2>
+        <output class="cmd m">{outcome.secret}</output>
+        <div class="acts">
+          <button type="button" class="btn main" ref={(button) => button?.focus()} onClick={close}>
+            Close
+          </button>
+        </div>
+      </form>
+    );
+  }
+  return (
+    <form onSubmit={submit}>
+      <h2>{spec.title}</h2>
+      {spec.text && <div class="two">{spec.text}</div>}
+      {Object.entries(spec.fields ?? {}).map(([name, field]) => (
+        <Input
+          key={name}
+          field={field}
+          value={values[name] ?? ""}
+          set={(value) => setValues((old) => ({ ...old, [name]: value }))}
+        />
+      ))}
+      {spec.confirm !== undefined && (
+        <Input field={{ label: `Type ${spec.confirm} to confirm` }} value={typed} set={setTyped} />
+      )}
+      <code class="cmd">{spec.command(values)}</code>
+      {outcome.error && (
+        <p class="hint st critical" role="alert">
+          <span>{outcome.error}</span>
+        </p>
+      )}
+      <div class="acts">
+        <button type="button" class="btn" onClick={close}>
+          Cancel
+        </button>
+        <button type="submit" class={spec.confirm === undefined ? "btn main" : "btn end"} aria-disabled={!isReady}>
+          {spec.label}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+export function ActionDialog() {
+  const spec = useStore(openAction);
+  // A login that ends also closes the dialog.
+  useLayoutEffect(() => close, []);
+  if (!spec) return null;
+  return (
+    <Modal label={spec.title ?? spec.label} onClose={close}>
+      <ActionForm spec={spec} />
+    </Modal>
+  );
+}

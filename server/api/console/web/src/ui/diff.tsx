@@ -1,0 +1,59 @@
+// Shows the differences between two texts or two releases.
+import { Fragment } from "preact";
+import { useMemo } from "preact/hooks";
+import type { Diff, Item } from "../api/config";
+import { lastWord, plural } from "../format";
+import { lineDiff } from "../line_diff";
+import { Warning } from "./parts";
+import { usePages } from "./table";
+
+const MAX_LINES = 500;
+
+export function TextDiff({ before, after }: { before: string | undefined; after: string | undefined }) {
+  const lines = useMemo(() => lineDiff(before, after), [before, after]);
+  return (
+    <pre>
+      {lines.slice(0, MAX_LINES).map(({ kind, number, text }) => (
+        <span key={`${kind}${number}`} class={kind} data-n={number}>
+          {text}
+        </span>
+      ))}
+      {lines.length > MAX_LINES && <span class="dim">and {plural(lines.length - MAX_LINES, "more line")}</span>}
+    </pre>
+  );
+}
+
+const visibleValue = (item: Item | undefined) => (item && !item.hidden ? item.value : undefined);
+
+export function changeWord({ before, after }: Diff["items"][number]): string {
+  if (!after) return "removed";
+  return after.hidden ? "hidden" : before ? "changed" : "added";
+}
+
+export function ConfigDiff({ diff }: { diff: Diff }) {
+  const [items, pages] = usePages(diff.items);
+  return (
+    <>
+      {items.length ? (
+        <div class="diff">
+          {items.map((change) => (
+            <Fragment key={change.key}>
+              <header>
+                <b class="m cut">{change.key}</b>
+                <span class="dim">{lastWord((change.after ?? change.before)?.format ?? "")}</span>
+                <span class="two">{changeWord(change)}</span>
+              </header>
+              <TextDiff before={visibleValue(change.before)} after={visibleValue(change.after)} />
+            </Fragment>
+          ))}
+        </div>
+      ) : (
+        <p class="more">No item changes.</p>
+      )}
+      {pages}
+      {diff.parentsChanged && <Warning>The parents change.</Warning>}
+      {diff.schemaChanged && <Warning>The schema changes.</Warning>}
+      {diff.more && <Warning>More items change than one answer can hold.</Warning>}
+    </>
+  );
+}

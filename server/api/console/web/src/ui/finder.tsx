@@ -1,0 +1,107 @@
+// "Find or do": the page's actions, the pages, and the services, configurations and keys that begin with a text.
+import { useState } from "preact/hooks";
+import { listConfigs } from "../api/config";
+import { ONCE, useQuery } from "../api/query";
+import { findServices } from "../api/registry";
+import { askForLogin } from "../api/session";
+import { go, href } from "../route";
+import { switchTheme } from "../theme";
+import { Modal } from "./action";
+import { loginLabel, MENU } from "./navigation";
+
+interface Found {
+  name: string;
+  kind: string;
+  choose: () => void;
+}
+
+const LIMIT = 5;
+
+const link = (name: string, kind: string, target: string): Found => ({ name, kind, choose: () => go(target) });
+
+function localChoices(): Found[] {
+  const buttons = document.querySelectorAll<HTMLElement>(":is(.head, .side) .acts > button[data-cli]:enabled");
+  const login = loginLabel();
+  return [
+    ...[...buttons].map((button) => ({ name: button.textContent, kind: "on this page", choose: () => button.click() })),
+    ...MENU.map(({ label, page }) => link(label, "page", href(page))),
+    link("Leases", "page", href("leases")),
+    { name: "Switch between light and dark", kind: "console", choose: switchTheme },
+    ...(login ? [{ name: login, kind: "console", choose: askForLogin }] : []),
+  ];
+}
+
+/** A list that is refused or fails is left out, because the user may have the right to read the other list. */
+async function clusterChoices(prefix: string): Promise<Found[]> {
+  if (!prefix) return [];
+  const lists = await Promise.allSettled([
+    findServices({ prefix, limit: LIMIT }).then(({ rows }) =>
+      rows.map(({ namespace, service }) =>
+        link(service, `service in ${namespace}`, href("service", { namespace, service })),
+      ),
+    ),
+    listConfigs({ prefix, limit: LIMIT }).then(({ configs }) =>
+      configs.map(({ namespace }) => link(namespace, "configuration", href("config", { namespace }))),
+    ),
+  ]);
+  const found = lists.flatMap((list) => (list.status === "fulfilled" ? list.value : []));
+  return [...found, link(prefix, "keys with this prefix", href("keys", { prefix }))];
+}
+
+export function Finder({ onClose }: { onClose: () => void }) {
+  const [local] = useState(localChoices);
+  const [text, setText] = useState("");
+  const [at, setAt] = useState(0);
+  const { data = [] } = useQuery([text], () => clusterChoices(text), ONCE);
+  const found = [...local.filter(({ name }) => name.toLowerCase().includes(text.toLowerCase())), ...data];
+
+  function choose(choice: Found | undefined) {
+    if (!choice) return;
+    onClose();
+    // The choice may open another dialog, so it waits until this one has returned the focus.
+    setTimeout(choice.choose);
+  }
+  function onKeyDown(event: KeyboardEvent) {
+    const step = { ArrowDown: 1, ArrowUp: found.length - 1 }[event.key];
+    if (step) setAt((at + step) % found.length);
+    else if (event.key === "Enter") choose(found[at]);
+    else return;
+    event.preventDefault();
+  }
+  return (
+    <Modal id="finder" label="Find or do" onClose={onClose}>
+      <input
+        type="text"
+        role="combobox"
+        aria-label="Find or do"
+        aria-expanded="true"
+        aria-controls="found"
+        aria-activedescendant={`found-${at}`}
+        placeholder="A service, a configuration, a key or an action"
+        value={text}
+        onKeyDown={onKeyDown}
+        onInput={(event) => {
+          setText(event.currentTarget.value);
+          setAt(0);
+        }}
+      />
+      <div id="found" role="listbox">
+        {found.map((choice, index) => (
+          <button
+            key={`${choice.kind} ${choice.name}`}
+            id={`found-${index}`}
+            type="button"
+            role="option"
+            tabIndex={-1}
+            aria-selected={index === at}
+            ref={(button) => (index === at ? button?.scrollIntoView({ block: "nearest" }) : undefined)}
+            onClick={() => choose(choice)}
+          >
+            <span class="cut">{choice.name}</span>
+            <small>{choice.kind}</small>
+          </button>
+        ))}
+      </div>
+    </Modal>
+  );
+}

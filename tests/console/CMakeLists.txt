@@ -1,0 +1,16 @@
+# The web console in headless Chromium, and the checks of its TypeScript.
+if(NOT CAIRN_CONSOLE)
+  return()
+endif()
+
+set(pytest /usr/bin/python3 -m pytest -q -p no:cacheprovider)
+set(large ${CMAKE_CURRENT_SOURCE_DIR}/test_large_cluster.py)
+# The files share one browser and their clusters, so they are one test.
+add_test(NAME console_pages COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR} --ignore ${large})
+add_test(NAME console_large COMMAND ${pytest} ${large})
+set_tests_properties(console_pages console_large PROPERTIES LABELS console TIMEOUT 1200 COST 300
+  ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+set_property(TEST console_large APPEND PROPERTY LABELS long)
+
+add_test(NAME lint_console COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${CMAKE_BINARY_DIR}/lint/console)
+set_tests_properties(lint_console PROPERTIES LABELS lint TIMEOUT 600)

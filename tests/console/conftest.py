@@ -1,0 +1,53 @@
+"""One browser and one cluster of three members serve all tests. Each test uses names of its own."""
+
+import contextlib
+import pathlib
+import sys
+import urllib.parse
+
+import pytest
+
+sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent), str(pathlib.Path(__file__).resolve().parents[1])]
+
+from browser import Console, chromium  # noqa: E402
+from calls import Calls  # noqa: E402
+from harness import Cluster, find_build_directory, find_server  # noqa: E402
+from harness.auth import send_http  # noqa: E402
+
+
+@pytest.fixture(scope="session")
+def driver():
+    with chromium() as running:
+        yield running
+
+
+@pytest.fixture(scope="session")
+def cluster():
+    with Cluster(find_server(None)) as running:
+        yield running
+
+
+@pytest.fixture
+def calls(cluster):
+    return Calls(cluster.endpoints[1])
+
+
+@pytest.fixture
+def console(driver, cluster):
+    opened = Console(driver, cluster.endpoints[0], str(find_build_directory() / "cairn"))
+    yield opened
+    opened.check_clean()
+
+
+@pytest.fixture
+def watch(cluster):
+    """Starts a watch over HTTP that lasts until the test ends."""
+    with contextlib.ExitStack() as connections:
+
+        def start(api, **parameters):
+            target = f"/v1/{api}/watch?{urllib.parse.urlencode(parameters)}"
+            connection = connections.enter_context(contextlib.closing(send_http(cluster.endpoints[1], "GET", target)))
+            response = connections.enter_context(connection.getresponse())
+            assert response.status == 200, response.read()
+
+        yield start

@@ -1,0 +1,146 @@
+"""Logins, refusals, users, roles and audit events, on a cluster with authentication."""
+
+import pytest
+from browser import HTML
+from harness import find_server
+from harness.auth import OK, READ, add_user, outcome, password_of, secured
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    with secured(find_server(None), members=3) as running:
+        yield running
+
+
+@pytest.fixture
+def as_root(console):
+    console.open("access")
+    console.log_in("root", password_of("root"))
+    console.expect("Authentication is on")
+    return console
+
+
+def check_right(console, user, kind, action, target=None):
+    for label, value in {"May this user": user, "Kind": kind, "Action": action, **(target or {})}.items():
+        console.fill(label, value)
+    console.click("Check")
+    answer = console.wait(lambda: console.text(".ask .yes"), "the answer")
+    assert console.command().startswith(f"cairn auth can {user}")
+    return answer
+
+
+def test_the_login_is_only_in_memory(console):
+    console.open("keys")
+    console.log_in("root", "wrong")
+    console.expect("invalid user ID or password")
+    console.log_in("root", password_of("root"))
+    console.expect("revision")
+    console.expect("root", within=".nav")
+    assert console.script("return [document.cookie, sessionStorage.length, localStorage.length]") == ["", 0, 0]
+    console.driver.refresh()
+    console.log_in("root", password_of("root"))
+    console.click("Log out")
+    console.expect("Log in to cairn")
+    console.click("Continue without a login")
+    console.expect("Refused", "Log in", within="[role=alert]")
+
+
+def test_refusals_are_messages_and_replace_the_data(console, cluster):
+    add_user(cluster.root, "reader", (READ, b"open/", b"open0"))
+    cluster.root.KV.Put(key=b"open/key", value=b"readable")
+    console.open("keys", prefix="open/", key="open/key")
+    console.log_in("reader", password_of("reader"))
+    console.fill("Value", "changed")
+    console.click("Save")
+    console.expect("Refused", "permission denied", within=".toast")
+    console.submit("Delete", confirm="open/key")
+    console.expect("Refused", within="dialog")
+    console.click("Cancel")
+
+    console.expect("readable", within="tbody")
+    cluster.root.Auth.UserRevokeRole(name="reader", role="reader")
+    console.expect("Refused", within="[role=alert]")
+    console.expect_gone("readable")
+    for page in ("overview", "access", "audit"):
+        console.open(page)
+        console.wait(lambda page=page: console.driver.title.lower().startswith(page), page)
+        console.expect("Refused", within="[role=alert]")
+
+
+def test_a_fixed_token_logs_in_until_it_is_removed(as_root, cluster):
+    console = as_root
+    add_user(cluster.root, "bot", (READ, b"bot/", b"bot0"))
+    console.click("bot")
+    command = console.submit("New token", {"Remark": HTML, "Lifetime in hours": "2"})
+    assert command.startswith("cairn user token add bot --ttl 2h")
+    token = console.wait(lambda: console.text("dialog output"), "the token")
+    console.click("Close")
+    console.expect(HTML, "expires", within="aside")
+    other = cluster.root.Access.AddToken(user="bot").info.id
+    console.act("Remove", confirm=other, near=other)
+    (left,) = cluster.root.Access.ListTokens(user="bot").tokens
+    assert left.remark == HTML
+    console.check_clean()
+
+    console.click("Log out")
+    console.open("keys", prefix="bot/")
+    console.fill("Password", token)
+    console.click("Log in")
+    console.expect("There are no keys here.")
+    cluster.root.Access.RemoveToken(user="bot", id=left.id)
+    console.expect("Your login has ended.")
+
+
+def test_a_role_gets_and_loses_rights(as_root, cluster):
+    console = as_root
+    add_user(cluster.root, "ann")
+    assert console.act("New role", {"Name": "shop"}) == "cairn role add shop"
+    console.act("Grant keys", {"Action": "readwrite", "Key": "shop/"})
+    console.act("Grant service", {"Action": "write", "Service": "web"})
+    console.act("Grant cluster", {"Action": "read"})
+    fields = {"Action": "publish", "Configuration": "acme/prod", "Also everything below it": True}
+    assert console.act("Grant config", fields) == "cairn role grant shop config publish --namespace acme/prod --prefix"
+    rights = ["keys readwrite shop/*", "service write default/web", "cluster read", "config publish acme/prod*"]
+    console.expect(*rights, within="aside")
+
+    shop = {"Configuration": "acme/prod/shop"}
+    assert check_right(console, "ann", "config", "publish", shop) == "No role allows this"
+    cluster.root.Auth.UserGrantRole(user="ann", role="shop")
+    assert check_right(console, "ann", "config", "publish", shop) == "Yes, by role shop"
+    assert check_right(console, "ann", "service", "write", {"[Namespace/]service": "web"}) == "Yes, by role shop"
+    assert check_right(console, "ann", "key", "write", {"Key": "shop/a"}) == "Yes, by role shop"
+    assert check_right(console, "ann", "cluster", "backup") == "No role allows this"
+
+    for right in (rights[0], rights[3]):
+        console.act("Revoke", confirm="shop", near=right)
+        console.expect_gone(right)
+    (role,) = cluster.root.Access.ListRoles(role="shop").roles
+    assert (len(role.keys), len(role.grants)) == (0, 2)
+    console.act("Delete", confirm="shop")
+    assert "shop" not in cluster.root.Auth.RoleList().roles
+
+
+def test_a_user_with_html_in_the_name_is_added_changed_and_audited(as_root, cluster):
+    console = as_root
+    cluster.root.Auth.RoleAdd(name=f"role {HTML}")
+    assert "secret" not in console.act("New user", {"Name": HTML, "Password": "first secret"})
+    console.act("Grant a role", {"Role": f"role {HTML}"})
+    console.expect(f"{HTML}\trole {HTML}\tset")
+    console.act("Change the password", {"New password": "second secret"})
+    assert outcome(cluster.caller(1).log_in, HTML, "first secret") != OK
+    assert outcome(cluster.caller(1).log_in, HTML, "second secret") == OK
+    console.check_clean()
+    console.act("Revoke", confirm=f"role {HTML}")
+    assert not cluster.root.Auth.UserGet(name=HTML).roles
+    console.act("Delete", confirm=HTML)
+    assert HTML not in cluster.root.Auth.UserList().users
+
+    console.click("Audit")
+    console.fill("User, call, target or address", "data-injected")
+    console.expect(HTML, "m0", "m1", "ok")
+    assert "secret" not in console.text()
+    assert console.command() == "cairn auth audit"
+    console.click("Refused or failed")
+    console.expect("1 event,")
+    console.click(console.text("tbody th a"))
+    console.expect(HTML, "127.0.0.1", "invalid user ID or password", within="aside")

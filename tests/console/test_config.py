@@ -1,0 +1,143 @@
+"""Configurations: items, drafts, history and rollouts."""
+
+from browser import HTML
+
+
+def report(calls, namespace, client, **fields):
+    clients = calls.post("/v1/config/clients", namespace=namespace)["clients"]
+    (version,) = (each["version"] for each in clients if each["clientId"] == client)
+    return calls.post("/v1/config/report", namespace=namespace, clientId=client, version=version, **fields)["counted"]
+
+
+def test_the_list_has_pages(console, calls):
+    names = [f"many/prod/app-{number:02}" for number in range(52)]
+    for name in names:
+        calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "k"}]})
+    console.open("configs")
+    console.fill("Name begins with", "many/")
+    console.expect_rows(names[:50])
+    console.click("Next page")
+    console.expect_rows(names[50:])
+    console.click("First page")
+    console.expect_rows(names[:50])
+
+
+def test_items_show_their_origin_and_are_hidden_and_removed(console, calls):
+    calls.publish("origin/prod/common", {"currency": "EUR", "debug": "on", "port": "80"})
+    parents = {"parents": {"parents": [{"namespace": "origin/prod/common"}]}}
+    calls.publish("origin/prod/shop", {"port": "8080"}, parents)
+    console.open("config", namespace="origin/prod/shop")
+    console.expect("currency\tEUR\ttext\torigin/prod/common, release 1", "port\t8080\ttext\town, release 1")
+    assert console.command() == "cairn config get origin/prod/shop"
+    console.click("Inherited")
+    console.expect_rows(["currency", "debug"])
+    console.click("debug")
+    console.act("Hide")
+    console.open("config", namespace="origin/prod/shop", item="port")
+    console.act("Remove")
+    console.expect("debug\thidden", "port\tremoved")
+    console.act("Publish")
+    console.expect("(hides the parent's value)")
+    assert calls.items("origin/prod/shop") == {"currency": "EUR", "port": "80"}
+
+
+def test_a_configuration_is_created_changed_rolled_back_and_deleted(console, calls):
+    name = "life/prod/shop"
+    console.open("configs")
+    fields = {"Configuration": name, "Key": "limits", "Value": "a: 1\nb: 2\nc: 3", "Format": "yaml"}
+    console.act("New configuration", fields)
+    console.expect("The first release", "The draft can be published.")
+    assert console.act("Publish", {"Comment": "first"}) == f"cairn config publish {name} draft --comment first"
+
+    console.click("limits")
+    console.act("Edit", {"Value": "a: 1\nb: 20\nc: 3\nd: 4"})
+    console.expect("What changes", "b: 20")
+    assert (console.texts(".diff .del"), console.texts(".diff .add")) == (["b: 2"], ["b: 20", "d: 4"])
+    console.act("Add an item", {"Key": "offset", "Value": "-1"})
+    console.act("Edit", {"Value": "-2"}, near="offset")
+    console.expect("-2", within=".diff")
+    assert calls.items(name) == {"limits": "a: 1\nb: 2\nc: 3"}
+    console.act("Publish", {"Comment": "second"})
+    console.expect("Release 2 current", "second", "first", within="aside")
+    assert calls.items(name)["offset"] == "-2"
+
+    console.click("Release 2")
+    console.expect("From release 1 to release 2", "b: 20")
+    assert console.command() == f"cairn config diff {name} 1 2"
+    console.click(name)
+    console.act("Roll back", {"Comment": "back"}, confirm=name, near="Release 1")
+    console.expect("restores release 1")
+    assert calls.items(name) == {"limits": "a: 1\nb: 2\nc: 3"}
+    console.act("Delete", confirm=name)
+    assert not calls.post("/v1/config/list", prefix=name)["configs"]
+
+
+def test_a_draft_shows_a_broken_schema_and_a_newer_release(console, calls):
+    name = "checked/prod/shop"
+    calls.publish(name, {"port": "80"}, {"schema": '{"properties": {"port": {"pattern": "^[0-9]+$"}}}'})
+    console.open("config", namespace=name)
+    console.act("Add an item", {"Key": "port", "Value": "eighty", "Draft": "next"})
+    console.expect("port", within=".well [role=alert]")
+    calls.publish(name, {"port": "81"})
+    console.expect("Release 2 was published in the meantime")
+    console.act("Start over", confirm="next")
+    console.expect("Builds on release 2", "The draft changes no item.")
+    console.act("Discard", confirm="next")
+    assert not calls.post("/v1/config/describe", namespace=name)["drafts"]
+
+
+def test_edits_that_the_user_has_not_seen_are_not_published(console, calls):
+    name = "raced/prod/shop"
+    calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "seen"}]})
+    console.open("draft", namespace=name)
+    console.click("Publish")
+    console.expect("Cancel", within="dialog")
+    calls.post("/v1/config/edit-draft", namespace=name, author="ben", edit={"set": [{"key": "unseen"}]})
+    console.click("Publish")
+    console.expect("ben has changed the draft", within="dialog")
+    assert calls.post("/v1/config/describe", namespace=name)["summary"]["release"] == "0"
+
+
+def test_a_rollout_shows_live_counts_and_is_completed(console, calls, watch):
+    name = "steps/prod/shop"
+    calls.publish(name, {"port": "80"})
+    for client in "abc":
+        watch("config", namespace=name, id=client, labels="canary:yes")
+    watch("config", namespace=name, id="d", zone="north")
+    console.open("config", namespace=name, item="port")
+    console.act("Edit", {"Value": "81"})
+    command = console.act("Roll out in steps", {"Steps": "label:canary=yes\nzone:north", "Rejections allowed": "5"})
+    assert command.endswith("--step label:canary=yes --step zone:north --max-rejected 5")
+    console.expect("Release 2 is rolling out", "0 of 3 selected clients", "More than 5 rejections")
+    assert report(calls, name, "a")
+    assert report(calls, name, "b", rejected=True, reason="the port is closed")
+    console.wait(lambda: console.texts(".legend dd") == ["1", "1", "0", "1"], "the counts")
+    console.expect("the port is closed")
+    assert console.command() == f"cairn config rollout status {name}"
+
+    console.act("Go to step 2")
+    console.expect("1 of 4 selected clients")
+    console.act("Complete")
+    console.expect("is completed")
+    assert calls.items(name) == {"port": "81"}
+
+
+def test_html_in_a_configuration_and_its_aborted_rollout_is_shown_as_text(console, calls, watch):
+    name = "html/prod/shop"
+    calls.publish(name, {HTML: HTML}, author=HTML, comment=HTML)
+    watch("config", namespace=name, id=HTML, zone=HTML)
+    console.open("config", namespace=name)
+    console.expect(f"{HTML}\t{HTML}\ttext")
+    console.wait(lambda: console.text("aside").count(HTML) == 2, "the author and the comment")
+    console.click(HTML)
+    console.act("Edit", {"Value": HTML * 2})
+    console.expect(HTML * 2, within=".diff")
+    console.check_clean()
+    console.act("Roll out in steps", {"Steps": f"zone:{HTML}", "Comment": HTML})
+    console.expect(f"1. zone:{HTML}", "0 of 1 selected client")
+    assert report(calls, name, HTML, rejected=True, reason=HTML)
+    console.expect(HTML, within=".finds")
+    console.check_clean()
+    console.act("Abort", {"Reason": HTML}, confirm=name)
+    console.expect("is aborted", f"Reason: {HTML}")
+    assert calls.items(name) == {HTML: HTML}
