@@ -102,12 +102,16 @@ absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text, std::string_vi
     part = absl::StripAsciiWhitespace(part);
     absl::StatusOr<Url> url = ParseUrl(std::string_view(part.data(), part.size()), scheme);
     if (!url.ok()) return url.status();
-    if (std::ranges::any_of(urls, [&url](const Url& other) { return other.HasAddressOf(*url); })) {
+    if (std::ranges::find(urls, *url) != urls.end()) {
       return Bad(url->ToString(), "stands there twice: remove one");
     }
     urls.push_back(*std::move(url));
   }
   return urls;
+}
+
+bool HasOtherScheme(const std::vector<Url>& urls, const Url& url) {
+  return std::ranges::find(urls, Url{url.host, url.port, !url.tls}) != urls.end();
 }
 
 std::string JoinUrls(const std::vector<Url>& urls) {

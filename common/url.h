@@ -34,8 +34,11 @@ struct Url {
 // `scheme` is the only one that is taken, but "http" also allows "https".
 absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view scheme = "http");
 
-// Separated by commas; at least one, none twice.
+// Separated by commas; at least one, none twice. One address may appear as http and as https.
 absl::StatusOr<std::vector<Url>> ParseUrls(std::string_view text, std::string_view scheme = "http");
+
+// True if `urls` has the address of `url` with the other scheme.
+bool HasOtherScheme(const std::vector<Url>& urls, const Url& url);
 
 std::string JoinUrls(const std::vector<Url>& urls);
 

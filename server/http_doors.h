@@ -74,9 +74,11 @@ template <typename Server>
 absl::Status ListenOn(Server& server, const std::vector<Url>& urls, const char* what, const char* flag,
                       wire::TlsEndpoint* tls, const rpc::TcpListener::OnTurnedAway& on_turned_away) {
   for (const Url& url : urls) {
+    const bool is_shared = HasOtherScheme(urls, url);
+    if (is_shared && !url.tls) continue;  // The listener of the https URL serves both.
     const std::string address = url.host == "localhost" ? "127.0.0.1" : url.host;
     const absl::StatusOr<uint16_t> port =
-        server.Listen(address, url.port, on_turned_away, url.tls ? tls : nullptr);
+        server.Listen(address, url.port, on_turned_away, {url.tls ? tls : nullptr, is_shared});
     if (port.ok()) continue;
     return absl::Status(port.status().code(), absl::StrCat("cannot listen for ", what, " on ", url.ToString(),
                                                            " (check ", flag, "): ", port.status().message()));

@@ -55,6 +55,13 @@ void MemberTls::AddMetrics(MetricFamilies* out) const {
                  status.failed_handshakes, port);
     out->Gauge("cairn_tls_handshakes_open", "Connections whose TLS handshake has not finished.",
                status.open_handshakes, port);
+    out->Gauge("cairn_tls_handshakes_running", "Open TLS handshakes that have left the queue.",
+               status.running_handshakes, port);
+    out->Counter("cairn_tls_plain_connections_total", "Plain connections to ports that serve http and https.",
+                 status.plain_connections, port);
+    out->Gauge("cairn_tls_plain_connections_open",
+               "Open plain connections to ports that serve http and https.", status.open_plain_connections,
+               port);
     out->Counter("cairn_tls_reloads_total", "Times that new TLS files came into use.", status.reloads, port);
     out->Gauge("cairn_tls_reload_failed",
                "1 while the TLS files on disk are unusable, and older ones stay in force.",

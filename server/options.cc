@@ -43,6 +43,13 @@ bool HasAddress(const std::vector<Url>& urls, const Url& url) {
   return std::ranges::any_of(urls, [&url](const Url& other) { return other.HasAddressOf(url); });
 }
 
+// An address that is listed with both schemes stays http for others, until the operator advertises https.
+std::vector<Url> DefaultAdvertised(const std::vector<Url>& listen_urls) {
+  std::vector<Url> urls = listen_urls;
+  std::erase_if(urls, [&listen_urls](const Url& url) { return url.tls && HasOtherScheme(listen_urls, url); });
+  return urls;
+}
+
 // What others are told is by default where we listen, unless that says nothing to them.
 absl::Status CheckAdvertised(const std::vector<Url>& urls, std::string_view name,
                              std::string_view listen_name) {
@@ -93,7 +100,7 @@ void ReadCluster(Converter* in, Options* options) {
   const bool advertises = in->IsSet("initial-advertise-peer-urls");
   options->peer_urls_are_explicit = advertises || in->IsSet("initial-cluster");
   options->initial_advertise_peer_urls =
-      advertises ? in->Urls("initial-advertise-peer-urls") : options->listen_peer_urls;
+      advertises ? in->Urls("initial-advertise-peer-urls") : DefaultAdvertised(options->listen_peer_urls);
   if (!in->IsSet("initial-cluster")) {
     options->initial_cluster = {{options->name, options->initial_advertise_peer_urls}};
     return;
@@ -110,6 +117,7 @@ constexpr std::string_view kAdvertise = "advertise-client-urls";
 
 void ReadAddresses(Converter* in, Options* options) {
   options->insecure_listen = in->Boolean("insecure-listen");
+  options->enable_grpc_gateway = in->Boolean("enable-grpc-gateway");
   options->listen_client_urls = in->Urls("listen-client-urls");
   options->listen_peer_urls = in->Urls("listen-peer-urls");
   CheckListenUrls("listen-client-urls", options->listen_client_urls, in);
@@ -121,7 +129,8 @@ void ReadAddresses(Converter* in, Options* options) {
                                                 "peers need ports of their own"));
     }
   }
-  options->advertise_client_urls = in->IsSet(kAdvertise) ? in->Urls(kAdvertise) : options->listen_client_urls;
+  options->advertise_client_urls =
+      in->IsSet(kAdvertise) ? in->Urls(kAdvertise) : DefaultAdvertised(options->listen_client_urls);
 }
 
 void CheckAdvertisedToClients(Converter* in, const Options& options, std::vector<StartNote>* notes) {

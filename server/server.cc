@@ -276,10 +276,12 @@ absl::Status Server::ListenForPeers() {
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   const std::vector<Url>& urls = options_.listen_peer_urls;
   for (const Url& url : urls) {
+    const bool is_shared = HasOtherScheme(urls, url);
+    if (is_shared && !url.tls) continue;  // The listener of the https URL serves both.
     const bool v6_only = std::any_of(urls.begin(), urls.end(), [&](const Url& other) {
       return other.port == url.port && other.host.find(':') == std::string::npos;
     });
-    const absl::StatusOr<uint16_t> port = transport_->Listen(url, v6_only);
+    const absl::StatusOr<uint16_t> port = transport_->Listen(url, v6_only, is_shared);
     if (!port.ok()) return port.status();
   }
   return absl::OkStatus();

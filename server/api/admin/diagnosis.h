@@ -31,7 +31,7 @@ struct Measurements {
 
   std::optional<DiskSpace> disk;  // of the data directory
   bool engine_refuses = false;
-  std::vector<v1::Finding> security;  // from JudgeSecurity()
+  std::vector<v1::Finding> security;  // from JudgeSecurity() and JudgeMoveToTls()
 };
 
 // One finding at least for each thing looked at: OK where there is nothing to say. The worst come first.

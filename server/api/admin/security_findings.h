@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "common/url.h"
 #include "proto/cairn/v1/admin.pb.h"
 #include "server/wire/socket/tls_endpoint.h"
 
@@ -23,6 +24,8 @@ struct SecurityState {
       false;  // One authority signs for both, and the peer port allows any name.
   std::optional<wire::TlsStatus> client_tls;
   std::optional<wire::TlsStatus> peer_tls;
+  std::vector<Url> listen_client_urls;
+  std::vector<Url> listen_peer_urls;
 };
 
 // Empty for a member without TLS and without authentication.

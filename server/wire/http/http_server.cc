@@ -26,7 +26,7 @@ HttpServer::~HttpServer() {
 
 absl::StatusOr<uint16_t> HttpServer::Listen(const std::string& address, uint16_t port,
                                             rpc::TcpListener::OnTurnedAway on_turned_away,
-                                            wire::TlsEndpoint* tls) {
+                                            wire::PortTls tls) {
   absl::StatusOr<std::unique_ptr<rpc::TcpListener>> listener = rpc::TcpListener::Open(
       core_->loop, address, port, [this](wire::Socket socket) { Take(std::move(socket), ""); },
       std::move(on_turned_away), tls);

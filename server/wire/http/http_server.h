@@ -75,7 +75,7 @@ class HttpServer {
   // Returns the port (of use when `port` is 0). May be called for several addresses.
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
                                   rpc::TcpListener::OnTurnedAway on_turned_away = nullptr,
-                                  wire::TlsEndpoint* tls = nullptr);
+                                  wire::PortTls tls = {});
 
   // The gate must outlive the server. Without a gate, every request is served as anonymous.
   void SetGate(Gate* gate, BrowserGuard browsers);

@@ -26,7 +26,7 @@ void Server::SetHttp1Handler(Http1Handler handler) { core_->http1_handler = std:
 std::vector<std::string> Server::ServiceNames() const { return core_->router.ServiceNames(); }
 
 absl::StatusOr<uint16_t> Server::Listen(const std::string& address, uint16_t port,
-                                        TcpListener::OnTurnedAway on_turned_away, wire::TlsEndpoint* tls) {
+                                        TcpListener::OnTurnedAway on_turned_away, wire::PortTls tls) {
   return core_->Listen(address, port, std::move(on_turned_away), tls);
 }
 

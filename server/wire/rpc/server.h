@@ -121,8 +121,7 @@ class Server {
   // --- Running ---
   // Returns the port (of use when `port` is 0). May be called for several addresses.
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  TcpListener::OnTurnedAway on_turned_away = nullptr,
-                                  wire::TlsEndpoint* tls = nullptr);
+                                  TcpListener::OnTurnedAway on_turned_away = nullptr, wire::PortTls tls = {});
   // Stops listening, tells clients with GOAWAY to go elsewhere and lets calls finish. Those that still run
   // after `grace` are ended with UNAVAILABLE. Then `done` is called, once, with all connections closed.
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);

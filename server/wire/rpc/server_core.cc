@@ -33,8 +33,7 @@ ServerCore::~ServerCore() {
 }
 
 absl::StatusOr<uint16_t> ServerCore::Listen(const std::string& address, uint16_t port,
-                                            TcpListener::OnTurnedAway on_turned_away,
-                                            wire::TlsEndpoint* tls) {
+                                            TcpListener::OnTurnedAway on_turned_away, wire::PortTls tls) {
   absl::StatusOr<std::unique_ptr<TcpListener>> listener = TcpListener::Open(
       loop, address, port, [this](wire::Socket socket) { Admit(std::move(socket)); },
       std::move(on_turned_away), tls);

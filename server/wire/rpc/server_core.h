@@ -39,7 +39,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   ServerCore& operator=(const ServerCore&) = delete;
 
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  TcpListener::OnTurnedAway on_turned_away, wire::TlsEndpoint* tls);
+                                  TcpListener::OnTurnedAway on_turned_away, wire::PortTls tls);
   void RecheckCalls();
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);
   // Ends everything at once: no callback of this server runs afterwards, but those of calls being cancelled

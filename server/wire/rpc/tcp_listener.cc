@@ -67,7 +67,7 @@ struct TcpListener::State {
   boost::asio::steady_timer pause;
   OnAccept on_accept;
   OnTurnedAway on_turned_away;
-  wire::TlsEndpoint* tls = nullptr;
+  wire::PortTls tls;
   bool closed = false;
 };
 
@@ -75,7 +75,7 @@ absl::StatusOr<std::unique_ptr<TcpListener>> TcpListener::Open(boost::asio::io_c
                                                                const std::string& address, uint16_t port,
                                                                OnAccept on_accept,
                                                                OnTurnedAway on_turned_away,
-                                                               wire::TlsEndpoint* tls) {
+                                                               wire::PortTls tls) {
   ErrorCode error;
   tcp::resolver resolver(loop);
   const auto found = resolver.resolve(address, std::to_string(port), tcp::resolver::passive, error);
@@ -123,9 +123,9 @@ void TcpListener::Accept(const std::shared_ptr<State>& state) {
 }
 
 void TcpListener::HandOn(const std::shared_ptr<State>& state, tcp::socket socket) {
-  if (state->tls == nullptr) return state->on_accept(std::move(socket));
-  state->tls->Accept(std::move(socket), [state](wire::Socket secured) {
-    if (!state->closed) state->on_accept(std::move(secured));
+  if (state->tls.endpoint == nullptr) return state->on_accept(std::move(socket));
+  state->tls.endpoint->Accept(std::move(socket), state->tls.allows_plain, [state](wire::Socket accepted) {
+    if (!state->closed) state->on_accept(std::move(accepted));
   });
 }
 

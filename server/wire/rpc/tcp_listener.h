@@ -31,12 +31,12 @@ class TcpListener {
   using OnTurnedAway = std::function<void()>;
 
   // `address` is an IP address or a name; of port 0 one is chosen. UNAVAILABLE: why not. `on_accept` may
-  // destroy the listener. With `tls`, which must outlive the listener, `on_accept` follows the handshake.
+  // destroy the listener. `on_accept` follows the TLS handshake. The TLS endpoint must outlive the listener.
   static absl::StatusOr<std::unique_ptr<TcpListener>> Open(boost::asio::io_context& loop,
                                                            const std::string& address, uint16_t port,
                                                            OnAccept on_accept,
                                                            OnTurnedAway on_turned_away = nullptr,
-                                                           wire::TlsEndpoint* tls = nullptr);
+                                                           wire::PortTls tls = {});
   ~TcpListener();
   TcpListener(const TcpListener&) = delete;
   TcpListener& operator=(const TcpListener&) = delete;

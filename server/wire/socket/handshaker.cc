@@ -4,11 +4,14 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "boost/asio/post.hpp"
+#include "server/access/network.h"
 
 namespace cairn::wire {
 namespace {
@@ -17,9 +20,27 @@ constexpr std::chrono::milliseconds kSweepInterval(50);
 // How long the other side may keep a place while others are queued: within its first message, and later.
 constexpr std::chrono::milliseconds kHelloPatience(100);
 constexpr std::chrono::milliseconds kAnswerPatience(2000);
+// Steps that the threads hold at one time. A step of a new source waits for all of them.
+constexpr size_t kMaxWorking = 16;
 
 constexpr std::string_view kUseHttps =
     "HTTP/1.0 400 Bad Request\r\ncontent-type: text/plain\r\n\r\nThis port speaks TLS: use https://\n";
+
+enum class FirstBytes : uint8_t { kTooFew, kTls, kPlain };
+
+// No HTTP request begins with the type of a handshake record. A peer frame can, because it begins with its
+// length. Byte 5 is the message type 1 in a ClientHello, and 0 in a frame.
+FirstBytes PeekFirstBytes(int fd, Handshaker::Plain plain) {
+  if (plain == Handshaker::Plain::kNothing) return FirstBytes::kTls;
+  std::array<unsigned char, 6> bytes = {};
+  const ssize_t size = recv(fd, bytes.data(), bytes.size(), MSG_PEEK);
+  if (size < 0 && errno == EAGAIN) return FirstBytes::kTooFew;
+  if (size <= 0) return FirstBytes::kTls;  // The handshake's first step notices the closed connection.
+  if (bytes[0] != SSL3_RT_HANDSHAKE) return FirstBytes::kPlain;
+  if (plain == Handshaker::Plain::kHttp) return FirstBytes::kTls;
+  if (static_cast<size_t>(size) < bytes.size()) return FirstBytes::kTooFew;
+  return bytes[5] == SSL3_MT_CLIENT_HELLO ? FirstBytes::kTls : FirstBytes::kPlain;
+}
 
 std::string WhyHandshakeFailed(SSL* ssl) {
   const auto verification = SSL_get_verify_result(ssl);
@@ -41,14 +62,36 @@ std::string WhyHandshakeFailed(SSL* ssl) {
 struct Handshaker::Handshake {
   Handshake(Tcp::socket connected, Done callback) : socket(std::move(connected)), done(std::move(callback)) {}
 
+  // The handshake's position in at most one list.
+  struct Place {
+    void Join(List& to, const HandshakePtr& self) {
+      Leave();
+      list = &to;
+      position = to.insert(to.end(), self);
+    }
+    void Leave() {
+      if (list != nullptr) std::exchange(list, nullptr)->erase(position);
+    }
+    explicit operator bool() const { return list != nullptr; }
+
+    List* list = nullptr;
+    List::iterator position;
+  };
+
   Tcp::socket socket;
   const int fd = socket.native_handle();
   Done done;  // null after the end
-  Clock::time_point deadline;
+  std::string address;
+  Source* source = nullptr;  // null for the member's own calls
+  Plain plain = Plain::kNothing;
+  bool is_plain = false;
+  const Clock::time_point opened_at = Clock::now();
+  Clock::time_point earliest_timeout;
   Clock::time_point stalls_at = Clock::time_point::max();
-  std::list<HandshakePtr>::iterator in_open;
-  std::list<HandshakePtr>* list = nullptr;  // running_, queued_ or none
-  std::list<HandshakePtr>::iterator in_list;
+  Place in_open;
+  Place in_source;
+  Place in_running;
+  Place in_queue;  // undecided, queued or ready
   bool has_answered = false;
   bool working = false;
 
@@ -77,28 +120,44 @@ Handshaker::~Handshaker() {
 }
 
 Handshaker::HandshakePtr Handshaker::Open(Tcp::socket socket, Done done) {
-  if (open_.size() >= limits_.max_open) {
-    const auto oldest = std::ranges::find(open_, false, [](const HandshakePtr& one) { return one->working; });
-    if (oldest != open_.end()) End(*oldest, "too many handshakes are under way");
-  }
+  if (open_.size() >= limits_.max_open) MakeRoom();
   boost::system::error_code ignored;
   ignored = socket.set_option(Tcp::no_delay(true), ignored);
   ignored = socket.non_blocking(true, ignored);
   auto handshake = std::make_shared<Handshake>(std::move(socket), std::move(done));
-  handshake->deadline = Clock::now() + limits_.time_limit;
-  handshake->in_open = open_.insert(open_.end(), handshake);
-  if (!sweeps_) Sweep();
+  handshake->in_open.Join(open_, handshake);
+  if (!sweeps_) SweepLater();
   return handshake;
 }
 
-void Handshaker::Accept(Tcp::socket socket, Done done) {
+// The oldest connection goes, because a flood of silent ones must not lock out a caller from the same
+// address.
+void Handshaker::MakeRoom() {
+  if (sources_by_open_.empty()) return;
+  const List& open = sources_.at(sources_by_open_.rbegin()->second).open;
+  auto oldest = std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->in_running; });
+  if (oldest == open.end())
+    oldest = std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->working; });
+  if (oldest == open.end()) return;
+  End(*oldest, "too many handshakes are under way, and this address has the most");
+  Dispatch();
+}
+
+void Handshaker::Accept(Tcp::socket socket, Plain plain, Done done) {
   const HandshakePtr handshake = Open(std::move(socket), std::move(done));
+  boost::system::error_code ignored;
+  handshake->address = handshake->socket.remote_endpoint(ignored).address().to_string();
+  handshake->plain = plain;
+  const std::string network = NetworkOf(handshake->address);
+  Source& source = sources_[network];
+  source.network = network;
+  handshake->source = &source;
+  sources_by_open_.erase({source.open.size(), network});
+  handshake->in_source.Join(source.open, handshake);
+  sources_by_open_.emplace(source.open.size(), network);
   handshake->socket.async_wait(Tcp::socket::wait_read,
                                lifetime_.Guard([this, handshake](const boost::system::error_code&) {
-                                 if (handshake->done == nullptr) return;
-                                 handshake->list = &queued_;
-                                 handshake->in_list = queued_.insert(queued_.end(), handshake);
-                                 StartQueued();
+                                 if (handshake->done != nullptr) ReadFirstBytes(handshake);
                                }));
 }
 
@@ -106,15 +165,51 @@ void Handshaker::Connect(Tcp::socket socket, const std::string& host, Done done)
   const HandshakePtr handshake = Open(std::move(socket), std::move(done));
   handshake->host = host;
   handshake->context = context_();
-  Work(handshake);  // The member's own calls need no place.
+  Work(handshake);  // The member's own calls wait in no queue.
 }
 
-void Handshaker::StartQueued() {
-  while (!queued_.empty() && running_.size() < limits_.max_running) {
-    const HandshakePtr handshake = queued_.front();
-    running_.splice(running_.end(), queued_, queued_.begin());
-    handshake->list = &running_;
+void Handshaker::ReadFirstBytes(const HandshakePtr& handshake) {
+  switch (PeekFirstBytes(handshake->fd, handshake->plain)) {
+    case FirstBytes::kTooFew:
+      // The unread bytes would end another wait at once, so the sweep looks again.
+      return handshake->in_queue.Join(undecided_, handshake);
+    case FirstBytes::kTls:
+      return Enqueue(handshake, handshake->source->queued);
+    case FirstBytes::kPlain:
+      handshake->is_plain = true;
+      return End(handshake, "");
+  }
+}
+
+void Handshaker::Enqueue(const HandshakePtr& handshake, List& list) {
+  handshake->in_queue.Join(list, handshake);
+  UpdateTurns(*handshake->source);
+  Dispatch();
+}
+
+void Handshaker::UpdateTurns(Source& source) {
+  wants_place_.Set(&source, !source.queued.empty() && source.running < limits_.max_running_of_source);
+  wants_thread_.Set(&source, !source.ready.empty());
+}
+
+void Handshaker::Dispatch() {
+  while (!wants_place_.empty() && running_.size() < limits_.max_running) {
+    Source& source = wants_place_.Next();
+    const HandshakePtr handshake = source.queued.front();
+    handshake->in_queue.Join(source.ready, handshake);
+    handshake->in_running.Join(running_, handshake);
     handshake->context = context_();
+    // In a long queue, every handshake would otherwise start just before its time limit, and none would
+    // finish.
+    handshake->earliest_timeout = Clock::now() + kAnswerPatience;
+    ++source.running;
+    UpdateTurns(source);
+  }
+  while (!wants_thread_.empty() && working_ < kMaxWorking) {
+    Source& source = wants_thread_.Next();
+    const HandshakePtr handshake = source.ready.front();
+    handshake->in_queue.Leave();
+    UpdateTurns(source);
     Work(handshake);
   }
 }
@@ -122,7 +217,11 @@ void Handshaker::StartQueued() {
 // The loop must not close the socket while the thread uses it, so the time limit waits for the step.
 void Handshaker::Work(const HandshakePtr& handshake) {
   handshake->working = true;
-  auto back = lifetime_.Guard([this, handshake] { OnStep(handshake); });
+  ++working_;
+  auto back = lifetime_.Guard([this, handshake] {
+    OnStep(handshake);
+    Dispatch();
+  });
   threads_.Post([&io = io_, state = handshake.get(), back = std::move(back)]() mutable {
     Step(*state);
     boost::asio::post(io, std::move(back));
@@ -158,14 +257,13 @@ void Handshaker::Step(Handshake& handshake) {
 
 void Handshaker::OnStep(const HandshakePtr& handshake) {
   handshake->working = false;
+  --working_;
   if (handshake->result == SSL_ERROR_NONE && handshake->context != context_()) {
     handshake->newer = context_();
     return Work(handshake);
   }
-  if (handshake->result != SSL_ERROR_WANT_READ && handshake->result != SSL_ERROR_WANT_WRITE) {
-    End(handshake, handshake->problem);
-    return StartQueued();
-  }
+  if (handshake->result != SSL_ERROR_WANT_READ && handshake->result != SSL_ERROR_WANT_WRITE)
+    return End(handshake, handshake->problem);
   const bool has_answered = BIO_number_written(SSL_get_wbio(handshake->ssl.get())) > 0;
   // A byte now and then must not keep the place, so only the first wait of each phase sets the time.
   const Clock::time_point stalls_at = Clock::now() + (has_answered ? kAnswerPatience : kHelloPatience);
@@ -176,35 +274,66 @@ void Handshaker::OnStep(const HandshakePtr& handshake) {
   handshake->socket.async_wait(
       handshake->result == SSL_ERROR_WANT_READ ? Tcp::socket::wait_read : Tcp::socket::wait_write,
       lifetime_.Guard([this, handshake](const boost::system::error_code&) {
-        if (handshake->done != nullptr) Work(handshake);
+        if (handshake->done != nullptr) Resume(handshake);
       }));
+}
+
+void Handshaker::Resume(const HandshakePtr& handshake) {
+  if (handshake->source == nullptr) return Work(handshake);
+  Enqueue(handshake, handshake->source->ready);
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the argument can be an element of the lists.
 void Handshaker::End(HandshakePtr handshake, const std::string& problem) {
-  open_.erase(handshake->in_open);
-  if (handshake->list != nullptr) handshake->list->erase(handshake->in_list);
+  Source* const source = handshake->source;
+  if (source != nullptr) {
+    sources_by_open_.erase({source->open.size(), source->network});
+    if (handshake->in_running) --source->running;
+  }
+  for (Handshake::Place* place :
+       {&handshake->in_open, &handshake->in_source, &handshake->in_running, &handshake->in_queue})
+    place->Leave();
+  if (source != nullptr) {
+    UpdateTurns(*source);
+    if (source->open.empty()) {
+      sources_.erase(sources_.find(source->network));
+    } else {
+      sources_by_open_.emplace(source->open.size(), source->network);
+    }
+  }
   if (handshake->result != SSL_ERROR_NONE) handshake->ssl.reset();
-  std::exchange(handshake->done, nullptr)(std::move(handshake->socket), std::move(handshake->ssl), problem);
+  std::exchange(handshake->done, nullptr)({std::move(handshake->socket), std::move(handshake->address),
+                                           std::move(handshake->ssl), handshake->is_plain, problem});
 }
 
 void Handshaker::Sweep() {
+  for (const HandshakePtr& handshake : List(undecided_)) ReadFirstBytes(handshake);
+
   const Clock::time_point now = Clock::now();
   std::vector<HandshakePtr> late;
-  for (auto next = open_.begin(); next != open_.end() && (*next)->deadline <= now; ++next) {
-    if (!(*next)->working) late.push_back(*next);
+  for (const HandshakePtr& handshake : open_) {
+    if (handshake->opened_at + limits_.time_limit > now) break;
+    if (!handshake->working && handshake->earliest_timeout <= now) late.push_back(handshake);
   }
   for (const HandshakePtr& handshake : late) End(handshake, "the handshake did not finish in time");
-  late.clear();
-  for (auto next = running_.begin(); next != running_.end() && late.size() < queued_.size(); ++next) {
-    if (!(*next)->working && (*next)->stalls_at <= now) late.push_back(*next);
-  }
-  for (const HandshakePtr& handshake : late)
-    End(handshake, "the handshake stalled while others were waiting");
-  StartQueued();
+  Dispatch();
 
-  sweeps_ = !open_.empty();
-  if (!sweeps_) return;
+  late.clear();
+  for (const HandshakePtr& handshake : running_) {
+    if (!handshake->working && !handshake->in_queue && handshake->stalls_at <= now) late.push_back(handshake);
+  }
+  for (const HandshakePtr& handshake : late) {
+    if (handshake->source->queued.empty() && wants_place_.empty()) continue;
+    End(handshake, "the handshake stalled while others were waiting");
+    Dispatch();
+  }
+
+  sweeps_ = false;
+  if (!open_.empty()) SweepLater();
+}
+
+void Handshaker::SweepLater() {
+  sweeps_ = true;
   sweep_timer_.expires_after(kSweepInterval);
   sweep_timer_.async_wait(lifetime_.Guard([this](const boost::system::error_code&) { Sweep(); }));
 }

@@ -1,10 +1,16 @@
 // Runs TLS handshakes. The loop waits for the socket, and another thread computes, so a crowd of new clients
 // cannot delay heartbeats.
 //
-//   silent ─▶ queued ─▶ working ◀─▶ waiting for the other side
+//   silent ─▶ queued ─▶ ready ─▶ working ─▶ waiting for the other side
+//     │                   ▲                    │
+//     ▼                   └────────────────────┘
+//   plain
 //
-// Only working and waiting handshakes hold OpenSSL's state, and their number is limited. While others are
-// queued, a handshake whose other side stalls loses its place.
+// A handshake is running once it has left the queue. Only running handshakes hold OpenSSL's state, so their
+// number is limited. A running handshake whose other side stalls loses its place if a queued one can take it.
+//
+// Each source address has its own queues. Sources take turns at the places and at the threads, so one source
+// cannot delay another.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      the destructor closes all connections, and calls no callback.
@@ -16,8 +22,11 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "boost/asio/io_context.hpp"
@@ -25,13 +34,15 @@
 #include "boost/asio/steady_timer.hpp"
 #include "common/lifetime.h"
 #include "common/worker_pool.h"
+#include "server/wire/socket/round_robin.h"
 #include "server/wire/socket/tls_context.h"
 
 namespace cairn::wire {
 
 struct HandshakeLimits {
   size_t max_running = 1000;
-  size_t max_open = 20'000;  // One more closes the oldest.
+  size_t max_running_of_source = 64;
+  size_t max_open = 20'000;  // One more closes a connection of the source that has the most.
   std::chrono::milliseconds time_limit{10'000};
   size_t threads = 1;
   int niceness = 0;
@@ -40,39 +51,69 @@ struct HandshakeLimits {
 class Handshaker {
  public:
   using Tcp = boost::asio::ip::tcp;
-  // After a failure, `ssl` is null and `problem` says why. `problem` is empty if the other side left without
-  // a byte.
-  using Done = absl::AnyInvocable<void(Tcp::socket socket, SslPtr ssl, const std::string& problem)>;
+  struct Result {
+    Tcp::socket socket;
+    std::string address;    // of the other side; empty after Connect()
+    SslPtr ssl;             // null unless the handshake has succeeded
+    bool is_plain = false;  // The other side speaks no TLS and may do so. None of its bytes has been read.
+    std::string problem;    // why the handshake has failed; empty if the other side left without a byte
+  };
+  using Done = absl::AnyInvocable<void(Result)>;
+  // What an accepted connection may speak instead of TLS.
+  enum class Plain : uint8_t { kNothing, kHttp, kPeerFrames };
   using CurrentContext = std::function<std::shared_ptr<const TlsContext>()>;
 
   Handshaker(boost::asio::io_context& io, const HandshakeLimits& limits, CurrentContext context);
   ~Handshaker();
 
   // Both call `done` once, in a later iteration of the loop.
-  void Accept(Tcp::socket socket, Done done);
+  void Accept(Tcp::socket socket, Plain plain, Done done);
   void Connect(Tcp::socket socket, const std::string& host, Done done);
 
   size_t open() const { return open_.size(); }
+  size_t running() const { return running_.size(); }
 
  private:
   struct Handshake;
   using HandshakePtr = std::shared_ptr<Handshake>;
   using Clock = std::chrono::steady_clock;
 
+  using List = std::list<HandshakePtr>;  // oldest first
+
+  // The accepted connections of one IPv4 address or one IPv6 /64.
+  struct Source {
+    std::string network;
+    List open;
+    List queued;
+    List ready;
+    size_t running = 0;
+  };
+
   HandshakePtr Open(Tcp::socket socket, Done done);
-  void StartQueued();
+  void MakeRoom();
+  void ReadFirstBytes(const HandshakePtr& handshake);
+  void Enqueue(const HandshakePtr& handshake, List& list);
+  void UpdateTurns(Source& source);
+  void Dispatch();
   void Work(const HandshakePtr& handshake);
   static void Step(Handshake& handshake);
   void OnStep(const HandshakePtr& handshake);
+  void Resume(const HandshakePtr& handshake);
   void End(HandshakePtr handshake, const std::string& problem);
   void Sweep();
+  void SweepLater();
 
   boost::asio::io_context& io_;
   const HandshakeLimits limits_;
   const CurrentContext context_;
-  std::list<HandshakePtr> open_;  // oldest first
-  std::list<HandshakePtr> running_;
-  std::list<HandshakePtr> queued_;
+  List open_;
+  List running_;
+  List undecided_;  // They have sent too few bytes to tell TLS from plain.
+  std::map<std::string, Source> sources_;
+  std::set<std::pair<size_t, std::string>> sources_by_open_;
+  RoundRobin<Source> wants_place_;
+  RoundRobin<Source> wants_thread_;
+  size_t working_ = 0;
   boost::asio::steady_timer sweep_timer_;
   bool sweeps_ = false;
   Lifetime lifetime_;

@@ -12,6 +12,12 @@ Socket::Socket(Socket&& other) noexcept = default;
 Socket& Socket::operator=(Socket&& other) noexcept = default;
 Socket::~Socket() = default;
 
+Socket Socket::Counted(Tcp::socket plain, std::shared_ptr<const void> token) {
+  Socket socket(std::move(plain));
+  socket.token_ = std::move(token);
+  return socket;
+}
+
 std::string Socket::RemoteName() const {
   ErrorCode error;
   const Tcp::endpoint remote = tcp_.remote_endpoint(error);
@@ -41,6 +47,7 @@ bool Socket::CertificateAllowsHost(const std::string& host) const {
 
 void Socket::close() {
   if (tls_ != nullptr) tls_->Close();
+  token_.reset();
   ErrorCode ignored;
   ignored = tcp_.close(ignored);
 }

@@ -33,6 +33,8 @@ class Socket {
 
   Socket(Tcp::socket plain);  // NOLINT(google-explicit-constructor)
   Socket(Tcp::socket socket, std::unique_ptr<TlsSession> tls);
+  // The socket holds `token` until it closes, so the token's use count tells how many such sockets are open.
+  static Socket Counted(Tcp::socket plain, std::shared_ptr<const void> token);
   Socket(Socket&& other) noexcept;
   Socket& operator=(Socket&& other) noexcept;
   ~Socket();
@@ -107,6 +109,7 @@ class Socket {
 
   Tcp::socket tcp_;
   std::unique_ptr<TlsSession> tls_;  // It ends before the socket.
+  std::shared_ptr<const void> token_;
   uint32_t cancels_ = 0;
 };
 

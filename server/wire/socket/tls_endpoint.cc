@@ -1,7 +1,9 @@
 #include "server/wire/socket/tls_endpoint.h"
 
+#include <sys/resource.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <map>
@@ -62,8 +64,12 @@ TlsFiles ReadTlsFiles(const TlsSettings& settings) {
 
 HandshakeLimits LimitsOf(const TlsSettings& settings) {
   // Members are few, and their handshakes must not wait for a thread of low priority.
-  if (settings.connects) return {.max_running = 64, .max_open = 256};
-  return {.threads = std::thread::hardware_concurrency() >= 8 ? 2U : 1U, .niceness = 5};
+  if (settings.connects) return {.max_running = 64, .max_running_of_source = 16, .max_open = 256};
+  HandshakeLimits limits{.threads = std::thread::hardware_concurrency() >= 8 ? 2U : 1U, .niceness = 5};
+  // Without free descriptors, the listener would turn away the clients of all addresses.
+  if (rlimit files = {}; getrlimit(RLIMIT_NOFILE, &files) == 0)
+    limits.max_open = std::min<size_t>(limits.max_open, files.rlim_cur / 2);
+  return limits;
 }
 
 class ReloadingEndpoint final : public TlsEndpoint {
@@ -82,25 +88,24 @@ class ReloadingEndpoint final : public TlsEndpoint {
     ReloadLater();
   }
 
-  void Accept(Socket::Tcp::socket socket, absl::AnyInvocable<void(Socket)> on_socket) override {
-    boost::system::error_code ignored;
-    const boost::asio::ip::address remote = socket.remote_endpoint(ignored).address();
-    handshaker_.Accept(std::move(socket),
-                       [this, remote, on_socket = std::move(on_socket)](
-                           Socket::Tcp::socket accepted, SslPtr ssl, const std::string& problem) mutable {
-                         if (ssl != nullptr)
-                           return on_socket(MakeSocket(std::move(accepted), std::move(ssl)));
-                         if (!problem.empty()) CountFailure(remote, problem);
+  void Accept(Socket::Tcp::socket socket, bool allows_plain,
+              absl::AnyInvocable<void(Socket)> on_socket) override {
+    using enum Handshaker::Plain;
+    const Handshaker::Plain plain = settings_.connects ? kPeerFrames : kHttp;
+    handshaker_.Accept(std::move(socket), allows_plain ? plain : kNothing,
+                       [this, on_socket = std::move(on_socket)](Handshaker::Result result) mutable {
+                         if (result.ssl != nullptr || result.is_plain)
+                           return on_socket(MakeSocket(std::move(result)));
+                         if (!result.problem.empty()) CountFailure(result.address, result.problem);
                        });
   }
 
   void Connect(Socket::Tcp::socket socket, const std::string& host, Done done) override {
     handshaker_.Connect(std::move(socket), host,
-                        [this, done = std::move(done)](Socket::Tcp::socket connected, SslPtr ssl,
-                                                       const std::string& problem) mutable {
-                          if (ssl != nullptr) return done(MakeSocket(std::move(connected), std::move(ssl)));
+                        [this, done = std::move(done)](Handshaker::Result result) mutable {
+                          if (result.ssl != nullptr) return done(MakeSocket(std::move(result)));
                           ++status_.failed_handshakes;
-                          done(absl::UnavailableError("TLS: " + problem));
+                          done(absl::UnavailableError("TLS: " + result.problem));
                         });
   }
 
@@ -125,6 +130,8 @@ class ReloadingEndpoint final : public TlsEndpoint {
   TlsStatus status() const override {
     TlsStatus status = status_;
     status.open_handshakes = handshaker_.open();
+    status.running_handshakes = handshaker_.running();
+    status.open_plain_connections = static_cast<size_t>(plain_token_.use_count() - 1);
     status.certificate_expiry = context_->certificate_expiry();
     status.authority_expiry = context_->authority_expiry();
     status.has_outdated_list = context_->HasOutdatedList();
@@ -135,22 +142,26 @@ class ReloadingEndpoint final : public TlsEndpoint {
   using Chains = std::vector<std::pair<uint64_t, ShownChain>>;
   using Refused = std::vector<std::pair<uint64_t, std::string>>;
 
-  Socket MakeSocket(Socket::Tcp::socket socket, SslPtr ssl) {
+  Socket MakeSocket(Handshaker::Result result) {
+    if (result.is_plain) {
+      ++status_.plain_connections;
+      return Socket::Counted(std::move(result.socket), plain_token_);
+    }
     ++status_.handshakes;
-    return {std::move(socket), std::make_unique<TlsSession>(std::move(ssl), settings_, registry_)};
+    return {std::move(result.socket),
+            std::make_unique<TlsSession>(std::move(result.ssl), settings_, registry_)};
   }
 
-  void CountFailure(const boost::asio::ip::address& remote, const std::string& problem) {
+  void CountFailure(const std::string& remote, const std::string& problem) {
     ++status_.failed_handshakes;
     const absl::Time now = absl::Now();
     // The reasons come from fixed lists, so the map stays small.
     absl::Time& logged_at = failures_logged_at_[problem];
     if (absl::AbsDuration(now - logged_at) < kFailureLogInterval) return;
     logged_at = now;
-    log_.Warn("a TLS handshake failed", {{"port", side_},
-                                         {"remote", remote.to_string()},
-                                         {"reason", problem},
-                                         {"failures", status_.failed_handshakes}});
+    log_.Warn(
+        "a TLS handshake failed",
+        {{"port", side_}, {"remote", remote}, {"reason", problem}, {"failures", status_.failed_handshakes}});
   }
 
   void ReloadLater() {
@@ -225,6 +236,7 @@ class ReloadingEndpoint final : public TlsEndpoint {
   std::string stamp_;
   std::shared_ptr<const TlsContext> context_;
   const std::shared_ptr<TlsSession::Registry> registry_ = std::make_shared<TlsSession::Registry>();
+  const std::shared_ptr<const void> plain_token_ = std::make_shared<char>();
   TlsStatus status_;
   std::map<std::string, absl::Time> failures_logged_at_;
   Handshaker handshaker_;

@@ -26,6 +26,10 @@ struct TlsStatus {
   uint64_t handshakes = 0;  // that succeeded
   uint64_t failed_handshakes = 0;
   size_t open_handshakes = 0;
+  size_t running_handshakes = 0;  // the open ones that hold OpenSSL's state
+  // On ports that serve both http and https.
+  uint64_t plain_connections = 0;
+  size_t open_plain_connections = 0;
   uint64_t reloads = 0;
   uint64_t revoked_connections = 0;
   std::string reload_problem;  // why the files on disk are not in use; empty if they are
@@ -44,8 +48,10 @@ class TlsEndpoint {
                                                              Logger& log);
   virtual ~TlsEndpoint() = default;
 
-  // Calls `on_socket` in a later iteration of the loop, unless the handshake fails.
-  virtual void Accept(Socket::Tcp::socket socket, absl::AnyInvocable<void(Socket)> on_socket) = 0;
+  // Calls `on_socket` in a later iteration of the loop, unless the handshake fails. With `allows_plain`, the
+  // first bytes decide whether the connection uses TLS.
+  virtual void Accept(Socket::Tcp::socket socket, bool allows_plain,
+                      absl::AnyInvocable<void(Socket)> on_socket) = 0;
   // Checks the other side's certificate against `host`. Calls `done` in a later iteration of the loop.
   virtual void Connect(Socket::Tcp::socket socket, const std::string& host, Done done) = 0;
 
@@ -54,6 +60,12 @@ class TlsEndpoint {
 
   virtual const TlsSettings& settings() const = 0;
   virtual TlsStatus status() const = 0;
+};
+
+// What one port speaks.
+struct PortTls {
+  TlsEndpoint* endpoint = nullptr;  // Null: the port is plain.
+  bool allows_plain = false;        // The port is listed both as http and as https.
 };
 
 }  // namespace cairn::wire

@@ -16,18 +16,19 @@ constexpr absl::Duration kAcceptPause = absl::Milliseconds(100);
 
 }  // namespace
 
-absl::StatusOr<uint16_t> PeerListener::Listen(const Url& url, bool v6_only) {
+absl::StatusOr<uint16_t> PeerListener::Listen(const Url& url, bool v6_only, bool allows_plain) {
   boost::system::error_code error;
   const std::string host = url.host == "localhost" ? "127.0.0.1" : url.host;
   const auto address = boost::asio::ip::make_address(host, error);
   if (error)
     return absl::InvalidArgumentError(absl::StrCat("cannot listen on ", url.ToString(), ": not an address"));
-  return ListenOn(tcp::endpoint(address, url.port), url, v6_only);
+  return ListenOn(tcp::endpoint(address, url.port), url, v6_only, allows_plain);
 }
 
-absl::StatusOr<uint16_t> PeerListener::ListenOn(const tcp::endpoint& endpoint, const Url& url, bool v6_only) {
+absl::StatusOr<uint16_t> PeerListener::ListenOn(const tcp::endpoint& endpoint, const Url& url, bool v6_only,
+                                                bool allows_plain) {
   auto address = std::make_unique<Address>(context_.loop.io());
-  address->tls = url.tls;
+  if (url.tls) address->tls = {context_.options.tls, allows_plain};
   Acceptor& acceptor = address->acceptor;
   boost::system::error_code error;
   acceptor.open(endpoint.protocol(), error);
@@ -72,10 +73,11 @@ void PeerListener::Accept(Address& address) {
       [self = shared_from_this(), &address](const boost::system::error_code& error, tcp::socket socket) {
         if (self->stopped_) return;
         if (!error) {
-          if (address.tls) {
-            self->context_.options.tls->Accept(std::move(socket), [self](wire::Socket secured) {
-              if (!self->stopped_) self->Welcome(std::move(secured));
-            });
+          if (address.tls.endpoint != nullptr) {
+            address.tls.endpoint->Accept(std::move(socket), address.tls.allows_plain,
+                                         [self](wire::Socket accepted) {
+                                           if (!self->stopped_) self->Welcome(std::move(accepted));
+                                         });
           } else {
             self->Welcome(std::move(socket));
           }

@@ -31,8 +31,8 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   explicit PeerListener(const TransportContext& context) : context_(context) {}
 
   // Binds; connections wait in the kernel until Start. Returns the port, of use when `url.port` is 0. [::]
-  // takes IPv4, too, unless `v6_only`.
-  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only);
+  // takes IPv4, too, unless `v6_only`. With `allows_plain`, an https port also serves plain connections.
+  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only, bool allows_plain);
   void Start(OnMember on_member, DescribeMembers describe_members);
   void Stop();
 
@@ -44,7 +44,7 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   struct Address {
     explicit Address(boost::asio::io_context& io) : acceptor(io) {}
     Acceptor acceptor;
-    bool tls = false;
+    wire::PortTls tls;
     std::unique_ptr<Timer> pause;  // until it accepts again
   };
   struct Stranger {
@@ -55,7 +55,7 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   using StrangerList = std::list<Stranger>;  // oldest first
 
   absl::StatusOr<uint16_t> ListenOn(const boost::asio::ip::tcp::endpoint& endpoint, const Url& url,
-                                    bool v6_only);
+                                    bool v6_only, bool allows_plain);
   void Accept(Address& address);
   void Welcome(wire::Socket socket);
   bool CertificateFits(const internal::Hello& hello, const PeerConnection& connection) const;

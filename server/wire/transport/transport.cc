@@ -18,8 +18,8 @@ Transport::Transport(const TransportOptions& options, AsioLoop& loop, Random& ra
 
 Transport::~Transport() { Stop(); }
 
-absl::StatusOr<uint16_t> Transport::Listen(const Url& url, bool v6_only) {
-  return listener_->Listen(url, v6_only);
+absl::StatusOr<uint16_t> Transport::Listen(const Url& url, bool v6_only, bool allows_plain) {
+  return listener_->Listen(url, v6_only, allows_plain);
 }
 
 void Transport::Start(NetEvents* events, std::function<internal::MemberAnswer()> describe_members) {

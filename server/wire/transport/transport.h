@@ -43,8 +43,9 @@ class Transport final : public Net {
   ~Transport() override;
 
   // Binds an address for peers. Nobody is answered before Start. [::] takes IPv4, too, unless `v6_only`: as
-  // it must be beside an IPv4 address with the same port.
-  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only = false);
+  // it must be beside an IPv4 address with the same port. With `allows_plain`, an https port also serves
+  // plain connections.
+  absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only = false, bool allows_plain = false);
 
   // Begins to answer and to call the members of SetPeers. `events` outlives Stop(); `describe_members`
   // answers those that are to join.
