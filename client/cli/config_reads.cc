@@ -280,7 +280,7 @@ int History(Session& session, const HistoryArguments& arguments) {
     }
     if (each.forced()) absl::StrAppend(&comment, comment.empty() ? "" : " ", "(forced)");
     table.Add({absl::StrCat(each.number()), StateName(each.state()), TimeText(each.time_ms()),
-               each.author().empty() ? "-" : Cell(each.author()), absl::StrCat(each.items()),
+               each.author().empty() ? "-" : Cell(AuthorText(each)), absl::StrCat(each.items()),
                FormatBytes(static_cast<int64_t>(each.bytes())), comment.empty() ? "-" : Cell(comment)});
   }
   table.Print(session.out());
@@ -294,7 +294,8 @@ void AddHistory(CLI::App& config, Action* action) {
   auto arguments = std::make_shared<HistoryArguments>();
   CLI::App* command = config.add_subcommand("history", "Show the releases of a namespace, newest first");
   command->footer(
-      "Times are in UTC. The author is who the client said: nobody has checked it.\n\n"
+      "Times are in UTC. The author is the user who was logged in, with the client's --author in brackets.\n"
+      "Without a login, the author is that text alone, and nobody has checked it.\n\n"
       "Examples:\n"
       "  cairn config history acme/prod/shop\n"
       "  cairn -o json config history acme/prod/shop --limit 1 | jq '.releases[0].number'");

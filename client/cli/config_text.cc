@@ -116,6 +116,12 @@ Json ToJson(const v1::ConfigItem& item) {
   return json;
 }
 
+std::string AuthorText(const v1::ConfigRelease& release) {
+  const std::string& remark = release.author_remark();
+  if (remark.empty() || remark == release.author()) return release.author();
+  return absl::StrCat(release.author(), " (", remark, ")");
+}
+
 Json ToJson(const v1::ConfigRelease& release) {
   Json json = {{"namespace", release.namespace_()},
                {"number", release.number()},
@@ -128,6 +134,7 @@ Json ToJson(const v1::ConfigRelease& release) {
                {"items", release.items()},
                {"bytes", release.bytes()},
                {"parents", ParentsToJson(release.parents())}};
+  if (!release.author_remark().empty()) json["author_remark"] = BytesToJson(release.author_remark());
   if (!release.schema().empty()) json["schema"] = BytesToJson(release.schema());
   if (release.restored() != 0) json["restored"] = release.restored();
   if (release.forced()) json["forced"] = true;
@@ -242,7 +249,7 @@ void PrintRelease(std::ostream& out, const v1::ConfigRelease& release) {
   PrintField(out, "base", release.base() == 0 ? "none" : absl::StrCat(release.base()));
   if (release.restored() != 0) PrintField(out, "restored", absl::StrCat("release ", release.restored()));
   PrintField(out, "published",
-             absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(release.author()), ", revision ",
+             absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(AuthorText(release)), ", revision ",
                           release.revision()));
   PrintField(out, "comment", Printable(release.comment()));
   PrintField(out, "items",

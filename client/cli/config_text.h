@@ -35,6 +35,8 @@ std::string ParentText(const v1::ConfigParent& parent);
 
 Json ToJson(const v1::ConfigHeader& header);
 Json ToJson(const v1::ConfigItem& item);
+// The author, followed by the client's remark in brackets.
+std::string AuthorText(const v1::ConfigRelease& release);
 Json ToJson(const v1::ConfigRelease& release);
 Json ToJson(const v1::ConfigDraft& draft);
 Json ToJson(const v1::ConfigRetention& retention);

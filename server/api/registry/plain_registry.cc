@@ -135,6 +135,15 @@ class Unregistering : public std::enable_shared_from_this<Unregistering> {
       : registry_(registry), name_(std::move(name)), address_(std::move(address)), reply_(std::move(reply)) {}
 
   void Start() {
+    registry_.AuthorizeWrite(reply_.caller(), /*name_space=*/"", name_,
+                             [self = shared_from_this()](const absl::Status& allowed) {
+                               if (!allowed.ok()) return self->reply_(JsonError(allowed));
+                               self->FindInstances();
+                             });
+  }
+
+ private:
+  void FindInstances() {
     DiscoverRequest call;
     call.set_service(name_);
     registry_.Discover(reply_.caller(), std::move(call),
@@ -149,7 +158,6 @@ class Unregistering : public std::enable_shared_from_this<Unregistering> {
                        });
   }
 
- private:
   void RemoveSome() {
     if (ids_.empty()) return Answer();
     DeregisterRequest call;

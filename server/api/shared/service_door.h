@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/lifetime.h"
 #include "google/protobuf/message_lite.h"
 #include "proto/parse.h"
 #include "server/core/kernel/client_status.h"
@@ -53,7 +54,7 @@ void AddMethod(rpc::Server& server, Service& service, std::string_view path,
   });
 }
 
-// One watch, from its request to the end of the call: service.Watch(caller, request, peer, sink) begins it.
+// One watch, from its request to the end of the call. service.AuthorizeWatch() and service.Watch() begin it.
 template <typename Service, typename Request>
 class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
  public:
@@ -64,19 +65,20 @@ class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
 
   void OnMessage(std::string_view message) override {
     if (ended_) return;
-    Request request;
-    if (!ParseRequest(message, &request)) {
-      return OnEnd(absl::InternalError("the message is no " + request.GetTypeName()));
+    const auto request = std::make_shared<Request>();
+    if (!ParseRequest(message, request.get())) {
+      return OnEnd(absl::InternalError("the message is no " + request->GetTypeName()));
     }
-    if (watch_ != nullptr) return OnEnd(absl::InvalidArgumentError("a watch has one request only"));
-    absl::StatusOr<std::unique_ptr<TableWatch>> watch =
-        service_.Watch(call_->caller(), std::move(request), std::string(call_->peer()), this);
-    if (!watch.ok()) return OnEnd(watch.status());
-    watch_ = *std::move(watch);
+    if (std::exchange(has_request_, true))
+      return OnEnd(absl::InvalidArgumentError("a watch has one request only"));
+    service_.AuthorizeWatch(call_->caller(), *request,
+                            lifetime_.Guard([this, request](const absl::Status& status) {
+                              status.ok() ? Begin(std::move(*request)) : OnEnd(status);
+                            }));
   }
 
   void OnHalfClose() override {
-    if (!ended_ && watch_ == nullptr) OnEnd(absl::InvalidArgumentError("a watch needs its request"));
+    if (!ended_ && !has_request_) OnEnd(absl::InvalidArgumentError("a watch needs its request"));
   }
 
   // May come from within Send, when the client leaves too much unread.
@@ -97,8 +99,16 @@ class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
   }
 
  private:
+  void Begin(Request request) {
+    absl::StatusOr<std::unique_ptr<TableWatch>> watch =
+        service_.Watch(call_->caller(), std::move(request), std::string(call_->peer()), this);
+    if (!watch.ok()) return OnEnd(watch.status());
+    watch_ = *std::move(watch);
+  }
+
   void Close() {
     ended_ = true;
+    lifetime_.End();
     need_.reset();
     watch_.reset();
   }
@@ -108,7 +118,9 @@ class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
   const std::shared_ptr<LeaderNeeds> needs_;
   std::unique_ptr<LeaderNeeds::Need> need_;
   std::unique_ptr<TableWatch> watch_;
+  bool has_request_ = false;
   bool ended_ = false;
+  Lifetime lifetime_;
 };
 
 // `service` outlives the server. A call that needs a leader is refused without one, and ended when there has

@@ -74,15 +74,22 @@ HttpHandler WatchEvents(Service& service,
     return ErrorEvent(absl::InternalError("a change cannot be shown: it is malformed"));
   });
   return [&service, resume, texts](const HttpRequest& http, HttpReply reply) {
-    Request request;
-    absl::Status status = FromQuery(http, &request);
+    const auto request = std::make_shared<Request>();
+    absl::Status status = FromQuery(http, request.get());
     const std::string* last_id = http.Header("last-event-id");
-    if (status.ok() && last_id != nullptr) status = resume(*last_id, &request);
+    if (status.ok() && last_id != nullptr) status = resume(*last_id, request.get());
     if (!status.ok()) return reply(JsonError(status));
-    const auto stream = std::make_shared<WatchEventStream>(texts);
-    auto watch = service.Watch(reply.caller(), std::move(request), http.peer, stream.get());
-    if (!watch.ok()) return reply(JsonError(watch.status()));
-    stream->Begin(*std::move(watch), std::move(reply));
+    const Caller caller = reply.caller();
+    service.AuthorizeWatch(caller, *request,
+                           [&service, texts, request, peer = http.peer,
+                            reply = std::move(reply)](const absl::Status& allowed) mutable {
+                             if (!allowed.ok()) return reply(JsonError(allowed));
+                             const auto stream = std::make_shared<WatchEventStream>(texts);
+                             auto watch = service.Watch(reply.caller(), std::move(*request), std::move(peer),
+                                                        stream.get());
+                             if (!watch.ok()) return reply(JsonError(watch.status()));
+                             stream->Begin(*std::move(watch), std::move(reply));
+                           });
   };
 }
 

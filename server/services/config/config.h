@@ -4,6 +4,9 @@
 // Thread safety: all calls and all callbacks on the core loop's thread.
 // Every callback is called exactly once, also when the member stops. Errors are statuses with the text that a
 // client is to see.
+//
+// Rights: each call checks its caller before it reveals whether the configuration exists. Lists show only
+// what the caller may read.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
 #define CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
 
@@ -24,6 +27,7 @@ class Config {
 
   template <typename Response>
   using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
+  using Checked = absl::AnyInvocable<void(absl::Status)>;
 
   // --- Reading. `peer_address` is that of the connection, "host:port": rollouts may select by it.
   virtual void Get(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
@@ -31,6 +35,8 @@ class Config {
   // The same as wire bytes, composed from parts that stand encoded already: for gRPC.
   virtual void GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                           Done<std::string> done) = 0;
+  // Watch cannot wait for a right that was just given at another member, so an API calls this first.
+  virtual void AuthorizeWatch(const Caller& caller, const v1::WatchConfigRequest& request, Checked done) = 0;
   // The sink gets each cairn.v1.WatchConfigResponse, and outlives the watch. For one that is slow, releases
   // are merged into one change. INVALID_ARGUMENT, RESOURCE_EXHAUSTED (too many watches).
   virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller,

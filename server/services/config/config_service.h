@@ -4,6 +4,7 @@
 //                        if another is current by then                                       (publishing.cc)
 //   drafts, retention, deletion, rollouts ─▶ a command each                                  (writes.cc)
 //   everything that is read ─▶ the catalog and releases, as fresh as was asked for           (reads.cc)
+//   every call ─▶ the caller's rights first                                                  (rights.cc)
 //   watches ─▶ ConfigWatches; rollouts' totals and guards ─▶ RolloutDesk; what deletions left ─▶ Sweeper
 //
 // Thread safety: the core loop's thread.
@@ -17,6 +18,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "server/core/kernel/fresh_reads.h"
 #include "server/core/kernel/member_kernel.h"
@@ -37,7 +39,7 @@ namespace cairn::server {
 struct ConfigDeleted {
   std::string name_space;
   uint64_t release = 0;  // that was current; 0 = none
-  std::string author;    // as the client said
+  std::string author;    // the caller's user, or what the client sent
 };
 
 struct ConfigOptions {
@@ -75,6 +77,7 @@ class ConfigService final : public Config, private TableFeed::Owner {
            Done<v1::GetConfigResponse> done) override;
   void GetEncoded(const Caller& caller, v1::GetConfigRequest request, std::string peer_address,
                   Done<std::string> done) override;
+  void AuthorizeWatch(const Caller& caller, const v1::WatchConfigRequest& request, Checked done) override;
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
   void EditDraft(const Caller& caller, v1::EditDraftRequest request,
@@ -121,13 +124,41 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void FailAll(const absl::Status& why) override;
   storage::Revision revision() const override { return catalog_.revision(); }
 
+  // --- Rights (rights.cc) ---
+  bool IsAuthOn() const { return kernel_.rights().table().enabled(); }
+  absl::Status CheckRight(const Caller& caller, internal::Right right, const std::string& name) {
+    return kernel_.Check(caller, storage::Need::Config(right, name));
+  }
+  // Kernel::Authorize. If `done` gets OK, this object still exists.
+  void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs, Checked done);
+  void Authorize(const Caller& caller, internal::Right right, const std::string& name, Checked done);
+  // Barrier() that checks the right in the turn that calls `done`.
+  void CheckedBarrier(const Caller& caller, internal::Right right, const std::string& name,
+                      const v1::ReadOptions& read, Done<v1::ConfigHeader> done);
+  // Calls back with the configurations that the caller may read. `only` is checked if it is not empty.
+  void ReadableConfigs(const Caller& caller, const std::string& only, Done<Visible> done);
+  // Those of `parents` that the current release of `name` does not have with the same pin.
+  std::vector<v1::ConfigParent> NewParents(const std::string& name,
+                                           std::vector<v1::ConfigParent> parents) const;
+  // A release shows the values of its parents, so the caller must be allowed to read each new one.
+  absl::Status CheckNewParents(const Caller& caller, const std::string& name,
+                               std::vector<v1::ConfigParent> parents);
+  // False if the difference from `after_version` could reveal a release that the caller may not read.
+  bool MayResume(const Caller& caller, const v1::WatchConfigRequest& request,
+                 const std::string& peer_address);
+  // True if the caller's user replaces the author that the client sent.
+  bool IsAuthor(const Caller& caller) const;
+  std::string AuthorOf(const Caller& caller, const std::string& sent) const {
+    return IsAuthor(caller) ? std::string(caller.user()) : sent;
+  }
+
   // --- How fresh (reads.cc) ---
   cairn::v1::ConfigHeader Header(storage::Revision revision, uint64_t age_ms = 0) const;
   // Of a release that releases_ has not given.
   absl::Status WhyMissing(const std::string& name, uint64_t number) const;
   // Calls back when the catalog is as fresh as `read` asks for.
   void Barrier(const Caller& caller, const v1::ReadOptions& read, Done<v1::ConfigHeader> done);
-  // Of one namespace that must be there, fresh as asked.
+  // Of one namespace that must be there, fresh as asked. Checks config read.
   template <typename Response>
   void ReadNamespace(const Caller& caller, const std::string& name, const v1::ReadOptions& read,
                      Done<Response> done,
@@ -141,15 +172,19 @@ class ConfigService final : public Config, private TableFeed::Owner {
                                  const internal::ConfigReleaseRecord& record);
   cairn::v1::ConfigRelease Shown(const std::string& name, const internal::ConfigHead& head,
                                  const internal::ConfigReleaseRecord& record);
-  cairn::v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head) const;
+  // Leaves out the rejections of clients whose configuration is not visible.
+  cairn::v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head,
+                           const Visible& visible) const;
   static cairn::v1::ConfigDraft Shown(const std::string& name, const std::string& draft,
                                       const internal::ConfigDraftRecord& record, storage::Revision revision);
   static cairn::v1::ConfigRetention ShownRetention(const internal::ConfigHead& head);
   cairn::v1::ConfigSummary Summary(const ConfigNamespace& name_space) const;
 
   // --- Publications (publishing.cc) ---
+  // Checks the caller's rights and sets the author.
+  void Begin(const std::shared_ptr<Publishing>& publishing);
   // Those without a base take turns in each namespace: each would undo what the others were checked on.
-  void Begin(std::shared_ptr<Publishing> publishing);
+  void TakeTurn(std::shared_ptr<Publishing> publishing);
   void EndTurn(const std::string& name);
   void StartNext(const std::string& name);
   void FailWaitingPublications(const absl::Status& why);
@@ -161,10 +196,17 @@ class ConfigService final : public Config, private TableFeed::Owner {
   static absl::Status StatusFor(const std::string& name, ClientError error);
   // Of what is said again if it is lost.
   void ProposeUnwaited(internal::ConfigCommand command);
+  void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
+  // GetDraft for a caller who needs `right`.
+  void ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
+                 Done<v1::GetDraftResponse> done);
   void ProposeEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
                    Done<v1::GetRolloutResponse> done);
 
+  void CountReport(const v1::ReportConfigRequest& request, Done<v1::ReportConfigResponse> done);
+  void CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
+                      Done<v1::ListConfigClientsResponse> done);
   std::string AnswerClients(std::string_view question) const;
 
   MemberKernel& kernel_;

@@ -56,6 +56,16 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   std::unique_ptr<Timer> patience;  // while it waits for its turn
 
   const std::string& name() const { return name_; }
+  const Caller& caller() const { return caller_; }
+  // The rights that `command` needs. A dry run needs them too.
+  std::vector<storage::OwnedNeed> Needs() const {
+    internal::Command proposed;
+    proposed.mutable_config()->set_namespace_(name_);
+    *proposed.mutable_config()->mutable_publish() = command;
+    std::vector<storage::OwnedNeed> needs;
+    storage::NeedsOf(proposed, [&needs](const storage::Need& need) { needs.emplace_back(need); });
+    return needs;
+  }
   // Publishes on top of whatever is current.
   bool takes_turns() const { return !base.has_value() && draft.empty() && !dry_run; }
   void StartInTurn() {
@@ -96,20 +106,23 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     cairn::v1::GetDraftRequest request;
     request.set_namespace_(name_);
     request.set_draft(draft);
-    service_.GetDraft(caller_, std::move(request), [self = shared_from_this()](auto found) {
-      if (!found.ok()) return self->Fail(found.status());
-      self->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*found->mutable_edit()));
-      self->checked_documents_ = false;
-      self->command.set_draft_revision(found->draft().revision());
-      if (!self->base.has_value()) self->base = found->draft().base();
-      self->draft_base_ = found->draft().base();
-      self->fresh_ = true;
-      if (!*self->alive_) return self->Fail(TableFeed::Stopping());
-      self->Attempt();
-    });
+    service_.ReadDraft(
+        caller_, internal::CONFIG_PUBLISH, std::move(request), [self = shared_from_this()](auto found) {
+          if (!found.ok()) return self->Fail(found.status());
+          self->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*found->mutable_edit()));
+          self->checked_documents_ = false;
+          self->command.set_draft_revision(found->draft().revision());
+          if (!self->base.has_value()) self->base = found->draft().base();
+          self->draft_base_ = found->draft().base();
+          self->fresh_ = true;
+          if (!*self->alive_) return self->Fail(TableFeed::Stopping());
+          self->Attempt();
+        });
   }
 
   void Attempt() {
+    if (absl::Status status = service_.CheckRight(caller_, internal::CONFIG_PUBLISH, name_); !status.ok())
+      return Fail(status);
     const storage::Level level = service_.kernel_.store().level();
     const absl::Status keys = CheckKeysAtLevel(*edit, level);
     // The level may have risen without this member knowing it yet.
@@ -148,6 +161,11 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       if (!edit->schema().empty()) trial->after.nested_schema = NewSchemasAreNested(level);
     }
     if (absl::Status status = CheckSize(trial->after); !status.ok()) return Fail(status);
+    // This member may not have applied a new grant or a parent's release yet.
+    if (!fresh_ && service_.IsAuthOn() && !service_.NewParents(name_, trial->after.parents).empty())
+      return Refresh();
+    if (absl::Status status = service_.CheckNewParents(caller_, name_, trial->after.parents); !status.ok())
+      return Fail(status);
     Check(trial);
   }
 
@@ -197,22 +215,24 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   };
 
   void Check(std::shared_ptr<Trial> trial) {
-    if (!trial->takes_time()) return OnChecked(*trial, trial->Check());
+    if (!trial->takes_time()) return OnChecked(trial, trial->Check());
     service_.checks_.Run(
         [trial] { return trial->Check(); },
-        [self = shared_from_this(), trial](const absl::Status& status) { self->OnChecked(*trial, status); });
+        [self = shared_from_this(), trial](const absl::Status& status) { self->OnChecked(trial, status); });
   }
 
-  void OnChecked(const Trial& trial, const absl::Status& status) {
+  void OnChecked(const std::shared_ptr<const Trial>& trial, const absl::Status& status) {
     // After any other error, the check may still be running.
-    const bool forced = force && absl::IsFailedPrecondition(status) && trial.may_be_forced;
+    const bool forced = force && absl::IsFailedPrecondition(status) && trial->may_be_forced;
     if (!status.ok() && !forced) return Fail(status);
-    warnings_ = trial.warnings;
-    command.set_nested_schema(trial.sets_schema() && trial.after.nested_schema);
+    warnings_ = trial->warnings;
+    command.set_nested_schema(trial->sets_schema() && trial->after.nested_schema);
     checked_documents_ = true;
     command.set_forced(forced);
-    if (dry_run) return AnswerDryRun(trial);
-    Send(trial.head.current());
+    if (!dry_run) return Send(trial->head.current());
+    service_.Authorize(caller_, Needs(), [self = shared_from_this(), trial](const absl::Status& allowed) {
+      allowed.ok() ? self->AnswerDryRun(*trial) : self->Fail(allowed);
+    });
   }
 
   absl::Status CheckSize(const Candidate& after) const {
@@ -255,7 +275,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       *response.mutable_release() = service_.Shown(name_, result->head(), result->release());
       response.set_unchanged(result->unchanged());
       if (!command.plan().empty() && !result->unchanged()) {
-        *response.mutable_rollout() = service_.Shown(name_, result->head());
+        *response.mutable_rollout() =
+            service_.Shown(name_, result->head(), service_.kernel_.VisibleTo(caller_, internal::CONFIG_READ));
       }
       return Answer(std::move(response));
     }
@@ -320,6 +341,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     release->set_number(head.newest() + 1);
     release->set_base(head.current());
     release->set_author(command.author());
+    release->set_author_remark(command.author_remark());
     release->set_comment(command.comment());
     release->set_items(static_cast<uint32_t>(after.items.size()));
     release->set_bytes(after.bytes());
@@ -372,7 +394,19 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
 
 // --- Turns ---
 
-void ConfigService::Begin(std::shared_ptr<Publishing> publishing) {
+void ConfigService::Begin(const std::shared_ptr<Publishing>& publishing) {
+  Authorize(publishing->caller(), publishing->Needs(), [this, publishing](const absl::Status& allowed) {
+    if (!allowed.ok()) return publishing->Fail(allowed);
+    if (IsAuthor(publishing->caller())) {
+      ConfigPublication& command = publishing->command;
+      command.set_author_remark(command.author());
+      command.set_author(std::string(publishing->caller().user()));
+    }
+    TakeTurn(publishing);
+  });
+}
+
+void ConfigService::TakeTurn(std::shared_ptr<Publishing> publishing) {
   if (!publishing->takes_turns()) return publishing->Start();
   if (publishing_.insert(publishing->name()).second) return publishing->StartInTurn();
   if (waiting_publications_.size() >= config_limits::kWaitingPublications) {

@@ -65,15 +65,16 @@ void ConfigService::ReadNamespace(const Caller& caller, const std::string& name,
                                   Done<Response> done,
                                   std::function<absl::Status(const ConfigNamespace&, Response*)> fill) {
   if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
-  Barrier(caller, read, [this, name, fill = std::move(fill), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    const ConfigNamespace* name_space = catalog_.Find(name);
-    if (name_space == nullptr) return done(NoSuchNamespace(name));
-    Response response;
-    *response.mutable_header() = *std::move(header);
-    if (absl::Status status = fill(*name_space, &response); !status.ok()) return done(status);
-    done(std::move(response));
-  });
+  CheckedBarrier(caller, internal::CONFIG_READ, name, read,
+                 [this, name, fill = std::move(fill), done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   const ConfigNamespace* name_space = catalog_.Find(name);
+                   if (name_space == nullptr) return done(NoSuchNamespace(name));
+                   Response response;
+                   *response.mutable_header() = *std::move(header);
+                   if (absl::Status status = fill(*name_space, &response); !status.ok()) return done(status);
+                   done(std::move(response));
+                 });
 }
 
 // --- Effective configurations ---
@@ -102,48 +103,51 @@ void ConfigService::GetEncoded(const Caller& caller, v1::GetConfigRequest reques
   ++counted_.gets;
   ReadOptions read;
   read.Swap(request.mutable_read());
-  Barrier(caller, read,
-          [this, request = std::move(request), peer_address = std::move(peer_address),
-           done = std::move(done)](auto header) mutable {
-            if (!header.ok()) return done(header.status());
-            const ConfigChain chain =
-                catalog_.ChainFor(request.namespace_(), ConfigIdentity::Of(request.client(), peer_address));
-            const std::string version = chain.Version();
-            const ConfigViewPtr view = views_.Find(version, chain.releases);
-            if (view == nullptr) {
-              return done(absl::DataLossError("what this member has stored is damaged: use another"));
-            }
-            cairn::v1::GetConfigResponse around;
-            *around.mutable_header() = *std::move(header);
-            around.set_version(version);
-            around.set_release(view->release());
-            around.set_changed_revision(chain.changed.value());
-            std::string response = around.SerializeAsString();
-            if (request.keys().empty() && request.prefix().empty()) {
-              response.append(view->encoded());
-              return done(std::move(response));
-            }
-            if (request.keys().empty()) {
-              for (const ConfigView::Item& item : view->items()) {
-                if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
-              }
-              return done(std::move(response));
-            }
-            const std::set<std::string> keys(request.keys().begin(), request.keys().end());
-            for (const std::string& key : keys) {
-              const ConfigView::Item* item = key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
-              if (item != nullptr) AppendItem(*item, &response);
-            }
-            done(std::move(response));
-          });
+  const std::string name = request.namespace_();
+  CheckedBarrier(caller, internal::CONFIG_READ, name, read,
+                 [this, request = std::move(request), peer_address = std::move(peer_address),
+                  done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   const ConfigChain chain = catalog_.ChainFor(
+                       request.namespace_(), ConfigIdentity::Of(request.client(), peer_address));
+                   const std::string version = chain.Version();
+                   const ConfigViewPtr view = views_.Find(version, chain.releases);
+                   if (view == nullptr) {
+                     return done(absl::DataLossError("what this member has stored is damaged: use another"));
+                   }
+                   cairn::v1::GetConfigResponse around;
+                   *around.mutable_header() = *std::move(header);
+                   around.set_version(version);
+                   around.set_release(view->release());
+                   around.set_changed_revision(chain.changed.value());
+                   std::string response = around.SerializeAsString();
+                   if (request.keys().empty() && request.prefix().empty()) {
+                     response.append(view->encoded());
+                     return done(std::move(response));
+                   }
+                   if (request.keys().empty()) {
+                     for (const ConfigView::Item& item : view->items()) {
+                       if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
+                     }
+                     return done(std::move(response));
+                   }
+                   const std::set<std::string> keys(request.keys().begin(), request.keys().end());
+                   for (const std::string& key : keys) {
+                     const ConfigView::Item* item =
+                         key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
+                     if (item != nullptr) AppendItem(*item, &response);
+                   }
+                   done(std::move(response));
+                 });
 }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller&,
+absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller& caller,
                                                                  v1::WatchConfigRequest request,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckCaughtUp(kernel_);
+  if (status.ok()) status = CheckRight(caller, internal::CONFIG_READ, request.namespace_());
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigClient(request.client());
   if (status.ok()) {
@@ -158,6 +162,8 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller&,
                      " is below 0: give the revision of the last response seen, or 0"));
   }
   if (!status.ok()) return status;
+  // A watch from an unknown version gets the full state with `reset`.
+  if (!MayResume(caller, request, peer_address)) request.set_after_version("unknown");
   return watches_.Add(request, std::move(peer_address), sink);
 }
 
@@ -168,32 +174,34 @@ void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
   if (absl::Status status = CheckLimit(request.limit(), config_limits::kList); !status.ok())
     return done(status);
   const ReadOptions read = request.read();
-  Barrier(caller, read, [this, request = std::move(request), done = std::move(done)](auto header) mutable {
-    if (!header.ok()) return done(header.status());
-    cairn::v1::ListConfigsResponse response;
-    *response.mutable_header() = *std::move(header);
-    const uint32_t limit = request.limit() == 0 ? config_limits::kListDefault : request.limit();
-    const auto& all = catalog_.namespaces();
-    auto next = all.lower_bound(request.prefix());
-    if (request.after() >= request.prefix() && !request.after().empty())
-      next = all.upper_bound(request.after());
-    for (; next != all.end() && next->first.starts_with(request.prefix()); ++next) {
-      if (!next->second.exists()) continue;
-      if (static_cast<uint32_t>(response.configs_size()) == limit) {
-        response.set_more(true);
-        break;
-      }
-      *response.add_configs() = Summary(next->second);
-    }
-    done(std::move(response));
-  });
+  Barrier(caller, read,
+          [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+            if (!header.ok()) return done(header.status());
+            cairn::v1::ListConfigsResponse response;
+            *response.mutable_header() = *std::move(header);
+            const uint32_t limit = request.limit() == 0 ? config_limits::kListDefault : request.limit();
+            const Visible visible = kernel_.VisibleTo(caller, internal::CONFIG_READ);
+            const auto& all = catalog_.namespaces();
+            auto next = all.lower_bound(request.prefix());
+            if (request.after() >= request.prefix() && !request.after().empty())
+              next = all.upper_bound(request.after());
+            for (; next != all.end() && next->first.starts_with(request.prefix()); ++next) {
+              if (!next->second.exists() || !visible.Config(next->first)) continue;
+              if (static_cast<uint32_t>(response.configs_size()) == limit) {
+                response.set_more(true);
+                break;
+              }
+              *response.add_configs() = Summary(next->second);
+            }
+            done(std::move(response));
+          });
 }
 
 void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest request,
                              Done<v1::DescribeConfigResponse> done) {
   ReadNamespace<cairn::v1::DescribeConfigResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
+      [this, caller](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
         *response->mutable_summary() = Summary(name_space);
         if (name_space.head.current() != 0) {
           const auto record = releases_.FreshRecord({name_space.name, name_space.head.current()});
@@ -209,8 +217,13 @@ void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest req
           *response->add_drafts() = Shown(name_space.name, draft, entry.record, entry.mod_revision);
         }
         *response->mutable_retention() = ShownRetention(name_space.head);
-        if (name_space.rolling_out()) *response->mutable_rollout() = Shown(name_space.name, name_space.head);
-        for (const std::string& child : catalog_.ChildrenOf(name_space.name)) response->add_children(child);
+        const Visible visible = kernel_.VisibleTo(caller, internal::CONFIG_READ);
+        if (name_space.rolling_out()) {
+          *response->mutable_rollout() = Shown(name_space.name, name_space.head, visible);
+        }
+        for (const std::string& child : catalog_.ChildrenOf(name_space.name)) {
+          if (visible.Config(child)) response->add_children(child);
+        }
         return absl::OkStatus();
       });
 }
@@ -253,9 +266,11 @@ void ConfigService::FillHistory(const Caller& caller, const std::string& name, v
                       .single = true});
   }
   reads_.Read(caller, std::move(scopes),
-              [this, name, head = catalog_.HeadOf(name), response = std::move(response),
+              [this, caller, name, head = catalog_.HeadOf(name), response = std::move(response),
                done = std::move(done)](auto records) mutable {
                 if (!records.ok()) return done(records.status());
+                const absl::Status allowed = CheckRight(caller, internal::CONFIG_READ, name);
+                if (!allowed.ok()) return done(allowed);
                 for (int i = 0; i < response.releases_size(); ++i) {
                   const auto at = static_cast<size_t>(i);
                   internal::ConfigReleaseRecord record;
@@ -298,7 +313,7 @@ void ConfigService::Diff(const Caller& caller, v1::DiffReleasesRequest request,
     *draft.mutable_read() = request.read();
     return GetDraft(
         caller, std::move(draft),
-        [this, done = std::move(done)](absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
+        [this, caller, done = std::move(done)](absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
           if (!found.ok()) return done(found.status());
           const std::string& name = found->draft().namespace_();
           const uint64_t base = found->draft().base();
@@ -308,7 +323,12 @@ void ConfigService::Diff(const Caller& caller, v1::DiffReleasesRequest request,
           *response.mutable_header() = found->header();
           response.mutable_diff()->set_from(base);
           const Candidate before = CandidateOf(content.get());
-          AddDifference(before, Edited(before, found->edit()), response.mutable_diff());
+          const Candidate after = Edited(before, found->edit());
+          if (found->edit().has_parents()) {
+            if (absl::Status status = CheckNewParents(caller, name, after.parents); !status.ok())
+              return done(status);
+          }
+          AddDifference(before, after, response.mutable_diff());
           done(std::move(response));
         });
   }
@@ -335,9 +355,10 @@ void ConfigService::GetRollout(const Caller& caller, v1::GetRolloutRequest reque
                                Done<v1::GetRolloutResponse> done) {
   ReadNamespace<cairn::v1::GetRolloutResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
+      [this, caller](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
         if (name_space.head.rollout().id() != 0) {
-          *response->mutable_rollout() = Shown(name_space.name, name_space.head);
+          *response->mutable_rollout() =
+              Shown(name_space.name, name_space.head, kernel_.VisibleTo(caller, internal::CONFIG_READ));
         }
         return absl::OkStatus();
       });
@@ -345,17 +366,31 @@ void ConfigService::GetRollout(const Caller& caller, v1::GetRolloutRequest reque
 
 // --- Clients ---
 
-void ConfigService::Clients(const Caller&, v1::ListConfigClientsRequest request,
+void ConfigService::Clients(const Caller& caller, v1::ListConfigClientsRequest request,
                             Done<v1::ListConfigClientsResponse> done) {
   absl::Status status = feed_.CheckServing();
   if (status.ok() && !request.namespace_().empty()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckLimit(request.limit(), config_limits::kList);
   if (!status.ok()) return done(status);
   if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
+  const std::string only = request.namespace_();
+  ReadableConfigs(caller, only,
+                  [this, request = std::move(request),
+                   done = std::move(done)](const absl::StatusOr<Visible>& visible) mutable {
+                    if (!visible.ok()) return done(visible.status());
+                    CollectClients(std::move(request), *visible, std::move(done));
+                  });
+}
+
+void ConfigService::CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
+                                   Done<v1::ListConfigClientsResponse> done) {
+  const auto limit = static_cast<int>(request.limit());
+  // The other members do not know the caller, so hidden clients count against their limit.
+  if (request.namespace_().empty() && !visible.everything()) request.set_limit(config_limits::kList);
   const std::string question = request.SerializeAsString();
   AskMembers(kernel_, queries_, QueryKind::kConfigClients, question, AnswerClients(question),
              config_limits::kMemberTimeLimit,
-             [limit = static_cast<int>(request.limit()), header = Header(catalog_.revision()),
+             [limit, visible, header = Header(catalog_.revision()),
               done = std::move(done)](const MemberAnswers& answers) mutable {
                cairn::v1::ListConfigClientsResponse response;
                *response.mutable_header() = std::move(header);
@@ -363,6 +398,9 @@ void ConfigService::Clients(const Caller&, v1::ListConfigClientsRequest request,
                    answers, &cairn::v1::ListConfigClientsResponse::mutable_clients, limit,
                    [](const cairn::v1::ConfigClientInfo& client) {
                      return std::tie(client.namespace_(), client.client_id());
+                   },
+                   [&visible](const cairn::v1::ConfigClientInfo& client) {
+                     return visible.Config(client.namespace_());
                    },
                    &response);
                done(std::move(response));

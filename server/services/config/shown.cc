@@ -1,7 +1,11 @@
 // Records as clients are shown them.
+#include <algorithm>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "server/services/config/config_service.h"
+#include "server/services/config/names.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/rollout_sum.h"
 
@@ -9,6 +13,28 @@ namespace cairn::server {
 
 using internal::ConfigHead;
 using internal::ConfigReleaseRecord;
+
+namespace {
+
+// A child's client is described as "ID of NAMESPACE: REASON" (RolloutCount::FillIn). An id can be any text,
+// so every " of " counts.
+bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
+  constexpr std::string_view kOf = " of ";
+  for (size_t at = rejection.find(kOf); at != std::string::npos; at = rejection.find(kOf, at + 1)) {
+    const size_t begin = at + kOf.size();
+    const std::string name = rejection.substr(begin, rejection.find(':', begin) - begin);
+    if (!visible.Config(name) && CheckConfigNamespace(name).ok()) return true;
+  }
+  return false;
+}
+
+void HideRejections(const Visible& visible, cairn::v1::Rollout* rollout) {
+  auto& rejections = *rollout->mutable_rejections();
+  const auto is_hidden = [&visible](const std::string& one) { return NamesHiddenConfig(one, visible); };
+  rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
+}
+
+}  // namespace
 
 cairn::v1::ConfigRelease ConfigService::Shown(const ConfigNamespace& name_space,
                                               const ConfigReleaseRecord& record) {
@@ -22,6 +48,7 @@ cairn::v1::ConfigRelease ConfigService::Shown(const std::string& name, const Con
   shown.set_number(record.number());
   shown.set_base(record.base());
   shown.set_author(record.author());
+  shown.set_author_remark(record.author_remark());
   shown.set_comment(record.comment());
   shown.set_time_ms(record.time_ms());
   shown.set_revision(record.revision());
@@ -46,7 +73,8 @@ cairn::v1::ConfigRelease ConfigService::Shown(const std::string& name, const Con
   return shown;
 }
 
-cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHead& head) const {
+cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHead& head,
+                                        const Visible& visible) const {
   const internal::ConfigRolloutRecord& record = head.rollout();
   cairn::v1::Rollout shown;
   shown.set_id(record.id());
@@ -67,12 +95,14 @@ cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHea
   shown.set_gone(record.gone());
   *shown.mutable_rejections() = record.rejections();
   const ConfigNamespace* name_space = catalog_.Find(name);
-  if (record.state() != cairn::v1::ROLLOUT_STATE_RUNNING || name_space == nullptr) return shown;
-  storage::RolloutSum sum;
-  for (const auto& [member, totals] : name_space->totals) {
-    if (member != 0 && totals.rollout() == record.id()) sum.Add(totals);
+  if (record.state() == cairn::v1::ROLLOUT_STATE_RUNNING && name_space != nullptr) {
+    storage::RolloutSum sum;
+    for (const auto& [member, totals] : name_space->totals) {
+      if (member != 0 && totals.rollout() == record.id()) sum.Add(totals);
+    }
+    sum.FillIn(&shown);
   }
-  sum.FillIn(&shown);
+  HideRejections(visible, &shown);
   return shown;
 }
 

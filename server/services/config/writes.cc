@@ -25,11 +25,13 @@ absl::Status About(const std::string& name, const absl::Status& status) {
   return absl::Status(status.code(), absl::StrCat(name, ": ", std::string(status.message())));
 }
 
-// A refusal for children names some of them. Those that depend on it by what they have pinned alone are not
-// known here.
-absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name, const absl::Status& status) {
+// A refusal for children names some of the visible ones. Those that depend on it by what they have pinned
+// alone are not known here.
+absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name, const Visible& visible,
+                          const absl::Status& status) {
   constexpr size_t kNamed = 5;
   std::vector<std::string> children = catalog.ChildrenOf(name);
+  std::erase_if(children, [&visible](const std::string& child) { return !visible.Config(child); });
   if (children.empty()) return status;
   const bool more = children.size() > kNamed;
   if (more) children.resize(kNamed);
@@ -40,7 +42,7 @@ absl::Status WithChildren(const ConfigCatalog& catalog, const std::string& name,
 }  // namespace
 
 absl::Status ConfigService::StatusFor(const std::string& name, ClientError error) {
-  const absl::Status status = StatusOf(error);
+  const absl::Status status = ServiceStatusOf(error);
   return InfoOf(error).name.starts_with("kConfig") ? About(name, status) : status;
 }
 
@@ -50,7 +52,15 @@ void ConfigService::Propose(const Caller& caller, ConfigCommand command,
   const std::string name = command.namespace_();
   internal::Command proposed;
   *proposed.mutable_config() = std::move(command);
-  kernel_.Propose(caller, std::move(proposed),
+  // The kernel checks the same rights, but its refusal does not name the missing one.
+  std::vector<storage::OwnedNeed> needs;
+  storage::NeedsOf(proposed, [&needs](const storage::Need& need) { needs.emplace_back(need); });
+  Authorize(caller, std::move(needs),
+            [this, caller, name, proposed = std::move(proposed),
+             done = std::move(done)](const absl::Status& allowed) mutable {
+              if (!allowed.ok()) return done(allowed, Revision());
+              kernel_.Propose(
+                  caller, std::move(proposed),
                   [name, alive = alive_, done = std::move(done)](storage::Result&& result) mutable {
                     if (result.error != ClientError::kOk) {
                       return done(StatusFor(name, result.error), result.revision);
@@ -61,6 +71,7 @@ void ConfigService::Propose(const Caller& caller, ConfigCommand command,
                     parsed.ParseFromString(result.body);
                     done(std::move(parsed), result.revision);
                   });
+            });
 }
 
 void ConfigService::ProposeUnwaited(ConfigCommand command) {
@@ -79,8 +90,25 @@ void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request
   if (status.ok()) status = CheckDraftName(request.draft());
   if (status.ok()) status = CheckConfigEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (!status.ok()) return done(status);
+  if (!IsAuthOn()) return CheckEdit(caller, std::move(request), std::move(done));
+  const std::string name = request.namespace_();
+  // Whoever publishes the draft may have more rights than the caller, so its parents are checked here too.
+  CheckedBarrier(caller, internal::CONFIG_DRAFT, name, {},
+                 [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   const auto& parents = request.edit().parents().parents();
+                   const absl::Status allowed =
+                       CheckNewParents(caller, request.namespace_(), {parents.begin(), parents.end()});
+                   if (!allowed.ok()) return done(allowed);
+                   CheckEdit(caller, std::move(request), std::move(done));
+                 });
+}
+
+void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request,
+                              Done<v1::EditDraftResponse> done) {
   const storage::Level level = kernel_.store().level();
-  if (status.ok()) status = CheckKeysAtLevel(request.edit(), level);
+  absl::Status status = CheckKeysAtLevel(request.edit(), level);
   const bool has_documents = HasDocuments(request.edit());
   if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
   if (!status.ok()) return done(status);
@@ -101,7 +129,7 @@ void ConfigService::ProposeEdit(const Caller& caller, v1::EditDraftRequest reque
   edit->set_draft(DraftOrDefault(request.draft()));
   edit->mutable_edit()->Swap(request.mutable_edit());
   NormalizeItems(kernel_.store().level(), edit->mutable_edit());
-  edit->set_author(request.author());
+  edit->set_author(AuthorOf(caller, request.author()));
   edit->set_restart(request.restart());
   Propose(caller, std::move(command),
           [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),
@@ -133,60 +161,69 @@ void ConfigService::DiscardDraft(const Caller& caller, v1::DiscardDraftRequest r
 
 void ConfigService::GetDraft(const Caller& caller, v1::GetDraftRequest request,
                              Done<v1::GetDraftResponse> done) {
+  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(request), std::move(done));
+}
+
+void ConfigService::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
+                              Done<v1::GetDraftResponse> done) {
   absl::Status status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckDraftName(request.draft());
   if (!status.ok()) return done(status);
   const cairn::v1::ReadOptions read = request.read();
-  Barrier(caller, read,
-          [caller, this, request = std::move(request), done = std::move(done)](auto header) mutable {
-            if (!header.ok()) return done(header.status());
-            const std::string draft = DraftOrDefault(request.draft());
-            const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
-            const auto found =
-                name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
-            if (name_space == nullptr || found == name_space->drafts.end()) {
-              return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
-            }
-            cairn::v1::GetDraftResponse response;
-            *response.mutable_header() = *std::move(header);
-            *response.mutable_draft() =
-                Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
-            const internal::ConfigDraftRecord& record = found->second.record;
-            response.mutable_edit()->set_clear(record.clear());
-            if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
-            const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
-            const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
-            reads_.Read(caller, {scope},
-                        [this, at = prefix.size(), with_items = request.items(),
-                         response = std::move(response), done = std::move(done)](auto records) mutable {
-                          if (!records.ok()) return done(records.status());
-                          cairn::v1::ConfigEdit* edit = response.mutable_edit();
-                          for (const auto& [key, value] : *records) {
-                            internal::ConfigDraftItem item;
-                            item.ParseFromString(*value);
-                            if (key.size() == at) {
-                              edit->set_schema(item.item().value());
-                            } else if (item.removed()) {
-                              edit->add_remove(item.item().key());
-                            } else {
-                              *edit->add_set() = std::move(*item.mutable_item());
-                            }
-                          }
-                          if (with_items) {
-                            const cairn::v1::ConfigDraft& draft = response.draft();
-                            const auto base = draft.base() == 0
-                                                  ? nullptr
-                                                  : releases_.WithSchema({draft.namespace_(), draft.base()});
-                            if (draft.base() != 0 && base == nullptr) {
-                              return done(WhyMissing(draft.namespace_(), draft.base()));
-                            }
-                            const Candidate before = CandidateOf(base.get());
-                            for (const auto& [key, item] : Edited(before, response.edit()).items)
-                              *response.add_items() = *item;
-                          }
-                          done(std::move(response));
-                        });
-          });
+  const std::string name = request.namespace_();
+  CheckedBarrier(
+      caller, right, name, read,
+      [caller, right, this, request = std::move(request), done = std::move(done)](auto header) mutable {
+        if (!header.ok()) return done(header.status());
+        const std::string draft = DraftOrDefault(request.draft());
+        const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
+        const auto found =
+            name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
+        if (name_space == nullptr || found == name_space->drafts.end()) {
+          return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
+        }
+        cairn::v1::GetDraftResponse response;
+        *response.mutable_header() = *std::move(header);
+        *response.mutable_draft() =
+            Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
+        const internal::ConfigDraftRecord& record = found->second.record;
+        response.mutable_edit()->set_clear(record.clear());
+        if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
+        const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
+        const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
+        reads_.Read(caller, {scope},
+                    [this, caller, right, at = prefix.size(), with_items = request.items(),
+                     response = std::move(response), done = std::move(done)](auto records) mutable {
+                      if (!records.ok()) return done(records.status());
+                      const absl::Status allowed = CheckRight(caller, right, response.draft().namespace_());
+                      if (!allowed.ok()) return done(allowed);
+                      cairn::v1::ConfigEdit* edit = response.mutable_edit();
+                      for (const auto& [key, value] : *records) {
+                        internal::ConfigDraftItem item;
+                        item.ParseFromString(*value);
+                        if (key.size() == at) {
+                          edit->set_schema(item.item().value());
+                        } else if (item.removed()) {
+                          edit->add_remove(item.item().key());
+                        } else {
+                          *edit->add_set() = std::move(*item.mutable_item());
+                        }
+                      }
+                      if (with_items) {
+                        const cairn::v1::ConfigDraft& draft = response.draft();
+                        const auto base = draft.base() == 0
+                                              ? nullptr
+                                              : releases_.WithSchema({draft.namespace_(), draft.base()});
+                        if (draft.base() != 0 && base == nullptr) {
+                          return done(WhyMissing(draft.namespace_(), draft.base()));
+                        }
+                        const Candidate before = CandidateOf(base.get());
+                        for (const auto& [key, item] : Edited(before, response.edit()).items)
+                          *response.add_items() = *item;
+                      }
+                      done(std::move(response));
+                    });
+      });
 }
 
 // --- Retention ---
@@ -230,13 +267,15 @@ void ConfigService::Delete(const Caller& caller, v1::DeleteConfigRequest request
   command.set_namespace_(request.namespace_());
   internal::ConfigDeletion* deletion = command.mutable_delete_namespace();
   if (request.has_base()) deletion->set_base(request.base());
-  deletion->set_author(request.author());
+  const std::string author = AuthorOf(caller, request.author());
+  deletion->set_author(author);
   deletion->set_abort_rollout(request.abort_rollout());
   Propose(caller, std::move(command),
-          [this, name = request.namespace_(), author = request.author(), done = std::move(done)](
+          [this, caller, name = request.namespace_(), author, done = std::move(done)](
               auto result, Revision revision) mutable {
             if (result.status() == StatusFor(name, ClientError::kConfigHasChildren)) {
-              return done(WithChildren(catalog_, name, result.status()));
+              return done(WithChildren(catalog_, name, kernel_.VisibleTo(caller, internal::CONFIG_READ),
+                                       result.status()));
             }
             if (!result.ok()) return done(result.status());
             if (options_.on_deleted) options_.on_deleted({name, result->release().number(), author});
@@ -278,31 +317,35 @@ void ConfigService::MoveRollout(const Caller& caller, const std::string& name,
                                 internal::ConfigRolloutMove move, Done<v1::GetRolloutResponse> done) {
   if (absl::Status status = CheckConfigNamespace(name); !status.ok()) return done(status);
   // Which rollout is under way, and in which step: a promotion is of what the caller could see.
-  Barrier(caller, {},
-          [caller, this, name, move = std::move(move), done = std::move(done)](auto header) mutable {
-            if (!header.ok()) return done(header.status());
-            const ConfigNamespace* name_space = catalog_.Find(name);
-            if (name_space == nullptr) return done(StatusFor(name, ClientError::kConfigNotFound));
-            if (!name_space->rolling_out()) return done(StatusFor(name, ClientError::kConfigNoRollout));
-            if (move.id() == 0) move.set_id(name_space->head.rollout().id());
-            move.set_step(name_space->head.rollout().step());
-            ConfigCommand command;
-            command.set_namespace_(name);
-            *command.mutable_move_rollout() = std::move(move);
-            Propose(caller, std::move(command),
-                    [this, name, done = std::move(done)](auto result, Revision revision) mutable {
-                      if (!result.ok()) return done(result.status());
-                      cairn::v1::GetRolloutResponse response;
-                      *response.mutable_header() = Header(revision);
-                      *response.mutable_rollout() = Shown(name, result->head());
-                      done(std::move(response));
-                    });
-          });
+  CheckedBarrier(caller, internal::CONFIG_ROLLOUT, name, {},
+                 [caller, this, name, move = std::move(move), done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   const ConfigNamespace* name_space = catalog_.Find(name);
+                   if (name_space == nullptr) return done(StatusFor(name, ClientError::kConfigNotFound));
+                   if (!name_space->rolling_out())
+                     return done(StatusFor(name, ClientError::kConfigNoRollout));
+                   if (move.id() == 0) move.set_id(name_space->head.rollout().id());
+                   move.set_step(name_space->head.rollout().step());
+                   move.set_author(AuthorOf(caller, move.author()));
+                   ConfigCommand command;
+                   command.set_namespace_(name);
+                   *command.mutable_move_rollout() = std::move(move);
+                   Propose(
+                       caller, std::move(command),
+                       [this, caller, name, done = std::move(done)](auto result, Revision revision) mutable {
+                         if (!result.ok()) return done(result.status());
+                         cairn::v1::GetRolloutResponse response;
+                         *response.mutable_header() = Header(revision);
+                         *response.mutable_rollout() =
+                             Shown(name, result->head(), kernel_.VisibleTo(caller, internal::CONFIG_READ));
+                         done(std::move(response));
+                       });
+                 });
 }
 
 // --- Reports ---
 
-void ConfigService::Report(const Caller&, v1::ReportConfigRequest request,
+void ConfigService::Report(const Caller& caller, v1::ReportConfigRequest request,
                            Done<v1::ReportConfigResponse> done) {
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
@@ -313,6 +356,16 @@ void ConfigService::Report(const Caller&, v1::ReportConfigRequest request,
     status = absl::InvalidArgumentError("client_id is empty: give the id that the client watches with");
   }
   if (!status.ok()) return done(status);
+  const std::string name = request.namespace_();
+  Authorize(
+      caller, internal::CONFIG_READ, name,
+      [this, request = std::move(request), done = std::move(done)](const absl::Status& allowed) mutable {
+        if (!allowed.ok()) return done(allowed);
+        CountReport(request, std::move(done));
+      });
+}
+
+void ConfigService::CountReport(const v1::ReportConfigRequest& request, Done<v1::ReportConfigResponse> done) {
   cairn::v1::ReportConfigResponse response;
   *response.mutable_header() = Header(catalog_.revision());
   if (watches_.Report(request)) {

@@ -93,7 +93,8 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
 
   void KeepAlive(int i, int64_t lease, int64_t generation) {
     Begin();
-    service_.kernel_.LeaseKeepAlive(caller_, LeaseId(lease),
+    // The caller has service write on the instance, and needs no right on the lease.
+    service_.kernel_.LeaseKeepAlive(MemberKernel::own(), LeaseId(lease),
                                     [self = shared_from_this(), i, generation](LeaseTime time) {
                                       const bool gone = time.error == ClientError::kLeaseNotFound ||
                                                         (time.error == ClientError::kOk && time.ttl_s <= 0);
@@ -155,7 +156,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
 
   void Answer() {
     if (!*alive_) return done_(TableFeed::Stopping());
-    if (status_.ok()) status_ = StatusOf(error_);
+    if (status_.ok()) status_ = ServiceStatusOf(error_);
     if (!status_.ok()) return done_(status_);
     HeartbeatResponse response;
     *response.mutable_header() = service_.answerer_.Header(service_.catalog_.revision());
@@ -198,18 +199,22 @@ void RegistryService::Heartbeat(const Caller& caller, v1::HeartbeatRequest reque
     }
   }
   if (!status.ok()) return done(status);
-  counted_.heartbeats += count;
   // Until the catalog has been read nobody is known.
   cairn::v1::ReadOptions any;
   any.set_stale(true);
   if (!feed_.ready()) {
-    return Barrier(
-        caller, any,
-        [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
-          if (!header.ok()) return done(header.status());
-          std::make_shared<HeartbeatCall>(*this, caller, std::move(request), std::move(done))->Start();
-        });
+    return Barrier(caller, any,
+                   [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+                     if (!header.ok()) return done(header.status());
+                     Heartbeat(caller, std::move(request), std::move(done));
+                   });
   }
+  for (const cairn::v1::Heartbeat& heartbeat : request.heartbeats()) {
+    if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, heartbeat.instance()), &RegistryService::Heartbeat,
+                   request, done))
+      return;
+  }
+  counted_.heartbeats += count;
   std::make_shared<HeartbeatCall>(*this, caller, std::move(request), std::move(done))->Start();
 }
 

@@ -41,12 +41,17 @@ void RegistryService::DiscoverEncoded(const Caller& caller, v1::DiscoverRequest 
   absl::Status status = CheckNames(request.namespace_(), request.service());
   if (status.ok()) status = CheckSelector(request.selector());
   if (!status.ok()) return done(status);
+  if (LacksRight(caller, NeedOf(internal::SERVICE_READ, request), &RegistryService::DiscoverEncoded, request,
+                 done))
+    return;
   ++counted_.discovers;
   ReadOptions read;
   read.Swap(request.mutable_read());
   Barrier(caller, std::move(read),
-          [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+          [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
             if (!header.ok()) return done(header.status());
+            const absl::Status allowed = kernel_.Check(caller, NeedOf(internal::SERVICE_READ, request));
+            if (!allowed.ok()) return done(allowed);
             CatalogService* service =
                 catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
             if (service == nullptr)
@@ -70,14 +75,18 @@ void RegistryService::DiscoverEncoded(const Caller& caller, v1::DiscoverRequest 
 
 void RegistryService::Pick(const Caller& caller, v1::PickRequest request, Done<v1::PickResponse> done) {
   if (absl::Status status = CheckPick(request); !status.ok()) return done(status);
+  if (LacksRight(caller, NeedOf(internal::SERVICE_READ, request), &RegistryService::Pick, request, done))
+    return;
   ++counted_.picks;
   ReadOptions read;
   read.set_stale(!request.linearizable());
   read.set_max_age_ms(request.max_age_ms());
   read.set_min_revision(request.min_revision());
   Barrier(caller, std::move(read),
-          [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+          [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
             if (!header.ok()) return done(header.status());
+            const absl::Status allowed = kernel_.Check(caller, NeedOf(internal::SERVICE_READ, request));
+            if (!allowed.ok()) return done(allowed);
             const CatalogService* service =
                 catalog_.Find(NamespaceOrDefault(request.namespace_()), request.service());
             InstancePicks::Picked picked;
@@ -108,8 +117,9 @@ void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest
   ReadOptions read = request.read();
   Barrier(
       caller, std::move(read),
-      [this, request = std::move(request), done = std::move(done)](auto header) mutable {
+      [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
         if (!header.ok()) return done(header.status());
+        const Visible visible = kernel_.VisibleTo(caller, internal::SERVICE_READ);
         cairn::v1::ListServicesResponse response;
         *response.mutable_header() = *std::move(header);
         const std::string only(request.all_namespaces() ? std::string_view()
@@ -123,6 +133,7 @@ void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest
         }
         catalog_.VisitServices(from.name_space, from.service, [&](const CatalogService& service) {
           if (!only.empty() && service.name.name_space != only) return false;
+          if (!visible.Service(service.name.name_space, service.name.service)) return true;
           if (request.limit() != 0 && static_cast<uint32_t>(response.services_size()) == request.limit()) {
             response.set_more(true);
             return false;
@@ -168,7 +179,7 @@ std::string RegistryService::AnswerSubscribers(std::string_view question) const 
   return response.SerializeAsString();
 }
 
-void RegistryService::Subscribers(const Caller&, v1::SubscribersRequest request,
+void RegistryService::Subscribers(const Caller& caller, v1::SubscribersRequest request,
                                   Done<v1::SubscribersResponse> done) {
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckNamespace(request.namespace_());
@@ -183,10 +194,24 @@ void RegistryService::Subscribers(const Caller&, v1::SubscribersRequest request,
   if (!request.service().empty()) {
     request.set_namespace_(std::string(NamespaceOrDefault(request.namespace_())));
   }
+  const ServiceName only{request.namespace_(), request.service()};
+  WritableServices(caller, only,
+                   [this, request = std::move(request),
+                    done = std::move(done)](const absl::StatusOr<Visible>& writable) mutable {
+                     if (!writable.ok()) return done(writable.status());
+                     CollectSubscribers(std::move(request), *writable, std::move(done));
+                   });
+}
+
+void RegistryService::CollectSubscribers(v1::SubscribersRequest request, const Visible& writable,
+                                         Done<v1::SubscribersResponse> done) {
+  const auto limit = static_cast<int>(request.limit());
+  // The other members do not know the caller, so hidden subscribers count against their limit.
+  if (request.service().empty() && !writable.everything()) request.set_limit(registry_limits::kSubscribers);
   const std::string question = request.SerializeAsString();
   AskMembers(kernel_, queries_, QueryKind::kRegistrySubscribers, question, AnswerSubscribers(question),
              registry_limits::kMemberTimeLimit,
-             [limit = static_cast<int>(request.limit()), header = answerer_.Header(catalog_.revision()),
+             [limit, writable, header = answerer_.Header(catalog_.revision()),
               done = std::move(done)](const MemberAnswers& answers) mutable {
                cairn::v1::SubscribersResponse response;
                *response.mutable_header() = std::move(header);
@@ -194,6 +219,10 @@ void RegistryService::Subscribers(const Caller&, v1::SubscribersRequest request,
                    answers, &cairn::v1::SubscribersResponse::mutable_subscribers, limit,
                    [](const cairn::v1::Subscriber& subscriber) {
                      return std::tie(subscriber.namespace_(), subscriber.service());
+                   },
+                   [&writable](const cairn::v1::Subscriber& subscriber) {
+                     return writable.Allows(internal::SERVICE_WRITE, subscriber.namespace_(),
+                                            subscriber.service());
                    },
                    &response);
                done(std::move(response));

@@ -50,6 +50,7 @@ class Registry {
 
   template <typename Response>
   using Done = absl::AnyInvocable<void(absl::StatusOr<Response>)>;
+  using Checked = absl::AnyInvocable<void(absl::Status)>;
 
   virtual void Register(const Caller& caller, v1::RegisterRequest request,
                         Done<v1::RegisterResponse> done) = 0;
@@ -70,6 +71,12 @@ class Registry {
   virtual void Subscribers(const Caller& caller, v1::SubscribersRequest request,
                            Done<v1::SubscribersResponse> done) = 0;
 
+  // Checks service write, for an API whose write may turn out to have nothing to do.
+  virtual void AuthorizeWrite(const Caller& caller, const std::string& name_space, const std::string& service,
+                              Checked done) = 0;
+
+  // Watch cannot wait for a right that was just given at another member, so an API calls this first.
+  virtual void AuthorizeWatch(const Caller& caller, const v1::WatchRequest& request, Checked done) = 0;
   // The sink gets each cairn.v1.WatchResponse, and outlives the watch. One that is slow costs one full state
   // at most. INVALID_ARGUMENT, RESOURCE_EXHAUSTED (too many watches). `peer_address` is for Subscribers.
   virtual absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,

@@ -140,11 +140,13 @@ std::unique_ptr<Registry::Wait> RegistryService::WaitForChange(const RegistrySco
   return handle;
 }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller&, v1::WatchRequest request,
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller& caller,
+                                                                   v1::WatchRequest request,
                                                                    std::string peer_address,
                                                                    TableWatchSink* sink) {
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckCaughtUp(kernel_);
+  if (status.ok()) status = kernel_.Check(caller, NeedOf(internal::SERVICE_READ, request));
   if (status.ok()) status = CheckNames(request.namespace_(), request.service());
   if (status.ok()) status = CheckSelector(request.selector());
   if (status.ok()) status = CheckClientName(request.client_name());

@@ -5,6 +5,7 @@
 //   Discover, ListServices, Visit ─▶ the catalog, as fresh as was asked for            (reads.cc)
 //   Pick ─▶ a picker over the catalog, kept from one call to the next                  (reads.cc, picks.h)
 //   Watch, Subscribers ─▶ RegistryWatches; other members' by MemberQueries             (reads.cc)
+//   every call ─▶ the caller's rights first                                            (rights.cc)
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      kernel, queries and what callers gave outlive it. Stop() before the kernel stops.
@@ -20,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/names/names.h"
 #include "proto/internal/command.pb.h"
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/fresh_reads.h"
@@ -105,6 +107,9 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                     Done<v1::ListServicesResponse> done) override;
   void Subscribers(const Caller& caller, v1::SubscribersRequest request,
                    Done<v1::SubscribersResponse> done) override;
+  void AuthorizeWrite(const Caller& caller, const std::string& name_space, const std::string& service,
+                      Checked done) override;
+  void AuthorizeWatch(const Caller& caller, const v1::WatchRequest& request, Checked done) override;
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
   void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) override;
@@ -132,6 +137,34 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   void FailAll(const absl::Status& why) override;
   storage::Revision revision() const override { return catalog_.revision(); }
 
+  // --- Rights (rights.cc) ---
+  // `named` is a message with a namespace and a service.
+  template <typename Named>
+  static storage::Need NeedOf(internal::Right right, const Named& named) {
+    return storage::Need::Service(right, NamespaceOrDefault(named.namespace_()), named.service());
+  }
+  // Kernel::Authorize. If `done` gets OK, this object still exists.
+  void Authorize(const Caller& caller, const storage::Need& need, Checked done);
+  // Returns false if the caller has `need`. Otherwise it takes over the call, and either refuses it or starts
+  // `method` again with the right that this member has applied meanwhile.
+  template <typename Request, typename Response>
+  bool LacksRight(const Caller& caller, const storage::Need& need,
+                  void (RegistryService::*method)(const Caller&, Request, Done<Response>), Request& request,
+                  Done<Response>& done) {
+    if (kernel_.Allows(caller, need)) return false;
+    const storage::OwnedNeed missing(need);  // `need` points into the request.
+    Authorize(caller, missing.view(),
+              [this, caller, method, request = std::move(request),
+               done = std::move(done)](const absl::Status& status) mutable {
+                if (!status.ok()) return done(status);
+                (this->*method)(caller, std::move(request), std::move(done));
+              });
+    return true;
+  }
+  // Calls back with the services on which the caller has service write. `only` is checked if it has a
+  // service.
+  void WritableServices(const Caller& caller, const ServiceName& only, Done<Visible> done);
+
   // --- Writes (writes.cc) ---
   using Results = std::vector<storage::Result>;
   // Proposes them together; `done` gets their results in the same order.
@@ -145,6 +178,8 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
 
   // --- Reads (reads.cc) ---
+  void CollectSubscribers(v1::SubscribersRequest request, const Visible& writable,
+                          Done<v1::SubscribersResponse> done);
   std::string AnswerSubscribers(std::string_view question) const;
 
   MemberKernel& kernel_;

@@ -41,7 +41,7 @@ bool IsOfTheInstance(ClientError error) {
 
 // With the name of the instance where it is about that.
 absl::Status StatusFor(const InstanceId& instance, ClientError error) {
-  const absl::Status status = StatusOf(error);
+  const absl::Status status = ServiceStatusOf(error);
   if (!IsOfTheInstance(error)) return status;
   return absl::Status(status.code(),
                       absl::StrCat(NamespaceOrDefault(instance.namespace_()).data(), "/", instance.service(),
@@ -132,6 +132,11 @@ void RegistryService::Register(const Caller& caller, v1::RegisterRequest request
   if (status.ok())
     status = CheckCount("instances", request.instances_size(), registry_limits::kRegistrations);
   if (!status.ok()) return done(status);
+  for (const Instance& instance : request.instances()) {
+    if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, instance), &RegistryService::Register, request,
+                   done))
+      return;
+  }
   const storage::Level level = kernel_.store().level();
   const auto needs_higher_level = [level](const Instance& one) { return !CheckLevelOf(one, level).ok(); };
   if (std::none_of(request.instances().begin(), request.instances().end(), needs_higher_level)) {
@@ -174,7 +179,7 @@ void RegistryService::RegisterAtKnownLevel(const Caller& caller, v1::RegisterReq
                for (size_t i = 0; i < results.size(); ++i) {
                  cairn::v1::RegisterResult* result = response.mutable_results(places[i]);
                  if (results[i].error != ClientError::kOk) {
-                   const absl::Status failed = StatusOf(results[i].error);
+                   const absl::Status failed = ServiceStatusOf(results[i].error);
                    result->set_code(static_cast<int>(failed.code()));
                    result->set_error(std::string(failed.message()));
                    continue;
@@ -187,7 +192,7 @@ void RegistryService::RegisterAtKnownLevel(const Caller& caller, v1::RegisterReq
                }
                // Nothing was done, and not because of the instances: the call as a whole failed, as clients
                // expect of a member that has no quorum.
-               if (!any && !IsOfTheInstance(results[0].error)) return done(StatusOf(results[0].error));
+               if (!any && !IsOfTheInstance(results[0].error)) return done(ServiceStatusOf(results[0].error));
                *response.mutable_header() =
                    answerer_.Header(revision == Revision() ? catalog_.revision() : revision);
                done(std::move(response));
@@ -204,6 +209,11 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
     FillKey(instance, commands.emplace_back().mutable_deregister()->mutable_key());
   }
   if (!status.ok()) return done(status);
+  for (const InstanceId& instance : request.instances()) {
+    if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, instance), &RegistryService::Deregister, request,
+                   done))
+      return;
+  }
   counted_.deregistrations += commands.size();
   ProposeAll(caller, std::move(commands),
              [done = std::move(done), this, alive = alive_](Results results) mutable {
@@ -217,7 +227,7 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
                  } else if (IsOfTheInstance(error)) {
                    response.add_not_found(static_cast<uint32_t>(i));
                  } else {
-                   return done(StatusOf(error));
+                   return done(ServiceStatusOf(error));
                  }
                }
                *response.mutable_header() =
@@ -247,6 +257,9 @@ void RegistryService::Drain(const Caller& caller, v1::DrainRequest request, Done
   if (status.ok()) status = CheckInstance(request.instance());
   if (status.ok()) status = CheckNote(request.note());
   if (!status.ok()) return done(status);
+  if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::Drain,
+                 request, done))
+    return;
   RegistryCommand command;
   FillKey(request.instance(), command.mutable_drain()->mutable_key());
   command.mutable_drain()->set_cancel(request.cancel());
@@ -261,6 +274,9 @@ void RegistryService::SetStatus(const Caller& caller, v1::SetStatusRequest reque
   if (status.ok()) status = CheckState("state", request.state());
   if (status.ok()) status = CheckNote(request.note());
   if (!status.ok()) return done(status);
+  if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::SetStatus,
+                 request, done))
+    return;
   RegistryCommand command;
   FillKey(request.instance(), command.mutable_set_status()->mutable_key());
   command.mutable_set_status()->set_state(request.state());

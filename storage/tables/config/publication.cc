@@ -151,6 +151,7 @@ class Publisher {
     release_.set_number(head_.newest() + 1);
     release_.set_base(head_.current());
     release_.set_author(publication_.author());
+    release_.set_author_remark(publication_.author_remark());
     release_.set_comment(publication_.comment());
     release_.set_time_ms(std::max(now_ms_, head_.time_ms()));
     release_.set_revision(tables_->revision());

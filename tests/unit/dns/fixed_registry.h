@@ -99,6 +99,12 @@ class FixedRegistry final : public Registry {
                    Done<cairn::v1::SubscribersResponse> done) override {
     No(&done);
   }
+  void AuthorizeWrite(const Caller&, const std::string&, const std::string&, Checked done) override {
+    done(absl::OkStatus());
+  }
+  void AuthorizeWatch(const Caller&, const cairn::v1::WatchRequest&, Checked done) override {
+    done(absl::OkStatus());
+  }
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchRequest, std::string,
                                                     TableWatchSink*) override {
     return absl::UnimplementedError("not in this test");

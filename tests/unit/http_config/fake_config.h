@@ -34,6 +34,9 @@ class FakeConfig final : public Config {
     peer = std::move(peer_address);
     Answer(request, std::move(done));
   }
+  void AuthorizeWatch(const Caller&, const cairn::v1::WatchConfigRequest&, Checked done) override {
+    done(absl::OkStatus());
+  }
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchConfigRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override {
     if (!error.ok()) return error;

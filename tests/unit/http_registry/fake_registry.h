@@ -259,6 +259,12 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
+  void AuthorizeWrite(const Caller&, const std::string&, const std::string&, Checked done) override {
+    done(absl::OkStatus());
+  }
+  void AuthorizeWatch(const Caller&, const cairn::v1::WatchRequest&, Checked done) override {
+    done(absl::OkStatus());
+  }
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller&, cairn::v1::WatchRequest request,
                                                     std::string, TableWatchSink* sink) override {
     if (!watch_refusal.ok()) return watch_refusal;
