@@ -28,6 +28,7 @@ class AnswerCache {
     std::string path;
     std::string node;  // the caller's, where the answer is about that
     std::vector<std::pair<std::string, std::string>> query;
+    uint64_t visible = 0;   // Visible::id() of a list
     uint64_t rebuilds = 0;  // Registry's
     auto operator<=>(const Question&) const = default;
   };

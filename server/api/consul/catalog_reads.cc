@@ -12,32 +12,36 @@
 
 namespace cairn::server {
 
-void ConsulDoor::VisitSelected(const RegistryScope& scope, const HttpRequest& request,
-                               const Visitor& visit) const {
+void ConsulDoor::VisitSelected(const RegistryScope& scope, const View& view, const Visitor& visit) const {
   options_.registry->Visit(scope, [&](const Instance& instance) {
-    if (HasNodeMeta(*options_.registry, instance, request)) visit(instance);
+    if (IsShown(*options_.registry, instance, view.visible) &&
+        HasNodeMeta(*options_.registry, instance, view.request))
+      visit(instance);
     return true;
   });
 }
 
-void ConsulDoor::VisitNodes(const HttpRequest& request, const Visitor& visit) const {
+void ConsulDoor::VisitNodes(const View& view, const Visitor& visit) const {
   std::map<std::string, const Instance*> nodes;
   for (const char* name_space : {"default", kConsulNodes}) {
-    VisitSelected({name_space, ""}, request,
+    VisitSelected({name_space, ""}, view,
                   [&nodes](const Instance& instance) { nodes.try_emplace(NodeOf(instance), &instance); });
   }
-  const Instance caller = InstanceOfNode(CallerOf(request));
-  if (HasNodeMeta(*options_.registry, caller, request)) nodes.try_emplace(NodeOf(caller), &caller);
+  const Instance caller = InstanceOfNode(CallerOf(view.request));
+  if (IsShown(*options_.registry, caller, view.visible) &&
+      HasNodeMeta(*options_.registry, caller, view.request))
+    nodes.try_emplace(NodeOf(caller), &caller);
   for (const auto& [name, instance] : nodes) visit(*instance);
 }
 
-std::optional<ConsulDoor::Instance> ConsulDoor::NodeInPath(const HttpRequest& request) const {
-  const auto find = [this](const std::string& node) {
+std::optional<ConsulDoor::Instance> ConsulDoor::NodeInPath(const View& view) const {
+  const HttpRequest& request = view.request;
+  const auto find = [&](const std::string& node) {
     std::optional<Instance> found;
     for (const char* name_space : {"default", kConsulNodes}) {
-      options_.registry->VisitNode(name_space, node, [&found](const Instance& instance) {
-        if (!found) found = instance;
-        return false;
+      options_.registry->VisitNode(name_space, node, [&](const Instance& instance) {
+        if (!found && IsShown(*options_.registry, instance, view.visible)) found = instance;
+        return !found;
       });
     }
     return found;
@@ -46,7 +50,9 @@ std::optional<ConsulDoor::Instance> ConsulDoor::NodeInPath(const HttpRequest& re
   // Scripts take their node's name from Config.NodeName or Member.Name of agent/self.
   const ConsulCaller caller = CallerOf(request);
   if (request.below != caller.node && request.below != options_.name) return std::nullopt;
-  return find(caller.node).value_or(InstanceOfNode(caller));
+  if (std::optional<Instance> own = find(caller.node)) return own;
+  if (!view.visible.Service(kConsulNodes, caller.node)) return std::nullopt;
+  return InstanceOfNode(caller);
 }
 
 void ConsulDoor::AddCatalogReads(HttpRouter& router) {
@@ -55,51 +61,51 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
     return NodeJson(*self->options_.registry, self->options_.datacenter, instance);
   };
 
-  AddRead(router, "/v1/catalog/services", {.sample = CatalogServiceSample()},
-          [self, node_json](const HttpRequest& request, const ConsulFilter& filter) {
-            std::map<std::string, std::set<std::string>> services;
-            self->VisitSelected({"default", ""}, request, [&](const Instance& instance) {
-              if (!filter.IsAll() && !filter.Takes(CatalogServiceJson(instance, node_json(instance)))) return;
-              services[instance.service()].insert(instance.tags().begin(), instance.tags().end());
-            });
-            return ConsulObjectOf(services);
-          });
+  AddRead(
+      router, "/v1/catalog/services", {.sample = CatalogServiceSample()},
+      [self, node_json](const View& view) {
+        std::map<std::string, std::set<std::string>> services;
+        self->VisitSelected({"default", ""}, view, [&](const Instance& instance) {
+          if (!view.filter.IsAll() && !view.filter.Takes(CatalogServiceJson(instance, node_json(instance))))
+            return;
+          services[instance.service()].insert(instance.tags().begin(), instance.tags().end());
+        });
+        return ConsulObjectOf(services);
+      });
   AddRead(router, "/v1/catalog/service/*",
           {.one_service = true, .nodes = NodesRead::kOfService, .sample = CatalogServiceSample()},
-          [self, node_json](const HttpRequest& request, const ConsulFilter& filter) {
+          [self, node_json](const View& view) {
             Json json = Json::array();
-            self->VisitSelected({"default", request.below}, request, [&](const Instance& instance) {
-              if (!HasConsulTags(instance, request)) return;
-              filter.AddIfTaken(CatalogServiceJson(instance, node_json(instance)), &json);
+            self->VisitSelected({"default", view.request.below}, view, [&](const Instance& instance) {
+              if (!HasConsulTags(instance, view.request)) return;
+              view.filter.AddIfTaken(CatalogServiceJson(instance, node_json(instance)), &json);
             });
             return json;
           });
   // There is no service mesh, so no instance can be reached through one.
   AddRead(router, "/v1/catalog/connect/*", {.one_service = true, .sample = CatalogServiceSample()},
-          [](const HttpRequest&, const ConsulFilter&) { return Json::array(); });
+          [](const View&) { return Json::array(); });
   AddRead(
       router, "/v1/catalog/nodes", {.lists_caller = true, .nodes = NodesRead::kAll, .sample = NodeSample()},
-      [self, node_json](const HttpRequest& request, const ConsulFilter& filter) {
+      [self, node_json](const View& view) {
         Json json = Json::array();
-        self->VisitNodes(request, [&](const Instance& node) { filter.AddIfTaken(node_json(node), &json); });
+        self->VisitNodes(view, [&](const Instance& node) { view.filter.AddIfTaken(node_json(node), &json); });
         return json;
       });
 
   const ReadKind of_node{.of_caller = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
-  AddRead(router, "/v1/catalog/node/*", of_node,
-          [self, node_json](const HttpRequest& request, const ConsulFilter& filter) -> Json {
-            const std::optional<Instance> node = self->NodeInPath(request);
-            if (!node) return nullptr;
-            return {{"Node", node_json(*node)}, {"Services", self->ServicesJson(NodeOf(*node), filter)}};
-          });
-  AddRead(router, "/v1/catalog/node-services/*", of_node,
-          [self, node_json](const HttpRequest& request, const ConsulFilter& filter) -> Json {
-            const std::optional<Instance> node = self->NodeInPath(request);
-            if (!node) return {{"Node", nullptr}, {"Services", nullptr}};
-            Json services = Json::array();
-            for (Json& one : self->ServicesJson(NodeOf(*node), filter)) services.push_back(std::move(one));
-            return {{"Node", node_json(*node)}, {"Services", std::move(services)}};
-          });
+  AddRead(router, "/v1/catalog/node/*", of_node, [self, node_json](const View& view) -> Json {
+    const std::optional<Instance> node = self->NodeInPath(view);
+    if (!node) return nullptr;
+    return {{"Node", node_json(*node)}, {"Services", self->ServicesJson(NodeOf(*node), view)}};
+  });
+  AddRead(router, "/v1/catalog/node-services/*", of_node, [self, node_json](const View& view) -> Json {
+    const std::optional<Instance> node = self->NodeInPath(view);
+    if (!node) return {{"Node", nullptr}, {"Services", nullptr}};
+    Json services = Json::array();
+    for (Json& one : self->ServicesJson(NodeOf(*node), view)) services.push_back(std::move(one));
+    return {{"Node", node_json(*node)}, {"Services", std::move(services)}};
+  });
 }
 
 }  // namespace cairn::server

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/names/names.h"
+#include "google/protobuf/util/message_differencer.h"
 #include "server/api/consul/catalog_request.h"
 #include "server/api/consul/consul_door.h"
 #include "server/services/registry/nodes.h"
@@ -39,6 +40,15 @@ auto NodeRecordChange(const CatalogRequest& request, const ExternalChecks& check
   };
 }
 
+// True if the request says something about the node that its record, if it has one, does not say yet.
+bool ChangesNodeRecord(const CatalogRequest& request, const std::vector<Instance>& records) {
+  if (records.empty()) return !request.details.IsEmpty();
+  if (request.details.IsEmpty()) return NodeAddressOf(records[0]) != request.node.address;
+  const absl::StatusOr<Instance> changed = NodeRecordChange(request, {})(records);
+  return !changed.ok() ||
+         !google::protobuf::util::MessageDifferencer::Equals(*changed, OwnFieldsOf(records[0]));
+}
+
 // For a service that the request does not define.
 auto KnownServiceChange(const ConsulCaller& node, const std::string& id, const ExternalChecks& checks) {
   return [node, id, checks](const std::vector<Instance>& known) -> absl::StatusOr<Instance> {
@@ -62,7 +72,8 @@ struct ConsulDoor::CatalogPlan {
   std::vector<std::pair<Place, Change>> changes;  // of the node's record and of its other services
 };
 
-absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson& body) const {
+absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const Caller& caller,
+                                                                const ConsulJson& body) const {
   const storage::Level level = options_.level();
   absl::StatusOr<CatalogRequest> request = ParseCatalogRequest(body, level);
   if (!request.ok()) return request.status();
@@ -78,9 +89,21 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson
 
   std::map<std::string, ExternalChecks> checks;  // by service ID
   for (const ExternalCheck& check : request->checks) checks[check.service_id].push_back(check);
+  const Place record{kConsulNodes, node.node, InstanceIdOf(node.node, "")};
+  // A caller who may not write the node's record can still register services and their checks on the node.
+  const bool has_node_checks = checks.contains("");
+  const bool is_about_services = !has_node_checks && (request->service != nullptr || !checks.empty());
+  const bool skips_record = is_about_services && !options_.allows(caller, NeedToWriteNode(node.node)) &&
+                            !ChangesNodeRecord(*request, InstancesAt(record));
+  if (!skips_record) {
+    if (absl::Status status = options_.check(caller, NeedToWriteNode(node.node)); !status.ok()) return status;
+  }
   if (known_address != node.address) {
     for (const Instance& service : ServicesOf(node.node)) {
       if (FollowsNode(service)) checks.try_emplace(ServiceIdOf(service));
+      // Without a record, any service can give the node its address.
+      if (!FollowsNode(service) && !skips_record) continue;
+      if (absl::Status status = options_.check(caller, NeedToWrite(service)); !status.ok()) return status;
     }
   }
   const ExternalChecks node_checks = std::move(checks[""]);
@@ -93,6 +116,7 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson
     const std::string id = ServiceIdOf(*service);
     service = WithExternalChecks(*std::move(service), checks[id]);
     if (!service.ok()) return service.status();
+    if (absl::Status status = CheckTakeover(caller, *service); !status.ok()) return status;
     checks.erase(id);
     plan.service = *std::move(service);
     if (level < storage::Level::kClientHabits) return plan;
@@ -103,13 +127,14 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const ConsulJson
 
   // Each change is tried out here, so that a refused request changes nothing.
   const auto add = [&](const Place& place, const Change& change) {
-    const absl::StatusOr<Instance> changed = change(InstancesAt(place));
-    absl::Status status = changed.ok() ? CheckRegistration(*changed) : changed.status();
+    const absl::StatusOr<Instance> changed = change(SeenBy(caller, InstancesAt(place)));
+    absl::Status status = changed.ok() ? CheckTakeover(caller, *changed) : changed.status();
+    if (status.ok()) status = CheckRegistration(*changed);
     if (status.ok()) plan.changes.emplace_back(place, change);
     return status;
   };
-  const Place record{kConsulNodes, node.node, InstanceIdOf(node.node, "")};
-  const absl::Status recorded = add(record, NodeRecordChange(*request, node_checks));
+  const absl::Status recorded =
+      skips_record ? absl::OkStatus() : add(record, NodeRecordChange(*request, node_checks));
   // A service can describe a node whose name or address does not fit into a record.
   const bool needs_record =
       !plan.service || !request->details.IsEmpty() || !node_checks.empty() || !InstancesAt(record).empty();
@@ -164,7 +189,7 @@ void ConsulDoor::RegisterCatalog(const HttpRequest& request, HttpReply reply) {
               [caller, self = shared_from_this(), body = std::make_unique<ConsulJson>(*std::move(body)),
                done = std::move(done)](const absl::Status& status) mutable {
                 if (!status.ok()) return done(status);
-                absl::StatusOr<CatalogPlan> plan = self->PlanCatalog(*body);
+                absl::StatusOr<CatalogPlan> plan = self->PlanCatalog(caller, *body);
                 if (!plan.ok()) return done(plan.status());
                 self->ApplyCatalog(caller, *std::move(plan), std::move(done));
               });

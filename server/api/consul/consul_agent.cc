@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -30,33 +31,54 @@ std::string ContentHashOf(const Instance& instance) { return absl::StrCat(absl::
 
 void ConsulDoor::Report(const std::string& node, const std::string& check, InstanceState state,
                         const std::string& note, int tries, HttpReply reply) {
-  const auto hint = checks_.find({node, check});
-  if (hint == checks_.end()) {
-    WhenCurrent(reply.caller(), [self = shared_from_this(), node, check, state, note, tries,
-                                 reply = std::move(reply)](absl::Status status) mutable {
-      if (!status.ok()) return reply(ConsulError(status));
-      Instances found = self->WithCheck(node, check);
-      std::erase_if(found, [&](const Instance& i) { return !ReportedCheck(check, i).has_value(); });
-      if (found.empty()) return reply(ConsulError(UnknownConsulCheck(check)));
-      // Other doors' instances have checks of the same names.
-      const auto newest = std::max_element(
-          found.begin(), found.end(),
-          [](const Instance& a, const Instance& b) { return a.generation() < b.generation(); });
-      if (self->checks_.size() >= kMaxCheckHints) self->checks_.clear();
-      Reported& known = self->checks_[{node, check}];
-      known.check = *ReportedCheck(check, *newest);
-      known.instance.set_namespace_(newest->namespace_());
-      known.instance.set_service(newest->service());
-      known.instance.set_id(newest->id());
-      known.instance.set_generation(newest->generation());
-      self->Report(node, check, state, note, tries, std::move(reply));
-    });
-    return;
+  // A hint can be out of date, so it must never be the cause of a refusal.
+  if (const auto hint = checks_.find({node, check}); hint != checks_.end()) {
+    const cairn::v1::InstanceId& id = hint->second.instance;
+    if (options_.allows(reply.caller(),
+                        storage::Need::Service(internal::SERVICE_WRITE, id.namespace_(), id.service()))) {
+      return SendReport(hint->second, node, check, state, note, tries, std::move(reply));
+    }
   }
+  WhenCurrent(reply.caller(), [self = shared_from_this(), node, check, state, note, tries,
+                               reply = std::move(reply)](absl::Status status) mutable {
+    if (!status.ok()) return reply(ConsulError(status));
+    const std::optional<Reported> reported = self->FindReported(reply.caller(), node, check);
+    if (!reported) return reply(ConsulError(UnknownConsulCheck(check)));
+    self->SendReport(*reported, node, check, state, note, tries, std::move(reply));
+  });
+}
+
+std::optional<ConsulDoor::Reported> ConsulDoor::FindReported(const Caller& caller, const std::string& node,
+                                                             const std::string& check) {
+  Instances found = WithCheck(node, check);
+  std::erase_if(found, [&](const Instance& i) { return !ReportedCheck(check, i).has_value(); });
+  // Instances of other APIs can have checks of the same name. The newest one that the caller may write
+  // counts.
+  std::ranges::sort(found, std::greater(), &Instance::generation);
+  auto chosen =
+      std::ranges::find_if(found, [&](const Instance& i) { return options_.allows(caller, NeedToWrite(i)); });
+  if (chosen == found.end())
+    chosen = std::ranges::find_if(found, [&](const Instance& i) { return Sees(caller, i); });
+  if (chosen == found.end()) return std::nullopt;
+  Reported reported;
+  reported.check = ReportedCheck(check, *chosen).value_or("");
+  reported.instance.set_namespace_(chosen->namespace_());
+  reported.instance.set_service(chosen->service());
+  reported.instance.set_id(chosen->id());
+  reported.instance.set_generation(chosen->generation());
+  if (chosen == found.begin()) {
+    if (checks_.size() >= kMaxCheckHints) checks_.clear();
+    checks_[{node, check}] = reported;
+  }
+  return reported;
+}
+
+void ConsulDoor::SendReport(const Reported& reported, const std::string& node, const std::string& check,
+                            InstanceState state, const std::string& note, int tries, HttpReply reply) {
   cairn::v1::HeartbeatRequest call;
   cairn::v1::Heartbeat* beat = call.add_heartbeats();
-  *beat->mutable_instance() = hint->second.instance;
-  beat->set_check(hint->second.check);
+  *beat->mutable_instance() = reported.instance;
+  beat->set_check(reported.check);
   beat->set_state(state);
   beat->set_note(NoteOf(note));
   options_.registry->Heartbeat(
@@ -113,6 +135,24 @@ void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::stri
   const Caller caller = reply.caller();
   std::string note;
   if (on) note = NoteOf(std::string(kNodeMaintenance) + (reason.empty() ? "" : ": " + reason));
+  WhenCurrent(caller, [caller, self = shared_from_this(), node, note,
+                       done = ReplyToConsul(std::move(reply))](absl::Status status) mutable {
+    if (!status.ok()) return done(status);
+    const Instances services = self->ServicesOf(node.node);
+    status = self->CheckWrites(caller, services);
+    if (!status.ok()) return done(status);
+    // The record extends the maintenance to later services. A caller who may not write it maintains only the
+    // present ones.
+    const bool needs_record = services.empty() || !self->MaintenanceOf(node.node).empty();
+    if (needs_record || self->options_.allows(caller, NeedToWriteNode(node.node))) {
+      return self->MaintainRecord(caller, node, note, std::move(done));
+    }
+    self->MaintainServices(caller, node.node, note, std::move(done));
+  });
+}
+
+void ConsulDoor::MaintainRecord(const Caller& caller, const ConsulCaller& node, const std::string& note,
+                                Finished done) {
   const auto change = [node, note](const Instances& known) -> absl::StatusOr<Instance> {
     if (known.empty() && note.empty()) return absl::NotFoundError("the node is in no maintenance");
     Instance own = known.empty() ? InstanceOfNode(node) : OwnFieldsOf(known[0]);
@@ -120,22 +160,28 @@ void ConsulDoor::MaintainNode(const ConsulCaller& node, bool on, const std::stri
     return own;
   };
   // Before its services, so that one that registers meanwhile is not passed over.
-  ChangeInstance(
-      reply.caller(), {kConsulNodes, node.node, InstanceIdOf(node.node, "")}, change, kMostTries,
-      [caller, self = shared_from_this(), node = node.node, on, note,
-       done = ReplyToConsul(std::move(reply))](absl::StatusOr<Instance> own) mutable {
-        if (!own.ok() && (on || !absl::IsNotFound(own.status()))) return done(own.status());
-        Instances services = self->ServicesOf(node);
-        std::erase_if(services,
-                      [on](const Instance& i) { return on ? IsSetByHand(i) : !IsInNodeMaintenance(i); });
-        self->SetStates(
-            caller, std::move(services),
+  ChangeInstance(caller, {kConsulNodes, node.node, InstanceIdOf(node.node, "")}, change, kMostTries,
+                 [caller, self = shared_from_this(), node = node.node, note,
+                  done = std::move(done)](absl::StatusOr<Instance> own) mutable {
+                   if (!own.ok() && (!note.empty() || !absl::IsNotFound(own.status())))
+                     return done(own.status());
+                   self->MaintainServices(caller, node, note,
+                                          [caller, self, own = std::move(own),
+                                           done = std::move(done)](absl::Status status) mutable {
+                                            if (!status.ok() || !own.ok()) return done(status);
+                                            self->RemoveIfBare(caller, *own, std::move(done));
+                                          });
+                 });
+}
+
+void ConsulDoor::MaintainServices(const Caller& caller, const std::string& node, const std::string& note,
+                                  Finished done) {
+  const bool on = !note.empty();
+  Instances services = ServicesOf(node);
+  std::erase_if(services, [on](const Instance& i) { return on ? IsSetByHand(i) : !IsInNodeMaintenance(i); });
+  SetStates(caller, std::move(services),
             on ? cairn::v1::INSTANCE_STATE_CRITICAL : cairn::v1::INSTANCE_STATE_UNSPECIFIED, note,
-            [caller, self, own = std::move(own), done = std::move(done)](absl::Status status) mutable {
-              if (!status.ok() || !own.ok()) return done(status);
-              self->RemoveIfBare(caller, *own, std::move(done));
-            });
-      });
+            std::move(done));
 }
 
 // --- Routes ---
@@ -168,9 +214,9 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
       self->WhenCurrent(reply.caller(),
                         [self, act, request, reply = std::move(reply)](absl::Status status) mutable {
                           if (!status.ok()) return reply(ConsulError(status));
-                          const std::optional<Instance> found = self->ServiceInPath(request);
-                          if (!found) return reply(ConsulError(UnknownConsulService(request.below)));
-                          act(request, *found, std::move(reply));
+                          const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
+                          if (found.empty()) return reply(ConsulError(UnknownConsulService(request.below)));
+                          act(request, found[0], std::move(reply));
                         });
     };
   };
@@ -232,57 +278,55 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
 
 // --- Reads ---
 
-ConsulJson ConsulDoor::ServicesJson(const std::string& node, const ConsulFilter& filter) const {
+ConsulJson ConsulDoor::ServicesJson(const std::string& node, const View& view) const {
   std::map<std::string, Json> services;
-  for (const Instance& instance : ServicesOf(node)) {
+  for (const Instance& instance : ServicesOf(node, view.visible)) {
     Json service = AgentServiceJson(instance, options_.datacenter);
-    if (filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
+    if (view.filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
   }
   return ConsulObjectOf(services);
 }
 
-std::optional<Instance> ConsulDoor::ServiceInPath(const HttpRequest& request) const {
-  for (Instance& instance : ServicesOf(CallerOf(request).node)) {
-    if (ServiceIdOf(instance) == request.below) return std::move(instance);
-  }
-  return std::nullopt;
+ConsulDoor::Instances ConsulDoor::ServicesInPath(const HttpRequest& request, const Visible& visible) const {
+  Instances found = ServicesOf(CallerOf(request).node, visible);
+  std::erase_if(found, [&](const Instance& instance) { return ServiceIdOf(instance) != request.below; });
+  return found;
 }
 
 void ConsulDoor::AddAgentReads(HttpRouter& router) {
   const auto self = shared_from_this();
-  const HttpHandler read_service = ReadHandler(
-      {.of_caller = true, .sample = Json::object()}, [self](const HttpRequest& request, const ConsulFilter&) {
-        const std::optional<Instance> found = self->ServiceInPath(request);
-        if (!found) return ConsulError(UnknownConsulService(request.below));
-        Json service = AgentServiceJson(*found, self->options_.datacenter);
-        service["ContentHash"] = ContentHashOf(*found);
+  const HttpHandler read_service =
+      ReadHandler({.of_caller = true, .sample = Json::object()}, [self](const View& view) {
+        const Instances found = self->ServicesInPath(view.request, view.visible);
+        if (found.empty()) return ConsulError(UnknownConsulService(view.request.below));
+        Json service = AgentServiceJson(found[0], self->options_.datacenter);
+        service["ContentHash"] = ContentHashOf(found[0]);
         HttpResponse response = ConsulAnswer(service);
-        response.headers.emplace_back("X-Consul-ContentHash", ContentHashOf(*found));
+        response.headers.emplace_back("X-Consul-ContentHash", ContentHashOf(found[0]));
         return response;
       });
   router.Add("GET", "/v1/agent/service/*", [self, read_service](HttpRequest request, HttpReply reply) {
     // This route blocks by hash, not by index. With the current hash it waits for any service to change.
-    const std::optional<Instance> found = self->ServiceInPath(request);
-    if (found && request.QueryHas("hash", ContentHashOf(*found))) {
+    const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
+    if (!found.empty() && request.QueryHas("hash", ContentHashOf(found[0]))) {
       const storage::Revision now = self->options_.registry->ChangedAt({"default", ""});
       request.query.emplace(request.query.begin(), "index", std::to_string(now.value()));
     }
     read_service(request, std::move(reply));
   });
   AddRead(router, "/v1/agent/services", {.of_caller = true, .sample = AgentServiceSample()},
-          [self](const HttpRequest& request, const ConsulFilter& filter) {
-            return self->ServicesJson(self->CallerOf(request).node, filter);
-          });
+          [self](const View& view) { return self->ServicesJson(self->CallerOf(view.request).node, view); });
   AddRead(router, "/v1/agent/checks", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const HttpRequest& request, const ConsulFilter& filter) {
-            const std::string node = self->CallerOf(request).node;
+          [self](const View& view) {
+            const std::string node = self->CallerOf(view.request).node;
             std::map<std::string, Json> checks;
             Instances all = self->ServicesOf(node);
             for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) all.push_back(std::move(own));
             for (const Instance& i : all) {
+              if (!IsShown(*self->options_.registry, i, view.visible)) continue;
               for (Json& check : ShownChecks(i)) {
                 const std::string id = check["CheckID"].get<std::string>();
-                if (filter.Takes(check)) checks[id] = std::move(check);
+                if (view.filter.Takes(check)) checks[id] = std::move(check);
               }
             }
             return ConsulObjectOf(checks);

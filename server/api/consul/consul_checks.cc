@@ -165,6 +165,10 @@ std::vector<std::string> SharedChecks(const Instance& one, const Instance& other
   return shared;
 }
 
+bool TakesCheckOf(const Instance& owner, const Instance& other) {
+  return other.id().starts_with(NodeOf(owner) + "/") && !SharedChecks(owner, other).empty();
+}
+
 void RenameCheck(const Instance& known, const std::string& id, Instance* instance) {
   const std::string new_id = ReplacedIdOf(id, known);
   if (IsOwnCheck(id, known)) {

@@ -35,6 +35,8 @@ void KeepChecks(const cairn::v1::Instance& known, cairn::v1::Instance* instance)
 
 // The ids of those of `one` that `other` has, too.
 std::vector<std::string> SharedChecks(const cairn::v1::Instance& one, const cairn::v1::Instance& other);
+// True if a registration of `owner` takes the id of a check from `other`, which is on the same node.
+bool TakesCheckOf(const cairn::v1::Instance& owner, const cairn::v1::Instance& other);
 // Another instance of the node has taken the id: the check of `known` goes on as
 // service:SERVICE_ID:ID:replaced in `instance`, which is made of it, until the instance is given one of that
 // id again.

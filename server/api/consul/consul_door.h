@@ -6,6 +6,9 @@
 // always. A blocking query (?index=N&wait=T) waits until what was asked for has changed after revision N;
 // changes elsewhere do not wake it. What was asked for includes the checks of the nodes that are shown.
 //
+// A request that names a service needs the right on that name. Lists and lookups by id overlook what the
+// caller may not see (instance_rights.h). A change is checked as a whole before its first write.
+//
 // Thread safety: the core loop's thread.
 // Lifetime:      shared by the handlers that AddTo adds; what it was given outlives the router.
 #ifndef CAIRN_SERVER_API_CONSUL_CONSUL_DOOR_H_
@@ -26,6 +29,7 @@
 #include "server/api/consul/consul_filter.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/instance_rights.h"
 #include "server/api/consul/known_fields.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
@@ -33,6 +37,7 @@
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"
 #include "server/wire/http/http_router.h"
+#include "storage/auth/auth_table.h"
 #include "storage/ports/level.h"
 
 namespace cairn::server {
@@ -50,6 +55,13 @@ struct ConsulDoorOptions {
   std::function<storage::Level()> level;
   std::function<std::vector<MemberInfo>()> members;
   std::function<raft::NodeId()> leader;
+  std::function<absl::Status(const Caller&, const storage::Need&)> check;
+  std::function<void(const Caller&, std::vector<storage::OwnedNeed>, absl::AnyInvocable<void(absl::Status)>)>
+      authorize;
+  std::function<bool(const Caller&, const storage::Need&)> allows;
+  std::function<Visible(const Caller&)> visible_services;
+  // The result is valid only in this iteration of the loop.
+  std::function<const storage::AuthTable&()> auth_table;
   // None has been known for so long that a linearizable read would only run out of time.
   std::function<bool()> leader_is_lost;
   // Held replies; one more is refused with 429.
@@ -72,8 +84,14 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   using Change = std::function<absl::StatusOr<Instance>(const Instances& known)>;
   using Changed = absl::AnyInvocable<void(absl::StatusOr<Instance> registered)>;
   using Json = ConsulJson;
-  using Render = std::function<Json(const HttpRequest& request, const ConsulFilter& filter)>;
-  using Compose = std::function<HttpResponse(const HttpRequest& request, const ConsulFilter& filter)>;
+  // What an answer is made for.
+  struct View {
+    const HttpRequest& request;
+    const ConsulFilter& filter;
+    const Visible& visible;
+  };
+  using Render = std::function<Json(const View& view)>;
+  using Compose = std::function<HttpResponse(const View& view)>;
   using Visitor = std::function<void(const Instance& instance)>;
   // Whose nodes' checks an answer depends on.
   enum class NodesRead { kNone, kOfService, kAll };
@@ -112,11 +130,21 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
     return server::CallerOf(request.peer, options_.address);
   }
 
+  // --- Rights (consul_rights.cc). A refusal is final, so the calls that return one need a current view. ---
+  bool Sees(const Caller& caller, const Instance& instance) const;
+  Instances SeenBy(const Caller& caller, Instances instances) const;
+  absl::Status CheckWrites(const Caller& caller, const Instances& instances) const;
+  // Checks the right on `wanted`, and on the instances from which it would take its id or the id of a check.
+  absl::Status CheckTakeover(const Caller& caller, const Instance& wanted) const;
+
   // --- Reads (consul_reads.cc) ---
   void AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render);
   // For answers that are not always JSON with status 200.
   HttpHandler ReadHandler(const ReadKind& kind, Compose compose);
   void BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose, HttpReply reply);
+  void Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply);
+  // Refuses a caller who may not read the one service. For a list, returns what the list may show.
+  absl::StatusOr<Visible> VisibleIn(const Caller& caller, const Read& read) const;
   void Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale);
   bool IsDegraded(const RegistryScope& scope) const;
   // Gives answers in later turns of the loop, each of which does a little of them: one change may wake
@@ -124,30 +152,31 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void AnswerInTurn(Due due);
   void PostAnswers();
   void AnswerSome();
-  HttpResponse Respond(const Read& read, const cairn::v1::RegistryHeader& header);
+  HttpResponse Respond(const Caller& caller, const Read& read, const cairn::v1::RegistryHeader& header);
   // The revision of the last change of what the answer depends on.
   storage::Revision IndexOf(const Read& read);
   storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);
 
   // --- The catalog (catalog_reads.cc) ---
   void AddCatalogReads(HttpRouter& router);
-  // Visits the scope's instances whose nodes match ?node-meta.
-  void VisitSelected(const RegistryScope& scope, const HttpRequest& request, const Visitor& visit) const;
-  // Visits one instance of each node that matches ?node-meta, by name. The caller's node always exists.
-  void VisitNodes(const HttpRequest& request, const Visitor& visit) const;
-  // One instance of the node that the path names. This member's name stands for the caller's node.
-  std::optional<Instance> NodeInPath(const HttpRequest& request) const;
+  // Visits the scope's visible instances whose nodes match ?node-meta.
+  void VisitSelected(const RegistryScope& scope, const View& view, const Visitor& visit) const;
+  // Visits one instance of each visible node that matches ?node-meta, by name. The caller's node always
+  // exists.
+  void VisitNodes(const View& view, const Visitor& visit) const;
+  // One visible instance of the node that the path names. This member's name stands for the caller's node.
+  std::optional<Instance> NodeInPath(const View& view) const;
 
   // --- Health (health_reads.cc) ---
   void AddHealthReads(HttpRouter& router);
-  HttpResponse ServiceHealth(const HttpRequest& request, const ConsulFilter& filter) const;
-  Json ChecksInState(std::string_view state, const HttpRequest& request, const ConsulFilter& filter) const;
-  HttpResponse AgentHealth(const HttpRequest& request, bool by_id) const;
+  HttpResponse ServiceHealth(const View& view) const;
+  Json ChecksInState(std::string_view state, const View& view) const;
+  HttpResponse AgentHealth(const View& view, bool by_id) const;
 
   // --- catalog/register (catalog_registration.cc) ---
   void RegisterCatalog(const HttpRequest& request, HttpReply reply);
   // Needs a current view. Validates the request and changes nothing.
-  absl::StatusOr<CatalogPlan> PlanCatalog(const Json& body) const;
+  absl::StatusOr<CatalogPlan> PlanCatalog(const Caller& caller, const Json& body) const;
   // Writes one instance at a time. After a failure, repeating the request completes it.
   void ApplyCatalog(const Caller& caller, CatalogPlan plan, Finished done);
 
@@ -183,7 +212,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void WhenCurrent(const Caller& caller, absl::AnyInvocable<void(absl::Status)> done);
   Instances Find(const RegistryScope& scope, const std::function<bool(const Instance&)>& wanted) const;
   // The services of the node. What acts on one node looks at no other: thousands may ask at the same time.
-  Instances ServicesOf(const std::string& node) const;
+  Instances ServicesOf(const std::string& node, const Visible& visible = {}) const;
   Instances InstancesAt(const Place& place) const;
   // What of the node has the check: services, or the node itself.
   Instances WithCheck(const std::string& node, const std::string& check) const;
@@ -192,22 +221,33 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void AddAgent(HttpRouter& router);
   void AddAgentReads(HttpRouter& router);
   // The node's services by ID.
-  Json ServicesJson(const std::string& node, const ConsulFilter& filter) const;
-  // The caller's service whose ID the path names.
-  std::optional<Instance> ServiceInPath(const HttpRequest& request) const;
+  Json ServicesJson(const std::string& node, const View& view) const;
+  // The services of the caller's node whose ID the path names.
+  Instances ServicesInPath(const HttpRequest& request, const Visible& visible = {}) const;
   // Sets them by hand; UNSPECIFIED: no more.
   void SetStates(const Caller& caller, Instances instances, cairn::v1::InstanceState state,
                  const std::string& note, Finished done);
   void MaintainService(const Instance& instance, bool on, const std::string& reason, HttpReply reply);
   // Takes out what is in use, and puts back only that.
   void MaintainNode(const ConsulCaller& node, bool on, const std::string& reason, HttpReply reply);
+  // Changes the node's record first, and then its services.
+  void MaintainRecord(const Caller& caller, const ConsulCaller& node, const std::string& note, Finished done);
+  // An empty note ends the maintenance.
+  void MaintainServices(const Caller& caller, const std::string& node, const std::string& note,
+                        Finished done);
   // The note of the node's maintenance; empty: it is in none.
   std::string MaintenanceOf(const std::string& node) const;
   // agent/check/pass and the like.
   void Report(const std::string& node, const std::string& check, cairn::v1::InstanceState state,
               const std::string& note, int tries, HttpReply reply);
+  // Looks among the instances that the caller sees. Leaves a hint if every caller would find the same.
+  std::optional<Reported> FindReported(const Caller& caller, const std::string& node,
+                                       const std::string& check);
+  void SendReport(const Reported& reported, const std::string& node, const std::string& check,
+                  cairn::v1::InstanceState state, const std::string& note, int tries, HttpReply reply);
 
-  // --- Status, members (consul_status.cc), events (consul_events.cc) ---
+  // --- Status, members (consul_status.cc), events (consul_events.cc), tokens (consul_acl.cc) ---
+  void AddAcl(HttpRouter& router);
   void AddStatus(HttpRouter& router);
   Json MemberJson(const MemberInfo& member) const;
   Json SelfJson(const ConsulCaller& caller) const;

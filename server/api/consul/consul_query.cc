@@ -146,6 +146,9 @@ HttpResponse ConsulError(const absl::Status& status) {
   switch (needs_upgrade ? absl::StatusCode::kInvalidArgument : status.code()) {
     case absl::StatusCode::kInvalidArgument:
       return HttpResponse::Text(400, absl::StrCat(status.message(), "\n"));
+    case absl::StatusCode::kUnauthenticated:
+    case absl::StatusCode::kPermissionDenied:
+      return HttpResponse::Text(403, "Permission denied");
     case absl::StatusCode::kNotFound:
       return HttpResponse::Text(404, absl::StrCat(status.message(), "\n"));
     case absl::StatusCode::kResourceExhausted:

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/api/consul/consul_door.h"
 #include "server/services/registry/nodes.h"
@@ -13,16 +14,21 @@ namespace {
 constexpr size_t kMostNodesChanged = 1'000;
 constexpr absl::Duration kAnswersSlice = absl::Milliseconds(2);
 
-// Of how long to wait and how fresh to be: the answer shows nothing of it.
-bool IsOfWaiting(const std::pair<std::string, std::string>& parameter) {
+// True for the parameters that do not change the answer's body.
+bool IsBesideQuestion(const std::pair<std::string, std::string>& parameter) {
   const std::string& name = parameter.first;
-  return name == "index" || name == "wait" || name == "stale" || name == "consistent";
+  return name == "index" || name == "wait" || name == "stale" || name == "consistent" || name == "token";
 }
 
 }  // namespace
 
 // One read: what was asked and how it is answered.
 struct ConsulDoor::Read {
+  // Only for a read of one service.
+  storage::Need need() const {
+    return storage::Need::Service(internal::SERVICE_READ, scope.name_space, scope.service);
+  }
+
   HttpRequest request;
   RegistryScope scope;
   NodesRead nodes = NodesRead::kNone;
@@ -90,11 +96,9 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
 };
 
 void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render) {
-  router.Add(
-      "GET", path,
-      ReadHandler(kind, [render = std::move(render)](const HttpRequest& request, const ConsulFilter& filter) {
-        return ConsulAnswer(render(request, filter));
-      }));
+  router.Add("GET", path, ReadHandler(kind, [render = std::move(render)](const View& view) {
+               return ConsulAnswer(render(view));
+             }));
 }
 
 HttpHandler ConsulDoor::ReadHandler(const ReadKind& kind, Compose compose) {
@@ -131,8 +135,27 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
   read->consistent = query.consistent;
   read->after = storage::Revision(query.index);
   if (query.index == 0) return Answer(read, std::move(reply), query.stale);
+  std::vector<storage::OwnedNeed> needs;
+  if (kind.one_service) needs.emplace_back(read->need());
+  options_.authorize(reply.caller(), std::move(needs),
+                     [self = shared_from_this(), read, wait = query.wait,
+                      reply = std::move(reply)](const absl::Status& status) mutable {
+                       if (!status.ok()) return reply(ConsulError(status));
+                       self->Hold(read, wait, std::move(reply));
+                     });
+}
+
+void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
   if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
-  std::make_shared<Held>(shared_from_this(), std::move(read), std::move(reply))->Begin(query.wait);
+  // The call remembers what its list may show, and the server ends the call when that narrows.
+  if (read->scope.service.empty()) options_.visible_services(reply.caller());
+  std::make_shared<Held>(shared_from_this(), read, std::move(reply))->Begin(wait);
+}
+
+absl::StatusOr<Visible> ConsulDoor::VisibleIn(const Caller& caller, const Read& read) const {
+  if (read.scope.service.empty()) return options_.visible_services(caller);
+  if (absl::Status status = options_.check(caller, read.need()); !status.ok()) return status;
+  return Visible();
 }
 
 storage::Revision ConsulDoor::IndexOf(const Read& read) {
@@ -179,6 +202,9 @@ void ConsulDoor::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool
           return self->Answer(read, std::move(reply), /*stale=*/true);
         }
         if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
+        // The index tells when the service has changed.
+        const absl::Status allowed = self->VisibleIn(reply.caller(), *read).status();
+        if (!allowed.ok()) return reply(ConsulError(allowed));
         HttpResponse refused = ConsulError(header.status());
         AddConsulHeaders(self->IndexOf(*read), static_cast<bool>(self->options_.leader()), 0, &refused);
         reply(std::move(refused));
@@ -202,7 +228,7 @@ void ConsulDoor::AnswerSome() {
     Due due = std::move(due_.front());
     due_.pop_front();
     if (options_.registry->ready()) {
-      due.reply(Respond(*due.read, due.header));
+      due.reply(Respond(due.reply.caller(), *due.read, due.header));
     } else {
       Answer(due.read, std::move(due.reply), due.stale);  // the state has been replaced since
     }
@@ -221,21 +247,25 @@ bool ConsulDoor::IsDegraded(const RegistryScope& scope) const {
   return degraded;
 }
 
-HttpResponse ConsulDoor::Respond(const Read& read, const cairn::v1::RegistryHeader& header) {
+HttpResponse ConsulDoor::Respond(const Caller& caller, const Read& read,
+                                 const cairn::v1::RegistryHeader& header) {
+  const absl::StatusOr<Visible> visible = VisibleIn(caller, read);
+  if (!visible.ok()) return ConsulError(visible.status());
   storage::Revision index = IndexOf(read);
-  std::string caller = read.of_caller || read.lists_caller ? CallerOf(read.request).node : std::string();
+  std::string node = read.of_caller || read.lists_caller ? CallerOf(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.
-  if (read.lists_caller && FindNodeAddress(*options_.registry, caller)) caller.clear();
+  if (read.lists_caller && FindNodeAddress(*options_.registry, node)) node.clear();
   AnswerCache::Question question{.path = read.request.path,
-                                 .node = std::move(caller),
+                                 .node = std::move(node),
                                  .query = read.request.query,
+                                 .visible = visible->id(),
                                  .rebuilds = options_.registry->rebuilds()};
-  std::erase_if(question.query, IsOfWaiting);
+  std::erase_if(question.query, IsBesideQuestion);
   HttpResponse response;
   if (const HttpResponse* known = answers_.Find(question, index)) {
     response = *known;
   } else {
-    response = read.compose(read.request, read.filter);
+    response = read.compose({read.request, read.filter, *visible});
     if (!read.scope.service.empty() && IsDegraded(read.scope)) {
       response.headers.emplace_back("X-Cairn-Degraded", "true");
     }

@@ -44,10 +44,10 @@ ConsulDoor::Instances ConsulDoor::Find(const RegistryScope& scope,
   return found;
 }
 
-ConsulDoor::Instances ConsulDoor::ServicesOf(const std::string& node) const {
+ConsulDoor::Instances ConsulDoor::ServicesOf(const std::string& node, const Visible& visible) const {
   Instances found;
   options_.registry->VisitNode("default", node, [&](const Instance& instance) {
-    found.push_back(instance);
+    if (visible.Service("default", instance.service())) found.push_back(instance);
     return true;
   });
   return found;
@@ -119,10 +119,13 @@ void ConsulDoor::ChangeInstance(const Caller& caller, const Place& place, const 
                                 Changed done) {
   WhenCurrent(caller, [caller, self = shared_from_this(), place, change, tries,
                        done = std::move(done)](absl::Status status) mutable {
+    if (status.ok() && place.name_space == kConsulNodes)
+      status = self->options_.check(caller, NeedToWriteNode(place.node));
     if (!status.ok()) return done(status);
-    const Instances known = self->InstancesAt(place);
+    const Instances known = self->SeenBy(caller, self->InstancesAt(place));
     absl::StatusOr<Instance> changed = change(known);
-    if (!changed.ok()) return done(changed.status());
+    status = changed.ok() ? self->CheckTakeover(caller, *changed) : changed.status();
+    if (!status.ok()) return done(status);
     for (const Instance& one : known) {
       if (one.service() == changed->service()) SyncExternalTexts(one, &*changed);
     }
@@ -184,7 +187,7 @@ void ConsulDoor::TakeNames(const Caller& caller, const Instance& owner, bool tak
     if (one.generation() >= owner.generation()) return true;
     if (takes_service_id && one.id() == owner.id()) {
       moved.push_back(one);
-    } else if (one.id().starts_with(node + "/") && !SharedChecks(owner, one).empty()) {
+    } else if (TakesCheckOf(owner, one)) {
       former.push_back(one);
     }
     return true;
@@ -265,7 +268,7 @@ void ConsulDoor::RemoveCheck(const Caller& caller, const std::string& node, cons
   WhenCurrent(caller, [caller, self = shared_from_this(), node, check,
                        done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
-    const Instances found = self->WithCheck(node, check);
+    const Instances found = self->SeenBy(caller, self->WithCheck(node, check));
     if (found.empty()) return done(UnknownConsulCheck(check));
     const Place place{found[0].namespace_(), node, found[0].id(), found[0].service()};
     const auto change = [check](const Instances& known) -> absl::StatusOr<Instance> {
@@ -369,20 +372,30 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
     if (field == nullptr || field->is_string()) continue;
     return reply(HttpResponse::Text(400, std::string("Request decode failed: ") + name + " is not a text\n"));
   }
-  // What is not there is gone, as in Consul.
-  Finished done = [reply = std::move(reply)](absl::Status status) mutable {
-    reply(status.ok() || absl::IsNotFound(status) ? ConsulAnswer(true) : ConsulError(status));
+  // What is not there is gone, as in Consul. A caller who sees only a part of the node cannot know that, and
+  // gets 404.
+  const auto reads = [&](std::string_view name_space, std::string_view name) {
+    return options_.allows(caller, storage::Need::Service(internal::SERVICE_READ, name_space, name));
+  };
+  const bool sees_all = reads("default", "") && (!service_id.empty() || reads(kConsulNodes, node));
+  Finished done = [sees_all, reply = std::move(reply)](absl::Status status) mutable {
+    reply(status.ok() || (sees_all && absl::IsNotFound(status)) ? ConsulAnswer(true) : ConsulError(status));
   };
   if (service_id.empty() && !check.empty()) return RemoveCheck(reply.caller(), node, check, std::move(done));
   WhenCurrent(reply.caller(), [caller, self = shared_from_this(), node, service_id,
                                done = std::move(done)](absl::Status status) mutable {
+    if (status.ok() && service_id.empty()) status = self->options_.check(caller, NeedToWriteNode(node));
     if (!status.ok()) return done(status);
     Instances found = self->ServicesOf(node);
     if (service_id.empty()) {
       for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
     } else {
-      std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != service_id; });
+      std::erase_if(
+          found, [&](const Instance& i) { return ServiceIdOf(i) != service_id || !self->Sees(caller, i); });
+      if (found.empty()) return done(UnknownConsulService(service_id));
     }
+    status = self->CheckWrites(caller, found);
+    if (!status.ok()) return done(status);
     self->RemoveInstances(caller, std::move(found), std::move(done));
   });
 }

@@ -8,6 +8,7 @@
 #include "common/utf8.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_store.h"
+#include "server/api/consul/instance_rights.h"
 #include "server/api/consul/session_request.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -42,26 +43,32 @@ std::string ConsulStore::NewSessionId() {
                          0x8000 | ((low >> 48) & 0x3fff), low & 0xffffffffffff);
 }
 
-bool ConsulStore::IsNode(const std::string& name) const {
+bool ConsulStore::Sees(const Caller& caller, const cairn::v1::Instance& instance) const {
+  return IsShown(*options_.registry, instance,
+                 [&](const storage::Need& need) { return options_.kernel->Allows(caller, need); });
+}
+
+bool ConsulStore::IsNode(const Caller& caller, const std::string& name) const {
   for (const MemberInfo& member : options_.kernel->Members()) {
     if (member.name == name) return true;
   }
   bool found = false;
   for (const char* name_space : {"default", kConsulNodes}) {
-    options_.registry->VisitNode(name_space, name, [&found](const cairn::v1::Instance&) {
-      found = true;
-      return false;
+    options_.registry->VisitNode(name_space, name, [&](const cairn::v1::Instance& instance) {
+      found = found || Sees(caller, instance);
+      return !found;
     });
   }
   return found;
 }
 
-absl::Status ConsulStore::FindChecks(internal::ConsulSession* session) const {
+absl::Status ConsulStore::FindChecks(const Caller& caller, internal::ConsulSession* session) const {
   std::vector<std::string> wanted(session->node_checks().begin(), session->node_checks().end());
   for (const internal::ConsulServiceCheck& check : session->service_checks()) wanted.push_back(check.id());
   std::erase(wanted, kNodeHealthCheck);
   if (wanted.empty()) return absl::OkStatus();
   const auto look = [&](const cairn::v1::Instance& instance) {
+    if (!Sees(caller, instance)) return true;
     for (const ConsulJson& check : ChecksJson(instance)) {
       const std::string id = check["CheckID"].get<std::string>();
       if (std::erase(wanted, id) == 0) continue;
@@ -91,10 +98,11 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
        reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         if (!header.ok()) return reply(ConsulError(header.status()));
         if (session.node().empty()) session.set_node(node);
-        if (session.node() != node && !self->IsNode(session.node())) {
+        if (session.node() != node && !self->IsNode(reply.caller(), session.node())) {
           return reply(HttpResponse::Text(500, "Missing node registration\n"));
         }
-        if (absl::Status status = self->FindChecks(&session); !status.ok()) return reply(ConsulError(status));
+        if (absl::Status status = self->FindChecks(reply.caller(), &session); !status.ok())
+          return reply(ConsulError(status));
         internal::ConsulCommand command;
         const std::string id = self->NewSessionId();
         command.mutable_create_session()->set_id(id);

@@ -68,12 +68,13 @@ ConsulDoor::Json ConsulDoor::SelfJson(const ConsulCaller& caller) const {
                        {"Server", true},
                        {"Version", kConsulVersion},
                        {"Revision", absl::StrCat("cairn-", kVersion)}};
-  Json debug_config = {{"ACLsEnabled", false},       {"ConnectEnabled", false}, {"GRPCPort", kClosedPort},
-                       {"GRPCTLSPort", kClosedPort}, {"DNSPort", dns_port},     {"DNSAddrs", dns_addresses}};
+  const bool auth_enabled = options_.auth_table().enabled();
+  Json debug_config = {{"ACLsEnabled", auth_enabled}, {"ConnectEnabled", false}, {"GRPCPort", kClosedPort},
+                       {"GRPCTLSPort", kClosedPort},  {"DNSPort", dns_port},     {"DNSAddrs", dns_addresses}};
   debug_config.update(config);
   const Json stats = {{"build", {{"version", kConsulVersion}, {"revision", config["Revision"]}}},
                       {"consul",
-                       {{"acl", "disabled"},
+                       {{"acl", auth_enabled ? "enabled" : "disabled"},
                         {"known_datacenters", "1"},
                         {"leader", leader == options_.self ? "true" : "false"},
                         {"leader_addr", leader_address},
@@ -127,6 +128,7 @@ void ConsulDoor::AddTo(HttpRouter& router) {
   AddAgent(router);
   AddAgentReads(router);
   AddStatus(router);
+  AddAcl(router);
   AddUnservedRoutes(router);
 }
 

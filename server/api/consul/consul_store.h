@@ -56,9 +56,11 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
   void CreateSession(const HttpRequest& request, HttpReply reply);
   void RenewSession(const HttpRequest& request, HttpReply reply);
   std::string NewSessionId();
-  bool IsNode(const std::string& name) const;
+  // These two calls overlook what the caller may not see.
+  bool IsNode(const Caller& caller, const std::string& name) const;
   // The instances whose checks the session names, into `session`.
-  absl::Status FindChecks(internal::ConsulSession* session) const;
+  absl::Status FindChecks(const Caller& caller, internal::ConsulSession* session) const;
+  bool Sees(const Caller& caller, const cairn::v1::Instance& instance) const;
 
   const ConsulStoreOptions options_;
   const std::shared_ptr<StoreReads> reads_;

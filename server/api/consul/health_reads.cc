@@ -61,7 +61,8 @@ void AddChecksIfTaken(std::vector<ConsulJson> checks, const ConsulFilter& filter
 
 }  // namespace
 
-HttpResponse ConsulDoor::ServiceHealth(const HttpRequest& request, const ConsulFilter& filter) const {
+HttpResponse ConsulDoor::ServiceHealth(const View& view) const {
+  const HttpRequest& request = view.request;
   const std::string* passing = request.Query("passing");
   bool only_passing = passing != nullptr;
   if (only_passing && !passing->empty() && !absl::SimpleAtob(*passing, &only_passing)) {
@@ -69,43 +70,41 @@ HttpResponse ConsulDoor::ServiceHealth(const HttpRequest& request, const ConsulF
   }
   NodeChecks nodes(*options_.registry);
   Json json = Json::array();
-  VisitSelected({"default", request.below}, request, [&](const Instance& instance) {
+  VisitSelected({"default", request.below}, view, [&](const Instance& instance) {
     if (only_passing && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) return;
     if (!HasConsulTags(instance, request) || (only_passing && !nodes.Of(NodeOf(instance)).passes)) return;
     std::vector<Json> checks = ChecksWithNode(instance, nodes);
     AddSerfHealth(instance, &checks);
-    filter.AddIfTaken({{"Node", NodeJson(*options_.registry, options_.datacenter, instance)},
-                       {"Service", AgentServiceJson(instance, options_.datacenter)},
-                       {"Checks", std::move(checks)}},
-                      &json);
+    view.filter.AddIfTaken({{"Node", NodeJson(*options_.registry, options_.datacenter, instance)},
+                            {"Service", AgentServiceJson(instance, options_.datacenter)},
+                            {"Checks", std::move(checks)}},
+                           &json);
   });
   return ConsulAnswer(json);
 }
 
-ConsulJson ConsulDoor::ChecksInState(std::string_view state, const HttpRequest& request,
-                                     const ConsulFilter& filter) const {
+ConsulJson ConsulDoor::ChecksInState(std::string_view state, const View& view) const {
   Json json = Json::array();
   const auto add = [&](std::vector<Json> checks) {
     std::erase_if(checks, [state](const Json& check) { return state != "any" && check["Status"] != state; });
-    AddChecksIfTaken(std::move(checks), filter, &json);
+    AddChecksIfTaken(std::move(checks), view.filter, &json);
   };
   if (state == "any" || state == "passing") {
-    VisitNodes(request, [&](const Instance& node) { add(NodeOwnChecks(*options_.registry, node)); });
+    VisitNodes(view, [&](const Instance& node) { add(NodeOwnChecks(*options_.registry, node)); });
   } else {
-    VisitSelected({kConsulNodes, ""}, request, [&](const Instance& record) { add(ShownChecks(record)); });
+    VisitSelected({kConsulNodes, ""}, view, [&](const Instance& record) { add(ShownChecks(record)); });
   }
-  VisitSelected({"default", ""}, request, [&](const Instance& service) { add(ShownChecks(service)); });
+  VisitSelected({"default", ""}, view, [&](const Instance& service) { add(ShownChecks(service)); });
   return json;
 }
 
-HttpResponse ConsulDoor::AgentHealth(const HttpRequest& request, bool by_id) const {
-  if (request.below.empty()) {
-    return HttpResponse::Text(400, by_id ? "Missing service ID\n" : "Missing service name\n");
-  }
+HttpResponse ConsulDoor::AgentHealth(const View& view, bool by_id) const {
+  const HttpRequest& request = view.request;
+  if (request.below.empty()) return HttpResponse::Text(400, "Missing service ID\n");
   NodeChecks nodes(*options_.registry);
   Json entries = Json::array();
   size_t worst = 0;
-  for (const Instance& service : ServicesOf(CallerOf(request).node)) {
+  for (const Instance& service : ServicesOf(CallerOf(request).node, view.visible)) {
     if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
     std::vector<Json> checks = ChecksWithNode(service, nodes);
     const size_t verdict = WorstVerdictOf(checks);
@@ -132,54 +131,46 @@ void ConsulDoor::AddHealthReads(HttpRouter& router) {
   const auto self = shared_from_this();
   router.Add("GET", "/v1/health/service/*",
              ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
-                         [self](const HttpRequest& request, const ConsulFilter& filter) {
-                           return self->ServiceHealth(request, filter);
-                         }));
+                         [self](const View& view) { return self->ServiceHealth(view); }));
   // There is no service mesh, so no instance can be reached through one.
   for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
     AddRead(router, path, {.one_service = true, .sample = HealthSample()},
-            [](const HttpRequest&, const ConsulFilter&) { return Json::array(); });
+            [](const View&) { return Json::array(); });
   }
   AddRead(router, "/v1/health/checks/*", {.one_service = true, .sample = CheckSample()},
-          [self](const HttpRequest& request, const ConsulFilter& filter) {
+          [self](const View& view) {
             Json json = Json::array();
-            self->VisitSelected({"default", request.below}, request, [&](const Instance& service) {
-              AddChecksIfTaken(ShownChecks(service), filter, &json);
+            self->VisitSelected({"default", view.request.below}, view, [&](const Instance& service) {
+              AddChecksIfTaken(ShownChecks(service), view.filter, &json);
             });
             return json;
           });
   AddRead(router, "/v1/health/node/*", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const HttpRequest& request, const ConsulFilter& filter) {
+          [self](const View& view) {
             Json json = Json::array();
-            const std::optional<Instance> node = self->NodeInPath(request);
+            const std::optional<Instance> node = self->NodeInPath(view);
             if (!node) return json;
             std::vector<Json> checks = NodeChecks(*self->options_.registry).Of(NodeOf(*node)).checks;
-            for (const Instance& service : self->ServicesOf(NodeOf(*node))) {
+            for (const Instance& service : self->ServicesOf(NodeOf(*node), view.visible)) {
               for (Json& check : ShownChecks(service)) checks.push_back(std::move(check));
             }
             AddSerfHealth(*node, &checks);
-            AddChecksIfTaken(std::move(checks), filter, &json);
+            AddChecksIfTaken(std::move(checks), view.filter, &json);
             return json;
           });
   // These two states include serfHealth of the caller's node.
   for (const std::string_view state : {"any", "passing"}) {
     AddRead(router, "/v1/health/state/" + std::string(state),
             {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-            [self, state](const HttpRequest& request, const ConsulFilter& filter) {
-              return self->ChecksInState(state, request, filter);
-            });
+            [self, state](const View& view) { return self->ChecksInState(state, view); });
   }
   AddRead(router, "/v1/health/state/*", {.nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const HttpRequest& request, const ConsulFilter& filter) {
-            return self->ChecksInState(request.below, request, filter);
-          });
+          [self](const View& view) { return self->ChecksInState(view.request.below, view); });
 
   for (const bool by_id : {true, false}) {
-    const HttpHandler read =
-        ReadHandler({.of_caller = true, .nodes = NodesRead::kAll, .sample = Json::object()},
-                    [self, by_id](const HttpRequest& request, const ConsulFilter&) {
-                      return self->AgentHealth(request, by_id);
-                    });
+    const HttpHandler read = ReadHandler(
+        {.one_service = !by_id, .of_caller = true, .nodes = NodesRead::kAll, .sample = Json::object()},
+        [self, by_id](const View& view) { return self->AgentHealth(view, by_id); });
     router.Add("GET", by_id ? "/v1/agent/health/service/id/*" : "/v1/agent/health/service/name/*",
                [read](HttpRequest request, HttpReply reply) {
                  // Answers are cached by their query, so the header becomes a parameter.

@@ -51,15 +51,14 @@ NodeDetails NodeDetailsOf(const Instance& record) {
   return details;
 }
 
-// A version 8 UUID. Clients store it, so the derivation must never change.
-std::string DerivedNodeId(const std::string& node) {
-  const XXH128_hash_t hash = XXH3_128bits(node.data(), node.size());
+}  // namespace
+
+std::string UuidOfName(const std::string& name) {
+  const XXH128_hash_t hash = XXH3_128bits(name.data(), name.size());
   return absl::StrFormat("%08x-%04x-8%03x-%04x-%012x", hash.high64 >> 32, (hash.high64 >> 16) & 0xffff,
                          hash.high64 & 0xfff, 0x8000 | ((hash.low64 >> 48) & 0x3fff),
                          hash.low64 & 0xffffffffffff);
 }
-
-}  // namespace
 
 void SetNodeDetails(const std::string& address, const NodeDetails& details, Instance* record) {
   auto& metadata = *record->mutable_metadata();
@@ -93,7 +92,7 @@ bool IsNodeIdTaken(const Registry& registry, const std::string& node, const std:
 std::string NodeIdOf(const Registry& registry, const std::string& node) {
   const Instance* record = FindNodeRecord(registry, node);
   const std::string id = record == nullptr ? std::string() : NodeDetailsOf(*record).id;
-  return id.empty() ? DerivedNodeId(node) : id;
+  return id.empty() ? UuidOfName(node) : id;
 }
 
 ConsulJson NodeJson(const Registry& registry, const std::string& datacenter, const Instance& instance) {
@@ -103,7 +102,7 @@ ConsulJson NodeJson(const Registry& registry, const std::string& datacenter, con
   NodeDetails details = record == nullptr ? NodeDetails() : NodeDetailsOf(*record);
   const std::string address = NodeAddressOf(source);
   if (details.tagged_addresses.empty()) details.tagged_addresses = {{"lan", address}, {"wan", address}};
-  return {{"ID", details.id.empty() ? DerivedNodeId(node) : details.id},
+  return {{"ID", details.id.empty() ? UuidOfName(node) : details.id},
           {"Node", node},
           {"Address", address},
           {"Datacenter", datacenter},

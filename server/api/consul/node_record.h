@@ -25,6 +25,9 @@ struct NodeDetails {
   bool IsEmpty() const { return id.empty() && meta.empty() && tagged_addresses.empty(); }
 };
 
+// A version 8 UUID. Clients store it, so the derivation must never change.
+std::string UuidOfName(const std::string& name);
+
 // Replaces the address and the details in a node's record. An empty id keeps the stored one.
 void SetNodeDetails(const std::string& address, const NodeDetails& details, cairn::v1::Instance* record);
 // True if catalog/register wrote the record. Such a record stays until the node is deregistered.

@@ -17,8 +17,14 @@ constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 }  // namespace
 
 struct StoreReads::Read {
-  explicit Read(const Caller& of) : caller(of) {}
-  const Caller caller;
+  // Sessions need only the login that their routes ask for.
+  std::optional<storage::Need> need() const {
+    using enum storage::Need::Kind;
+    const storage::ScanScope& asked = scopes.front();
+    if (asked.space != storage::Space::kEtcd) return std::nullopt;
+    return storage::Need{asked.single ? kRead : kReadPrefix, asked.prefix};
+  }
+
   HttpRequest request;
   ConsulQuery query;
   Scopes scopes;
@@ -68,6 +74,10 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     }
     HttpReply reply = *std::move(reply_);
     Drop();
+    if (const std::optional<storage::Need> need = read_->need()) {
+      const absl::Status allowed = reads_->options_.kernel->Check(reply.caller(), *need);
+      if (!allowed.ok()) return reply(ConsulError(allowed));
+    }
     if (!answered.rendered) {
       answered.rendered = Render(*read_, found);
       if (found.ok()) answered.found->rows = {};
@@ -153,7 +163,7 @@ void StoreReads::OnStateReplaced() {
 }
 
 void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply) {
-  auto read = std::make_shared<Read>(reply.caller());
+  auto read = std::make_shared<Read>();
   if (auto refused = ParseConsulQuery(request, options_.datacenter, *options_.random, &read->query)) {
     return reply(*std::move(refused));
   }
@@ -168,18 +178,28 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
   read->render = std::move(render);
   read->question = {request.path, request.query};
   std::erase_if(read->question.second, [](const auto& parameter) {
-    return parameter.first == "index" || parameter.first == "wait";
+    return parameter.first == "index" || parameter.first == "wait" || parameter.first == "token";
   });
-  if (read->query.index != 0) {
-    if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
-    return std::make_shared<Held>(shared_from_this(), std::move(read), std::move(reply))->Begin();
-  }
+  if (read->query.index != 0) return Hold(std::move(read), std::move(reply));
   const bool stale = read->query.stale;
   Look(
-      read, stale,
+      reply.caller(), read, stale,
       [self = shared_from_this(), read, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
         reply(self->Complete(*read, Render(*read, found), found));
       });
+}
+
+void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
+  std::vector<storage::OwnedNeed> needs;
+  if (const std::optional<storage::Need> need = read->need()) needs.emplace_back(*need);
+  options_.kernel->Authorize(reply.caller(), std::move(needs),
+                             [self = shared_from_this(), read = std::move(read),
+                              reply = std::move(reply)](const absl::Status& status) mutable {
+                               if (!status.ok()) return reply(ConsulError(status));
+                               if (self->blocking_ >= self->options_.max_blocking)
+                                 return reply(TooManyBlockingQueries());
+                               std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
+                             });
 }
 
 void StoreReads::Ask(const std::shared_ptr<Held>& held) {
@@ -198,7 +218,7 @@ void StoreReads::PostLook(const std::shared_ptr<Read>& read) {
 void StoreReads::LookForAll(const std::shared_ptr<Read>& read) {
   // Who asks from now on may have to see what this look misses.
   Asking asking = std::exchange(asking_.at(read->question), {});
-  Look(read, read->query.stale,
+  Look(options_.listener, read, read->query.stale,
        [self = shared_from_this(), read,
         asking = std::move(asking)](absl::StatusOr<ConsulFound> found) mutable {
          self->TellSome(
@@ -223,15 +243,15 @@ void StoreReads::TellSome(const std::shared_ptr<Answered>& answered) {
   }
 }
 
-void StoreReads::Look(const std::shared_ptr<Read>& read, bool stale, Done done) {
+void StoreReads::Look(const Caller& caller, const std::shared_ptr<Read>& read, bool stale, Done done) {
   stale = stale || (!read->query.consistent && options_.leader_is_lost());
-  Find(read->caller, read->scopes, stale,
-       [self = shared_from_this(), read, stale,
+  Find(caller, read->scopes, stale,
+       [self = shared_from_this(), caller, read, stale,
         done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
          const bool failed = absl::IsUnavailable(found.status()) || absl::IsDeadlineExceeded(found.status());
          // Where there is a leader, this member is behind: what it has is no answer.
          if (failed && !self->options_.kernel->leader() && !stale && !read->query.consistent)
-           return self->Look(read, /*stale=*/true, std::move(done));
+           return self->Look(caller, read, /*stale=*/true, std::move(done));
          done(std::move(found));
        });
 }

@@ -3,7 +3,7 @@
 // As all reads of Consul's API they are linearizable, and while there is no quorum answered with what this
 // member has (consul_door.h). A blocking query looks again after each change of a key that its answer depends
 // on, and is answered when its index has moved. All who wait for the same look once together, and what they
-// get is rendered once.
+// get is rendered once. The member makes that look in its own name, and checks each caller before it answers.
 //
 // The index is the newest revision in which something that was asked for has changed or gone. What was gone
 // when its revision was compacted is not known any more, so an answer that might have had it has at least the
@@ -40,7 +40,8 @@ namespace cairn::server {
 
 struct ConsulStoreOptions {
   Kernel* kernel = nullptr;
-  Caller listener = Caller::Anonymous();  // follows all changes, to wake the queries of all clients
+  Caller listener =
+      Caller::Anonymous();  // follows all changes and reads for the blocking queries of all clients
   Registry* registry = nullptr;
   Random* random = nullptr;
   std::string address;  // MemberAddress
@@ -94,11 +95,13 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
  private:
   struct Read;
   class Held;
-  // What tells one query from another beside how long it waits: path and parameters.
+  // What tells one query from another beside its token and how long it waits: path and parameters.
   using Question = std::pair<std::string, std::vector<std::pair<std::string, std::string>>>;
   using Asking = std::vector<std::weak_ptr<Held>>;
   struct Answered;
 
+  // Starts a blocking query, if its caller may read the keys.
+  void Hold(std::shared_ptr<Read> read, HttpReply reply);
   // Has a look for the held query, together with all who ask the same until it begins. Until it has ended no
   // other of theirs does.
   void Ask(const std::shared_ptr<Held>& held);
@@ -107,7 +110,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   // In several turns, each of which does a little of it.
   void TellSome(const std::shared_ptr<Answered>& answered);
 
-  void Look(const std::shared_ptr<Read>& read, bool stale, Done done);
+  void Look(const Caller& caller, const std::shared_ptr<Read>& read, bool stale, Done done);
   void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   static HttpResponse Render(const Read& read, const absl::StatusOr<ConsulFound>& found);
   // With the headers that all answers have.

@@ -31,7 +31,7 @@ void AddUnservedRoutes(HttpRouter& router) {
   unserved({"agent/version"}, "Consul's build information is not served: read agent/self");
   unserved({"agent/monitor"}, "logs are not streamed: read the member's standard error");
   unserved({"agent/reload"}, "settings are not reloaded: restart the member");
-  unserved({"agent/token"}, "there are no ACL tokens to set");
+  unserved({"agent/token"}, "a member has no tokens to set: see cairn user token");
   unserved({"snapshot"}, "Consul's snapshots are not served: use cairn snapshot");
   unserved({"internal"}, "Consul's web interface and its internal API are not served");
   unserved({"peering", "peerings", "exported-services", "imported-services"},
@@ -50,7 +50,6 @@ void AddUnservedRoutes(HttpRouter& router) {
         "service-splitter", "tcp-route", "terminating-gateway"}) {
     unserved({std::string("config/") + kind}, no_mesh);
   }
-  refuse("acl/*", 401, "ACL support disabled");
 }
 
 }  // namespace cairn::server

@@ -2,6 +2,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/check.h"
 #include "server/api/keys/kv_events.h"
@@ -73,15 +74,26 @@ void KvDoor::Get(const HttpRequest& request, HttpReply reply) {
     case KvRead::Kind::kKeys:
     case KvRead::Kind::kPrefix:
       return ServeKvListing(kernel(), *std::move(read), std::move(reply));
-    case KvRead::Kind::kEvents: {
-      auto place = BeginWaiting();
-      if (!place) return reply(TooManyWaiting());
-      return ServeKvEvents(kernel(), *read, std::move(place), std::move(reply));
-    }
+    case KvRead::Kind::kEvents:
+      return Watch(*std::move(read), std::move(reply));
     case KvRead::Kind::kValue:
     case KvRead::Kind::kWait:
       return Read(*std::move(read), std::move(reply));
   }
+}
+
+// The hub checks the caller too, but only after the head of the stream has said 200.
+void KvDoor::Watch(KvRead read, HttpReply reply) {
+  std::vector<storage::OwnedNeed> needs;
+  needs.emplace_back(storage::Need{storage::Need::Kind::kRead, read.range.key, read.range.range_end});
+  kernel().Authorize(reply.caller(), std::move(needs),
+                     [self = shared_from_this(), read = std::move(read),
+                      reply = std::move(reply)](const absl::Status& status) mutable {
+                       if (!status.ok()) return reply(JsonError(status));
+                       auto place = self->BeginWaiting();
+                       if (!place) return reply(TooManyWaiting());
+                       ServeKvEvents(self->kernel(), read, std::move(place), std::move(reply));
+                     });
 }
 
 void KvDoor::Read(KvRead read, HttpReply reply) {

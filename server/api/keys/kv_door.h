@@ -48,6 +48,7 @@ class KvDoor final : public std::enable_shared_from_this<KvDoor> {
 
  private:
   void Get(const HttpRequest& request, HttpReply reply);
+  void Watch(KvRead read, HttpReply reply);
   // Linearizable unless asked for otherwise.
   void Read(KvRead read, HttpReply reply);
 

@@ -117,6 +117,13 @@ void ServeKvPut(KvDoor& door, const HttpRequest& request, HttpReply reply) {
   put->set_key(request.below);
   put->set_value(request.body);
   put->set_lease(lease);
+  // A condition needs the right to read in any case.
+  if (txn.compare().empty() &&
+      !door.kernel().Allows(reply.caller(), {storage::Need::Kind::kRead, request.below})) {
+    return Propose(door, std::move(txn), std::move(reply), [](const TxnResponse&, int64_t revision) {
+      return Changed(200, {{"revision", std::to_string(revision)}}, revision);
+    });
+  }
   AddLook(request.below, txn.mutable_success());
   AddLook(request.below, txn.mutable_failure());
   Propose(door, std::move(txn), std::move(reply), [](const TxnResponse& done, int64_t revision) {

@@ -1,6 +1,7 @@
 #include "server/api/v2keys/v2_door.h"
 
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
@@ -60,12 +61,23 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
     return reply(V2ErrorAnswer(kernel_, *error, 0));  // it has not looked at the store
   }
   if (request.method != "GET" && request.method != "HEAD") return Change(std::move(parsed), std::move(reply));
-  if (!parsed.wait) return Read(parsed, std::move(reply));
+  std::vector<storage::OwnedNeed> needs = V2ReadNeeds(parsed.path);
+  const Caller caller = reply.caller();
+  kernel_.Authorize(caller, std::move(needs),
+                    lifetime_.Guard([this, parsed = std::move(parsed),
+                                     reply = std::move(reply)](const absl::Status& status) mutable {
+                      if (!status.ok()) return reply(V2ErrorAnswer(kernel_, ClientError::kPermissionDenied));
+                      if (parsed.wait) return Wait(parsed, std::move(reply));
+                      Read(parsed, std::move(reply));
+                    }));
+}
+
+void V2Door::Wait(const V2Request& request, HttpReply reply) {
   if (!events_.in_service()) return reply(V2ErrorAnswer(kernel_, ClientError::kCorrupt));
   if (events_.watchers() >= options_.max_waiting) {
     return reply(V2ErrorAnswer(kernel_, ClientError::kTooManyRequests));
   }
-  ServeV2Watch(kernel_, events_, parsed, std::move(reply));
+  ServeV2Watch(kernel_, events_, request, std::move(reply));
 }
 
 void V2Door::Read(const V2Request& request, HttpReply reply) {

@@ -41,6 +41,7 @@ class V2Door {
  private:
   void Serve(const HttpRequest& request, HttpReply reply);
   void Read(const V2Request& request, HttpReply reply);
+  void Wait(const V2Request& request, HttpReply reply);
   void Change(V2Request request, HttpReply reply);
   // For /v2/stats/store: "gets", "sets", …
   void Count(const std::string& what, bool success);

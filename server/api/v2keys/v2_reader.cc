@@ -154,6 +154,13 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
 
 }  // namespace
 
+std::vector<storage::OwnedNeed> V2ReadNeeds(std::string_view path) {
+  std::vector<storage::OwnedNeed> needs;
+  storage::NeedsOf(storage::V2PathUse{path, /*writes=*/false},
+                   [&needs](const storage::Need& need) { needs.emplace_back(need); });
+  return needs;
+}
+
 void ReadV2Node(Kernel& kernel, const Caller& caller, const std::string& path, bool recursive,
                 absl::AnyInvocable<void(V2ReadResult)> done) {
   std::make_shared<NodeRead>(kernel, caller, path, recursive, std::move(done))->Start();

@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "server/api/v2keys/v2_answer.h"
@@ -23,6 +25,9 @@ struct V2ReadResult {
 
 void ReadV2Node(Kernel& kernel, const Caller& caller, const std::string& path, bool recursive,
                 absl::AnyInvocable<void(V2ReadResult)> done);
+
+// The rights that a read of the path or a wait for it needs.
+std::vector<storage::OwnedNeed> V2ReadNeeds(std::string_view path);
 
 }  // namespace cairn::server
 

@@ -6,11 +6,13 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "proto/etcd/kv.pb.h"
 #include "server/api/v2keys/v2_answer.h"
+#include "server/api/v2keys/v2_reader.h"
 
 namespace cairn::server {
 namespace {
@@ -76,6 +78,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
         caller_(reply.caller()),
         events_(events),
         path_(request.path),
+        needs_(V2ReadNeeds(request.path)),
         recursive_(request.recursive),
         one_(!request.stream),
         began_(began),
@@ -96,6 +99,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 
   void OnEvent(const V2Event& event, std::string* text) override {
     if (behind_ || event.revision < next_) return;
+    if (!MayRead()) return stream_ ? End() : Answer(V2ErrorAnswer(kernel_, ClientError::kPermissionDenied));
     if (!stream_) return Answer(V2Answer(kernel_, 200, EventJson(kernel_, caller_, event), began_));
     sent_there_ = event.revision == next_ ? sent_there_ + 1 : 1;
     next_ = event.revision;
@@ -109,6 +113,12 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
   void OnCleared() override { End(); }
 
  private:
+  // V2Events hears of all keys, and the wait may be older than `auth enable`.
+  bool MayRead() const {
+    return std::ranges::all_of(
+        needs_, [this](const storage::OwnedNeed& need) { return kernel_.Check(caller_, need.view()).ok(); });
+  }
+
   void BeginStream() {
     stream_ = reply_->Stream(V2Head(kernel_, began_));
     stream_->WhenWritable([weak = weak_from_this()] {
@@ -151,6 +161,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
   const Caller caller_;
   V2Events& events_;
   const std::string path_;
+  const std::vector<storage::OwnedNeed> needs_;
   const bool recursive_;
   const bool one_;       // one event is all that is asked for
   const int64_t began_;  // the index when it was asked

@@ -73,6 +73,11 @@ class ConsulTest : public ::testing::Test {
     };
     options.leader = [this] { return leader_; };
     options.leader_is_lost = [this] { return leader_is_lost_; };
+    options.check = [](const Caller&, const storage::Need&) { return absl::OkStatus(); };
+    options.authorize = [](const Caller&, const auto&, auto done) { done(absl::OkStatus()); };
+    options.allows = [](const Caller&, const storage::Need&) { return true; };
+    options.visible_services = [](const Caller&) { return Visible(); };
+    options.auth_table = [this]() -> const storage::AuthTable& { return auth_; };
     options.max_blocking = 2;
     router_ = HttpRouter();
     std::make_shared<ConsulDoor>(options)->AddTo(router_);
@@ -108,6 +113,7 @@ class ConsulTest : public ::testing::Test {
   }
 
   FakeRegistry registry_;
+  storage::AuthTable auth_;  // Authentication is off.
   NoRandom random_;
   WorkingLoop loop_;
   storage::Level cluster_level_ = storage::kNewestLevel;
