@@ -49,7 +49,7 @@ def make_go(directory):
 MAKERS = {"python": make_python, "node": make_node, "go": make_go}
 
 
-@pytest.fixture(params=MAKERS)
+@pytest.fixture(params=MAKERS, scope="module")
 def program(request, build_directory):
     directory = pathlib.Path(build_directory) / f"example-{request.param}"
     directory.mkdir(exist_ok=True)
