@@ -20,6 +20,7 @@ if(NOT CAIRN_PROGRAMS)
 endif()
 
 add_subdirectory(crypto)
+add_subdirectory(doctor)
 add_subdirectory(formats)
 add_subdirectory(names)
 cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann_json)

@@ -20,6 +20,8 @@ listen-consul-urls:
 # Further ports: for metrics and health alone, and for the client port's HTTP APIs without gRPC.
 # listen-metrics-urls:
 # listen-client-http-urls:
+# etcd's API as JSON under /v3/. The console needs it for keys.
+# enable-grpc-gateway: true
 
 # --- Cluster ---
 # Where the other members reach this one; must be what initial-cluster says.

@@ -5,8 +5,10 @@
 
 #include "absl/time/clock.h"
 #include "server/api/admin/admin_service.h"
+#include "server/api/admin/overview_service.h"
 #include "server/api/admin/upgrade_service.h"
 #include "server/api/config/grpc_door.h"
+#include "server/api/gateway/gateway.h"
 #include "server/api/metrics/health.h"
 #include "server/api/metrics/metrics.h"
 #include "server/api/registry/grpc_door.h"
@@ -109,7 +111,12 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   admin.election_timeout = options.election_timeout;
   admin.security = [this] { return access_.State(); };
   RegisterAdminService(rpc_, admin);
-  RegisterUpgradeService(rpc_, dependencies.kernel, dependencies.queries, dependencies.upgrades);
+  AskUpgrade ask_upgrade =
+      RegisterUpgradeService(rpc_, dependencies.kernel, dependencies.queries, dependencies.upgrades);
+  RegisterOverviewService(rpc_, admin, dependencies.queries, std::move(ask_upgrade), [this] {
+    return rpc_.stats().calls_started + http_->stats().requests +
+           http_doors_.registry_server().stats().requests + http_doors_.consul_server().stats().requests;
+  });
 
   const auto needs = std::make_shared<LeaderNeeds>(dependencies.kernel, options.election_timeout);
   RegisterRegistryDoor(rpc_, *registry_, needs);
@@ -134,6 +141,8 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
   metrics->more.push_back([this](MetricFamilies* out) { http_doors_.AddMetrics(out); });
   RegisterVersion(router);
   http_doors_.AddTo(router);
+  RegisterGateway(router, rpc_, dependencies.loop,
+                  {options.enable_grpc_gateway, options.max_request_bytes + kRequestOverheadBytes});
   RegisterMetrics(router, metrics);
   http_ = std::make_unique<HttpServer>(dependencies.loop.io(), HttpServerOptions(), std::move(router));
   http_->SetOnLimit(
@@ -166,6 +175,7 @@ Doors::Doors(const Options& options, const Dependencies& dependencies)
 }
 
 absl::Status Doors::Listen(const rpc::TcpListener::OnTurnedAway& on_turned_away) {
+  if (absl::Status audit = access_.StartAuditLog(); !audit.ok()) return audit;
   absl::Status status =
       ListenOn(rpc_, options_.listen_client_urls, "clients", "--listen-client-urls", tls_, on_turned_away);
   if (status.ok()) status = http_doors_.Listen(tls_, on_turned_away);

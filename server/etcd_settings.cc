@@ -54,7 +54,6 @@ constexpr EtcdSetting kEtcdSettings[] = {
     {"peer-transport-security", kText, "", kIsGroup},
 
     // Ports
-    {"enable-grpc-gateway", kSwitch, "false", "the HTTP gateway does not work yet in this version"},
     {"enable-v2", kSwitch, kAny, kV2},
     {"v2-deprecation", kText, kAny, kV2},
     {"experimental-enable-v2v3", kText, "", kV2},

@@ -37,6 +37,10 @@ struct SecurityOptions {
   absl::Duration token_ttl;
   int bcrypt_cost = 0;
 
+  bool audits = true;
+  std::string audit_file;  // empty: the member's log
+  bool audits_reads = false;
+
   std::vector<std::string> cors;
   std::vector<std::string> host_whitelist;
 };
@@ -55,6 +59,7 @@ struct Options {
   std::vector<Url> initial_advertise_peer_urls;
   bool peer_urls_are_explicit = false;  // they are not just taken from listen_peer_urls
   bool insecure_listen = false;
+  bool enable_grpc_gateway = true;
   SecurityOptions security;
 
   std::string datacenter;  // one DNS label in lower case

@@ -15,7 +15,7 @@ cairn_library(cairn_cli COLD
           member_commands.cc plan_command.cc save_backup.cc service_changes.cc service_commands.cc
           snapshot_command.cc snapshot_file.cc txn_command.cc txn_syntax.cc txn_tokens.cc upgrade_commands.cc
           upgrade_finish.cc upgrade_status.cc upgrade_view.cc upgrade_wait.cc watch_command.cc
-  LINK cairn_cli_files cairn_offline OpenSSL::Crypto)
+  LINK cairn_cli_files cairn_doctor cairn_offline OpenSSL::Crypto)
 
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
 set(cairn_precompiled messages)

@@ -1,4 +1,5 @@
-# cairn.v1.Admin: the operations that etcd's API lacks.
+# cairn.v1.Admin, with the operations that etcd's API lacks, and cairn.v1.Overview.
 cairn_library(cairn_admin COLD
-  SOURCES admin_service.cc diagnosis.cc security_findings.cc upgrade_service.cc
-  LINK cairn_metrics)
+  SOURCES admin_service.cc cluster_overview.cc diagnosis.cc move_to_tls.cc overview_service.cc sample_history.cc
+          security_findings.cc upgrade_service.cc
+  LINK cairn_doctor cairn_metrics)

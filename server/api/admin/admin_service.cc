@@ -12,6 +12,7 @@
 #include "proto/cairn/v1/admin.pb.h"
 #include "proto/internal/command.pb.h"
 #include "server/api/admin/diagnosis.h"
+#include "server/api/admin/move_to_tls.h"
 #include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/member_requests.h"
 #include "server/wire/transport/identity.h"
@@ -24,19 +25,6 @@ using internal::MemberChange;
 void Fail(rpc::Call& call, ClientError error) {
   const ErrorInfo& info = InfoOf(error);
   call.Finish(info.code, info.text);
-}
-
-void Fill(const MemberInfo& member, v1::ClusterMember* out) {
-  out->set_id(member.id.value());
-  out->set_name(member.name);
-  for (const std::string& url : member.peer_urls) out->add_peer_urls(url);
-  for (const std::string& url : member.client_urls) out->add_client_urls(url);
-  out->set_learner(member.is_learner);
-  out->set_auto_promote(member.auto_promote);
-  out->set_votes(member.votes);
-  out->set_started(member.started);
-  out->set_replaces(member.replaces.value());
-  out->set_problem(member.problem);
 }
 
 // For --initial-cluster of `added`, whose name its operator will choose. Members without a name stand there
@@ -89,7 +77,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     response.set_member_id(kernel().self().value());
     for (const MemberInfo& member : kernel().Members()) {
       v1::ClusterMember& out = *response.add_members();
-      Fill(member, &out);
+      out = MemberMessage(member);
       out.set_leader(member.id == status.leader);
       for (const raft::PeerStatus& peer : status.peers) {
         if (peer.id != member.id) continue;
@@ -120,7 +108,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
         [self = shared_from_this(), call = std::move(call), added = std::move(added)](ClientError error) {
           if (error != ClientError::kOk) return Fail(*call, error);
           Response response;
-          Fill(FindMember(self->kernel(), added.id).value_or(added), response.mutable_member());
+          *response.mutable_member() = MemberMessage(FindMember(self->kernel(), added.id).value_or(added));
           response.set_initial_cluster(InitialCluster(self->kernel(), added));
           call->Respond(response);
         });
@@ -146,77 +134,103 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
   }
 
   void GetIntegrity(rpc::CallPtr call, const v1::GetIntegrityRequest&) {
-    const IntegrityStatus status = kernel().GetIntegrity();
-    v1::GetIntegrityResponse response;
-    response.set_applied_index(status.applied_index.value());
-    response.set_state_hash(status.state_hash);
-    response.set_agreed_index(status.agreed_index.value());
-    response.set_quarantined(!status.quarantine.empty());
-    response.set_quarantine(status.quarantine);
-    response.set_differences(status.differences);
-    response.set_writes_stopped(status.writes_stopped);
-    for (const raft::NodeId member : status.diverged) response.add_diverged(member.value());
-    response.set_snapshot_from(status.snapshot_from.value());
-    response.set_snapshot_received_bytes(status.snapshot_received_bytes);
-    response.set_snapshot_total_bytes(status.snapshot_total_bytes);
-    const ScanReport& scan = status.scan;
-    response.set_scans_completed(scan.passes);
-    if (scan.passes != 0) response.set_last_scan_unix_s(absl::ToUnixSeconds(scan.ended_at));
-    response.set_scanned_events(scan.events);
-    response.set_scanned_bytes(scan.bytes);
-    response.set_scan_running(scan.running);
-    response.set_scan_hash(scan.hash);
-    response.set_scan_revision(scan.revision.value());
-    if (!scan.damage.ok()) response.add_findings(std::string(scan.damage.message()));
-    call->Respond(response);
+    call->Respond(IntegrityOf(kernel()));
   }
 
   void Diagnose(rpc::CallPtr call, const v1::DiagnoseRequest&) {
     const auto disk = std::make_shared<std::optional<DiskSpace>>();
-    kernel().loop().Offload(
-        [disk, path = options_.data_dir] { *disk = ReadDiskSpace(path); },
-        [self = shared_from_this(), disk, call = std::move(call)] { call->Respond(self->Measure(*disk)); });
-  }
-
-  v1::DiagnoseResponse Measure(const std::optional<DiskSpace>& disk) const {
-    Measurements measured;
-    measured.self = kernel().self();
-    measured.members = kernel().Members();
-    measured.status = kernel().GetStatus();
-    measured.alarms = kernel().store_status().Alarms();
-    measured.integrity = kernel().GetIntegrity();
-    measured.time_without_leader = kernel().TimeWithoutLeader();
-    measured.election_timeout = options_.election_timeout;
-    measured.syncs = options_.syncs->recent.size();
-    measured.sync_median = options_.syncs->recent.Median();
-    measured.sync_longest = options_.syncs->recent.Longest();
-    measured.disk = disk;
-    measured.engine_refuses = kernel().GetStats().engine_refuses;
-    if (options_.security) measured.security = JudgeSecurity(measured.self.value(), options_.security());
-
-    v1::DiagnoseResponse response;
-    response.set_member_id(measured.self.value());
-    response.set_name(options_.name);
-    response.set_version(kVersion);
-    response.set_wall_clock_unix_ms(absl::ToUnixMillis(absl::Now()));
-    response.set_sync_median_us(absl::ToInt64Microseconds(measured.sync_median));
-    response.set_sync_worst_us(absl::ToInt64Microseconds(measured.sync_longest));
-    if (disk) response.set_disk_free_bytes(disk->free_bytes);
-    response.set_disk_used_bytes(measured.status.disk_bytes);
-    const std::vector<raft::NodeId>& connected = measured.status.connected;
-    for (const MemberInfo& member : measured.members) {
-      if (member.id == measured.self) continue;
-      const bool up = std::find(connected.begin(), connected.end(), member.id) != connected.end();
-      up ? response.add_connected(member.id.value()) : response.add_not_connected(member.id.value());
-    }
-    for (v1::Finding& finding : server::Diagnose(measured)) *response.add_findings() = std::move(finding);
-    return response;
+    kernel().loop().Offload([disk, path = options_.data_dir] { *disk = ReadDiskSpace(path); },
+                            [self = shared_from_this(), disk, call = std::move(call)] {
+                              call->Respond(DiagnoseMember(self->options_, *disk));
+                            });
   }
 
   const AdminOptions options_;
 };
 
 }  // namespace
+
+v1::ClusterMember MemberMessage(const MemberInfo& member) {
+  v1::ClusterMember out;
+  out.set_id(member.id.value());
+  out.set_name(member.name);
+  for (const std::string& url : member.peer_urls) out.add_peer_urls(url);
+  for (const std::string& url : member.client_urls) out.add_client_urls(url);
+  out.set_learner(member.is_learner);
+  out.set_auto_promote(member.auto_promote);
+  out.set_votes(member.votes);
+  out.set_started(member.started);
+  out.set_replaces(member.replaces.value());
+  out.set_problem(member.problem);
+  return out;
+}
+
+v1::GetIntegrityResponse IntegrityOf(const Kernel& kernel) {
+  const IntegrityStatus status = kernel.GetIntegrity();
+  v1::GetIntegrityResponse response;
+  response.set_applied_index(status.applied_index.value());
+  response.set_state_hash(status.state_hash);
+  response.set_agreed_index(status.agreed_index.value());
+  response.set_quarantined(!status.quarantine.empty());
+  response.set_quarantine(status.quarantine);
+  response.set_differences(status.differences);
+  response.set_writes_stopped(status.writes_stopped);
+  for (const raft::NodeId member : status.diverged) response.add_diverged(member.value());
+  response.set_snapshot_from(status.snapshot_from.value());
+  response.set_snapshot_received_bytes(status.snapshot_received_bytes);
+  response.set_snapshot_total_bytes(status.snapshot_total_bytes);
+  const ScanReport& scan = status.scan;
+  response.set_scans_completed(scan.passes);
+  if (scan.passes != 0) response.set_last_scan_unix_s(absl::ToUnixSeconds(scan.ended_at));
+  response.set_scanned_events(scan.events);
+  response.set_scanned_bytes(scan.bytes);
+  response.set_scan_running(scan.running);
+  response.set_scan_hash(scan.hash);
+  response.set_scan_revision(scan.revision.value());
+  if (!scan.damage.ok()) response.add_findings(std::string(scan.damage.message()));
+  return response;
+}
+
+v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::optional<DiskSpace>& disk) {
+  const Kernel& kernel = *options.kernel;
+  Measurements measured;
+  measured.self = kernel.self();
+  measured.members = kernel.Members();
+  measured.status = kernel.GetStatus();
+  measured.alarms = kernel.store_status().Alarms();
+  measured.integrity = kernel.GetIntegrity();
+  measured.time_without_leader = kernel.TimeWithoutLeader();
+  measured.election_timeout = options.election_timeout;
+  measured.syncs = options.syncs->recent.size();
+  measured.sync_median = options.syncs->recent.Median();
+  measured.sync_longest = options.syncs->recent.Longest();
+  measured.disk = disk;
+  measured.engine_refuses = kernel.GetStats().engine_refuses;
+  if (options.security) {
+    const SecurityState state = options.security();
+    measured.security = JudgeSecurity(measured.self.value(), state);
+    if (const auto move = JudgeMoveToTls(measured.self, state, measured.members))
+      measured.security.push_back(*move);
+  }
+
+  v1::DiagnoseResponse response;
+  response.set_member_id(measured.self.value());
+  response.set_name(options.name);
+  response.set_version(kVersion);
+  response.set_wall_clock_unix_ms(absl::ToUnixMillis(absl::Now()));
+  response.set_sync_median_us(absl::ToInt64Microseconds(measured.sync_median));
+  response.set_sync_worst_us(absl::ToInt64Microseconds(measured.sync_longest));
+  if (disk) response.set_disk_free_bytes(disk->free_bytes);
+  response.set_disk_used_bytes(measured.status.disk_bytes);
+  const std::vector<raft::NodeId>& connected = measured.status.connected;
+  for (const MemberInfo& member : measured.members) {
+    if (member.id == measured.self) continue;
+    const bool up = std::find(connected.begin(), connected.end(), member.id) != connected.end();
+    up ? response.add_connected(member.id.value()) : response.add_not_connected(member.id.value());
+  }
+  for (v1::Finding& finding : Diagnose(measured)) *response.add_findings() = std::move(finding);
+  return response;
+}
 
 void RegisterAdminService(rpc::Server& server, const AdminOptions& options) {
   std::make_shared<AdminService>(options)->Register(server);

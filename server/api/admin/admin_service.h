@@ -7,10 +7,13 @@
 #define CAIRN_SERVER_API_ADMIN_ADMIN_SERVICE_H_
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
+#include "proto/cairn/v1/admin.pb.h"
 #include "server/api/admin/security_findings.h"
+#include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/sync_stats.h"
@@ -28,6 +31,12 @@ struct AdminOptions {
   absl::Duration election_timeout = absl::Seconds(1);
   std::function<SecurityState()> security;  // may be unset
 };
+
+// The message lacks what only the leader knows.
+v1::ClusterMember MemberMessage(const MemberInfo& member);
+v1::GetIntegrityResponse IntegrityOf(const Kernel& kernel);
+// `disk` is the space of the data directory's volume.
+v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::optional<DiskSpace>& disk);
 
 void RegisterAdminService(rpc::Server& server, const AdminOptions& options);
 

@@ -90,9 +90,8 @@ class UpgradeService : public std::enable_shared_from_this<UpgradeService> {
   UpgradeService(const UpgradeService&) = delete;
   UpgradeService& operator=(const UpgradeService&) = delete;
 
-  void Get(rpc::CallPtr call) {
-    AskLeader(QueryKind::kGetUpgrade,
-              [call = std::move(call)](const GetUpgradeResponse& status) { call->Respond(status); });
+  void Get(absl::AnyInvocable<void(const GetUpgradeResponse&)> done) {
+    AskLeader(QueryKind::kGetUpgrade, std::move(done));
   }
 
   void Finish(rpc::CallPtr call) {
@@ -169,14 +168,18 @@ class UpgradeService : public std::enable_shared_from_this<UpgradeService> {
 
 }  // namespace
 
-void RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQueries& queries, Upgrades& upgrades) {
+AskUpgrade RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQueries& queries,
+                                  Upgrades& upgrades) {
   const auto service = std::make_shared<UpgradeService>(kernel, queries, upgrades);
   server.AddUnary<v1::GetUpgradeRequest>(
-      "/cairn.v1.Admin/GetUpgrade",
-      [service](rpc::CallPtr call, v1::GetUpgradeRequest&) { service->Get(std::move(call)); });
+      "/cairn.v1.Admin/GetUpgrade", [service](rpc::CallPtr call, v1::GetUpgradeRequest&) {
+        service->Get([call = std::move(call)](const GetUpgradeResponse& status) { call->Respond(status); });
+      });
   server.AddUnary<v1::FinishUpgradeRequest>(
       "/cairn.v1.Admin/FinishUpgrade",
       [service](rpc::CallPtr call, v1::FinishUpgradeRequest&) { service->Finish(std::move(call)); });
+  return
+      [service](absl::AnyInvocable<void(const GetUpgradeResponse&)> done) { service->Get(std::move(done)); };
 }
 
 }  // namespace cairn::server

@@ -5,6 +5,10 @@
 #ifndef CAIRN_SERVER_API_ADMIN_UPGRADE_SERVICE_H_
 #define CAIRN_SERVER_API_ADMIN_UPGRADE_SERVICE_H_
 
+#include <functional>
+
+#include "absl/functional/any_invocable.h"
+#include "proto/cairn/v1/admin.pb.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/member_queries.h"
 #include "server/core/kernel/upgrades.h"
@@ -12,8 +16,12 @@
 
 namespace cairn::server {
 
+// Calls `done` with the answer of GetUpgrade.
+using AskUpgrade = std::function<void(absl::AnyInvocable<void(const v1::GetUpgradeResponse&)> done)>;
+
 // `kernel`, `queries` and `upgrades` outlive the server's handlers.
-void RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQueries& queries, Upgrades& upgrades);
+AskUpgrade RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQueries& queries,
+                                  Upgrades& upgrades);
 
 }  // namespace cairn::server
 

@@ -15,6 +15,7 @@
 #include "boost/beast/http/read.hpp"
 #include "boost/beast/http/write.hpp"
 #include "server/access/refusal.h"
+#include "server/wire/http/etcd_error.h"
 #include "server/wire/http/http_error.h"
 
 namespace cairn::server {
@@ -186,6 +187,8 @@ void HttpServer::Connection::Recheck() {
 }
 
 void HttpServer::Connection::EndWaiting(const std::string& why) {
+  if (caller_.has_value() && caller_->route()->api == Api::kEtcd)
+    return EndWaiting(EtcdError(*caller_->route(), GrpcCode::kUnavailable, why));
   EndWaiting(JsonError(absl::UnavailableError(why), "ask another member"));
 }
 

@@ -2,6 +2,7 @@
 
 #include "nlohmann/json.hpp"
 #include "server/access/refusal.h"
+#include "server/wire/http/etcd_error.h"
 
 namespace cairn::server {
 namespace {
@@ -94,6 +95,9 @@ HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool fr
     response = lacks_right || lacks_login
                    ? HttpResponse::Text(403, has_bad_token ? "ACL not found" : "Permission denied")
                    : HttpResponse::Text(code, described.text);
+  } else if (route.api == Api::kEtcd) {
+    response = EtcdError(route, described.code, described.text);
+    if (refusal.error == ClientError::kAuthRequired) response.status = code;
   } else if (route.api == Api::kV2 && (lacks_right || lacks_login)) {
     response = HttpResponse::Text(401, R"({"message":"Insufficient credentials"})");
     response.content_type = "application/json";

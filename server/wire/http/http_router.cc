@@ -10,15 +10,25 @@ namespace cairn::server {
 
 void HttpRouter::Add(std::string method, std::string path, HttpHandler handler, size_t max_body_bytes) {
   cairn::Route access = RouteOfHttp(method, path);
+  Insert(method, std::move(path), {std::move(handler), max_body_bytes, std::move(access)});
+}
+
+void HttpRouter::AddForMethod(std::string_view method_path, std::string path, HttpHandler handler,
+                              size_t max_body_bytes) {
+  cairn::Route access = RouteOfHttp("POST", method_path);
+  access.name = "POST " + path;
+  Insert("POST", std::move(path), {std::move(handler), max_body_bytes, std::move(access)});
+}
+
+void HttpRouter::Insert(const std::string& method, std::string path, Route route) {
+  max_body_bytes_ = std::max(max_body_bytes_, route.max_body_bytes);
   auto* paths = &exact_;
   if (path.ends_with("/*")) {
     path.pop_back();
     paths = &below_;
   }
-  const bool added =
-      (*paths)[path].emplace(method, Route{std::move(handler), max_body_bytes, std::move(access)}).second;
+  const bool added = (*paths)[path].emplace(method, std::move(route)).second;
   CAIRN_CHECK(added) << method << " " << path << " is registered twice";
-  max_body_bytes_ = std::max(max_body_bytes_, max_body_bytes);
 }
 
 HttpRouter::Found HttpRouter::Find(std::string_view path) const {

@@ -34,6 +34,9 @@ class HttpRouter {
   // of method and path once.
   void Add(std::string method, std::string path, HttpHandler handler,
            size_t max_body_bytes = kDefaultMaxBodyBytes);
+  // Adds a POST route that has the rule of the gRPC method `method_path`.
+  void AddForMethod(std::string_view method_path, std::string path, HttpHandler handler,
+                    size_t max_body_bytes);
 
   // Calls the handler, or answers 404, or 405 with the methods that there are. Fills in `below`.
   void Serve(HttpRequest& request, HttpReply reply) const;
@@ -61,6 +64,7 @@ class HttpRouter {
     const Methods* methods = nullptr;
     size_t below = 0;  // where the rest of the path begins
   };
+  void Insert(const std::string& method, std::string path, Route route);
   Found Find(std::string_view path) const;
   static const Route* RouteOf(const Methods& methods, std::string_view method);
 

@@ -53,6 +53,7 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   std::ostringstream text;
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
   const std::set<std::string_view> later = {"datacenter",
+                                            "enable-grpc-gateway",
                                             "finish-upgrades-after",
                                             "grpc-keepalive-interval",
                                             "grpc-keepalive-min-time",

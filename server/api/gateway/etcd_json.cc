@@ -1,0 +1,142 @@
+#include "server/api/gateway/etcd_json.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "common/check.h"
+#include "google/protobuf/descriptor.h"
+#include "google/protobuf/util/json_util.h"
+
+namespace cairn::server {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+using google::protobuf::Message;
+
+// Protobuf's parser does not limit the depth of lists. One nested transaction takes three levels.
+constexpr int kMaxJsonDepth = 100;
+
+void AppendQuoted(std::string_view text, std::string* out) {
+  out->push_back('"');
+  for (const char c : text) {
+    if (static_cast<unsigned char>(c) < 0x20) {
+      absl::StrAppend(out, "\\u", absl::Hex(c, absl::kZeroPad4));
+      continue;
+    }
+    if (c == '"' || c == '\\') out->push_back('\\');
+    out->push_back(c);
+  }
+  out->push_back('"');
+}
+
+// `index` counts only for a repeated field.
+void AppendValue(const Message& message, const FieldDescriptor* field, int index, std::string* out) {
+  const google::protobuf::Reflection& get = *message.GetReflection();
+  const bool list = field->is_repeated();
+  switch (field->cpp_type()) {
+    case FieldDescriptor::CPPTYPE_MESSAGE:
+      return AppendEtcdJson(
+          list ? get.GetRepeatedMessage(message, field, index) : get.GetMessage(message, field), out);
+    case FieldDescriptor::CPPTYPE_STRING: {
+      std::string scratch;
+      const std::string& value = list ? get.GetRepeatedStringReference(message, field, index, &scratch)
+                                      : get.GetStringReference(message, field, &scratch);
+      if (field->type() == FieldDescriptor::TYPE_STRING) return AppendQuoted(value, out);
+      return absl::StrAppend(out, "\"", absl::Base64Escape(value), "\"");
+    }
+    case FieldDescriptor::CPPTYPE_INT64:
+      return absl::StrAppend(
+          out, "\"", list ? get.GetRepeatedInt64(message, field, index) : get.GetInt64(message, field), "\"");
+    case FieldDescriptor::CPPTYPE_UINT64:
+      return absl::StrAppend(
+          out, "\"", list ? get.GetRepeatedUInt64(message, field, index) : get.GetUInt64(message, field),
+          "\"");
+    case FieldDescriptor::CPPTYPE_UINT32:
+      return absl::StrAppend(
+          out, list ? get.GetRepeatedUInt32(message, field, index) : get.GetUInt32(message, field));
+    case FieldDescriptor::CPPTYPE_BOOL:
+      return absl::StrAppend(
+          out, (list ? get.GetRepeatedBool(message, field, index) : get.GetBool(message, field)) ? "true"
+                                                                                                 : "false");
+    case FieldDescriptor::CPPTYPE_ENUM: {
+      const int number =
+          list ? get.GetRepeatedEnumValue(message, field, index) : get.GetEnumValue(message, field);
+      const auto* named = field->enum_type()->FindValueByNumber(number);
+      return named == nullptr ? absl::StrAppend(out, number) : AppendQuoted(named->name(), out);
+    }
+    default:
+      CAIRN_CHECK(false) << field->full_name() << " has a type that etcd's messages do not use";
+  }
+}
+
+// Returns the length of the object at the start of `text`. If the object is cut off, the parser reports that.
+absl::StatusOr<size_t> LengthOfObject(std::string_view text) {
+  if (!text.starts_with('{')) return absl::InvalidArgumentError("the body must be a JSON object");
+  int depth = 0;
+  bool in_string = false;
+  for (size_t at = 0; at < text.size(); ++at) {
+    const char c = text[at];
+    if (in_string) {
+      if (c == '\\') ++at;
+      in_string = c != '"';
+    } else if (c == '"') {
+      in_string = true;
+    } else if (c == '\'') {  // Protobuf's parser would begin a string here.
+      return absl::InvalidArgumentError("strings in JSON need double quotes");
+    } else if (c == '{' || c == '[') {
+      if (++depth > kMaxJsonDepth)
+        return absl::InvalidArgumentError(absl::StrCat("the body nests more than ", kMaxJsonDepth, " deep"));
+    } else if (c == '}' || c == ']') {
+      if (--depth == 0) return at + 1;
+    }
+  }
+  return text.size();
+}
+
+void SkipJsonSpace(std::string_view* text) {
+  text->remove_prefix(std::min(text->find_first_not_of(" \t\r\n"), text->size()));
+}
+
+}  // namespace
+
+// Protobuf's own printer resolves the types again for each message, which every event of every watch would
+// pay for.
+void AppendEtcdJson(const Message& message, std::string* out) {
+  std::vector<const FieldDescriptor*> fields;
+  message.GetReflection()->ListFields(message, &fields);
+  out->push_back('{');
+  for (const FieldDescriptor* field : fields) {
+    absl::StrAppend(out, field == fields.front() ? "\"" : ",\"", field->name(), "\":");
+    if (!field->is_repeated()) {
+      AppendValue(message, field, 0, out);
+      continue;
+    }
+    const int size = message.GetReflection()->FieldSize(message, field);
+    for (int i = 0; i < size; ++i) {
+      out->push_back(i == 0 ? '[' : ',');
+      AppendValue(message, field, i, out);
+    }
+    out->push_back(']');
+  }
+  out->push_back('}');
+}
+
+absl::Status TakeEtcdJson(std::string_view* text, Message* message) {
+  SkipJsonSpace(text);
+  const absl::StatusOr<size_t> length = LengthOfObject(*text);
+  if (!length.ok()) return length.status();
+  google::protobuf::util::JsonParseOptions options;
+  options.ignore_unknown_fields = true;
+  const auto status =
+      google::protobuf::util::JsonStringToMessage(std::string(text->substr(0, *length)), message, options);
+  text->remove_prefix(*length);
+  SkipJsonSpace(text);
+  if (status.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("the body is not a valid ", message->GetDescriptor()->name(),
+                                                 ": ", std::string(status.message())));
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,35 @@
+#include "server/wire/http/etcd_error.h"
+
+#include <algorithm>
+#include <string>
+
+#include "nlohmann/json.hpp"
+#include "server/wire/http/http_error.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr std::string_view kEtcdStreamEndings[] = {"/watch", "/keepalive", "/snapshot", "/observe"};
+
+int EtcdHttpStatusOf(GrpcCode code) {
+  if (code == GrpcCode::kCancelled) return 499;
+  if (code == GrpcCode::kFailedPrecondition) return 400;
+  return HttpStatusOf(static_cast<absl::StatusCode>(code));
+}
+
+}  // namespace
+
+HttpResponse EtcdError(const Route& route, GrpcCode code, std::string_view text) {
+  using Json = nlohmann::ordered_json;
+  const Json error = {{"code", static_cast<int>(code)}, {"message", std::string(text)}};
+  // The text may quote a request, which need not be UTF-8.
+  std::string body = error.dump(-1, ' ', false, Json::error_handler_t::replace);
+  if (std::ranges::any_of(kEtcdStreamEndings,
+                          [&](std::string_view one) { return route.name.ends_with(one); }))
+    body = "{\"error\":" + body + "}\n";
+  HttpResponse response = HttpResponse::Text(EtcdHttpStatusOf(code), std::move(body));
+  response.content_type = "application/json";
+  return response;
+}
+
+}  // namespace cairn::server
