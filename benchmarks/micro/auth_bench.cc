@@ -27,8 +27,12 @@ constexpr int kRanges = 100;  // of each user
 std::string UserName(int user) { return absl::StrCat("user-", user); }
 std::string KeyPrefix(int user, int range) { return absl::StrCat("/teams/", user, "/service-", range, "/"); }
 
-class NoLeases final : public storage::LeaseKeys {
+class NoLeases final : public storage::StoreFacts {
  public:
+  bool knows_grants() const override { return true; }
+  bool AllKeysOfSession(std::string_view, absl::FunctionRef<bool(std::string_view)>) const override {
+    return true;
+  }
   bool AllKeysOfLease(int64_t, absl::FunctionRef<bool(std::string_view)>) const override { return true; }
 };
 

@@ -11,6 +11,9 @@ import contextlib
 import functools
 import http.client
 import json
+import pathlib
+import re
+import resource
 import types
 
 import grpc
@@ -86,6 +89,7 @@ class Caller:
     """A connection to one member, with each service as an attribute. Every call carries `token`, if that is set."""
 
     def __init__(self, endpoint, token=None):
+        self.endpoint = endpoint
         self.token = token
         self.channel = grpc.insecure_channel(endpoint, options=CHANNEL_OPTIONS)
         for api in apis():
@@ -225,16 +229,16 @@ def secured(program, members=1, flags=()):
         yield cluster
 
 
-def send_http(endpoint, method, target, body=None, headers=None):
-    """Sends a request and returns its connection. A body that is a dict is sent as JSON."""
-    connection = http.client.HTTPConnection(endpoint, timeout=PATIENCE_SECONDS)
+def send_http(endpoint, method, target, body=None, headers=None, source=1):
+    """Sends a request from 127.0.0.`source` and returns its connection. A body that is a dict is sent as JSON."""
+    connection = http.client.HTTPConnection(endpoint, timeout=PATIENCE_SECONDS, source_address=(f"127.0.0.{source}", 0))
     connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body, headers or {})
     return connection
 
 
-def ask_http(endpoint, method, target, body=None, headers=None):
+def ask_http(endpoint, method, target, body=None, headers=None, source=1):
     """Returns the status, the headers and the text of the answer."""
-    with contextlib.closing(send_http(endpoint, method, target, body, headers)) as connection:
+    with contextlib.closing(send_http(endpoint, method, target, body, headers, source)) as connection:
         answer = connection.getresponse()
         return answer.status, answer.headers, answer.read().decode(errors="replace")
 
@@ -242,3 +246,9 @@ def ask_http(endpoint, method, target, body=None, headers=None):
 def metric_total(member, name):
     """Returns the sum of a metric over all its labels."""
     return sum(prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])[name].values())
+
+
+def cap_memory(member, spare_bytes):
+    """Lets the member's data grow by `spare_bytes` at most."""
+    used = int(re.search(r"VmData:\s+(\d+)", pathlib.Path(f"/proc/{member.pid}/status").read_text())[1]) * 1024
+    resource.prlimit(member.pid, resource.RLIMIT_DATA, (used + spare_bytes, used + spare_bytes))

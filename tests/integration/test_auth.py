@@ -4,7 +4,6 @@ import contextlib
 import http.client
 import subprocess
 
-import grpc
 import pytest
 from harness import despite_elections, wait_until
 from harness.auth import (
@@ -22,6 +21,7 @@ from harness.auth import (
     AuthCluster,
     add_user,
     ask_http,
+    basic,
     change,
     metric_total,
     outcome,
@@ -506,15 +506,18 @@ def test_a_crowd_of_logins_causes_no_election(server):
         leader = cluster.leader()
         root, crowd = cluster.caller(leader, cluster.root.token), cluster.caller(leader)
         term = root.Maintenance.Status().raftTerm
-        passwords = [f"wrong {number}" for number in range(60)] + [password_of("root")] * 100 + ["x" * (1 << 20)] * 8
+        # Each wrong password comes from an address of its own, or the limits by address would spare the hashes.
+        endpoint = cluster.endpoints[leader]
+        guesses = [send_http(endpoint, "GET", "/kv/k", None, basic("root", str(n)), source=2 + n) for n in range(60)]
+        passwords = [password_of("root")] * 100 + ["x" * (1 << 20)] * 8
         logins = [crowd.Auth.Authenticate.future(name="root", password=password) for password in passwords]
-        while not all(login.done() for login in logins):
+        for guess in guesses:
             root.KV.Put(key=b"meanwhile")
-            with contextlib.suppress(grpc.FutureTimeoutError):
-                next((login for login in logins if not login.done()), logins[0]).exception(timeout=0.2)
-        assert [outcome(login.result) for login in logins] == [WRONG_PASSWORD] * 60 + [OK] * 100 + [WRONG_PASSWORD] * 8
+            with contextlib.closing(guess):
+                assert guess.getresponse().status == 401
+        assert [outcome(login.result) for login in logins] == [OK] * 100 + [WRONG_PASSWORD] * 8
         assert root.Maintenance.Status().raftTerm == term
-        assert metric_total(cluster.members[leader], "cairn_auth_login_hashes_total") <= 60 + 3
+        assert 60 <= metric_total(cluster.members[leader], "cairn_auth_login_hashes_total") <= 60 + 3
 
 
 # --- Secrets ---

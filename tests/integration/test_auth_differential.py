@@ -5,6 +5,8 @@ CAIRN_AUTH_SEEDS=FIRST-LAST chooses other seeds than the fixed ones.
 
 import collections
 import contextlib
+import itertools
+import json
 import os
 import random
 import subprocess
@@ -13,7 +15,20 @@ import grpc
 import pytest
 from google.protobuf.json_format import MessageToDict
 from harness import Cluster, find_build_directory
-from harness.auth import BAD_TOKEN, DENIED, NO_LOGIN, OK, READ, WRITE, Caller, add_user, apis, outcome, password_of
+from harness.auth import (
+    BAD_TOKEN,
+    DENIED,
+    NO_LOGIN,
+    OK,
+    READ,
+    WRITE,
+    Caller,
+    add_user,
+    apis,
+    ask_http,
+    outcome,
+    password_of,
+)
 
 FIRST_SEED, LAST_SEED = map(int, os.environ.get("CAIRN_AUTH_SEEDS", "1-2").split("-"))
 STEPS = 2000
@@ -182,11 +197,15 @@ def comparable(method, response):
     return fields | ({"revision": response.header.revision} if method.startswith("KV.") else {})
 
 
+CODE_NAMES = {code.value[0]: code.name for code in grpc.StatusCode}
+
+
 class Comparison:
     def __init__(self, sides):
         self.sides = sides
         self.tokens = [{}, {}]  # The last token of each user, on each side.
         self.seen = collections.Counter()
+        self.sources = itertools.cycle(range(2, 255))
 
     def answer(self, side, user, method, fields):
         caller = self.sides[side]
@@ -197,10 +216,21 @@ class Comparison:
         try:
             response = getattr(getattr(caller, service), name)(**fields)
         except grpc.RpcError as error:
+            if (side, method, error.code().name) == (1, "Auth.Authenticate", "RESOURCE_EXHAUSTED"):
+                return self.log_in_from_another_address(fields)
             return (error.code().name, error.details()), None
         if method == "Auth.Authenticate":
             self.tokens[side][fields["name"]] = response.token
         return OK, comparable(method, response)
+
+    def log_in_from_another_address(self, fields):
+        """Only cairn limits the failed logins of an address. gRPC cannot choose its address, so this uses JSON."""
+        endpoint, source = self.sides[1].endpoint, next(self.sources)
+        answer = json.loads(ask_http(endpoint, "POST", "/v3/auth/authenticate", fields, source=source)[2])
+        if "code" in answer:
+            return (CODE_NAMES[answer["code"]], answer["message"]), None
+        self.tokens[1][fields["name"]] = answer["token"]
+        return OK, {}
 
     def call(self, user, method, fields):
         theirs, ours = (self.answer(side, user, method, fields) for side in range(2))

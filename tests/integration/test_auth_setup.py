@@ -129,7 +129,12 @@ def test_a_released_cluster_is_upgraded_and_secured_under_load(server, cli):
     with MixedCluster([release / "cairnd"] * 3, cli) as cluster, Caller(cluster.endpoints[0]) as caller:
 
         def assert_too_early():
-            for method, fields in ((caller.Auth.UserAdd, {"name": "root"}), (caller.Auth.AuthEnable, {})):
+            for method, fields in (
+                (caller.Auth.UserAdd, {"name": "root"}),
+                (caller.Auth.AuthEnable, {}),
+                (caller.Access.AddToken, {"user": "root"}),
+                (caller.Access.AddGrant, {"role": "root", "grant": {"kind": "KIND_CLUSTER", "action": "ACTION_READ"}}),
+            ):
                 code, text = outcome(despite_elections, lambda method=method, fields=fields: method(**fields))
                 assert code == "FAILED_PRECONDITION" and "cairn upgrade finish" in text, text
             refused = cairn(cli, cluster, "auth", "setup", "--password-file", "-", "--yes")

@@ -3,6 +3,8 @@
 The routes come from a member's debug log. route_rules.txt is the reviewed list of their rules.
 """
 
+import base64
+import contextlib
 import json
 import pathlib
 
@@ -15,9 +17,11 @@ from harness.auth import (
     WATCH_DENIED,
     WATCH_NO_LOGIN,
     ask_http,
+    grant,
     outcome,
     password_of,
     secured,
+    send_http,
 )
 
 LIST = pathlib.Path(__file__).with_name("route_rules.txt")
@@ -55,7 +59,13 @@ REQUESTS = {
     # These calls must succeed, and would fail with an empty request.
     "/etcdserverpb.Auth/Authenticate": {"name": "plain", "password": password_of("plain")},
     "/etcdserverpb.Lease/LeaseRevoke": {"ID": 2},
+    "/cairn.v1.Access/CheckAccess": {"user": "plain", "keys": {"key": b"key", "read": True}},
 }
+# A user without roles passes these rules.
+NEED_ONLY_A_LOGIN = ("login", "service-list", "config-list")
+GRANTS = sorted(
+    {rule for _, rule, _ in LISTED if rule.split("-")[0] in ("service", "config", "cluster")} - set(NEED_ONLY_A_LOGIN)
+)
 
 
 @pytest.fixture(scope="module")
@@ -114,28 +124,72 @@ def test_a_method_refuses_the_callers_that_its_rule_excludes(callers, path, rule
         # cairn's own APIs add the next step or the missing right to etcd's text.
         assert stranger[0] == "UNAUTHENTICATED" and stranger[1].startswith(NO_LOGIN[1]), stranger
         assert bad_token[0] == "UNAUTHENTICATED" and bad_token[1].startswith(BAD_TOKEN[1]), bad_token
-        assert plain == (OK if rule == "login" else (DENIED[0], f"{DENIED[1]}: {path} needs role root"))
+        right = "role root" if rule == "root" else rule.replace("-", " ")
+        assert plain == (OK if rule in NEED_ONLY_A_LOGIN else (DENIED[0], f"{DENIED[1]}: {path} needs {right}"))
     else:
         assert (stranger, bad_token, plain) == (NO_LOGIN, BAD_TOKEN, OK if rule == "login" else DENIED)
 
 
-def has_the_answer_of_its_rule(endpoint, rule, call):
+def ask(endpoint, call, token=None):
+    """Returns the kind of refusal in the words of the route's API: "no login", "bad token", "no right", or None."""
     method, path = call.replace("*", "x").split()
-    status, headers, text = ask_http(endpoint, method, path)
-    if method == "GET" and ask_http(endpoint, "HEAD", path)[0] != status:
-        return False
-    if rule == "open":
-        return status == 200
+    headers = {"Authorization": token} if token else {}
+    # The handlers of etcd's JSON gateway refuse this body, so that a call which is let in changes nothing.
+    status, answer_headers, text = ask_http(endpoint, method, path, "[" if method != "GET" else None, headers)
+    if method == "GET" and status in (401, 403):
+        assert ask_http(endpoint, "HEAD", path, None, headers)[0] == status, call
     if path.startswith("/v2/"):
-        return (status, text) == (401, '{"message":"Insufficient credentials"}')
-    # Consul's unserved configuration entries share /v1/config/ with cairn's API, and get cairn's refusal.
-    if path.startswith("/v1/") and not path.startswith(("/v1/registry/", "/v1/config/")):
-        return (status, text) == (403, "Permission denied")
-    return status == 401 and "WWW-Authenticate" in headers and NO_LOGIN[1] in text
+        return "refused" if (status, text) == (401, '{"message":"Insufficient credentials"}') else None
+    if status == 403 and text in ("Permission denied", "ACL not found"):
+        return "refused" if text == "Permission denied" else "bad token"
+    if status == 401:
+        assert "WWW-Authenticate" in answer_headers, call
+    no_login = 400 if path.startswith("/v3") else 401
+    kinds = {"no login": (no_login, NO_LOGIN), "bad token": (401, BAD_TOKEN), "no right": (403, DENIED)}
+    return next((kind for kind, (code, error) in kinds.items() if status == code and error[1] in text), None)
+
+
+def routes_of(port):
+    # Routes with the rule "request" need a valid request, and have a test of their own.
+    return [(rule, call) for listed_port, rule, call in LISTED if listed_port == port and rule != "request"]
 
 
 @pytest.mark.parametrize("port", ["client", "registry", "consul", "metrics"])
-def test_routes_refuse_callers_without_a_login_unless_they_are_open(cluster, port):
+def test_a_route_refuses_the_callers_that_its_rule_excludes(cluster, callers, port):
     endpoint = cluster.members[0].ports[port]
-    routes = [(rule, call) for listed_port, rule, call in LISTED if listed_port == port]
-    assert routes and [route for route in routes if not has_the_answer_of_its_rule(endpoint, *route)] == []
+    assert routes_of(port)
+    for rule, call in routes_of(port):
+        stranger, bad_token, plain = (ask(endpoint, call, caller.token) for caller in callers)
+        if rule == "open":
+            assert stranger is bad_token is plain is None, call
+            continue
+        assert stranger in ("no login", "refused") and bad_token in ("bad token", "refused"), call
+        assert plain in ((None,) if rule in NEED_ONLY_A_LOGIN else ("no right", "refused")), call
+
+
+def test_etcds_json_routes_refuse_a_valid_request_as_their_methods_do(cluster, callers):
+    paths = [call.split()[1] for port, rule, call in LISTED if (port, rule) == ("client", "request")]
+    by_name = {path.rpartition("/")[2].lower(): path for path in REQUESTS}
+    assert paths
+    for path in paths:
+        service, *words = path.split("/")[2:]
+        fields = REQUESTS[by_name["".join(words) or service]]
+        body = json.dumps(fields, default=lambda data: base64.b64encode(data).decode())
+        for caller, refusal in zip(callers, (NO_LOGIN, BAD_TOKEN, DENIED), strict=True):
+            headers = {"Authorization": caller.token} if caller.token else {}
+            with contextlib.closing(send_http(cluster.endpoints[0], "POST", path, body, headers)) as connection:
+                assert refusal[1] in connection.getresponse().readline().decode(), path
+
+
+@pytest.mark.parametrize("held", GRANTS)
+def test_a_grant_on_everything_opens_only_the_methods_and_routes_of_its_rule(cluster, held):
+    caller = cluster.user(held)
+    kind = held.split("-")[0]
+    grant(cluster.root, held, held.replace("-", " "), prefix=kind != "cluster")
+    opened = (held, f"{kind}-read")
+    for path, rule in METHODS:
+        if rule in (*GRANTS, "root") and rule not in opened:
+            assert outcome(first_response, caller, path)[0] == DENIED[0], path
+    for rule, call in routes_of("client"):
+        if rule in GRANTS or (rule == "keys" and call.startswith("GET")):
+            assert (ask(cluster.endpoints[0], call, caller.token) is None) == (rule in opened), call

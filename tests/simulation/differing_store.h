@@ -132,6 +132,11 @@ class DifferingStore final : public storage::Store {
   bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view)> test) const override {
     return real_.AllKeysOfLease(lease, test);
   }
+  bool AllKeysOfSession(std::string_view session,
+                        absl::FunctionRef<bool(std::string_view)> test) const override {
+    return real_.AllKeysOfSession(session, test);
+  }
+  bool knows_grants() const override { return real_.knows_grants(); }
   const storage::AuthTable& auth() const override { return real_.auth(); }
   std::vector<internal::MemberRecord> Members() const override { return real_.Members(); }
   const raft::Configuration& configuration() const override { return real_.configuration(); }

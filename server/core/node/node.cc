@@ -118,7 +118,11 @@ void Node::Propose(const Caller& caller, internal::Command command, Done done) {
 }
 
 void Node::ProposeChecked(const Caller& caller, internal::Command& command, Done&& done) {
-  const bool is_audited = rights_.audit().Covers(caller, command);
+  // After each start, a member clears its own alarm without knowing whether the alarm stands.
+  const auto changes_nothing = [&] {
+    return caller.is_member() && command.alarm_change().clear() && store().Alarms().empty();
+  };
+  const bool is_audited = rights_.audit().Covers(caller, command) && !changes_nothing();
   if (!is_audited && caller.call_rights() == nullptr)
     return commands_.Propose(caller, command, std::move(done));
   commands_.Propose(caller, command,

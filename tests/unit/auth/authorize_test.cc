@@ -4,59 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "common/check.h"
 #include "gmock/gmock.h"
-#include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
-#include "storage/auth/auth_rules.h"
+#include "tests/unit/auth/auth_fixture.h"
 
 namespace cairn::storage {
 namespace {
 
-template <typename Message>
-Message FromText(const std::string& text) {
-  Message message;
-  CAIRN_CHECK(google::protobuf::TextFormat::ParseFromString(text, &message)) << text;
-  return message;
-}
-
-// User `ann` may read and write "a" up to "b", and only write "w". Lease 1 holds her key, and lease 2
-// another's.
-class AuthorizeTest : public testing::Test, public AuthTxn, public LeaseKeys {
- protected:
-  AuthorizeTest() {
-    for (const char* change :
-         {"add_user {user: 'root'}", "grant_role {user: 'root' role: 'root'}", "add_user {user: 'ann'}",
-          "add_role: 'team'", "grant_role {user: 'ann' role: 'team'}",
-          "grant_permission {role: 'team' permission {permType: READWRITE key: 'a' range_end: 'b'}}",
-          "grant_permission {role: 'team' permission {permType: WRITE key: 'w'}}", "set_enabled: true"}) {
-      EXPECT_EQ(Change(change), ClientError::kOk) << change;
-    }
-  }
-
-  ClientError Change(const std::string& text) {
-    return ApplyAuthCommand(FromText<internal::AuthCommand>(text), this);
-  }
-  Verdict Ask(const Actor& actor, const std::string& text) {
-    return Authorize(table_, *this, actor, FromText<internal::Command>(text));
-  }
-
-  const AuthTable& table() const override { return table_; }
-  void PutRow(const std::string& key, const std::string& value) override {
-    EXPECT_TRUE(table_.SetRow(key, value));
-  }
-  void DeleteRow(const std::string& key) override { table_.EraseRow(key); }
-  int64_t GrantLease(int64_t /*ttl_s*/) override { return --last_lease_; }
-  void EndLease(int64_t id) override { ended_.push_back(id); }
-  bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view)> test) const override {
-    return lease == 0 || test(lease == 1 ? "a1" : "z");
-  }
-
-  const Actor ann_{.user = "ann"};
-  AuthTable table_;
-  int64_t last_lease_ = 0;
-  std::vector<int64_t> ended_;
-};
+using AuthorizeTest = AuthFixture;
 
 TEST_F(AuthorizeTest, EveryCommandHasNeeds) {
   const auto* requests = internal::Command::descriptor()->FindOneofByName("request");

@@ -149,6 +149,10 @@ class FakeStore : public storage::Store {
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }
   bool AllKeysOfLease(int64_t, absl::FunctionRef<bool(std::string_view)>) const override { return true; }
+  bool AllKeysOfSession(std::string_view, absl::FunctionRef<bool(std::string_view)>) const override {
+    return true;
+  }
+  bool knows_grants() const override { return true; }
   const storage::AuthTable& auth() const override {
     static const storage::AuthTable kEmpty;
     return kEmpty;

@@ -1,0 +1,127 @@
+"""Each limit on logins, users and roles is reached on a member whose memory is capped."""
+
+import contextlib
+import os
+import time
+
+import pytest
+from harness import wait_until
+from harness.auth import (
+    OK,
+    READ,
+    ask_http,
+    basic,
+    cap_memory,
+    grant_of,
+    metric_total,
+    outcome,
+    secured,
+    send_http,
+)
+
+SPARE_MEMORY = 256 << 20
+HASHING_THREADS = 2 if os.cpu_count() >= 8 else 1
+TOO_MANY = ("RESOURCE_EXHAUSTED", "etcdserver: too many requests")
+
+
+@pytest.fixture
+def cluster(server):
+    with secured(server, flags=["--audit-log=off"]) as running:
+        cap_memory(running.members[0], SPARE_MEMORY)
+        yield running
+        running.root.KV.Put(key=b"still served")
+
+
+def status_of_login(cluster, source, user, password=None):
+    return ask_http(cluster.endpoints[0], "GET", "/v2/members", headers=basic(user, password), source=source)[0]
+
+
+def call_all(method, requests):
+    """Makes the calls in batches, and expects all to succeed."""
+    requests = list(requests)
+    for start in range(0, len(requests), 500):
+        for call in [method.future(**fields) for fields in requests[start : start + 500]]:
+            call.result()
+
+
+def test_failed_logins_block_their_address_and_never_the_user(cluster):
+    assert status_of_login(cluster, 2, "root") == 200
+    began, failures = time.monotonic(), 0
+    while (status := status_of_login(cluster, 2, "root", f"guess {failures}")) == 401:
+        failures += 1
+        assert failures <= 10 + time.monotonic() - began
+    assert status == 429 and failures >= 10
+    assert status_of_login(cluster, 3, "root") == 200
+
+    # A blocked address learns nothing from a right guess either.
+    def right_password_is_blocked():
+        status_of_login(cluster, 2, "root", "another guess")
+        return status_of_login(cluster, 2, "root") == 429
+
+    wait_until(right_password_is_blocked, 60, "the right password to be blocked")
+    wait_until(lambda: status_of_login(cluster, 2, "root") == 200, 60, "the block to end", 0.1)
+    assert metric_total(cluster.members[0], "cairn_auth_logins_limited_total") >= 2
+
+
+def test_four_hashes_of_an_address_and_256_in_all_can_wait(cluster):
+    # At this cost, the hash for an unknown user takes days.
+    member = cluster.members[0]
+    member.kill()
+    member.set_flags(bcrypt_cost=31)
+    cluster.start()
+    cap_memory(member, SPARE_MEMORY)
+    assert status_of_login(cluster, 200, "root") == 200
+
+    with contextlib.ExitStack() as stack:
+
+        def start_logins(source, names):
+            for name in names:
+                login = send_http(member.endpoint, "GET", "/v2/members", headers=basic(name), source=source)
+                stack.callback(login.close)
+
+        def wait_for_hashes(count):
+            wait_until(lambda: metric_total(member, "cairn_auth_hashes_waiting") == count, 60, f"{count} hashes")
+
+        start_logins(1, "abcd")
+        wait_for_hashes(4 - HASHING_THREADS)
+        assert status_of_login(cluster, 1, "e") == 429
+        assert outcome(cluster.caller().Auth.Authenticate, name="e", password="any") == TOO_MANY
+        # Equal logins count once for their address, so that many instances of one program can start together.
+        start_logins(1, "a" * HASHING_THREADS)
+        wait_for_hashes(4)
+        for source in range(2, 65):
+            start_logins(source, "abcd")
+        wait_for_hashes(256)
+        assert status_of_login(cluster, 100, "a") == 429
+        assert status_of_login(cluster, 100, "root") == 200, "a remembered password needs no hash"
+
+
+def test_a_user_has_at_most_1000_fixed_tokens(cluster):
+    access = cluster.root.Access
+    call_all(access.AddToken, [{"user": "root", "remark": "r" * 256}] * 1000)
+    code, text = outcome(access.AddToken, user="root")
+    assert code == TOO_MANY[0] and text.startswith(TOO_MANY[1])
+    access.RemoveToken(user="root", id=access.ListTokens(user="root").tokens[0].id)
+    assert outcome(access.AddToken, user="root") == OK
+
+
+def test_users_roles_and_the_rights_of_a_role_are_limited(cluster):
+    auth, access = cluster.root.Auth, cluster.root.Access
+    call_all(auth.UserAdd, ({"name": f"u{n}", "options": {"no_password": True}} for n in range(9_999)))
+    call_all(auth.RoleAdd, ({"name": f"{n:0200}"} for n in range(9_999)))
+    call_all(auth.RoleGrantPermission, ({"name": "root", "perm": {"key": b"%d" % n}} for n in range(500)))
+    call_all(access.AddGrant, ({"role": "root", "grant": grant_of("service read", "a", str(n))} for n in range(500)))
+    for method, fields in (
+        (auth.UserAdd, {"name": "one more", "password": "p"}),
+        (auth.RoleAdd, {"name": "one more"}),
+        (auth.RoleGrantPermission, {"name": "root", "perm": {"permType": READ, "key": b"one more"}}),
+        (access.AddGrant, {"role": "root", "grant": grant_of("cluster read")}),
+    ):
+        code, text = outcome(method, **fields)
+        assert code == "INVALID_ARGUMENT" and "10,000 users" in text, text
+    assert outcome(auth.RoleGrantPermission, name="root", perm={"permType": 2, "key": b"0"}) == OK
+
+    pages = [access.ListRoles()]
+    while pages[-1].more:
+        pages.append(access.ListRoles(after=pages[-1].roles[-1].name))
+    assert len(pages) > 1 and len({role.name for page in pages for role in page.roles}) == 10_000
