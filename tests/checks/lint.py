@@ -4,6 +4,7 @@
 usage: lint.py clang-tidy|ruff|shellcheck|mypy BUILD_DIRECTORY
 """
 
+import collections
 import concurrent.futures
 import json
 import os
@@ -16,6 +17,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXEMPT = pathlib.Path(__file__).with_name("lint_exempt.txt")
 RUFF_VERSION = "0.14.0"  # Debian has no package of ruff.
 SUFFIXES = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
+AREAS = ["server/api/", "server/services/", "server/", "client/", "tests/", "benchmarks/"]
+Target = collections.namedtuple("Target", ["name", "entry", "files"])
 
 
 def run(*command, **options):
@@ -42,33 +45,44 @@ def new_files(wanted):
     return [name for name in sorted(names - exempt) if not (ROOT / name).is_symlink() and language(name) == wanted]
 
 
-def write_units(files, database, folder):
-    """Returns one source file for each target. If a target has several new files, that source includes them.
-
-    The system's headers take most of clang-tidy's time, so they are read once for a target and not once for a file.
-    """
+def files_by_target(files, database):
+    """Returns the compile command and the files of each target that has new files."""
     commands = json.loads((database / "compile_commands.json").read_text())
     commands = [each for each in commands if pathlib.Path(each["file"]).is_relative_to(ROOT)]
     by_name = {str(pathlib.Path(each["file"]).relative_to(ROOT)): each for each in reversed(commands)}
-    units = {}
+    targets = {}
     for name in files:
         # A header takes the command of its source file, or else that of the closest source file.
         stem = str(pathlib.Path(name).with_suffix(""))
         closest = max(by_name, key=lambda other: len(os.path.commonprefix([f"{stem}.cc", other])))
         entry = by_name[closest]
         target = re.search(r"CMakeFiles/(\S+)\.dir/", entry["command"])[1]
-        units.setdefault(target, (entry, []))[1].append(name)
+        targets.setdefault(target, Target(target, entry, [])).files.append(name)
+    return list(targets.values())
 
+
+def group(targets):
+    """The system's headers take most of clang-tidy's time, so the targets of one area are checked as one source."""
+    groups = {}
+    for target in targets:
+        has_main = any(re.search(r"^int main\(", (ROOT / name).read_text(), re.MULTILINE) for name in target.files)
+        area = next((area for area in AREAS if target.files[0].startswith(area)), "rest")
+        groups.setdefault(target.name if has_main else area, []).append(target)
+    return sorted(groups.values(), key=lambda members: -sum(len(target.files) for target in members))
+
+
+def write_unit(targets, folder):
+    """Writes a source that includes the targets' files, and its compile command. Returns the source."""
     folder.mkdir(parents=True, exist_ok=True)
-    written = []
-    for target, (entry, names) in units.items():
-        source = ROOT / names[0]
-        if len(names) > 1:
-            source = folder / f"{target}.cc"
-            source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
-        written.append({**entry, "file": str(source), "command": entry["command"].replace(entry["file"], str(source))})
-    (folder / "compile_commands.json").write_text(json.dumps(written))
-    return [each["file"] for each in written]
+    source = folder / "unit.cc"
+    names = [name for target in targets for name in target.files]
+    source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
+    entry = targets[0].entry
+    all_commands = " ".join(target.entry["command"] for target in targets)
+    flags = dict.fromkeys(re.findall(r" (?:-D|-I|-isystem )\S+", all_commands))
+    command = entry["command"].replace(entry["file"], str(source)) + "".join(flags)
+    (folder / "compile_commands.json").write_text(json.dumps([{**entry, "file": str(source), "command": command}]))
+    return source
 
 
 def clang_tidy(files, build):
@@ -77,20 +91,26 @@ def clang_tidy(files, build):
     # The build type None leaves out the optimisation flags that only GCC knows.
     run("cmake", "--preset", "dev", "-B", database, "-DCMAKE_BUILD_TYPE=None", check=True, stdout=subprocess.DEVNULL)
     run("ninja", "-C", database, "cairn_proto_headers", check=True, stdout=subprocess.DEVNULL)
-    units = build / "lint" / "units"
-    options = ["-p", units, "--quiet", "--warnings-as-errors=*", f"--config-file={ROOT}/.clang-tidy"]
+    options = ["--quiet", "--warnings-as-errors=*", f"--config-file={ROOT}/.clang-tidy"]
     options += [f"--extra-arg=-I{build}", "--extra-arg=-Qunused-arguments"]
     options.append(f"--header-filter=^{re.escape(str(ROOT))}/({'|'.join(map(re.escape, files))})$")
 
-    def check(source):
-        done = run("clang-tidy-19", *options, source, capture_output=True, text=True)
+    def worst(results):
+        return max(results, key=lambda done: abs(done.returncode))
+
+    def check(targets):
+        source = write_unit(targets, build / "lint" / "units" / targets[0].name)
+        done = run("clang-tidy-19", "-p", source.parent, *options, source, capture_output=True, text=True)
+        errors = [line for line in done.stdout.splitlines() if "[clang-diagnostic-error]" in line]
+        if errors and len(targets) > 1:
+            print("These targets are checked one by one, which is slow. Equal local names?", *errors, sep="\n")
+            return worst([check([target]) for target in targets])
         if done.returncode:
             print(done.stdout + done.stderr, flush=True)
         return done
 
     with concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(check, write_units(files, database, units)))
-    return max(results, key=lambda done: abs(done.returncode))
+        return worst(list(pool.map(check, group(files_by_target(files, database)))))
 
 
 def ruff(files, build):
