@@ -12,6 +12,8 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.support.select import Select
 
 PATIENCE_SECONDS = 60
+# The console does not repeat an action that an election has cut off, so a busy machine must not cause elections.
+MEMBER_FLAGS = ["--election-timeout=5000"]
 DESKTOP, PHONE = (1440, 900), (390, 800)
 WRONG_COMMAND_LINE = 2
 
@@ -47,7 +49,10 @@ def chromium():
     for flag in ("headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server"):
         options.add_argument(f"--{flag}")
     options.add_argument("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
+    # These flags save CPU: no animations, and no new process for each test.
     options.add_argument("--force-prefers-reduced-motion")
+    options.add_argument("--disable-site-isolation-trials")
+    options.add_argument("--disable-features=BackForwardCache,ProactivelySwapBrowsingInstance,RenderDocument")
     service = Service(shutil.which("chromedriver") or "chromedriver", port=free_port())
     driver = webdriver.Chrome(service=service, options=options)
     try:
@@ -76,7 +81,7 @@ class Console:
 
     def wait(self, condition, what):
         try:
-            return wait_until(condition, PATIENCE_SECONDS, what, every=0.05)
+            return wait_until(condition, PATIENCE_SECONDS, what, every=0.1)
         except TimeoutError as error:
             raise AssertionError(f"{error}. The page shows:\n{self.text('body')}") from error
 

@@ -9,7 +9,7 @@ import pytest
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent), str(pathlib.Path(__file__).resolve().parents[1])]
 
-from browser import Console, chromium  # noqa: E402
+from browser import MEMBER_FLAGS, Console, chromium  # noqa: E402
 from calls import Calls  # noqa: E402
 from harness import Cluster, find_build_directory, find_server  # noqa: E402
 from harness.auth import send_http  # noqa: E402
@@ -23,7 +23,7 @@ def driver():
 
 @pytest.fixture(scope="session")
 def cluster():
-    with Cluster(find_server(None)) as running:
+    with Cluster(find_server(None), flags=MEMBER_FLAGS) as running:
         yield running
 
 

@@ -1,14 +1,14 @@
 """Logins, refusals, users, roles and audit events, on a cluster with authentication."""
 
 import pytest
-from browser import HTML
+from browser import HTML, MEMBER_FLAGS
 from harness import find_server
 from harness.auth import OK, READ, add_user, outcome, password_of, secured
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    with secured(find_server(None), members=3) as running:
+    with secured(find_server(None), members=3, flags=MEMBER_FLAGS) as running:
         yield running
 
 
@@ -100,7 +100,7 @@ def test_a_role_gets_and_loses_rights(as_root, cluster):
     console.act("Grant cluster", {"Action": "read"})
     fields = {"Action": "publish", "Configuration": "acme/prod", "Also everything below it": True}
     assert console.act("Grant config", fields) == "cairn role grant shop config publish --namespace acme/prod --prefix"
-    rights = ["keys readwrite shop/*", "service write default/web", "cluster read", "config publish acme/prod*"]
+    rights = ["keys readwrite shop/*", "service write default/web", "cluster read", "config publish acme/prod and below"]
     console.expect(*rights, within="aside")
 
     shop = {"Configuration": "acme/prod/shop"}

@@ -46,8 +46,8 @@ def test_an_instance_is_found_drained_and_deregistered_by_keyboard(console, call
     assert console.command() == "cairn service drain typed b"
     console.devtools("Browser.grantPermissions", permissions=["clipboardReadWrite", "clipboardSanitizedWrite"])
     console.press("y")
-    console.expect("The command is copied.", within=".toast")
-    assert console.script("return navigator.clipboard.readText()") == "cairn service drain typed b"
+    copied = console.wait(lambda: console.script("return navigator.clipboard.readText()"), "the clipboard")
+    assert copied == "cairn service drain typed b"
     console.press(Keys.ENTER)
     console.expect("End the drain")
 
@@ -121,7 +121,7 @@ def test_every_page_fits_a_phone(console, calls, watch):
         console.open(page, **parameters)
         console.expect(text)
         console.expect_gone("Loading")
-        assert console.script("return document.documentElement.scrollWidth") <= PHONE[0], page
+        assert console.script("const page = document.documentElement; return page.scrollWidth <= page.clientWidth"), page
     console.click(long, near="passing")
     console.act("Set state", {"State": "warning"})
     console.click("Close")

@@ -59,6 +59,19 @@ def test_lost_members_come_first_with_their_next_steps(console, cluster, calls):
     console.expect("3 of 3 voting members answer")
 
 
+def test_a_member_that_hangs_counts_as_lost(console, cluster, calls):
+    calls.put("hang/key", "old value")
+    console.open("keys", prefix="hang/", live="on")
+    console.expect("old value", "watching")
+    cluster.members[0].pause()
+    try:
+        console.expect("This member does not answer", "The watch has ended")
+        console.expect_gone("old value")
+    finally:
+        cluster.members[0].resume()
+    console.expect("old value")
+
+
 def test_the_loss_of_the_serving_member_removes_the_data_and_keeps_the_edit(console, cluster, calls):
     calls.put("outage/key", "old value")
     console.open("keys", prefix="outage/", key="outage/key", live="on")

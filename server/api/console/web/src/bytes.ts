@@ -1,7 +1,10 @@
 // Keys and values are bytes. A string of type Bytes has one character for each byte, so it sorts as the store does.
 export type Bytes = string;
 
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Bytes that are not UTF-8 become U+FFFD. */
+const decode = (bytes: Bytes) => decoder.decode(Uint8Array.from(bytes, (char) => char.charCodeAt(0)));
 
 export function fromText(text: string): Bytes {
   return Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join("");
@@ -9,21 +12,18 @@ export function fromText(text: string): Bytes {
 
 /** Returns undefined if the bytes are not UTF-8, or have control characters that a text field would lose. */
 export function toText(bytes: Bytes): string | undefined {
-  try {
-    const text = decoder.decode(Uint8Array.from(bytes, (char) => char.charCodeAt(0)));
-    return /[^\P{Cc}\n\t]/u.test(text) ? undefined : text;
-  } catch {
-    return undefined;
-  }
+  const text = decode(bytes);
+  return /[^\P{Cc}\n\t]|\ufffd/u.test(text) ? undefined : text;
 }
+
+const hexByte = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
 /** Writes bytes on one line, with \\ for a backslash and \xHH for each byte that is not printable. */
 export function escaped(bytes: Bytes): string {
-  const hex = (part: Bytes) => Array.from(part, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`);
-  const doubled = bytes.replaceAll("\\", "\\\\");
-  return doubled.replace(/[\xc2-\xf4][\x80-\xbf]+|[^ -~]/g, (part) => {
-    const text = toText(part);
-    return text === undefined || /\p{C}/u.test(text) ? hex(part).join("") : text;
+  return bytes.replaceAll("\\", "\\\\").replace(/[\xc2-\xf4][\x80-\xbf]+|[^ -~]/g, (part) => {
+    if (part.length === 1) return hexByte(part);
+    const text = decode(part);
+    return /[\p{C}\ufffd]/u.test(text) ? Array.from(part, hexByte).join("") : text;
   });
 }
 

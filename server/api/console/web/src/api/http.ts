@@ -61,8 +61,12 @@ export async function call<T = unknown>(path: string, body: object = {}): Promis
 
 /** Yields the results of one of the gateway's streams. The stream ends with an error, or when `signal` aborts it. */
 export async function* stream<T>(path: string, body: object, signal: AbortSignal): AsyncGenerator<T> {
+  const connection = new AbortController();
+  signal.addEventListener("abort", () => connection.abort());
+  // A member that hangs keeps its streams open, so a call that times out ends them.
+  const unsubscribe = reachable.subscribe(() => reachable.value || connection.abort());
   try {
-    const reader = (await post(path, body, signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
+    const reader = (await post(path, body, connection.signal)).body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";
     for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
       const lines = (rest + part.value).split("\n");
@@ -76,6 +80,8 @@ export async function* stream<T>(path: string, body: object, signal: AbortSignal
   } catch (error) {
     if (signal.aborted) return;
     throw error instanceof ApiError ? error : unreachable();
+  } finally {
+    unsubscribe();
   }
   throw new ApiError(503, "The member ended the stream.");
 }

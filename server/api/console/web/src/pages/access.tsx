@@ -9,6 +9,7 @@ import { Action, Input } from "../ui/action";
 import { Head, Loaded, Search, Section, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
 import { ACTIONS, describeRights, RolePanel } from "./role_panel";
+import { namespaceFlag } from "./services";
 import { UserPanel } from "./user_panel";
 
 const EVERY_MS = 5000;
@@ -66,7 +67,11 @@ function rightOf({ kind, action, target }: Question): object {
 }
 
 function questionCommand({ user, kind, action, target }: Question): string {
-  return cairn("auth can", [user, kind, action, target]);
+  if (kind === "key") return cairn("auth can", [user, action === "read" ? "get" : "put", { bytes: unescaped(target) }]);
+  if (kind === "cluster") return cairn("auth can", [user, kind, action]);
+  if (kind === "config") return cairn("auth can", [user, kind, action, target]);
+  const { namespace, name } = splitService(target);
+  return cairn("auth can", [user, kind, action, name], namespaceFlag(namespace));
 }
 
 function Answer(question: Question) {

@@ -47,20 +47,31 @@ const shortCall = (event: AuditEvent) => event.call.replace(/\/(\w+\.)+(?=\w+\/)
 const COLUMNS: Column<AuditEvent>[] = [
   {
     head: "Time",
-    width: 160,
+    width: 148,
     cell: (event) => (
       <>
         <a class="num" href={hrefWith({ event: event.id })}>
           {time(event.unixMs)}
         </a>
-        <span class="small">{shortCall(event)}</span>
+        <span class="small">{event.target || shortCall(event)}</span>
       </>
     ),
   },
-  { head: "User", cell: (event) => event.user || "no login" },
-  { head: "Call", class: "m s", cell: shortCall },
+  { head: "User", width: 104, cell: (event) => event.user || (event.login === "member" ? "the member" : "no login") },
+  { head: "Call", class: "m l", width: 220, cell: shortCall },
   { head: "Target", class: "m two s", cell: (event) => event.target },
-  { head: "Result", cell: ({ result }) => <State tone={result === "ok" ? "passing" : "critical"}>{result}</State> },
+  {
+    head: "Result",
+    width: 88,
+    cell: ({ result }) =>
+      result === "ok" ? (
+        <State tone="passing">ok</State>
+      ) : (
+        <span title={result}>
+          <State tone="critical">failed</State>
+        </span>
+      ),
+  },
   { head: "Member", class: "m l", width: 90, cell: (event) => event.member },
 ];
 

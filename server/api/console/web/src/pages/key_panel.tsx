@@ -62,8 +62,9 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
   const { key, revision } = base;
   const stored = useMemo(() => toText(base.value), [base.value]);
   const isText = stored !== undefined;
-  const text = edit?.text ?? stored ?? escaped(base.value);
+  const text = useMemo(() => edit?.text ?? stored ?? escaped(base.value), [edit, stored, base.value]);
   const value = useMemo(() => (isText ? fromText(text) : unescaped(text)), [isText, text]);
+  const valueWord = useMemo(() => txnWord(value), [value]);
   const txn = (operation: string) => cairn("txn", [`if mod(${txnWord(key)}) = ${revision}`, `then ${operation}`]);
   const binaryHint = isText ? "" : " The value is not text, so bytes appear as \\xHH and a backslash as \\\\.";
   return (
@@ -85,7 +86,7 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
           label="Save"
           look="main"
           disabled={!edit}
-          command={() => txn(`put ${txnWord(key)} ${txnWord(value)} ignore-lease`)}
+          command={() => txn(`put ${txnWord(key)} ${valueWord} ignore-lease`)}
           run={async () => {
             const saved = await putKey(key, value, revision);
             setEdit();

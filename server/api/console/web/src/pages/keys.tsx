@@ -58,8 +58,8 @@ function entryColumns(prefix: Bytes): Column<Entry>[] {
     { head: "Size", class: "n dim s", width: 90, cell: ({ value }) => value !== undefined && size(value.length) },
     {
       head: "Lease",
-      class: "n m",
-      width: 100,
+      class: "n m s",
+      width: 140,
       cell: ({ kv }) => kv?.lease && <a href={href("leases", { lease: kv.lease })}>{hexId(kv.lease)}</a>,
     },
   ];

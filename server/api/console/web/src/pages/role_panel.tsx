@@ -33,7 +33,8 @@ function describePermission(permission: KeyPermission): string {
 function describeGrant({ kind, action, namespace, name, prefix }: Grant): string {
   if (kind === "KIND_EVERYTHING") return "everything except users and roles";
   const target = kind === "KIND_SERVICE" && namespace ? `${namespace}/${name}` : namespace;
-  return `${lastWord(kind)} ${lastWord(action)} ${target}${prefix ? "*" : ""}`.trim();
+  const more = kind === "KIND_CONFIG" && namespace ? " and below" : "*";
+  return `${lastWord(kind)} ${lastWord(action)} ${target}${prefix ? more : ""}`.trim();
 }
 
 export function describeRights({ name, keys, grants }: Role): string {

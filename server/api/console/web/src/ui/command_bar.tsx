@@ -2,6 +2,9 @@
 import { Store, useStore } from "../store";
 import { toast } from "./toast";
 
+/** A command can hold a large value. The bar shows its beginning, and the clipboard gets all of it. */
+const MAX_SHOWN_CHARS = 2000;
+
 export const pageCommand = new Store("");
 const controlCommand = new Store<string | undefined>(undefined);
 
@@ -27,11 +30,11 @@ export async function copyCommand(): Promise<void> {
 
 export function CommandBar() {
   const ofPage = useStore(pageCommand);
-  const ofControl = useStore(controlCommand);
+  const command = useStore(controlCommand) ?? ofPage;
   return (
     <footer class="cli">
       <span class="say">The same on the command line</span>
-      <code>{ofControl ?? ofPage}</code>
+      <code>{command.length > MAX_SHOWN_CHARS ? `${command.slice(0, MAX_SHOWN_CHARS)}…` : command}</code>
       <button type="button" class="btn line" aria-label="Copy the command" onClick={copyCommand}>
         <i class="i i-copy" />
         <kbd>y</kbd>
