@@ -9,6 +9,10 @@ namespace cairn::client {
 inline constexpr absl::Duration kFirstBackoff = absl::Milliseconds(25);
 inline constexpr absl::Duration kLongestBackoff = absl::Seconds(1);
 
+// After a refused watch. The pauses are longer, because each attempt adds a line to the audit log.
+inline constexpr absl::Duration kFirstPauseAfterRefusal = absl::Seconds(1);
+inline constexpr absl::Duration kLongestPauseAfterRefusal = absl::Seconds(30);
+
 }  // namespace cairn::client
 
 #endif  // CAIRN_CLIENT_BACKOFF_H_

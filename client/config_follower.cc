@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/backoff.h"
 #include "client/snapshot_envelope.h"
 #include "common/utf8.h"
 
@@ -163,16 +164,29 @@ absl::Status ConfigFollower::snapshot_status() const {
 // --- Following ---
 
 void ConfigFollower::Follow() {
-  for (;;) {
+  for (absl::Duration pause = kFirstPauseAfterRefusal;;) {
     absl::StatusOr<ConfigUpdate> update = watcher_.Next();
-    if (!update.ok()) {
-      const std::lock_guard lock(mutex_);
-      if (!stopping_) watch_status_ = update.status();
-      changed_.notify_all();
-      return;
+    SetWatchStatus(update.status());
+    if (update.ok()) {
+      pause = kFirstPauseAfterRefusal;
+      if (!update->progress()) Take(*std::move(update));
+      continue;
     }
-    if (!update->progress()) Take(*std::move(update));
+    if (!options_.on_watch_status) return;
+    std::unique_lock lock(mutex_);
+    if (changed_.wait_for(lock, absl::ToChronoMicroseconds(pause), [this] { return stopping_; })) return;
+    pause = std::min(pause * 2, kLongestPauseAfterRefusal);
   }
+}
+
+void ConfigFollower::SetWatchStatus(const absl::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (stopping_ || absl::IsCancelled(status) || status == watch_status_) return;
+    watch_status_ = status;
+  }
+  changed_.notify_all();
+  if (options_.on_watch_status) options_.on_watch_status(status);
 }
 
 void ConfigFollower::Take(ConfigUpdate update) {

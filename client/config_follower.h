@@ -74,6 +74,9 @@ struct ConfigFollowerOptions {
   std::function<absl::Status(const Configuration&)> apply = nullptr;
   // What `apply` refuses with UNAVAILABLE is put to it again after this time, unless another one has come.
   absl::Duration retry = absl::InfiniteDuration();
+  // If set, a refused watch is tried again every 1 to 30 s, so that it recovers once it has a login and the
+  // right. The function gets each new refusal, and OK after the recovery. If unset, a refusal ends the watch.
+  std::function<void(const absl::Status&)> on_watch_status = nullptr;
 };
 
 class ConfigFollower {
@@ -113,6 +116,7 @@ class ConfigFollower {
  private:
   ConfigFollower(Client& client, ConfigFollowerOptions options);
   void Follow();
+  void SetWatchStatus(const absl::Status& status);
   void ApplyPending();
   void SendReports();
   void KeepSnapshot();
@@ -130,7 +134,7 @@ class ConfigFollower {
   std::shared_ptr<const Configuration> state_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<const Configuration> pending_ ABSL_GUARDED_BY(mutex_);  // to be put to `apply`; may be null
   absl::Time snapshot_known_at_ ABSL_GUARDED_BY(mutex_);                  // of a state from the file
-  absl::Status watch_status_ ABSL_GUARDED_BY(mutex_);                     // why it ended
+  absl::Status watch_status_ ABSL_GUARDED_BY(mutex_);                     // of the last attempt
   absl::Status snapshot_status_ ABSL_GUARDED_BY(mutex_);
   bool applying_ ABSL_GUARDED_BY(mutex_) = false;               // `apply` is at work
   std::optional<absl::Status> answer_ ABSL_GUARDED_BY(mutex_);  // what `apply` said last

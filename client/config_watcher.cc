@@ -19,9 +19,9 @@ absl::StatusOr<ConfigUpdate> ConfigWatcher::Next() {
   for (;;) {
     v1::WatchConfigResponse response;
     const absl::StatusOr<bool> read = stream_.Read(&response);
-    if (!read.ok()) return read.status();
-    if (!*read) {
+    if (!read.ok() || !*read) {
       assembled_.reset();
+      if (!read.ok()) return read.status();
     } else if (std::optional<ConfigUpdate> update = Take(std::move(response))) {
       stream_.Complete();
       return *std::move(update);

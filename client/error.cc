@@ -167,6 +167,10 @@ std::string NextStep(const absl::Status& status) {
   const ErrorInfo* info = FindErrorByText({text.data(), text.size()});
   // A read is never in doubt: what the list says of writes does not concern it.
   if (info != nullptr && info->retry != Retry::kUnknown) return std::string(info->next_step);
+  // cairn's own APIs append the missing right.
+  const ErrorInfo& denied = InfoOf(ClientError::kPermissionDenied);
+  if (std::string_view(text.data(), text.size()).starts_with(denied.text))
+    return std::string(denied.next_step);
   // None of the addresses took a connection: to ask them for the others' health would end the same.
   if (IsNoConnection(status)) {
     if (absl::StrContains(text, "(TLS: ")) {

@@ -44,7 +44,8 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   if (token->empty() || token->size() > kMaxTokenBytes ||
       !std::all_of(token->begin(), token->end(), absl::ascii_isgraph)) {
     return absl::InvalidArgumentError(
-        absl::StrCat("the token file ", path, " must hold one token, as cairn auth login prints it"));
+        absl::StrCat("the token file ", path,
+                     " must hold one token, as cairn user token add or cairn auth login prints it"));
   }
   return token;
 }

@@ -148,7 +148,7 @@ void RegistrationKeeper::Run() {
     backoff = kFirstRetryPause;
     if (woken_ || Has(Stage::kToDrop) || Has(Stage::kToRegister)) continue;
     one_by_one_ = false;
-    const absl::Duration due = NextDue();
+    const absl::Duration due = std::min(NextDue(), NextRetry());
     const auto is_woken = [this] { return stopping_ || woken_; };
     if (due == absl::InfiniteDuration()) {
       changed_.wait(lock, is_woken);
@@ -173,7 +173,8 @@ bool RegistrationKeeper::ResumeSome(std::unique_lock<std::mutex>& lock) {
     const absl::StatusOr<v1::DiscoverResponse> response = registry_.Discover(request);
     lock.lock();
     // What may not be asked for is registered as it is: the answer to that says more.
-    if (!response.ok() && !IsFinal(response.status())) return Trouble(lock, response.status());
+    if (!response.ok() && !IsFinal(response.status()) && !absl::IsPermissionDenied(response.status()))
+      return Trouble(lock, response.status());
     std::map<std::string, v1::InstanceState> healthy;  // by id
     if (response.ok()) {
       for (const v1::Instance& instance : response->instances()) {
@@ -194,21 +195,22 @@ bool RegistrationKeeper::RegisterSome(std::unique_lock<std::mutex>& lock) {
   v1::RegisterRequest request;
   Batch batch;
   size_t bytes = 0;
+  const absl::Duration now = Now();
   for (auto& [name, entry] : entries_) {
-    if (entry.stage != Stage::kToRegister || entry.resume) continue;
+    if (entry.stage != Stage::kToRegister || entry.resume || !batch.Takes(entry, now)) continue;
     bytes += entry.instance.ByteSizeLong();
     const int most = one_by_one_ ? 1 : kMostRegistrations;
     if (request.instances_size() == most || (bytes > kMostBytes && !batch.names.empty())) break;
     *request.add_instances() = entry.instance;
     entry.asked_for = true;
-    batch.names.push_back(name);
-    batch.changes.push_back(entry.change);
+    batch.Add(name, entry);
   }
   if (batch.names.empty()) return true;
   lock.unlock();
   const absl::Duration asked = Now();
   const absl::StatusOr<v1::RegisterResponse> response = registry_.Register(request);
   lock.lock();
+  if (NoteDenial(lock, batch, response.status())) return true;
   std::vector<absl::Status> results(batch.names.size(), response.status());
   if (response.ok()) {
     for (int i = 0; i < response->results_size(); ++i) results[i] = StatusOf(response->results(i));
@@ -257,8 +259,10 @@ bool RegistrationKeeper::DropSome(std::unique_lock<std::mutex>& lock) {
   v1::DeregisterRequest request;
   Batch batch;
   const int most = one_by_one_ ? 1 : kMostRemovals;
+  const absl::Duration now = Now();
   for (auto entry = entries_.begin(); entry != entries_.end();) {
-    if (entry->second.stage != Stage::kToDrop || request.instances_size() == most) {
+    if (entry->second.stage != Stage::kToDrop || request.instances_size() == most ||
+        !batch.Takes(entry->second, now)) {
       ++entry;
     } else if (!entry->second.asked_for) {
       entry = entries_.erase(entry);
@@ -266,8 +270,7 @@ bool RegistrationKeeper::DropSome(std::unique_lock<std::mutex>& lock) {
       v1::InstanceId& id = *request.add_instances();
       std::tie(*id.mutable_namespace_(), *id.mutable_service(), *id.mutable_id()) = entry->first;
       id.set_generation(entry->second.generation);
-      batch.names.push_back(entry->first);
-      batch.changes.push_back(entry->second.change);
+      batch.Add(entry->first, entry->second);
       ++entry;
     }
   }
@@ -275,6 +278,7 @@ bool RegistrationKeeper::DropSome(std::unique_lock<std::mutex>& lock) {
     lock.unlock();
     const absl::StatusOr<v1::DeregisterResponse> response = registry_.Deregister(request);
     lock.lock();
+    if (NoteDenial(lock, batch, response.status())) return true;
     // A name that the registry does not take is not in it. Sent alone, each shows whether it is the one.
     const bool is_no_name = absl::IsInvalidArgument(response.status());
     if (!response.ok() && !is_no_name) return Trouble(lock, response.status());
@@ -298,7 +302,8 @@ bool RegistrationKeeper::HeartbeatSome(std::unique_lock<std::mutex>& lock) {
   size_t bytes = 0;
   for (const auto& [name, entry] : entries_) {
     // What would be due soon goes along.
-    if (entry.stage != Stage::kRegistered || entry.due - entry.ttl / 12 > now) continue;
+    if (entry.stage != Stage::kRegistered || entry.due - entry.ttl / 12 > now || !batch.Takes(entry, now))
+      continue;
     v1::Heartbeat heartbeat;
     v1::InstanceId& id = *heartbeat.mutable_instance();
     std::tie(*id.mutable_namespace_(), *id.mutable_service(), *id.mutable_id()) = name;
@@ -308,8 +313,7 @@ bool RegistrationKeeper::HeartbeatSome(std::unique_lock<std::mutex>& lock) {
     bytes += heartbeat.ByteSizeLong();
     if (request.heartbeats_size() == kMostHeartbeats || (bytes > kMostBytes && !batch.names.empty())) break;
     *request.add_heartbeats() = std::move(heartbeat);
-    batch.names.push_back(name);
-    batch.changes.push_back(entry.change);
+    batch.Add(name, entry);
   }
   // One whose state is set while the call is under way is due at once again.
   for (const Name& name : batch.names) {
@@ -324,8 +328,9 @@ bool RegistrationKeeper::HeartbeatSome(std::unique_lock<std::mutex>& lock) {
     for (int i = 0; i < request.heartbeats_size(); ++i) {
       if (Entry* entry = Unchanged(batch, i)) entry->due = absl::ZeroDuration();
     }
-    return Trouble(lock, response.status());
   }
+  if (NoteDenial(lock, batch, response.status())) return true;
+  if (!response.ok()) return Trouble(lock, response.status());
   for (const uint32_t position : response->not_found()) {
     if (position >= batch.names.size()) continue;
     if (Entry* entry = Unchanged(batch, static_cast<int>(position))) entry->stage = Stage::kToRegister;
@@ -339,6 +344,30 @@ bool RegistrationKeeper::Trouble(std::unique_lock<std::mutex>& lock, const absl:
   callbacks_.on_trouble(status);
   lock.lock();
   return false;
+}
+
+bool RegistrationKeeper::Batch::Takes(const Entry& entry, absl::Duration now) const {
+  return !is_closed && entry.denied_until <= now && (!entry.alone || names.empty());
+}
+
+void RegistrationKeeper::Batch::Add(const Name& name, const Entry& entry) {
+  names.push_back(name);
+  changes.push_back(entry.change);
+  is_closed = entry.alone;
+}
+
+bool RegistrationKeeper::NoteDenial(std::unique_lock<std::mutex>& lock, const Batch& batch,
+                                    const absl::Status& status) {
+  const bool is_denied = absl::IsPermissionDenied(status);
+  const bool is_culprit = is_denied && batch.names.size() == 1;
+  for (const Name& name : batch.names) {
+    const auto found = entries_.find(name);
+    if (found == entries_.end()) continue;
+    found->second.alone = is_denied;
+    if (is_culprit) found->second.denied_until = Now() + kLongestRetryPause;
+  }
+  if (is_culprit) Trouble(lock, status);
+  return is_denied;
 }
 
 RegistrationKeeper::Entry* RegistrationKeeper::Unchanged(const Batch& batch, int position) {
@@ -355,14 +384,23 @@ absl::Duration RegistrationKeeper::DueAfter(const Entry& entry, absl::Duration a
 absl::Duration RegistrationKeeper::NextDue() const {
   absl::Duration next = absl::InfiniteDuration();
   for (const auto& [name, entry] : entries_) {
-    if (entry.stage == Stage::kRegistered) next = std::min(next, entry.due);
+    if (entry.stage == Stage::kRegistered) next = std::min(next, std::max(entry.due, entry.denied_until));
+  }
+  return next;
+}
+
+absl::Duration RegistrationKeeper::NextRetry() const {
+  absl::Duration next = absl::InfiniteDuration();
+  for (const auto& [name, entry] : entries_) {
+    if (entry.stage != Stage::kRegistered) next = std::min(next, entry.denied_until);
   }
   return next;
 }
 
 bool RegistrationKeeper::Has(Stage stage) const {
-  return std::any_of(entries_.begin(), entries_.end(),
-                     [stage](const auto& each) { return each.second.stage == stage; });
+  return std::any_of(entries_.begin(), entries_.end(), [stage, now = Now()](const auto& each) {
+    return each.second.stage == stage && each.second.denied_until <= now;
+  });
 }
 
 }  // namespace cairn::client

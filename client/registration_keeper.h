@@ -6,6 +6,8 @@
 //   …
 //   keeper.DropAll(absl::Seconds(5));
 //
+// An instance that the client has no right to write is tried again every 2 s, and does not delay the others.
+//
 // Ids must be unique: of two processes that keep the same one, each would replace the other's again and
 // again.
 //
@@ -79,11 +81,18 @@ class RegistrationKeeper {
     absl::Duration due;  // of the next heartbeat, by the steady clock
     std::string note;
     bool to_be_told = false;  // its state has been set since the last heartbeat
+    // A member refuses a whole message for one missing right. Its entries then go alone until they succeed.
+    bool alone = false;
+    absl::Duration denied_until;  // by the steady clock; no message has the entry before then
   };
   // What goes into one message.
   struct Batch {
     std::vector<Name> names;
     std::vector<uint64_t> changes;
+    bool is_closed = false;  // it has an entry that goes alone
+
+    bool Takes(const Entry& entry, absl::Duration now) const;
+    void Add(const Name& name, const Entry& entry);
   };
 
   void Run();
@@ -94,11 +103,15 @@ class RegistrationKeeper {
   bool DropSome(std::unique_lock<std::mutex>& lock);
   bool HeartbeatSome(std::unique_lock<std::mutex>& lock);
   bool Trouble(std::unique_lock<std::mutex>& lock, const absl::Status& status);
+  // Notes whether the batch was refused for a missing right, and returns true if so.
+  bool NoteDenial(std::unique_lock<std::mutex>& lock, const Batch& batch, const absl::Status& status);
   // The entry, unless it has been changed since it was put into the batch.
   Entry* Unchanged(const Batch& batch, int position) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // When the heartbeat after one sent at `asked` is due.
   static absl::Duration DueAfter(const Entry& entry, absl::Duration asked);
   absl::Duration NextDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // When the next denied registration or removal is tried again.
+  absl::Duration NextRetry() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool Has(Stage stage) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   RegistryClient& registry_;

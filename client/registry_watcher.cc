@@ -14,9 +14,9 @@ absl::StatusOr<ServiceUpdate> RegistryWatcher::Next() {
   for (;;) {
     v1::WatchResponse response;
     const absl::StatusOr<bool> read = stream_.Read(&response);
-    if (!read.ok()) return read.status();
-    if (!*read) {
+    if (!read.ok() || !*read) {
       assembled_.reset();
+      if (!read.ok()) return read.status();
     } else if (std::optional<ServiceUpdate> update = Take(std::move(response))) {
       stream_.Complete();
       return *std::move(update);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "client/backoff.h"
 #include "client/snapshot_envelope.h"
 
 namespace cairn::client {
@@ -93,22 +94,40 @@ absl::Status ServiceResolver::WaitUntilReady(absl::Duration timeout) {
                                              absl::FormatDuration(timeout)));
 }
 
+absl::Status ServiceResolver::watch_status() const {
+  const std::lock_guard lock(mutex_);
+  return watch_status_;
+}
+
 absl::Status ServiceResolver::snapshot_status() const {
   const std::lock_guard lock(mutex_);
   return snapshot_status_;
 }
 
 void ServiceResolver::Follow() {
-  for (;;) {
+  for (absl::Duration pause = kFirstPauseAfterRefusal;;) {
     absl::StatusOr<ServiceUpdate> update = watcher_.Next();
-    if (!update.ok()) {
-      const std::lock_guard lock(mutex_);
-      if (!stopping_) watch_status_ = update.status();
-      changed_.notify_all();
-      return;
+    SetWatchStatus(update.status());
+    if (update.ok()) {
+      pause = kFirstPauseAfterRefusal;
+      Apply(*std::move(update));
+      continue;
     }
-    Apply(*std::move(update));
+    if (!options_.on_watch_status) return;
+    std::unique_lock lock(mutex_);
+    if (changed_.wait_for(lock, absl::ToChronoMicroseconds(pause), [this] { return stopping_; })) return;
+    pause = std::min(pause * 2, kLongestPauseAfterRefusal);
   }
+}
+
+void ServiceResolver::SetWatchStatus(const absl::Status& status) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (stopping_ || absl::IsCancelled(status) || status == watch_status_) return;
+    watch_status_ = status;
+  }
+  changed_.notify_all();
+  if (options_.on_watch_status) options_.on_watch_status(status);
 }
 
 void ServiceResolver::Apply(ServiceUpdate update) {

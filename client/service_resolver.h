@@ -53,6 +53,9 @@ struct ServiceResolverOptions {
   std::string snapshot_file = "";  // empty: none. Each service and selector needs its own
   // Once for each new state. May be unset.
   std::function<void(const ServiceState&)> on_change = nullptr;
+  // If set, a refused watch is tried again every 1 to 30 s, so that it recovers once it has a login and the
+  // right. The function gets each new refusal, and OK after the recovery. If unset, a refusal ends the watch.
+  std::function<void(const absl::Status&)> on_watch_status = nullptr;
 };
 
 class ServiceResolver {
@@ -76,6 +79,8 @@ class ServiceResolver {
   // UNAVAILABLE: neither. Otherwise what the watch was refused with.
   absl::Status WaitUntilReady(absl::Duration timeout);
 
+  // OK while the watch runs, and else the refusal.
+  absl::Status watch_status() const;
   // Of the last reading or writing of the file.
   absl::Status snapshot_status() const;
 
@@ -84,6 +89,7 @@ class ServiceResolver {
  private:
   ServiceResolver(Client& client, ServiceResolverOptions options);
   void Follow();
+  void SetWatchStatus(const absl::Status& status);
   void KeepSnapshot();
   void Apply(ServiceUpdate update);
   v1::DiscoverRequest What() const;
@@ -97,7 +103,7 @@ class ServiceResolver {
   std::map<std::string, v1::Instance> instances_;  // of the following thread alone
   std::shared_ptr<const ServiceState> state_ ABSL_GUARDED_BY(mutex_);
   absl::Time snapshot_known_at_ ABSL_GUARDED_BY(mutex_);  // of a state from the file
-  absl::Status watch_status_ ABSL_GUARDED_BY(mutex_);     // why it ended
+  absl::Status watch_status_ ABSL_GUARDED_BY(mutex_);     // of the last attempt
   absl::Status snapshot_status_ ABSL_GUARDED_BY(mutex_);
   bool unsaved_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;

@@ -151,6 +151,8 @@ void LocalServices::Trouble(const absl::Status& status) {
   if (status.message() == last_trouble_ && now - trouble_logged_ < kTroubleEvery) return;
   last_trouble_ = std::string(status.message());
   trouble_logged_ = now;
+  if (absl::IsPermissionDenied(status))
+    return log_.Error("the agent's user lacks a right; trying again", {{"error", status}});
   log_.Warn("the registry takes nothing at present; trying again", {{"error", status}});
 }
 

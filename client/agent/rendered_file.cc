@@ -114,6 +114,11 @@ absl::StatusOr<std::unique_ptr<RenderedFile>> RenderedFile::Start(client::Client
     file->from_snapshot_ =
         std::thread([raw = file.get(), snapshot_file] { raw->ApplySnapshot(snapshot_file); });
   }
+  const auto log_watch = [&log, target = wanted.target](const absl::Status& status) {
+    if (status.ok()) return log.Info("the watch runs again", {{"file", target}});
+    log.Error("the watch was refused; the agent keeps the file and tries again",
+              {{"file", target}, {"error", status}});
+  };
   auto follower =
       client::ConfigFollower::Start(client, {.name_space = wanted.name_space,
                                              .client = wanted.client,
@@ -126,7 +131,8 @@ absl::StatusOr<std::unique_ptr<RenderedFile>> RenderedFile::Start(client::Client
                                                      raw->from_snapshot_.join();
                                                    return raw->Apply(next);
                                                  },
-                                             .retry = kRetry});
+                                             .retry = kRetry,
+                                             .on_watch_status = log_watch});
   if (!follower.ok()) return follower.status();
   file->follower_ = *std::move(follower);
   if (const absl::Status snapshot = file->follower_->snapshot_status(); !snapshot.ok()) {

@@ -88,11 +88,17 @@ void WatchedServices::Set(const std::vector<WatchConfig>& watches) {
   }
   for (const WatchConfig& watch : wanted) {
     if (resolvers_.count(watch) > 0) continue;
+    const auto log_watch = [&log = log_, service = watch.service](const absl::Status& status) {
+      if (status.ok()) return log.Info("the watch runs again", {{"service", service}});
+      log.Error("the watch was refused; the agent keeps the known instances and tries again",
+                {{"service", service}, {"error", status}});
+    };
     absl::StatusOr<std::unique_ptr<client::ServiceResolver>> resolver =
         client::ServiceResolver::Start(client_, {.name_space = watch.name_space,
                                                  .service = watch.service,
                                                  .client_name = "cairn agent",
-                                                 .snapshot_file = FileOf(watch)});
+                                                 .snapshot_file = FileOf(watch),
+                                                 .on_watch_status = log_watch});
     if (!resolver.ok()) {
       log_.Error("cannot be watched", {{"service", watch.service}, {"error", resolver.status()}});
       continue;
@@ -119,6 +125,10 @@ absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::Discove
   const std::shared_ptr<const ServiceState> state = found->second->state();
   const absl::Duration age = found->second->age();
   if (state->source == ServiceState::Source::kNone) {
+    if (const absl::Status refusal = found->second->watch_status(); !refusal.ok()) {
+      return absl::UnavailableError(absl::StrCat("the cluster refuses the agent's watch of service '",
+                                                 what.service, "': ", refusal.message()));
+    }
     return absl::UnavailableError(absl::StrCat("nothing is known of service '", what.service,
                                                "' yet: no member has answered, and there is no snapshot"));
   }
@@ -157,6 +167,9 @@ Json WatchedServices::Report() const {
                  {"instances", state->instances.size()}};
     if (state->source != ServiceState::Source::kNone)
       each["age_ms"] = absl::ToInt64Milliseconds(resolver->age());
+    if (const absl::Status refusal = resolver->watch_status(); !refusal.ok()) {
+      each["watch_error"] = std::string(refusal.message());
+    }
     if (const absl::Status snapshot = resolver->snapshot_status(); !snapshot.ok()) {
       each["snapshot_error"] = std::string(snapshot.message());
     }

@@ -117,7 +117,7 @@ std::vector<MemberFacts> FindStrangers(Session& session, const ClusterFacts& fac
 }
 
 // Everybody's hash at the newest revision that all have.
-void CompareHashes(const Session& session, ClusterFacts* facts) {
+void CompareHashes(Session& session, ClusterFacts* facts) {
   int64_t revision = 0;
   for (const MemberFacts& member : facts->members) {
     if (!member.answers()) continue;
@@ -126,7 +126,10 @@ void CompareHashes(const Session& session, ClusterFacts* facts) {
   }
   for (MemberFacts& member : facts->members) {
     if (!member.answers()) continue;
-    if (auto hash = session.ClientOf(member.endpoint)->HashKv(revision); hash.ok()) member.hash = *hash;
+    const auto hash = session.ClientOf(member.endpoint)->HashKv(revision);
+    if (absl::IsPermissionDenied(hash.status()))
+      return session.Note("the hashes were not compared: --hash needs the grant cluster operate");
+    if (hash.ok()) member.hash = *hash;
   }
 }
 

@@ -4,11 +4,13 @@
 #ifndef CAIRN_CLIENT_SECURITY_ANSWERS_H_
 #define CAIRN_CLIENT_SECURITY_ANSWERS_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "client/terminal/session.h"
 #include "client/terminal/text.h"
 
@@ -31,6 +33,10 @@ inline int FailWithAdvice(Session& session, const absl::Status& status, std::str
                           int code = kExitFailed) {
   PrintError(session.err(), session.format(), status, next_step);
   return code;
+}
+
+inline std::string UtcTimeText(int64_t unix_s) {
+  return absl::FormatTime("%F %T UTC", absl::FromUnixSeconds(unix_s), absl::UTCTimeZone());
 }
 
 // Returns "a, b", or "none".

@@ -29,6 +29,13 @@ absl::StatusOr<Response> CallStub(Client& client, CallKind kind,
   return response;
 }
 
+v1::ChangeGrantRequest GrantChange(const std::string& role, const v1::Grant& grant) {
+  v1::ChangeGrantRequest request;
+  request.set_role(role);
+  *request.mutable_grant() = grant;
+  return request;
+}
+
 }  // namespace
 
 bool IsServerError(const absl::Status& status, ClientError error) {
@@ -62,12 +69,9 @@ absl::StatusOr<v1::ListCallersResponse> AuthClient::ListCallers() {
 
 absl::Status AuthClient::SetOpen(bool open) {
   if (absl::Status status = AddRoleIfMissing(kAnonymousName); !status.ok()) return status;
-  v1::ChangeGrantRequest request;
-  request.set_role(kAnonymousName);
-  request.mutable_grant()->set_kind(v1::Grant::KIND_EVERYTHING);
-  return CallStub(client_, CallKind::kRepeatableWrite,
-                  open ? &AccessStub::AddGrant : &AccessStub::RemoveGrant, request)
-      .status();
+  v1::Grant everything;
+  everything.set_kind(v1::Grant::KIND_EVERYTHING);
+  return open ? AddGrant(kAnonymousName, everything) : RemoveGrant(kAnonymousName, everything);
 }
 
 absl::Status AuthClient::AddUser(const std::string& name, const Secret& password) {
@@ -155,6 +159,54 @@ absl::Status AuthClient::RevokePermission(const std::string& role, const std::st
   request.set_key(key);
   request.set_range_end(end);
   return CallStub(client_, CallKind::kWrite, &AuthStub::RoleRevokePermission, request).status();
+}
+
+absl::StatusOr<v1::AccessRole> AuthClient::DescribeRole(const std::string& name) {
+  v1::ListRolesRequest request;
+  request.set_role(name);
+  const auto list = CallStub(client_, CallKind::kRead, &AccessStub::ListRoles, request);
+  if (!list.ok()) return list.status();
+  // An empty name asks for all roles.
+  if (list->roles().empty() || list->roles(0).name() != name)
+    return absl::FailedPreconditionError(std::string(InfoOf(ClientError::kRoleNotFound).text));
+  return list->roles(0);
+}
+
+absl::Status AuthClient::AddGrant(const std::string& role, const v1::Grant& grant) {
+  return CallStub(client_, CallKind::kRepeatableWrite, &AccessStub::AddGrant, GrantChange(role, grant))
+      .status();
+}
+
+absl::Status AuthClient::RemoveGrant(const std::string& role, const v1::Grant& grant) {
+  return CallStub(client_, CallKind::kRepeatableWrite, &AccessStub::RemoveGrant, GrantChange(role, grant))
+      .status();
+}
+
+absl::StatusOr<v1::CheckAccessResponse> AuthClient::CheckAccess(const v1::CheckAccessRequest& request) {
+  return CallStub(client_, CallKind::kRead, &AccessStub::CheckAccess, request);
+}
+
+absl::StatusOr<v1::AddTokenResponse> AuthClient::AddToken(const v1::AddTokenRequest& request) {
+  return CallStub(client_, CallKind::kWrite, &AccessStub::AddToken, request);
+}
+
+absl::StatusOr<v1::ListTokensResponse> AuthClient::ListTokens(const std::string& user) {
+  v1::ListTokensRequest request;
+  request.set_user(user);
+  return CallStub(client_, CallKind::kRead, &AccessStub::ListTokens, request);
+}
+
+absl::Status AuthClient::RemoveToken(const std::string& user, const std::string& id) {
+  v1::RemoveTokenRequest request;
+  request.set_user(user);
+  request.set_id(id);
+  return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveToken, request).status();
+}
+
+absl::StatusOr<v1::ListAuditEventsResponse> AuthClient::ListAuditEvents(uint32_t limit_for_each_member) {
+  v1::ListAuditEventsRequest request;
+  request.set_limit(limit_for_each_member);
+  return CallStub(client_, CallKind::kRead, &AccessStub::ListAuditEvents, request);
 }
 
 }  // namespace cairn::client

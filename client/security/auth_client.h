@@ -5,6 +5,7 @@
 #ifndef CAIRN_CLIENT_SECURITY_AUTH_CLIENT_H_
 #define CAIRN_CLIENT_SECURITY_AUTH_CLIENT_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -36,7 +37,7 @@ class AuthClient {
   // Gives the grant `everything` to role `anonymous`, or takes it away. Creates the role if it is missing.
   absl::Status SetOpen(bool open);
 
-  // A user with an empty password logs in only by certificate.
+  // A user with an empty password logs in only by certificate or fixed token.
   absl::Status AddUser(const std::string& name, const Secret& password);
   absl::Status ChangePassword(const std::string& name, const Secret& password);
   absl::Status DeleteUser(const std::string& name);
@@ -51,6 +52,18 @@ class AuthClient {
   absl::StatusOr<etcdserverpb::AuthRoleListResponse> ListRoles();
   absl::Status GrantPermission(const std::string& role, const authpb::Permission& permission);
   absl::Status RevokePermission(const std::string& role, const std::string& key, const std::string& end);
+
+  // Unlike GetRole, this call also returns the grants, and needs role root.
+  absl::StatusOr<v1::AccessRole> DescribeRole(const std::string& name);
+  absl::Status AddGrant(const std::string& role, const v1::Grant& grant);
+  absl::Status RemoveGrant(const std::string& role, const v1::Grant& grant);
+  absl::StatusOr<v1::CheckAccessResponse> CheckAccess(const v1::CheckAccessRequest& request);
+
+  absl::StatusOr<v1::AddTokenResponse> AddToken(const v1::AddTokenRequest& request);
+  absl::StatusOr<v1::ListTokensResponse> ListTokens(const std::string& user);
+  absl::Status RemoveToken(const std::string& user, const std::string& id);
+
+  absl::StatusOr<v1::ListAuditEventsResponse> ListAuditEvents(uint32_t limit_for_each_member);
 
  private:
   Client& client_;

@@ -88,7 +88,7 @@ int RunAuthDisable(Session& session, const AuthArguments& arguments) {
 }  // namespace
 
 void AddAuthCommands(CLI::App& app, Action* action) {
-  CLI::App* auth = app.add_subcommand("auth", "Turn logins on, log in, and close a cluster to other callers");
+  CLI::App* auth = app.add_subcommand("auth", "Turn logins on, log in, check rights and read the audit log");
   auth->require_subcommand(1);
   auth->footer(
       "Examples:\n  cairn auth setup\n  cairn --user root auth callers\n  cairn --user root auth close");
@@ -120,6 +120,9 @@ void AddAuthCommands(CLI::App& app, Action* action) {
       "Root also sees whether the cluster is still open to callers without a login.\n\n"
       "Example:\n  cairn auth status");
   add("whoami", "Show your user and your roles", RunAuthWhoAmI, "Example:\n  cairn --user alice auth whoami");
+  AddAuthCanCommand(*auth, action);
+  AddAuthAuditCommand(*auth, action);
+  AddConsulImportCommand(*auth, action);
   add("login", "Log in with a password and print a session token", RunAuthLogin,
       "The token ends if nobody uses it for the members' --auth-token-ttl, by default 5 minutes.\n\n"
       "Examples:\n"

@@ -17,6 +17,13 @@ void AddUserCommands(CLI::App& app, Action* action);
 // role add, list, get, delete, grant-permission, revoke-permission
 void AddRoleCommands(CLI::App& app, Action* action);
 
+// The three functions above call these with their own command.
+void AddAuthCanCommand(CLI::App& auth, Action* action);
+void AddAuthAuditCommand(CLI::App& auth, Action* action);
+void AddConsulImportCommand(CLI::App& auth, Action* action);
+void AddTokenCommands(CLI::App& user, Action* action);  // token add, list, remove
+void AddGrantCommands(CLI::App& role, Action* action);  // grant, revoke
+
 }  // namespace cairn::client
 
 #endif  // CAIRN_CLIENT_SECURITY_COMMANDS_H_

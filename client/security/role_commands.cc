@@ -1,11 +1,11 @@
 #include <memory>
 #include <string>
-#include <string_view>
 
 #include "absl/strings/ascii.h"
 #include "client/security/answers.h"
 #include "client/security/auth_client.h"
 #include "client/security/commands.h"
+#include "client/security/grant_text.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -25,15 +25,6 @@ struct RoleArguments {
     return prefix ? PrefixRange(key) : from_key ? RangeFrom(key) : KeyRange{key, end};
   }
 };
-
-// Uses the form in which grant-permission and revoke-permission take the range.
-std::string PermissionRangeText(const KeyRange& range) {
-  constexpr std::string_view kNul("\0", 1);
-  if (range.end.empty()) return Quoted(range.key);
-  if (range.end == kNul)
-    return range.key.empty() || range.key == kNul ? "\"\" --prefix" : Quoted(range.key) + " --from-key";
-  return Quoted(range.key) + " " + (range.end == PrefixEnd(range.key) ? "--prefix" : Quoted(range.end));
-}
 
 Json WithPermissionRange(Json json, const KeyRange& range) {
   json["key"] = BytesToJson(range.key);
@@ -83,17 +74,34 @@ int RunRoleGet(Session& session, const RoleArguments& arguments) {
     json["permissions"].push_back(WithPermissionRange({{"type", type}}, range));
     table.Add({type, PermissionRangeText(range)});
   }
-  if (arguments.name == kAnonymousName) {  // etcd's call does not show grants.
+  if (arguments.name == kAnonymousName) {
     const auto access = auth.Describe();
     if (!access.ok()) return session.Fail(access.status());
     json["everything"] = access->open();
     if (access->open()) table.Add({"everything", "all keys and all APIs, until cairn auth close"});
   }
+  // A holder of the role may read its permissions but not its grants, and etcd has no grants.
+  const absl::StatusOr<v1::AccessRole> described = auth.DescribeRole(arguments.name);
+  Table grants({"GRANT"});
+  if (described.ok()) {
+    json["grants"] = Json::array();
+    for (const v1::Grant& grant : described->grants()) {
+      if (grant.kind() == v1::Grant::KIND_EVERYTHING) continue;
+      json["grants"].push_back(GrantToJson(grant));
+      grants.Add({GrantText(grant)});
+    }
+  } else if (absl::IsPermissionDenied(described.status())) {
+    session.Note("only role root sees a role's grants; cairn auth can checks your own rights");
+  } else if (!absl::IsUnimplemented(described.status())) {
+    return session.Fail(described.status());
+  }
   if (session.json()) {
     session.PrintJson(json);
-  } else {
-    table.Print(session.out());
+    return kExitOk;
   }
+  if (!table.empty() || grants.empty()) table.Print(session.out());
+  if (!table.empty() && !grants.empty()) session.out() << '\n';
+  if (!grants.empty()) grants.Print(session.out());
   return kExitOk;
 }
 
@@ -131,14 +139,15 @@ void AddPermissionRange(CLI::App& command, RoleArguments* arguments) {
 }  // namespace
 
 void AddRoleCommands(CLI::App& app, Action* action) {
-  CLI::App* role = app.add_subcommand("role", "Manage roles and their permissions on keys");
+  CLI::App* role = app.add_subcommand("role", "Manage roles, their permissions on keys and their grants");
   role->require_subcommand(1);
   role->footer(
       "Role root may do everything. The rights of role anonymous apply to every caller, also without a "
       "login.\n\n"
       "Examples:\n"
       "  cairn role add shop\n"
-      "  cairn role grant-permission shop readwrite shop/ --prefix");
+      "  cairn role grant-permission shop readwrite shop/ --prefix\n"
+      "  cairn role grant shop service write --name shop");
   const auto arguments = std::make_shared<RoleArguments>();
   const auto add = [&](const char* name, const char* what, int (*run)(Session&, const RoleArguments&),
                        const char* footer) {
@@ -153,7 +162,7 @@ void AddRoleCommands(CLI::App& app, Action* action) {
   CLI::App* list = role->add_subcommand("list", "Show all roles");
   list->footer("Example:\n  cairn role list");
   list->callback([action] { *action = RunRoleList; });
-  add("get", "Show a role's permissions", RunRoleGet,
+  add("get", "Show a role's permissions and grants", RunRoleGet,
       "Ends with 3 if the role does not exist.\n\nExample:\n  cairn role get shop");
   add("delete", "Delete a role and take it from all users", RunRoleDelete,
       "Ends with 3 if the role does not exist.\n\nExample:\n  cairn role delete shop");
@@ -172,6 +181,7 @@ void AddRoleCommands(CLI::App& app, Action* action) {
                           "Name the range as cairn role get shows it.\n\n"
                           "Example:\n  cairn role revoke-permission shop shop/ --prefix"),
                      arguments.get());
+  AddGrantCommands(*role, action);
 }
 
 }  // namespace cairn::client

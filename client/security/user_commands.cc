@@ -111,7 +111,7 @@ int RunUserRevokeRole(Session& session, const UserArguments& arguments) {
 }  // namespace
 
 void AddUserCommands(CLI::App& app, Action* action) {
-  CLI::App* user = app.add_subcommand("user", "Manage users and their roles");
+  CLI::App* user = app.add_subcommand("user", "Manage users, their roles and their fixed tokens");
   user->require_subcommand(1);
   user->footer("Examples:\n  cairn user add alice\n  cairn user grant-role alice shop");
   const auto arguments = std::make_shared<UserArguments>();
@@ -131,7 +131,9 @@ void AddUserCommands(CLI::App& app, Action* action) {
                          "  cairn user add deploy --password-file deploy.password\n"
                          "  cairn user add web-app --no-password");
   CLI::Option* file = AddPasswordFileOption(*create, &arguments->password_file);
-  create->add_flag("--no-password", arguments->no_password, "The user logs in only by certificate")
+  create
+      ->add_flag("--no-password", arguments->no_password,
+                 "The user logs in only by certificate or fixed token")
       ->excludes(file);
 
   CLI::App* list = user->add_subcommand("list", "Show all users and their roles");
@@ -153,6 +155,7 @@ void AddUserCommands(CLI::App& app, Action* action) {
       "Example:\n  cairn user revoke-role alice shop")
       ->add_option("role", arguments->role, "The role's name")
       ->required();
+  AddTokenCommands(*user, action);
 }
 
 }  // namespace cairn::client

@@ -115,7 +115,8 @@ int Session::FailUsage(const absl::Status& status) {
 void PrintError(std::ostream& err, Format format, const absl::Status& status, std::string_view next_step) {
   const std::string message(status.message());
   if (format == Format::kTable) {
-    err << "cairn: " << MessageText(message) << '\n';
+    // The members' own errors already begin with the program's name.
+    err << (message.starts_with("cairn: ") ? "" : "cairn: ") << MessageText(message) << '\n';
     if (!next_step.empty()) err << "  next: " << next_step << '\n';
     return;
   }
