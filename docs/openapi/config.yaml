@@ -8,6 +8,8 @@ info:
     Releases, drafts, rollouts and the effective configuration of clients. JSON is protobuf's mapping of cairn.v1.Config:
     names in lowerCamelCase (the proto's own names are taken, too), 64-bit numbers as strings, unknown fields refused.
     Every error is an Error.
+    While authentication is on, send a login in the header Authorization. docs/configuration.md lists the grant that each call
+    needs. Status 401 means a missing or bad login, and 403 a missing grant.
 servers:
   - url: http://127.0.0.1:2379
   - url: http://127.0.0.1:8080
@@ -720,7 +722,7 @@ components:
         namespace: {type: string}
         number: {type: string, format: uint64, description: "1, 2, …: never used twice."}
         base: {type: string, format: uint64, description: "The release that was current when it was published; 0 = there was none."}
-        author: {type: string, description: "Who published it, as the client said: nobody has checked it."}
+        author: {type: string, description: "Who published it. While authentication is on, this is the caller's user. Otherwise the client chooses the text."}
         comment: {type: string}
         timeMs: {type: string, format: int64, description: "Milliseconds since 1970, for display: order is by number. Never before that of an earlier release."}
         revision: {type: string, format: int64, description: "The store's revision that published it."}
@@ -731,6 +733,7 @@ components:
         restored: {type: string, format: uint64, description: "The release whose content a rollback restored; 0 = it was none."}
         state: {$ref: '#/components/schemas/ReleaseState'}
         forced: {type: boolean, description: "It was published although it breaks its schema."}
+        authorRemark: {type: string, description: "What the client sent as author, if `author` is the caller's user."}
     ConfigHeader:
       type: object
       properties:
@@ -787,7 +790,7 @@ components:
         namespace: {type: string}
         draft: {type: string, description: "Empty = \"draft\"."}
         edit: {$ref: '#/components/schemas/ConfigEdit'}
-        author: {type: string, description: "Who edits, as the draft is to show. Up to 128 bytes."}
+        author: {type: string, description: "Who edits. The caller's user replaces it while authentication is on. Up to 128 bytes."}
         restart: {type: boolean, description: "Begin the draft anew on top of the current release."}
     ConfigDraft:
       type: object
@@ -922,7 +925,7 @@ components:
       properties:
         namespace: {type: string, description: "FAILED_PRECONDITION when other namespaces have it for a parent."}
         base: {type: string, format: uint64, description: "Only if this release is current (0 = none, drafts alone); unset: whichever is."}
-        author: {type: string, description: "Who does it, as the client says: nobody checks it. Up to 128 bytes."}
+        author: {type: string, description: "Who does it. The caller's user replaces it while authentication is on. Up to 128 bytes."}
         abortRollout: {type: boolean, description: "Also when a rollout is under way; otherwise this is refused meanwhile."}
     DeleteConfigResponse:
       type: object
@@ -1026,7 +1029,7 @@ components:
         rejected: {type: integer, minimum: 0, description: "Who reported that they did not take it. They count, among the selected too, also when they have gone since."}
         rejections: {type: array, items: {type: string}, description: "Of rejections, some."}
         gone: {type: integer, minimum: 0, description: "Of the selected, who was sent the target in this step and left without a report, as clients do that crash on it. They count from some seconds after they have left, until they are back or report, or the next step begins."}
-        movedBy: {type: string, description: "Who promoted, completed or aborted it last, as the client said: nobody has checked it. \"guard\" = its guard; empty = nobody has yet, or did not say."}
+        movedBy: {type: string, description: "Who promoted, completed or aborted it last: the caller's user, or without a login what the client said. \"guard\" = its guard; empty = nobody has yet, or did not say."}
     GetRolloutRequest:
       type: object
       properties:
