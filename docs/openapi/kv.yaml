@@ -6,7 +6,12 @@ info:
   version: v1
   description: >-
     Values byte for byte, revisions as entity tags. Numbers of 64 bits are strings in JSON; bytes that are not UTF-8
-    stand as {"base64": "…"}. Every error is an Error.
+    stand as {"base64": "…"}. Every error is an Error. While authentication is on, 401 means no login or a bad one, and
+    403 means that the caller may not read or write the keys.
+security:
+  - {}
+  - password: []
+  - token: []
 servers:
   - url: http://127.0.0.1:2379
   - url: http://127.0.0.1:8080
@@ -88,9 +93,14 @@ paths:
         '412': {$ref: '#/components/responses/Error'}
         default: {$ref: '#/components/responses/Error'}
 components:
+  securitySchemes:
+    password: {type: http, scheme: basic}
+    token: {type: http, scheme: bearer, description: A fixed token or a session token}
   responses:
     Put:
-      description: 201 for a new key, 200 for a changed one
+      description: >-
+        201 for a new key, 200 for a changed one. A caller who may not read the key always gets 200, with revision alone
+        and without ETag.
       headers:
         ETag: {schema: {type: string}}
       content:
