@@ -26,7 +26,7 @@ bool Takes(const std::string& filter) {
   return parsed.ok() && parsed->Takes(entry);
 }
 
-std::string Refusal(const std::string& filter) {
+std::string FilterError(const std::string& filter) {
   return std::string(ConsulFilter::Parse(filter, Sample()).status().message());
 }
 
@@ -75,13 +75,13 @@ TEST(ConsulFilterTest, MatchesExpressions) {
 TEST(ConsulFilterTest, ExpressionsAreLimitedTogether) {
   EXPECT_TRUE(Takes("Name matches `^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`")) << "a label of DNS";
   for (const char* pattern : {".{999}", "[ab]*a[ab]{500}", "\\pL{999}"}) {
-    EXPECT_THAT(Refusal(std::string("Name matches `") + pattern + "`"),
+    EXPECT_THAT(FilterError(std::string("Name matches `") + pattern + "`"),
                 HasSubstr("character 14: the regular expressions are too large together"))
         << pattern;
   }
   std::string many = "Name matches `[a-z]{50}`";
   while (many.size() < 1'000) many += " or Name matches `[a-z]{50}`";
-  EXPECT_THAT(Refusal(many), HasSubstr("too large together"));
+  EXPECT_THAT(FilterError(many), HasSubstr("too large together"));
 }
 
 TEST(ConsulFilterTest, AndBindsCloserThanOrAndNotClosest) {
@@ -108,16 +108,16 @@ TEST(ConsulFilterTest, SaysWhereItIsWrongAndWhatToDo) {
         std::pair("Tags == a", "Tags has many values: use contains"),
         std::pair("Port contains 8", "Port is no text: use =="),
         std::pair("Name matches \"(\"", "character 14: no regular expression: missing )")}) {
-    EXPECT_THAT(Refusal(filter), HasSubstr(text)) << filter;
+    EXPECT_THAT(FilterError(filter), HasSubstr(text)) << filter;
   }
 }
 
 TEST(ConsulFilterTest, LengthAndDepthAreLimited) {
-  EXPECT_THAT(Refusal(std::string(17'000, ' ')), HasSubstr("at most 16384"));
-  EXPECT_THAT(Refusal(std::string(100, '(')), HasSubstr("more than 32 levels"));
+  EXPECT_THAT(FilterError(std::string(17'000, ' ')), HasSubstr("at most 16384"));
+  EXPECT_THAT(FilterError(std::string(100, '(')), HasSubstr("more than 32 levels"));
   std::string nots;
   for (int i = 0; i < 100; ++i) nots += "not ";
-  EXPECT_THAT(Refusal(nots + "Up == true"), HasSubstr("more than 32 levels"));
+  EXPECT_THAT(FilterError(nots + "Up == true"), HasSubstr("more than 32 levels"));
   std::string many = "Up == true";
   while (many.size() < 4'000) many += " and Up == true";
   EXPECT_TRUE(Takes(many));
