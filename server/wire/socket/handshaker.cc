@@ -1,6 +1,7 @@
 #include "server/wire/socket/handshaker.h"
 
 #include <openssl/err.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -23,6 +24,7 @@ constexpr std::chrono::milliseconds kAnswerPatience(2000);
 // Steps that the threads hold at one time. A step of a new source waits for all of them.
 constexpr size_t kMaxWorking = 16;
 
+constexpr const char* kOtherSideClosed = "the other side closed the connection";
 constexpr std::string_view kUseHttps =
     "HTTP/1.0 400 Bad Request\r\ncontent-type: text/plain\r\n\r\nThis port speaks TLS: use https://\n";
 
@@ -42,10 +44,17 @@ FirstBytes PeekFirstBytes(int fd, Handshaker::Plain plain) {
   return bytes[5] == SSL3_MT_CLIENT_HELLO ? FirstBytes::kTls : FirstBytes::kPlain;
 }
 
+// A client that has given up in the queue must not cost a key exchange and a signature.
+bool HasLeftAfterHello(int fd) {
+  pollfd state = {.fd = fd, .events = POLLRDHUP, .revents = 0};
+  unsigned char first = 0;
+  return poll(&state, 1, 0) == 1 && recv(fd, &first, 1, MSG_PEEK) == 1 && first == SSL3_RT_HANDSHAKE;
+}
+
 std::string WhyHandshakeFailed(SSL* ssl) {
   const auto verification = SSL_get_verify_result(ssl);
   const int reason = ERR_GET_REASON(ERR_peek_error());
-  std::string text = ERR_peek_error() == 0 ? "the other side closed the connection" : TakeOpenSslError();
+  std::string text = ERR_peek_error() == 0 ? kOtherSideClosed : TakeOpenSslError();
   if (reason == SSL_R_HTTP_REQUEST)
     (void)send(SSL_get_fd(ssl), kUseHttps.data(), kUseHttps.size(), MSG_NOSIGNAL);
   if (reason == SSL_R_HTTP_REQUEST || reason == SSL_R_WRONG_VERSION_NUMBER)
@@ -233,6 +242,11 @@ void Handshaker::Step(Handshake& handshake) {
     handshake.context = std::exchange(handshake.newer, nullptr);
     handshake.problem = handshake.context->WhyRefused(ChainOf(handshake.ssl.get()));
     if (!handshake.problem.empty()) handshake.result = SSL_ERROR_SSL;
+    return;
+  }
+  if (handshake.ssl == nullptr && handshake.host.empty() && HasLeftAfterHello(handshake.fd)) {
+    handshake.result = SSL_ERROR_SSL;
+    handshake.problem = kOtherSideClosed;
     return;
   }
   if (handshake.ssl == nullptr) {
