@@ -135,6 +135,14 @@ def client_context(trusted, identity=None, version=None):
     return context
 
 
+def client_hello(context):
+    """Returns the first message of a handshake."""
+    outgoing = ssl.MemoryBIO()
+    with contextlib.suppress(ssl.SSLWantReadError):
+        context.wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname="localhost").do_handshake()
+    return outgoing.read()
+
+
 def channel_credentials(trusted, identity=None):
     pair = () if identity is None else (identity.key.read_bytes(), identity.cert.read_bytes())
     return grpc.ssl_channel_credentials(pathlib.Path(trusted).read_bytes(), *pair)

@@ -30,7 +30,7 @@ SECTIONS_OF_A_RUNNING_CLUSTER = ("Moving to TLS", "Logins for a cluster in use")
 
 # The page's YAML blocks, in order. "plain" is the cluster before its move to TLS.
 BLOCKS = re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)
-SETTINGS = dict(zip(("address", "tls", "both", "secure"), BLOCKS, strict=True))
+SETTINGS = dict(zip(("address", "tls", "both", "advertised", "secure"), BLOCKS, strict=True))
 SETTINGS["plain"] = SETTINGS["address"].replace("https://", "http://") + "insecure-listen: true\n"
 
 

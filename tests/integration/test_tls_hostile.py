@@ -11,7 +11,16 @@ import grpc
 import pytest
 from guard import open_files
 from harness import Client, Cluster, wait_until
-from harness.tls import HTTPS_PORTS, PATIENCE, TlsCluster, client_context, open_tls, read_until_closed, whole_log
+from harness.tls import (
+    HTTPS_PORTS,
+    PATIENCE,
+    TlsCluster,
+    client_context,
+    client_hello,
+    open_tls,
+    read_until_closed,
+    whole_log,
+)
 
 
 @pytest.fixture(scope="module")
@@ -37,15 +46,8 @@ def assert_serves(cluster, index):
     assert cluster.ask(index, "GET", "/kv/a") == (200, b"1")
 
 
-def client_hello(cluster):
-    outgoing = ssl.MemoryBIO()
-    with pytest.raises(ssl.SSLWantReadError):
-        cluster.context().wrap_bio(ssl.MemoryBIO(), outgoing, server_hostname="localhost").do_handshake()
-    return outgoing.read()
-
-
-def connect_and_send(port, data):
-    connection = socket.create_connection(("127.0.0.1", port), PATIENCE)
+def connect_and_send(port, data, source="127.0.0.1"):
+    connection = socket.create_connection(("127.0.0.1", port), PATIENCE, (source, 0))
     with contextlib.suppress(ConnectionError):
         connection.sendall(data)
     return connection
@@ -56,7 +58,7 @@ def wait_for_log(member, text):
 
 
 def test_silent_and_stalled_callers_are_closed_on_every_port(cluster):
-    member, hello = cluster.members[0], client_hello(cluster)
+    member, hello = cluster.members[0], client_hello(cluster.context())
     with contextlib.ExitStack() as stack:
         stalled = [
             stack.enter_context(connect_and_send(member.ports[port], data))
@@ -71,14 +73,14 @@ def test_silent_and_stalled_callers_are_closed_on_every_port(cluster):
 
 
 @pytest.mark.parametrize(
-    "port, crowd, whole_hello", [("client", 5000, False), ("client", 1500, True), ("peer", 5000, False)]
+    "port, crowd, whole_hello", [("client", 5000, False), ("client", 5000, True), ("peer", 5000, False)]
 )
 def test_a_crowd_of_half_handshakes_causes_no_election_and_leaves_nothing(cluster, port, crowd, whole_hello):
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if hard < crowd + 2000:
         pytest.skip(f"the limit of {hard} open files is too low")
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    leader, hello = cluster.leader(), client_hello(cluster)
+    leader, hello = cluster.leader(), client_hello(cluster.context())
     member = cluster.members[leader]
     files, failures = open_files(member.pid), cluster.metric(leader, "cairn_tls_handshake_failures_total", port=port)
     with contextlib.ExitStack() as stack:
@@ -86,9 +88,11 @@ def test_a_crowd_of_half_handshakes_causes_no_election_and_leaves_nothing(cluste
         for number in range(crowd):
             if number % 100 == 0:
                 client.KV.Put(cluster.api.PutRequest(key=b"during"), timeout=PATIENCE)
-            stack.enter_context(connect_and_send(member.ports[port], hello if whole_hello else hello[:100]))
-        # A new caller queues behind the crowd. On a slow machine its own time limit can pass there, and it calls again.
-        wait_until(lambda: cluster.ask(leader, "GET", "/kv/during")[0] == 200, PATIENCE, "an answer to a new caller")
+            stack.enter_context(
+                connect_and_send(member.ports[port], hello if whole_hello else hello[:100], "127.0.0.2")
+            )
+        # The crowd has another address, so a new caller is served at its first attempt.
+        assert cluster.ask(leader, "GET", "/kv/during")[0] == 200
     wait_until(lambda: cluster.metric(leader, "cairn_tls_handshakes_open", port=port) == 0, PATIENCE, "no handshakes")
     wait_until(lambda: open_files(member.pid) < files + 20, PATIENCE, "closed files")
     assert cluster.metric(leader, "cairn_tls_handshake_failures_total", port=port) > failures
@@ -117,7 +121,7 @@ def test_tls_callers_of_a_plain_port_are_closed(cluster, server):
 
 
 def test_damaged_handshakes_and_records_end_only_their_connection(cluster):
-    member, hello, chance = cluster.members[2], client_hello(cluster), random.Random(3)
+    member, hello, chance = cluster.members[2], client_hello(cluster.context()), random.Random(3)
     for port in ("client", "consul", "peer"):
         for _ in range(50):
             damaged = bytearray(hello)

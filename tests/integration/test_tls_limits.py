@@ -1,0 +1,127 @@
+"""Crowds from several loopback addresses reach each limit on handshakes, while the member's memory is capped."""
+
+import asyncio
+import contextlib
+import pathlib
+import re
+import resource
+import socket
+import ssl
+
+import pytest
+from harness import wait_until
+from harness.tls import PATIENCE, TlsCluster, client_context, client_hello, whole_log
+
+MEMBER_FILES = 4096
+# By port: running handshakes of one address, all running handshakes, all unfinished handshakes.
+LIMITS = {"client": (64, 1000, MEMBER_FILES // 2), "peer": (16, 64, 256)}
+SPARE_MEMORY = 160 << 20
+PORTS = pytest.mark.parametrize("port", LIMITS)
+
+
+@pytest.fixture(scope="module")
+def cluster(server, api):
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if hard < MEMBER_FILES:
+        pytest.skip(f"the limit of {hard} open files is too low")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    with TlsCluster(server, members=1, api=api, start=False) as running:
+        member = running.members[0]
+        member.command = ["prlimit", f"--nofile={MEMBER_FILES}", *member.command]
+        running.start()
+        used = int(re.search(r"VmData:\s*(\d+)", pathlib.Path(f"/proc/{member.pid}/status").read_text())[1]) << 10
+        resource.prlimit(member.pid, resource.RLIMIT_DATA, (used + SPARE_MEMORY, used + SPARE_MEMORY))
+        yield running
+
+
+@pytest.fixture
+def connect(cluster):
+    """Opens a connection from 127.0.0.`source` and sends `data`. The connections close after the test."""
+    with contextlib.ExitStack() as stack:
+
+        def open_one(port, source, data=b""):
+            target = ("127.0.0.1", cluster.members[0].ports[port])
+            connection = stack.enter_context(socket.create_connection(target, PATIENCE, (f"127.0.0.{source}", 0)))
+            connection.sendall(data)
+            return connection
+
+        yield open_one
+    for port in LIMITS:
+        wait_until(lambda port=port: handshakes(cluster, "open", port) == 0, PATIENCE, "no handshakes")
+
+
+def handshakes(cluster, state, port):
+    return cluster.metric(0, f"cairn_tls_handshakes_{state}", port=port)
+
+
+def wait_for_limit(cluster, state, port, limit):
+    count = wait_until(lambda: (now := handshakes(cluster, state, port)) >= limit and now, PATIENCE, "the limit")
+    assert count == limit
+
+
+def shake_hands(cluster, port, connection):
+    """In TLS 1.2, the client's handshake ends after the member's."""
+    authority = cluster.peer_ca if port == "peer" else cluster.ca
+    identity = cluster.members[0].peer_identity if port == "peer" else cluster.root
+    context = client_context(authority.cert, identity, ssl.TLSVersion.TLSv1_2)
+    context.wrap_socket(connection, server_hostname="127.0.0.1").close()
+
+
+def was_answered(connection):
+    connection.setblocking(False)
+    with contextlib.suppress(BlockingIOError, ConnectionError):
+        return connection.recv(1) != b""
+    return False
+
+
+@PORTS
+def test_another_address_overtakes_a_crowd_from_one_address(cluster, connect, port):
+    of_one_address, _, unfinished = LIMITS[port]
+    hello = client_hello(cluster.context())
+    crowd = [connect(port, 2, hello) for _ in range(unfinished - 10)]
+    wait_for_limit(cluster, "running", port, of_one_address)
+    shake_hands(cluster, port, connect(port, 3))
+    assert sum(map(was_answered, crowd)) < len(crowd) / 2
+
+
+@PORTS
+def test_many_addresses_fill_all_places_and_a_new_address_gets_one(cluster, connect, port):
+    of_one_address, running, _ = LIMITS[port]
+    hello = client_hello(cluster.context())
+    for source in range(10, 12 + running // of_one_address):
+        for _ in range(of_one_address):
+            connect(port, source, hello)
+    wait_for_limit(cluster, "running", port, running)
+    shake_hands(cluster, port, connect(port, 3))
+
+
+@PORTS
+def test_the_address_with_the_most_connections_loses_the_excess(cluster, connect, port):
+    def failures():
+        return cluster.metric(0, "cairn_tls_handshake_failures_total", port=port)
+
+    unfinished, before = LIMITS[port][2], failures()
+    oldest = connect(port, 3)
+    for _ in range(unfinished + 99):
+        connect(port, 2)
+    wait_until(lambda: failures() >= before + 100, PATIENCE, "100 closed connections")
+    wait_for_limit(cluster, "open", port, unfinished)
+    shake_hands(cluster, port, oldest)
+    lines = [line for line in whole_log(cluster.members[0]).splitlines() if "this address has the most" in line]
+    (line,) = (line for line in lines if f"port={port}" in line)
+    assert "127.0.0.2" in line
+
+
+def test_all_honest_clients_behind_one_address_are_served(cluster):
+    member, context = cluster.members[0], cluster.context()
+
+    async def ask():
+        reader, writer = await asyncio.open_connection("127.0.0.1", member.ports["client"], ssl=context)
+        writer.write(b"GET /version HTTP/1.1\r\nhost: a\r\n\r\n")
+        with contextlib.closing(writer):
+            return await reader.readline()
+
+    async def ask_together():
+        return await asyncio.wait_for(asyncio.gather(*(ask() for _ in range(150))), PATIENCE)
+
+    assert set(asyncio.run(ask_together())) == {b"HTTP/1.1 200 OK\r\n"}
