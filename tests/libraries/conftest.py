@@ -8,6 +8,9 @@ import pytest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from harness import Cluster, find_build_directory, find_server  # noqa: E402
+from harness.auth import secured  # noqa: E402
+
+pytest.register_assert_rewrite("logins")
 
 
 def pytest_addoption(parser):
@@ -23,6 +26,13 @@ def server(request):
 def cli():
     """The command-line program."""
     return str(find_build_directory() / "cairn")
+
+
+@pytest.fixture(scope="module")
+def guarded(server):
+    """One member with authentication, and without TLS."""
+    with secured(server) as cluster:
+        yield cluster
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -7,10 +7,12 @@ import re
 import shutil
 import subprocess
 
+import logins
 import pytest
 from google.protobuf import descriptor_pb2
 from harness import Cluster, build_go, wait_until
 from harness.api import SOURCE_ROOT
+from harness.auth import AuthCluster, grant, password_of, revoke
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth
 
 LIBRARY = SOURCE_ROOT / "client" / "go"
@@ -43,7 +45,10 @@ def project(tmp_path_factory):
     (folder / "readme").mkdir()
     (folder / "readme" / "main.go").write_text(readme_block("go"))
     run(["sh", "-ec", readme_block("sh")], cwd=folder)
-    build_go(folder, f"{folder}/bin/", "./...")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("GOFLAGS", f"{os.environ.get('GOFLAGS', '')} -ldflags=-w")  # Debug tables slow the linker down.
+        for program in ("driver", "readme"):
+            build_go(folder, f"{folder}/bin/", f"./{program}")
     return folder
 
 
@@ -87,8 +92,8 @@ class Driver:
     def wait_for_calls(self, target, counts):
         wait_until(lambda: self("call", name=target) == counts, PATIENCE, f"{target} to reach {counts}")
 
-    def wait_for_problem(self, text):
-        wait_until(lambda: text in self("problems"), PATIENCE, f"the problem {text!r}")
+    def wait_for_problem(self, pattern):
+        wait_until(lambda: re.search(pattern, self("problems")), PATIENCE, f"the problem {pattern!r}")
 
     def wait_for_refusal(self, text, do, **fields):
         def is_refused():
@@ -133,7 +138,9 @@ def operate(cli):
     """Runs the command line as root."""
 
     def run_command(cluster, *arguments, **options):
-        variables = variables_of(cluster, getattr(cluster, "root", None))
+        variables = variables_of(cluster, cluster.root if isinstance(cluster, TlsCluster) else None)
+        if isinstance(cluster, AuthCluster):
+            variables["CAIRN_USER"] = f"root:{password_of('root')}"
         return run([cli, f"--timeout={PATIENCE}s", *arguments], variables, **options)
 
     return run_command
@@ -146,7 +153,7 @@ def wait_for_report(operate):
             clients = json.loads(operate(cluster, "-o", "json", "config", "clients", namespace))["clients"]
             return [(client["release"], client.get("state"), client.get("reason", "")) for client in clients]
 
-        wait_until(lambda: reports() == [wanted], PATIENCE, f"the report {wanted}", every=0.1)
+        wait_until(lambda: reports() == [wanted], PATIENCE, f"the report {wanted}", every=0.25)
 
     return wait
 
@@ -157,18 +164,12 @@ def plain(server):
         yield cluster
 
 
-@contextlib.contextmanager
-def secure_cluster(server, members, flags=()):
-    """TLS and logins are on. The certificate `nobody` opens a connection, but names no user."""
-    with TlsCluster(server, members, flags) as cluster:
-        enable_auth(cluster.endpoints[0], cluster.credentials(), {"ann": b"ann/"})
-        cluster.nobody = cluster.ca.issue("nobody")
-        yield cluster
-
-
 @pytest.fixture(scope="module")
 def secure(server):
-    with secure_cluster(server, 3) as cluster:
+    """TLS and logins are on. The certificate `nobody` opens a connection, but names no user."""
+    with TlsCluster(server) as cluster:
+        enable_auth(cluster.endpoints[0], cluster.credentials())
+        cluster.nobody = cluster.ca.issue("nobody")
         yield cluster
 
 
@@ -348,13 +349,16 @@ def test_everything_survives_the_loss_of_members_and_tokens(secure, operate, sta
     go("watch", query={"service": "web"})
     go.wait_for_calls("cairn:///web", {"me": 20})
     assert go("follow", config={"namespace": namespace, "id": "me"})["Values"] == {"color": "blue"}
-    wait_for_report(secure, namespace, 1, "applied", "")
-    operate(secure, "config", "set", namespace, "reject", "too\nloud")
-    wait_for_report(secure, namespace, 2, "rejected", "too loud")
+    report = (1, "applied", "")
 
-    for member in secure.members:
+    # The client moves from each member to the next one, and repeats its report there.
+    for index, member in enumerate(secure.members):
+        if index == 1:
+            operate(secure, "config", "set", namespace, "reject", "too\nloud")
+            report = (2, "rejected", "too loud")
+        wait_for_report(secure, namespace, *report)
         member.kill()
-        wait_for_report(secure, namespace, 2, "rejected", "too loud")
+        wait_for_report(secure, namespace, *report)
         go.register("web", member.name, go("serve", name=member.name))
         go.wait_for_ids("web", [member.name, "me"])
         go.wait_for_calls("cairn:///web", {"me": 10, member.name: 10})
@@ -389,43 +393,54 @@ def test_a_frozen_member_is_left_and_a_member_without_a_leader_still_answers(sec
         secure.start()
 
 
-def test_each_kind_of_login_works(secure, operate, start, tmp_path):
-    def as_nobody(**more):
-        return variables_of(secure, secure.nobody, **more)
+@pytest.mark.parametrize("kind", ["password", "token"])
+def test_a_service_needs_only_its_own_rights_and_learns_which_one_is_missing(guarded, start, wait_for_report, kind):
+    name, namespace = f"by-{kind}", f"acme/prod/by-{kind}"
+    go = start(variables_of(guarded), **logins.add_service(guarded, name, kind))
+    go.register(name, "a", go("serve", name="a"), ttl_s=2)
+    go("watch", query={"service": name})
+    go.wait_for_calls(f"cairn:///{name}", {"a": 20})
+    go("follow", config={"namespace": namespace, "id": "me"})
+    wait_for_report(guarded, namespace, 0, "applied", "")
+    with pytest.raises(Refused, match="needs service write.*other"):
+        go.register("other", "b")
+    with pytest.raises(Refused, match="needs service read.*other"):
+        go("watch", query={"service": "other"})
+    with pytest.raises(Refused, match="needs service read.*other"):
+        go("call", name="cairn:///other")
+    with pytest.raises(Refused, match="needs config read.*other"):
+        go("follow", config={"namespace": "acme/prod/other"})
 
-    def log_in():
-        return operate(secure, "--user", f"root:{ROOT_PASSWORD}", "auth", "login")
+    # A lost right ends a watch, but neither a registration nor the resolver.
+    revoke(guarded.root, name, "service write", "default", name)
+    wait_until(lambda: "needs service read" in go("seen", name=name)["Error"], PATIENCE, "the end of the watch")
+    go.wait_for_problem(f"the watch of service {name} has ended: .*needs service read")
+    go.wait_for_problem(f"cannot renew instance a of {name}: .*needs service write")
+    grant(guarded.root, name, "service write", "default", name)
+    go.register(name, "b", go("serve", name="b"))
+    go.wait_for_calls(f"cairn:///{name}", {"a": 10, "b": 10})
+    go("close")
 
-    start(variables_of(secure, secure.root)).register("logins", "a")
-    assert list(start(as_nobody(USER=f"root:{ROOT_PASSWORD}")).discover("logins")) == ["a"]
-    assert list(start(as_nobody(), Token=log_in().strip()).discover("logins")) == ["a"]
 
+def test_a_refused_token_file_is_read_again(guarded, start, tmp_path):
     file = tmp_path / "token"
     file.write_text("wrong\n")
-    by_file = start(as_nobody(TOKEN_FILE=file))
+    go = start(variables_of(guarded, TOKEN_FILE=file))
     with pytest.raises(Refused, match="Unauthenticated"):
-        by_file.discover("logins")
-    file.write_text(log_in())
-    assert list(by_file.discover("logins")) == ["a"]
-
-    with pytest.raises(Refused, match="authentication failed"):
-        start(as_nobody(USER="root:wrong"))("watch", query={"service": "logins"})
+        go.discover("file")
+    file.write_text(logins.add_service(guarded, "file", "token")["token"])
+    assert go.discover("file") == {}
 
 
-def test_a_lost_right_ends_a_watch_but_not_a_registration_or_the_resolver(secure, operate, start):
-    operate(secure, "user", "grant-role", "ann", "root")
-    go = start(variables_of(secure, secure.nobody, USER="ann:ann"))
-    go.register("rights", "a", go("serve", name="a"), ttl_s=2)
-    go("watch", query={"service": "rights"})
-    go.wait_for_calls("cairn:///rights", {"a": 20})
-
-    operate(secure, "user", "revoke-role", "ann", "root")
-    wait_until(lambda: "PermissionDenied" in go("seen", name="rights")["Error"], PATIENCE, "the end of the watch")
-    go.wait_for_problem("cannot renew instance a of rights")
-
-    operate(secure, "user", "grant-role", "ann", "root")
-    go.register("rights", "b", go("serve", name="b"))
-    go.wait_for_calls("cairn:///rights", {"a": 10, "b": 10})
+def test_a_wrong_password_is_sent_seldom_and_a_limited_login_is_repeated(guarded, start):
+    logins.add_service(guarded, "limited", "password")
+    go = start(variables_of(guarded, USER="limited:wrong"))
+    with logins.few_failed_logins(guarded):
+        for _ in range(20):
+            with pytest.raises(Refused, match="authentication failed"):
+                go("watch", query={"service": "limited"})
+    variables = variables_of(guarded, USER=f"limited:{password_of('limited')}")
+    logins.check_limited_login(guarded, lambda: start(variables).discover("limited"))
 
 
 def test_a_foreign_authority_is_refused_until_its_file_is_replaced(secure, start, tmp_path):

@@ -1,5 +1,6 @@
 """client/node, installed from the file of `npm pack`. The scenarios are the TypeScript programs in node/."""
 
+import json
 import os
 import pathlib
 import re
@@ -7,9 +8,11 @@ import shutil
 import subprocess
 import types
 
+import logins
 import pytest
 from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
+from harness.auth import password_of
 from harness.cluster import free_port
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth, pair_files
 
@@ -112,9 +115,41 @@ def test_passwords_and_token_files_outlive_their_tokens(scenario, server):
         scenario("tokens", cluster, **login, OTHER_CA=cluster.peer_ca.cert, METRICS_URL=metrics)
 
 
+@pytest.mark.parametrize("kind", ["password", "token"])
+def test_a_service_needs_only_its_own_rights_and_learns_which_one_is_missing(scenario, guarded, kind):
+    login = json.dumps(logins.add_service(guarded, f"by-{kind}", kind))
+    scenario("rights", guarded, NAME=f"by-{kind}", LOGIN=login, CAIRN_USER=f"root:{password_of('root')}")
+
+
+def test_a_wrong_password_is_sent_seldom_and_a_limited_login_is_repeated(project, guarded):
+    logins.add_service(guarded, "limited", "password")
+    # For each line of its input, the program makes 20 calls with that password, and prints their distinct outcomes.
+    code = """
+        import { createInterface } from "node:readline";
+        import { Cairn } from "cairn-client";
+        for await (const password of createInterface({ input: process.stdin })) {
+          const cairn = new Cairn({ user: "limited", password, timeoutMs: 60_000, onError() {} });
+          const outcomes = new Set();
+          for (let n = 0; n < 20; n++) outcomes.add(await cairn.discover("limited").then(() => "ok", String));
+          await cairn.close();
+          console.log(...outcomes);
+        }"""
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    command = ["node", "--input-type=module", "-e", code]
+    with subprocess.Popen(command, cwd=project.directory, env=environment(guarded), **pipes) as program:
+
+        def expect(password, pattern):
+            print(password, file=program.stdin, flush=True)
+            assert re.fullmatch(pattern, program.stdout.readline().strip())
+
+        with logins.few_failed_logins(guarded):
+            expect("wrong", "CairnError: etcdserver: authentication failed, invalid user ID or password")
+        logins.check_limited_login(guarded, lambda: expect(password_of("limited"), "ok"))
+
+
 def test_clients_with_logins_survive_killed_members(scenario, server):
     with TlsCluster(server) as cluster:
-        enable_auth(cluster.endpoints[0], cluster.credentials(), {"ann": b"ann/"})
+        enable_auth(cluster.endpoints[0], cluster.credentials())
         login = {"CAIRN_CACERT": cluster.trusted, "CAIRN_CERT": cluster.root.cert, "CAIRN_KEY": cluster.root.key}
         ann = cluster.ca.issue("ann")
         scenario("fail-over", cluster, **login, ANN_CERT=ann.cert, ANN_KEY=ann.key, ROOT_PASSWORD=ROOT_PASSWORD)

@@ -15,11 +15,12 @@ import subprocess
 import sys
 
 import etcd3
+import logins
 import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool
 from harness import Cluster, wait_until
 from harness.api import SOURCE_ROOT
-from harness.auth import AuthCluster, change, metric_total, password_of
+from harness.auth import AuthCluster, change, fixed_token, grant, metric_total, password_of, revoke
 from harness.cluster import free_port
 from harness.tls import ROOT_PASSWORD, Authority, TlsCluster, enable_auth
 
@@ -228,11 +229,14 @@ def test_everything_survives_the_loss_of_each_member(cluster, client, operator):
     beating = client.register(instance("beating", "me", ttl_s=3))
     service = client.watch("failover")
     follower = client.follow_config(namespace, only_numbers(applied), client_id="me")
-    operator.wait_for_report(namespace, 1, "applied", "")
-    operator.publish(namespace, "workers", "many")
-    operator.wait_for_report(namespace, 2, "rejected", NOT_A_NUMBER)
+    report = (1, "applied", "")
 
+    # The client moves from each member to the next one, and repeats its report there.
     for index, member in enumerate(cluster.members):
+        if index == 1:
+            operator.publish(namespace, "workers", "many")
+            report = (2, "rejected", NOT_A_NUMBER)
+        operator.wait_for_report(namespace, *report)
         member.kill()
         others = [other for other in cluster.members if other.running]
 
@@ -241,7 +245,7 @@ def test_everything_survives_the_loss_of_each_member(cluster, client, operator):
 
         before = heartbeats()
         wait_until(lambda before=before: heartbeats() > before, WAIT, "a heartbeat at another member", every=0.2)
-        operator.wait_for_report(namespace, 2, "rejected", NOT_A_NUMBER)
+        operator.wait_for_report(namespace, *report)
         with client.register(instance("failover", f"new-{index}")):
             wait_for_ids(service, "me", f"new-{index}")
         cluster.start()
@@ -309,6 +313,12 @@ def test_a_program_starts_from_its_local_copies_and_catches_up(server, cli, tmp_
             cluster.start()
             wait_until(lambda: not service.error and not follower.error, WAIT, "the end of the errors")
 
+            # A cluster that starts again without its data is below the revision that the watches have seen.
+            cluster.members[0].kill()
+            cluster.wipe(cluster.members[0])
+            cluster.start()
+            wait_for_ids(service)
+
 
 def test_a_rollout_selects_by_label(client, operator):
     namespace = "acme/test/rollout"
@@ -369,30 +379,70 @@ def test_a_password_logs_in_when_auth_starts_and_when_the_token_expires(server):
         client.register(instance("login", "one", ttl_s=0))
         wait_until(lambda: metric_total(cluster.members[0], "cairn_auth_tokens") == 0, WAIT, "the expiry", every=0.2)
         assert len(client.discover("login")) == 1
-        for login in ({}, {"user": "root:wrong"}, {"token": "unknown"}):
+        for login in ({}, {"token": "unknown"}):
             with cairn.Client(cluster.endpoints, timeout=WAIT, **login) as stranger, pytest.raises(cairn.RefusedError):
                 stranger.watch("login")
 
 
-def test_a_watch_rereads_its_token_file_and_recovers_from_a_lost_right(server, tmp_path):
-    with AuthCluster(server) as cluster:
-        cluster.enable()
-        token_file = tmp_path / "token"
-        token_file.write_text(cluster.user("ann").token + "\n")
-        change(cluster.root.Auth.UserGrantRole, user="ann", role="root")
-        with (
-            cairn.Client(cluster.endpoints, token_file=token_file, timeout=WAIT) as ann,
-            cairn.Client(cluster.endpoints, token=cluster.root.token, timeout=WAIT) as root,
-        ):
-            service = ann.watch("rights")
-            change(cluster.root.Auth.UserRevokeRole, name="ann", role="root")
-            assert wait_until(lambda: service.error, WAIT, "the refusal").code == "PERMISSION_DENIED"
-            root.register(instance("rights", "one"))
-            change(cluster.root.Auth.UserChangePassword, name="ann", password="new")
-            change(cluster.root.Auth.UserGrantRole, user="ann", role="root")
-            assert service.instances == []
-            token_file.write_text(cluster.caller().log_in("ann", "new").token)
-            wait_for_ids(service, "one")
+@pytest.mark.parametrize("kind", ["password", "token"])
+def test_a_service_needs_only_its_own_rights_and_learns_which_one_is_missing(guarded, cli, kind, caplog):
+    name, namespace = f"by-{kind}", f"acme/prod/by-{kind}"
+    login = logins.add_service(guarded, name, kind)
+    operator = Operator(cli, guarded.endpoints, f"--user=root:{password_of('root')}")
+    operator.publish(namespace, "workers", "1")
+    with cairn.Client(guarded.endpoints, timeout=WAIT, **login) as client:
+        registration = client.register(instance(name, "me", ttl_s=2))
+        service = client.watch(name)
+        assert client.follow_config(namespace, client_id="me").current == {"workers": "1"}
+        operator.wait_for_report(namespace, 1, "applied", "")
+        for right, call in {
+            "service write": lambda: client.register(instance("other", "me")),
+            "service read": lambda: client.watch("other"),
+            "config read": lambda: client.follow_config("acme/prod/other"),
+        }.items():
+            with pytest.raises(cairn.RefusedError, match=f"needs {right}.*other"):
+                call()
+
+        revoke(guarded.root, name, "service write", "default", name)
+        with pytest.raises(cairn.RefusedError, match="needs service read"):
+            list(service)
+        assert "needs service write" in str(wait_until(lambda: registration.error, WAIT, "the refusal"))
+        assert any(f"registration of {name}/me" in line and "needs service write" in line for line in caplog.messages)
+        grant(guarded.root, name, "service write", "default", name)
+        wait_until(lambda: not registration.error and not service.error, WAIT, "the end of the refusals")
+        wait_for_ids(service, "me")
+    assert operator("service", "list")["services"] == []
+
+
+def test_a_watch_rereads_its_token_file(guarded, tmp_path):
+    token_file = tmp_path / "token"
+    token_file.write_text(logins.add_service(guarded, "file", "token")["token"] + "\n")
+    with cairn.Client(guarded.endpoints, token_file=token_file, timeout=WAIT) as client:
+        service = client.watch("file")
+        (token,) = guarded.root.Access.ListTokens(user="file").tokens
+        change(guarded.root.Access.RemoveToken, user="file", id=token.id)
+        assert wait_until(lambda: service.error, WAIT, "the refusal").code == "UNAUTHENTICATED"
+        token_file.write_text(fixed_token(guarded.root, "file"))
+        wait_until(lambda: service.error is None, WAIT, "a stream with the new token")
+        client.register(instance("file", "one"))
+        wait_for_ids(service, "one")
+
+
+def test_a_wrong_password_is_sent_seldom_and_a_limited_login_is_repeated(guarded):
+    login = logins.add_service(guarded, "limited", "password")
+    wrong = {**login, "password": "wrong"}
+    with logins.few_failed_logins(guarded), cairn.Client(guarded.endpoints, timeout=WAIT, **wrong) as client:
+        for number in range(20):
+            client.register(instance("limited", str(number)), wait=False)
+        for _ in range(20):
+            with pytest.raises(cairn.RefusedError, match="authentication failed"):
+                client.discover("limited")
+
+    def log_in():
+        with cairn.Client(guarded.endpoints, timeout=WAIT, **login) as client:
+            assert client.discover("limited") == []
+
+    logins.check_limited_login(guarded, log_in)
 
 
 @pytest.fixture(scope="module")
@@ -466,11 +516,18 @@ def python(tmp_path_factory):
     return folder / "bin" / "python"
 
 
+def pip(python, *arguments, **options):
+    # Without bytecode files, each step of a build would compile the build tools again.
+    variables = {**os.environ, "PYTHONDONTWRITEBYTECODE": "", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
+    run(python, "-m", "pip", *arguments, env=variables, **options)
+
+
 def install(python, *what):
-    run(python, "-m", "pip", "uninstall", "--yes", "cairn-client")
-    run(python, "-m", "pip", "install", "--no-compile", *what)
-    (installed,) = python.parents[1].glob("lib/*/site-packages/cairn")
-    assert (installed / "py.typed").exists()
+    (packages,) = python.parents[1].glob("lib/*/site-packages")
+    for earlier in packages.glob("cairn*"):
+        shutil.rmtree(earlier)
+    pip(python, "install", "--no-compile", *what)
+    assert (packages / "cairn" / "py.typed").exists()
 
 
 @contextlib.contextmanager
@@ -499,7 +556,7 @@ def program_of_the_page(number, python, folder, **variables):
 
 
 def test_the_wheel_runs_the_first_program_with_tls_and_a_password(python, repository, tls_cluster, cli, tmp_path):
-    run(python, "-m", "pip", "wheel", "--no-deps", "./client/python", "--wheel-dir", tmp_path, cwd=repository)
+    pip(python, "wheel", "--no-deps", "./client/python", "--wheel-dir", tmp_path, cwd=repository)
     install(python, *tmp_path.glob("cairn_client-*.whl"))
     root, nobody = tls_cluster.root, tls_cluster.ca.issue("nobody")
     files = {"cacert": tls_cluster.trusted, "cert": root.cert, "key": root.key}

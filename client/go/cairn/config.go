@@ -49,7 +49,7 @@ func (c *Client) FollowConfig(ctx context.Context, options ConfigOptions) (*Watc
 	if s.apply == nil {
 		s.apply = func(*Config) error { return nil }
 	}
-	return s.watch.start(ctx, c, s)
+	return s.watch.start(ctx, c, "configuration "+options.Namespace, s)
 }
 
 // configSource builds configurations from the responses of Config.WatchConfig.

@@ -19,6 +19,7 @@ var (
 
 // Members send these texts (proto/errors.def). Their gRPC codes alone do not tell the errors apart.
 const (
+	textAuthFailed   = "etcdserver: authentication failed"
 	textAuthOff      = "etcdserver: authentication is not enabled"
 	textBusy         = "etcdserver: too many requests"
 	textDenied       = "etcdserver: permission denied"
@@ -26,6 +27,7 @@ const (
 	textLearner      = "etcdserver: rpc not supported for learner"
 	textNoLeader     = "etcdserver: no leader"
 	textNoLogin      = "etcdserver: user name is empty"
+	textNoPassword   = "auth: authentication failed"
 	textOldLogin     = "etcdserver: revision of auth store is old"
 )
 

@@ -7,10 +7,17 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+// A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+const (
+	wrongPasswordPause = 5 * time.Second
+	limitedLoginPause  = time.Second
 )
 
 // login holds the token that all calls of a client share.
@@ -18,6 +25,10 @@ type login struct {
 	options  *Options
 	current  atomic.Pointer[string] // nil until a token is fetched; empty while authentication is off
 	fetching chan struct{}          // a lock that a context can interrupt
+
+	// The lock guards these fields. Until nextLogin, the last refusal stands in for a login.
+	wrongPassword error
+	nextLogin     time.Time
 }
 
 // token returns the current token. If there is none, it logs in through conn or reads the token file.
@@ -37,10 +48,24 @@ func (l *login) token(ctx context.Context, conn *grpc.ClientConn) (token string,
 	if l.options.TokenFile != "" {
 		token, err = readToken(l.options.TokenFile)
 	} else {
-		token, err = authenticate(ctx, conn, l.options)
+		token, err = l.logIn(ctx, conn)
 	}
 	if err == nil {
 		l.current.Store(&token)
+	}
+	return token, err
+}
+
+// logIn sends the password, and keeps failed logins apart. The caller holds the lock.
+func (l *login) logIn(ctx context.Context, conn *grpc.ClientConn) (string, error) {
+	if time.Now().Before(l.nextLogin) {
+		return "", l.wrongPassword
+	}
+	token, err := authenticate(ctx, conn, l.options)
+	if says(err, textAuthFailed, textNoPassword) {
+		l.wrongPassword, l.nextLogin = err, time.Now().Add(wrongPasswordPause)
+	} else if says(err, textBusy) {
+		backOff(ctx, limitedLoginPause)
 	}
 	return token, err
 }

@@ -35,7 +35,8 @@ type Options struct {
 	// Timeout limits one attempt at one member. It is also how long a new watch waits for the cluster
 	// before it uses the local copy. The default is 5 seconds.
 	Timeout time.Duration
-	// OnError receives the problems that the client works around, such as a lost member.
+	// OnError receives the problems that the client works around, such as a lost member,
+	// and the refusal that ends a watch.
 	// Several goroutines may call it at once. The default writes to the standard logger.
 	OnError func(error)
 }

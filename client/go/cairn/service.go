@@ -86,7 +86,7 @@ func (c *Client) WatchService(ctx context.Context, query Query) (*Watch[*Service
 			Namespace: query.Namespace, Service: query.Service, Selector: query.selector(), ClientName: programName(),
 		},
 	}
-	return s.watch.start(ctx, c, s)
+	return s.watch.start(ctx, c, "service "+query.Service, s)
 }
 
 // serviceSource builds lists from the responses of Registry.Watch.

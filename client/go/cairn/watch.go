@@ -2,6 +2,7 @@ package cairn
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 // Watch follows a service or a configuration. It resumes on another member after a failure, and keeps its last
 // value while the cluster is away. It ends if the cluster refuses its login or its right.
+// Err and Options.OnError then have the refusal.
 type Watch[T any] struct {
 	mutex   sync.Mutex
 	value   T
@@ -104,15 +106,21 @@ func (w *Watch[T]) setIfEmpty(value T) {
 	}
 }
 
-// start runs the watch and waits for its first value.
-func (w *Watch[T]) start(ctx context.Context, c *Client, from source) (*Watch[T], error) {
+// start runs the watch and waits for its first value. The name is for error messages.
+func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from source) (*Watch[T], error) {
 	life, stop := context.WithCancel(c.life)
 	w.stop = stop
 	go func() {
-		defer close(w.done)
 		defer stop()
-		if err := w.run(life, c, from); err == ErrClosed || life.Err() == nil {
+		err := w.run(life, c, from)
+		isRefused := life.Err() == nil
+		if isRefused || err == ErrClosed {
 			w.err = err
+		}
+		close(w.done)
+		// A program that only calls Current would not notice that its value has stopped changing.
+		if isRefused && isClosed(w.ready) {
+			c.options.OnError(fmt.Errorf("the watch of %s has ended: %w", name, err))
 		}
 	}()
 

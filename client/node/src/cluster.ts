@@ -7,6 +7,7 @@ import { backoffMs, pause } from "./waiting.js";
 import type { Method } from "./wire.js";
 
 const MAX_NEW_LOGINS = 3;
+const MIN_CONNECT_MS = 1000;
 
 /** A stream that can resume on any member. */
 export interface Watch<Response> {
@@ -52,8 +53,16 @@ export class Cluster {
     queueMicrotask(() => this.#onError(toCairnError(error)));
   }
 
-  /** Makes a call that is safe to repeat. One member gets at most a third of the time, unless it is the only one. */
-  async call<Response>(method: Method<Response>, request: object, timeoutMs = this.timeoutMs): Promise<Response> {
+  /**
+   * Makes a call that is safe to repeat. One member gets at most a third of the time, unless it is the only one.
+   * `check` can throw a status from inside the response. That status counts like the call's own.
+   */
+  async call<Response>(
+    method: Method<Response>,
+    request: object,
+    timeoutMs = this.timeoutMs,
+    check?: (response: Response) => void,
+  ): Promise<Response> {
     const deadline = performance.now() + timeoutMs;
     const shareMs = timeoutMs / Math.min(this.#members.length, 3);
     const attempts = new Attempts();
@@ -66,6 +75,7 @@ export class Cluster {
         token = await this.#login.token(member, attemptMs());
         if (this.#closed) throw closedError();
         const response = await member.call(method, request, token, attemptMs());
+        check?.(response);
         this.#failing.delete(member);
         return response;
       } catch (thrown) {
@@ -95,18 +105,21 @@ export class Cluster {
     let attempts = new Attempts();
     let hasState = false;
     let sawNoLeader = false;
+    const shareMs = this.timeoutMs / Math.min(this.#members.length, 3);
     while (!signal.aborted) {
       const member = this.#current;
       // The state of a member without a leader is better than none. The stream then starts again with a leader.
       const needsLeader = hasState || !sawNoLeader || attempts.failures < this.#members.length;
       let token: string | undefined;
       try {
-        token = await this.#login.token(member, this.timeoutMs / Math.min(this.#members.length, 3));
+        token = await this.#login.token(member, shareMs);
         if (signal.aborted) return;
         const stream = member.stream(watch.method, watch.open(member), token, needsLeader);
         const cancel = () => stream.cancel();
         signal.addEventListener("abort", cancel);
         stream.on("error", () => {}); // Cancelling raises an error after the loop has stopped listening.
+        // A frozen member accepts a connection and never completes it. grpc-js sends no pings then, and waits forever.
+        const connecting = setTimeout(() => member.isConnected || cancel(), Math.max(shareMs, MIN_CONNECT_MS));
         try {
           for await (const response of stream) {
             if (!watch.take(response)) continue;
@@ -116,6 +129,7 @@ export class Cluster {
             if (!needsLeader) break;
           }
         } finally {
+          clearTimeout(connecting);
           signal.removeEventListener("abort", cancel);
           cancel();
         }

@@ -37,6 +37,7 @@ const TRANSIENT = [
 
 /** True if another member, or a later attempt, may succeed. */
 export function isTransient(error: CairnError): boolean {
+  if (error.message.startsWith("etcdserver: mvcc: database space exceeded")) return false;
   return TRANSIENT.includes(error.code) || error.message.startsWith("etcdserver: rpc not supported for learner");
 }
 

@@ -78,6 +78,7 @@ export interface Selector {
   version?: string;
   zone?: string;
   metadata?: Readonly<Record<string, string>>;
+  /** Default true. False also selects the instances that are starting, critical or draining. */
   onlyHealthy?: boolean;
 }
 
@@ -93,7 +94,7 @@ export function targetOf(address: string, port: Port | undefined): string {
 
 /** The fields that Discover and Watch share. */
 export function queryOf(service: string, { namespace, tags, version, zone, metadata, onlyHealthy }: Selector) {
-  return { namespace, service, selector: { tags, version, zone, metadata, onlyHealthy } };
+  return { namespace, service, selector: { tags, version, zone, metadata, onlyHealthy: onlyHealthy ?? true } };
 }
 
 export function instanceOf(wire: WireInstance): Instance {

@@ -1,15 +1,22 @@
 import { readFile } from "node:fs/promises";
 import { status } from "@grpc/grpc-js";
-import { CairnError, messageOf, refusesLogin } from "./errors.js";
+import { CairnError, messageOf, refusesLogin, toCairnError } from "./errors.js";
 import type { Member } from "./member.js";
 import type { LoginSettings } from "./settings.js";
+import { pause } from "./waiting.js";
 import { api } from "./wire.js";
+
+// A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+const WRONG_PASSWORD_PAUSE_MS = 5000;
+const LIMITED_LOGIN_PAUSE_MS = 1000;
 
 /** Holds the token that all calls of a client share. The empty token means a certificate or no login. */
 export class Login {
   readonly #settings: LoginSettings;
   #token: string | undefined;
   #fetching: Promise<string> | undefined;
+  /** The last refusal of the password. It stands in for a login until the given time. */
+  #wrongPassword: { error: CairnError; until: number } | undefined;
 
   constructor(settings: LoginSettings) {
     this.#settings = settings;
@@ -37,10 +44,18 @@ export class Login {
   async #fetch(member: Member, timeoutMs: number): Promise<string> {
     const { user, password } = this.#settings;
     if (!user) return this.#givenToken();
+    if (this.#wrongPassword && performance.now() < this.#wrongPassword.until) throw this.#wrongPassword.error;
+    const deadline = performance.now() + timeoutMs;
     try {
       return (await member.call(api.authenticate, { name: user, password }, "", timeoutMs)).token;
-    } catch (error) {
-      if (messageOf(error).startsWith("etcdserver: authentication is not enabled")) return "";
+    } catch (thrown) {
+      const error = toCairnError(thrown);
+      if (error.message.startsWith("etcdserver: authentication is not enabled")) return "";
+      if (/^(etcdserver|auth): authentication failed/.test(error.message)) {
+        this.#wrongPassword = { error, until: performance.now() + WRONG_PASSWORD_PAUSE_MS };
+      } else if (error.code === status.RESOURCE_EXHAUSTED) {
+        await pause(Math.min(LIMITED_LOGIN_PAUSE_MS, deadline - performance.now()));
+      }
       throw error;
     }
   }

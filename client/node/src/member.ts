@@ -53,9 +53,13 @@ export class Member {
     return this.#connect().makeServerStreamRequest(path, requestSerialize, responseDeserialize, request, metadata);
   }
 
+  get isConnected(): boolean {
+    return this.#client?.getChannel().getConnectivityState(false) === grpc.connectivityState.READY;
+  }
+
   /** Drops a broken connection, so that the next attempt connects at once and reads the TLS files again. */
   resetIfBroken(): void {
-    if (this.#client?.getChannel().getConnectivityState(false) !== grpc.connectivityState.READY) this.close();
+    if (!this.isConnected) this.close();
   }
 
   close(): void {

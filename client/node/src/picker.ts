@@ -1,7 +1,10 @@
 import type { Instance } from "./instance.js";
 
 export interface PickOptions {
-  /** The caller's zone. Picks spill over to other zones once less than 5/7 of its weight is usable. */
+  /**
+   * The caller's zone. Picks spill over to other zones once less than 5/7 of its weight is usable.
+   * Unhealthy instances count towards that weight only in a watch with `onlyHealthy: false`.
+   */
   fromZone?: string;
   /** The ids of instances that the caller has already tried. */
   avoid?: readonly string[];

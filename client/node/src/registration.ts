@@ -1,5 +1,5 @@
 import type { Cluster } from "./cluster.js";
-import { CairnError, closedError } from "./errors.js";
+import { CairnError, closedError, toCairnError } from "./errors.js";
 import { type InstanceSpec, type ReportedState, targetOf, wireState } from "./instance.js";
 import { backoffMs, pause, Queue } from "./waiting.js";
 import { api, plainLine } from "./wire.js";
@@ -70,8 +70,10 @@ export class Registration {
 
   async #register(): Promise<void> {
     const instances = [{ ...this.#instance, state: wireState(this.#state) }];
-    const [result] = (await this.#cluster.call(api.register, { instances })).results;
-    if (result.code !== 0) throw new CairnError(result.code, result.error);
+    const response = await this.#cluster.call(api.register, { instances }, undefined, ({ results: [result] }) => {
+      if (result.code !== 0) throw new CairnError(result.code, result.error);
+    });
+    const [result] = response.results;
     this.#name.generation = result.generation;
     this.#ttlMs = result.ttlS * 1000;
   }
@@ -92,6 +94,7 @@ export class Registration {
   /** No failure ends the loop, because an operator can restore a missing user or right. */
   async #keepAlive(): Promise<void> {
     let due = performance.now() + this.#ttlMs / 3;
+    let lastCode: number | undefined;
     for (let failures = 0; !this.signal.aborted; ) {
       await pause(due - performance.now(), this.signal);
       due = performance.now() + this.#ttlMs / 3;
@@ -100,7 +103,9 @@ export class Registration {
         await this.#run(() => this.#heartbeat(Math.min(this.#ttlMs, this.#cluster.timeoutMs)));
         failures = 0;
       } catch (error) {
-        if (failures === 0 && !this.signal.aborted) this.#cluster.warn(error);
+        const { code } = toCairnError(error);
+        if ((failures === 0 || code !== lastCode) && !this.signal.aborted) this.#cluster.warn(error);
+        lastCode = code;
         due = performance.now() + backoffMs(++failures);
       }
     }

@@ -50,7 +50,7 @@ class ServiceResolver implements experimental.Resolver {
   ) {
     this.#target = parseTarget(path);
     const cacheFile = cacheDirectory && join(cacheDirectory, `${encodeURIComponent(path)}.json`);
-    this.#options = { ...this.#target.selector, onlyHealthy: true, clientName: "grpc-js", cacheFile };
+    this.#options = { ...this.#target.selector, clientName: "grpc-js", cacheFile };
   }
 
   static getDefaultAuthority(target: experimental.GrpcUri): string {

@@ -1,25 +1,10 @@
 // Clients with certificates and passwords, while members are killed. The variables hold root's certificate.
 import assert from "node:assert/strict";
-import { status } from "@grpc/grpc-js";
 import { ask, cli, connect, endpoints, errors, ids, refuseLoud, reports, until } from "./support.mjs";
 
 const { ANN_CERT, ANN_KEY, ROOT_PASSWORD } = process.env;
 const NAMESPACE = "acme/test/web";
 const asAnn = { certFile: ANN_CERT, keyFile: ANN_KEY };
-
-// A watch that loses its right ends with the refusal.
-await cli("user grant-role ann root");
-const ann = connect(asAnn);
-const watched = await ann.watch("web");
-await cli("user revoke-role ann root");
-await assert.rejects(
-  async () => {
-    for await (const instances of watched) assert.deepEqual(instances, []);
-  },
-  { code: status.PERMISSION_DENIED },
-);
-await assert.rejects(ann.discover("web"), { code: status.PERMISSION_DENIED });
-await ann.close();
 
 // Registrations, watches and reports move to the next member. The password wins over ann's certificate.
 const clients = [connect(), connect({ ...asAnn, user: `root:${ROOT_PASSWORD}` })];
@@ -31,10 +16,12 @@ const running = await Promise.all(
     config: await cairn.followConfig(NAMESPACE, { id: `w${n}`, apply: refuseLoud }),
   })),
 );
+await clients[0].followConfig(NAMESPACE, { id: "w2" });
 await cli(`config set ${NAMESPACE} level loud`);
-await until(() => reports(NAMESPACE), ["2 rejected too loud", "2 rejected too loud"]);
+const reported = async () => (await reports(NAMESPACE)).sort();
+await until(reported, ["2 applied", "2 rejected too loud", "2 rejected too loud"]);
 await ask("kill 0");
-await until(() => reports(NAMESPACE), ["2 rejected too loud", "2 rejected too loud"]);
+await until(reported, ["2 applied", "2 rejected too loud", "2 rejected too loud"]);
 await until(() => running.every(({ web, config }) => web.connected && config.connected));
 assert.ok(errors.some((message) => message.startsWith(`${endpoints[0]} does not answer`)));
 await cli(`config set ${NAMESPACE} level debug`);

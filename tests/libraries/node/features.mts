@@ -22,7 +22,7 @@ await assert.rejects(cairn.watch(""), { code: status.INVALID_ARGUMENT });
 await assert.rejects(cairn.followConfig("no namespace"), { code: status.INVALID_ARGUMENT });
 
 // Picks follow health, priority, weight and zone.
-const shop = await cairn.watch("shop");
+const shop = await cairn.watch("shop", { onlyHealthy: false });
 assert.throws(() => shop.pick(), { code: status.UNAVAILABLE });
 const base = { service: "shop", address: "::1", port: 80, ttlSeconds: 0 };
 const a = await cairn.register({ ...base, id: "a", weight: 3, zone: "north", tags: ["blue"], metadata: { k: "v" } });
@@ -38,6 +38,7 @@ assert.equal(picks({ avoid: ["a", "b"] }), "spare spare spare spare");
 assert.equal(shop.pick({ avoid: ["a", "b", "spare"] }).id, "zero");
 assert.equal(shop.pick().target, "[::1]:80");
 assert.deepEqual(ids(await cairn.discover("shop", { tags: ["blue"], metadata: { k: "v" } })), ["a"]);
+assert.deepEqual(ids(await cairn.discover("shop")), ["a", "b", "spare", "zero"]);
 assert.deepEqual(await cairn.discover("shop", { namespace: "other" }), []);
 await a.setState("critical", `disk\n${"ä".repeat(2000)}`);
 await b.drain("leaving");
@@ -51,13 +52,13 @@ await until(() => shop.instances[0]?.id, "b");
 const lost = await cairn.register({ service: "lost", address: "10.0.0.1", port: 1, ttlSeconds: 2 });
 await lost.drain();
 await cli(`service deregister lost ${lost.id}`);
-await until(async () => (await cairn.discover("lost"))[0]?.state, "draining");
+await until(async () => (await cairn.discover("lost", { onlyHealthy: false }))[0]?.state, "draining");
 
 // Members run the checks of a registration.
 const port = Number(process.env.CLOSED_PORT);
 const checks = [{ id: "open", tcp: {}, intervalMs: 1000, failingAfter: 1 }];
 await cairn.register({ service: "checked", address: "127.0.0.1", port, checks });
-await until(async () => (await cairn.discover("checked"))[0]?.state, "critical");
+await until(async () => (await cairn.discover("checked", { onlyHealthy: false }))[0]?.state, "critical");
 
 // A full state above 1 MiB arrives in parts, and is shown whole.
 const metadata = Object.fromEntries(Array.from({ length: 64 }, (_, key) => [key, "x".repeat(1024)]));

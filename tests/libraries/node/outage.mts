@@ -1,8 +1,10 @@
-// Cache files, and a cluster whose only member goes away.
+// Cache files, a frozen member, and a cluster whose only member goes away.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { statSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { status } from "@grpc/grpc-js";
-import { ask, cli, connect, errors, ids, refuseLoud, reports, until } from "./support.mjs";
+import { ask, cli, connect, endpoints, errors, ids, refuseLoud, reports, until } from "./support.mjs";
 
 const NAMESPACE = "acme/test/outage";
 const following = { id: "me", apply: refuseLoud, cacheFile: "config.json" };
@@ -39,3 +41,15 @@ await cli("service register db 10.0.0.2:1 --id d2");
 await cli(`config set ${NAMESPACE} level debug`);
 await until(() => [ids(cached.instances), cached.connected, config.current.release], [["d1", "d2"], true, 3]);
 await impatient.close();
+
+// A watch leaves a member that accepts the connection and then says nothing.
+const frozen = createServer((socket) => socket.unref()).listen(0, "127.0.0.1");
+await once(frozen, "listening");
+const wary = connect({
+  endpoints: [`127.0.0.1:${(frozen.address() as AddressInfo).port}`, ...endpoints],
+  timeoutMs: 500,
+});
+const moved = await wary.watch("db", { cacheFile: "db.json" });
+await until(() => moved.connected);
+await wary.close();
+frozen.close();

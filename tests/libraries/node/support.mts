@@ -24,7 +24,7 @@ export async function cli(words: string) {
 
 /** Waits until `read` returns the expected value. An exception counts as a wrong value. */
 export async function until(read: () => unknown, expected: unknown = true): Promise<void> {
-  for (const deadline = performance.now() + PATIENCE_MS; ; await pause(50)) {
+  for (const deadline = performance.now() + PATIENCE_MS; ; await pause(150)) {
     const value = await (async () => read())().catch((error) => error);
     if (isDeepStrictEqual(value, expected)) return;
     if (performance.now() > deadline) assert.deepEqual(value, expected, `${read} is ${value}; errors: ${errors}`);

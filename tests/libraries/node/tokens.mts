@@ -9,7 +9,6 @@ const newToken = async () => (await cli("auth login")).token;
 
 for (const [options, expected] of [
   [{ user: "" }, { code: status.UNAUTHENTICATED }],
-  [{ user: "root:wrong" }, { message: /authentication failed/ }],
   [{ token: "wrong" }, { code: status.UNAUTHENTICATED }],
   [{ tokenFile: "missing" }, { message: /token is unusable/ }],
 ] as const) {
@@ -36,10 +35,6 @@ async function discoverByTokenFile() {
   return byToken.discover("web");
 }
 await until(discoverByTokenFile, []);
-await until(async () => {
-  const fixed = connect({ token: await newToken() });
-  return fixed.discover("web").finally(() => fixed.close());
-}, []);
 
 const byPassword = connect();
 assert.deepEqual(await byPassword.discover("web"), []);

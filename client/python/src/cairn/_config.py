@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from ._connection import Connection, log
-from ._errors import ClosedError, Error, RejectedError, UnavailableError
+from ._errors import ClosedError, Error, RefusedError, RejectedError, UnavailableError
 from ._local_copy import LocalCopy
 from ._settings import Path
 from ._task import PAUSE_AFTER_ERROR_S, Follower
@@ -94,7 +94,7 @@ class ConfigFollower(Follower[Config]):
     def _step(self) -> None:
         parts: list[Any] = []
         try:
-            for response in self._connection.stream(WATCH_CONFIG, self._request, self._stop):
+            for response in self._responses(WATCH_CONFIG, self._request):
                 parts.append(response)
                 if not response.complete:
                     continue
@@ -111,7 +111,6 @@ class ConfigFollower(Follower[Config]):
             with self._changed:
                 self._report = None
                 self._changed.notify_all()
-        self._pause_between_streams()
 
     def _take(self, parts: list[Any]) -> Any:
         """Offers a configuration to the program unless it is a repeat, and returns the report."""
@@ -166,12 +165,14 @@ class ConfigFollower(Follower[Config]):
         def is_obsolete() -> bool:
             return self._stop.is_set() or self._report is not report
 
-        pause = _FIRST_REPORT_PAUSE_S
+        pause, has_warned = _FIRST_REPORT_PAUSE_S, False
         while True:
             try:
                 counted = self._connection.call(REPORT_CONFIG, report, self._stop).counted
             except Error as error:
-                log.info("%s: cannot report: %s", self._name, error)
+                if isinstance(error, RefusedError) and not has_warned:
+                    has_warned = True
+                    log.warning("%s: cannot report: %s", self._name, error)
                 counted = False
             with self._changed:
                 if counted and self._report is report:

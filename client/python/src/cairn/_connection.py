@@ -33,12 +33,16 @@ _LEARNER = "etcdserver: rpc not supported for learner"
 _NO_SPACE = "etcdserver: mvcc: database space exceeded"
 _AUTH_IS_OFF = "etcdserver: authentication is not enabled"
 _DENIED = "etcdserver: permission denied"
+_WRONG_PASSWORD = ("etcdserver: authentication failed", "auth: authentication failed")
 _BAD_LOGIN = (
     "etcdserver: invalid auth token",
     "etcdserver: user name is empty",
     "etcdserver: revision of auth store is old",
 )
 _MAX_NEW_LOGINS = 3
+# A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+_WRONG_PASSWORD_PAUSE_S = 5.0
+_LIMITED_LOGIN_PAUSE_S = 1.0
 
 
 def _another_member_may_serve(code: str, text: str) -> bool:
@@ -73,6 +77,9 @@ class Connection:
         self._endpoints, self._tls, self._login = endpoints, tls, login
         self._attempt_timeout = timeout / min(len(endpoints), 3)
         self._token: str | None = None  # None: the next call logs in. "": calls need no token.
+        self._logging_in = threading.Lock()
+        self._wrong_password = ("", "")  # The text and the code of the last refusal.
+        self._next_login = 0.0
         self._lock = threading.Lock()
         self._closed = False
         self._index = 0
@@ -146,7 +153,7 @@ class Connection:
                 raise UnavailableError(f"no member has answered within {self.timeout:g} s ({details})")
             token = None
             try:
-                token = self._log_in(channel, timeout)
+                token = self._log_in(channel, timeout, stop)
                 return attempt(channel, [("token", token)] if token else [], timeout)
             except ValueError:
                 # gRPC raises this error if another thread has closed the channel.
@@ -163,7 +170,8 @@ class Connection:
             # A client that started while authentication was off has no token. Its certificate then counts as its login.
             needs_login = text.startswith(_BAD_LOGIN) or (token == "" and text.startswith(_DENIED))
             if needs_login and self._login.is_renewable and logins < _MAX_NEW_LOGINS:
-                self._token = None
+                if self._token == token:  # Another thread may have a newer token already.
+                    self._token = None
                 logins += 1
                 if logins == 1:
                     continue
@@ -178,19 +186,35 @@ class Connection:
                 stop.wait(min(pause, deadline - time.monotonic()))
         raise ClosedError("the client is closed")
 
-    def _log_in(self, channel: Any, timeout: float) -> str:
-        token = self._token
-        if token is None:
-            token = self._token = self._authenticate(channel, timeout) if self._login.user else self._login.token()
-        return token
+    def _log_in(self, channel: Any, timeout: float, stop: Stop) -> str:
+        """Returns the token. Threads that need a new one share one login."""
+        if (token := self._token) is not None:
+            return token
+        deadline = time.monotonic() + timeout
+        if not self._logging_in.acquire(timeout=timeout):
+            raise RefusedError("the login takes too long", "DEADLINE_EXCEEDED")
+        try:
+            if (token := self._token) is None:
+                token = self._authenticate(channel, deadline, stop) if self._login.user else self._login.token()
+                self._token = token
+            return token
+        finally:
+            self._logging_in.release()
 
-    def _authenticate(self, channel: Any, timeout: float) -> str:
+    def _authenticate(self, channel: Any, deadline: float, stop: Stop) -> str:
+        if time.monotonic() < self._next_login:
+            raise RefusedError(*self._wrong_password)
         request = AUTHENTICATE.request(name=self._login.user, password=self._login.password)
         try:
-            return str(AUTHENTICATE.bind(channel.unary_unary)(request, timeout=timeout).token)
+            return str(AUTHENTICATE.bind(channel.unary_unary)(request, timeout=deadline - time.monotonic()).token)
         except grpc.RpcError as error:
-            if (error.details() or "").startswith(_AUTH_IS_OFF):
+            code, text = error.code().name, error.details() or ""
+            if text.startswith(_AUTH_IS_OFF):
                 return ""
+            if text.startswith(_WRONG_PASSWORD):
+                self._wrong_password, self._next_login = (text, code), time.monotonic() + _WRONG_PASSWORD_PAUSE_S
+            elif code == "RESOURCE_EXHAUSTED":
+                stop.wait(min(_LIMITED_LOGIN_PAUSE_S, deadline - time.monotonic()))
             raise
 
     def _leave(self, channel: Any, reason: str) -> None:

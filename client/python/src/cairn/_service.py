@@ -62,7 +62,7 @@ class Service(Follower[list[Instance]]):
 
     def _step(self) -> None:
         changes: list[Any] = []
-        for response in self._connection.stream(WATCH, self._request, self._stop):
+        for response in self._responses(WATCH, self._request):
             changes += response.changes
             if response.full_state and not response.full_state_end:
                 # If the stream breaks now, the next one must start with a full state too.
@@ -75,7 +75,6 @@ class Service(Follower[list[Instance]]):
             changes = []
             self._request.after_revision = response.header.revision
             self._set_outcome(None)
-        self._pause_between_streams()
 
     def _take(self, changes: list[Any]) -> None:
         for change in changes:

@@ -5,10 +5,11 @@ import asyncio
 import contextlib
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Generic, Self, TypeVar
+from typing import Any, Generic, Self, TypeVar
 
 from ._connection import Connection, Stop, log
-from ._errors import ClosedError, Error, UnavailableError
+from ._errors import ClosedError, Error, RefusedError, UnavailableError
+from ._wire import Method
 
 _T = TypeVar("_T")
 
@@ -64,7 +65,8 @@ class Task(abc.ABC):
             except ClosedError:
                 return
             except Error as error:
-                if type(error) is not type(self._error):
+                is_new_refusal = isinstance(error, RefusedError) and str(error) != str(self._error)
+                if is_new_refusal or type(error) is not type(self._error):
                     log.warning("%s: %s", self._name, error)
                 self._set_outcome(error)
                 if not isinstance(error, UnavailableError):
@@ -73,7 +75,7 @@ class Task(abc.ABC):
     def _set_outcome(self, error: Error | None) -> None:
         with self._changed:
             self._error, self._answered = error, True
-            self._changed.notify_all()
+            self._notify()
 
     def _notify(self) -> None:
         self._changed.notify_all()
@@ -92,7 +94,7 @@ class Follower(Task, Generic[_T]):
     """A task that keeps the newest state of something.
 
     `for` and `async for` yield the present state, then each new one until the follower is closed. A slow reader skips
-    to the newest state.
+    to the newest state. They raise RefusedError while the cluster refuses the watch.
     """
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -104,7 +106,7 @@ class Follower(Task, Generic[_T]):
         seen, woken = None, threading.Event()
         with self._listening(woken.set):
             while not self._stop.is_set():
-                if (state := self._state) is not None and state is not seen:
+                if (state := self._state_unless_refused()) is not None and state is not seen:
                     yield (seen := state)
                 woken.wait()
                 woken.clear()
@@ -118,10 +120,15 @@ class Follower(Task, Generic[_T]):
 
         with self._listening(wake):
             while not self._stop.is_set():
-                if (state := self._state) is not None and state is not seen:
+                if (state := self._state_unless_refused()) is not None and state is not seen:
                     yield (seen := state)
                 await woken.wait()
                 woken.clear()
+
+    def _state_unless_refused(self) -> _T | None:
+        if isinstance(error := self._error, RefusedError):
+            raise RefusedError(str(error), error.code)
+        return self._state
 
     @contextlib.contextmanager
     def _listening(self, listener: Callable[[], None]) -> Iterator[None]:
@@ -141,6 +148,13 @@ class Follower(Task, Generic[_T]):
         for listener in self._listeners.copy():
             listener()
 
-    def _pause_between_streams(self) -> None:
-        """Keeps the thread from spinning if members end each stream right after its first response."""
+    def _responses(self, method: Method, request: Any) -> Iterator[Any]:
+        """Yields the responses of one stream."""
+        try:
+            yield from self._connection.stream(method, request, self._stop)
+        except UnavailableError:
+            # A rebuilt cluster can be below this revision. Its members would wait for it longer than an attempt lasts.
+            request.after_revision = 0
+            raise
+        # The pause keeps the thread from spinning if members end each stream right after its first response.
         self._stop.wait(0.05)
