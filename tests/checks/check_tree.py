@@ -27,6 +27,8 @@ WALL_CLOCK = re.compile(
 # Where the time is only shown, or compared with the dates of a certificate or a token.
 MAY_READ_WALL_CLOCK = {
     "server/api/admin/admin_service.cc",
+    "server/api/admin/overview_service.cc",
+    "server/api/admin/sample_history.cc",
     "server/doors.cc",
     "server/core/guard/integrity_scan.cc",
     "server/telemetry/log.cc",

@@ -341,4 +341,6 @@ def test_patroni_elects_a_leader_and_fails_over(plain, request):
 
 def test_patroni_works_with_a_login(guarded, request):
     guarded.user("patroni", (READWRITE, b"/service/", b"/service0"))
-    assert run_patroni(guarded, request, username="patroni", password=password_of("patroni")) == 0
+    # Without use_proxies, Debian's Patroni lists the members before it logs in. etcd 3.7 refuses that too.
+    login = {"username": "patroni", "password": password_of("patroni"), "use_proxies": True}
+    assert run_patroni(guarded, request, **login) == 0
