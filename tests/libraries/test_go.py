@@ -12,7 +12,7 @@ import pytest
 from google.protobuf import descriptor_pb2
 from harness import Cluster, build_go, wait_until
 from harness.api import SOURCE_ROOT
-from harness.auth import AuthCluster, grant, password_of, revoke
+from harness.auth import AuthCluster, grant, metric_total, password_of, revoke
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth
 
 LIBRARY = SOURCE_ROOT / "client" / "go"
@@ -276,6 +276,14 @@ def test_states_of_several_parts_arrive_whole(plain, operate, start):
     for key, value in values.items():
         operate(plain, "config", "set", "acme/prod/large", key, value)
     assert go("follow", config={"namespace": "acme/prod/large"})["Values"] == values
+
+
+def test_a_program_that_exits_after_a_rejection_still_reports_it(plain, operate, start):
+    go = start(variables_of(plain))
+    go("follow", config={"namespace": "acme/prod/fatal", "id": "me"})
+    operate(plain, "config", "set", "acme/prod/fatal", "reject", "fatal")
+    wait_until(lambda: "client is closed" in go("seen", name="acme/prod/fatal")["Error"], PATIENCE, "the end")
+    assert metric_total(plain.members[0], "cairn_config_rejections_total") == 1
 
 
 def test_the_resolver_follows_the_instances(plain, start):

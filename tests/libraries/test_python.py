@@ -13,6 +13,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import threading
 
 import etcd3
 import logins
@@ -318,6 +319,26 @@ def test_a_program_starts_from_its_local_copies_and_catches_up(server, cli, tmp_
             cluster.wipe(cluster.members[0])
             cluster.start()
             wait_for_ids(service)
+
+
+def test_a_program_that_exits_after_a_rejection_still_reports_it(cluster, client, operator):
+    failed = threading.Event()
+
+    def apply(config):
+        if config:
+            failed.set()
+            raise ValueError("fatal")
+
+    def rejections():
+        return sum(metric_total(member, "cairn_config_rejections_total") for member in cluster.members)
+
+    before = rejections()
+    with client.follow_config("acme/test/fatal", apply, client_id="me"):
+        publishing = threading.Thread(target=operator.publish, args=("acme/test/fatal", "workers", "1"))
+        publishing.start()
+        assert failed.wait(WAIT)
+    publishing.join()
+    assert rejections() > before
 
 
 def test_a_rollout_selects_by_label(client, operator):

@@ -38,6 +38,7 @@ type Client struct {
 	members       []*member
 	current       atomic.Int32    // index of the member that gets the next call
 	registrations sync.Map        // the keys are the open *Registration values
+	verdicts      sync.Map        // maps a *Watch to the channel of expectVerdict
 	life          context.Context // ends with Close
 	end           context.CancelFunc
 }
@@ -109,6 +110,10 @@ func (c *Client) Close() (err error) {
 		if failure := registration.(*Registration).Close(ctx); failure != nil {
 			err = failure
 		}
+		return true
+	})
+	c.verdicts.Range(func(watch, _ any) bool {
+		c.awaitVerdict(ctx, watch)
 		return true
 	})
 	c.end()

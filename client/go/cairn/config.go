@@ -76,23 +76,45 @@ func (s *configSource) open(ctx context.Context, m *member) (func() error, error
 		if err != nil || change == nil {
 			return err
 		}
+		settle := s.client.expectVerdict(s.watch)
 		rejection := s.judge(change)
 		reported := s.startReport(ctx, m)
-		if rejection != nil {
-			s.useLocalCopy()
+		if rejection == nil {
+			settle()
+			return nil
 		}
+		go func() {
+			<-reported
+			settle()
+		}()
+		s.useLocalCopy()
 		if isClosed(s.watch.ready) {
 			return nil
 		}
 		// The program will probably exit, and a rollout's guard needs the report first.
-		limited, cancel := context.WithTimeout(ctx, s.client.options.Timeout)
-		defer cancel()
-		select {
-		case <-reported:
-		case <-limited.Done():
-		}
+		s.client.awaitVerdict(ctx, s.watch)
 		return rejectedError{change.Release, rejection}
 	}, err
+}
+
+// expectVerdict makes Close wait until the returned function is called. A program often exits because it has
+// rejected a release, and the rollout's guard must still learn of it.
+func (c *Client) expectVerdict(watch any) (settle func()) {
+	settled := make(chan struct{})
+	c.verdicts.Store(watch, settled)
+	return func() { close(settled) }
+}
+
+// awaitVerdict waits up to Options.Timeout until the watch's last release is accepted, or its rejection is reported.
+func (c *Client) awaitVerdict(ctx context.Context, watch any) {
+	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	defer cancel()
+	if settled, isExpected := c.verdicts.Load(watch); isExpected {
+		select {
+		case <-settled.(chan struct{}):
+		case <-ctx.Done():
+		}
+	}
 }
 
 // receive reads one complete change and returns the whole configuration. It returns nil if nothing has changed.

@@ -19,9 +19,10 @@ type Watch[T any] struct {
 	changed chan struct{} // is closed and replaced with each value
 	ready   chan struct{} // is closed with the first value
 
-	stop context.CancelFunc
-	done chan struct{}
-	err  error // is valid when done is closed
+	client *Client
+	stop   context.CancelFunc
+	done   chan struct{}
+	err    error // is valid when done is closed
 }
 
 // source supplies the values of a Watch.
@@ -74,8 +75,9 @@ func (w *Watch[T]) Err() error {
 	return w.err
 }
 
-// Close ends the watch and waits for it.
+// Close ends the watch and waits for it. The report of a rejection is sent first.
 func (w *Watch[T]) Close() {
+	w.client.awaitVerdict(context.Background(), w)
 	w.stop()
 	<-w.done
 }
@@ -109,7 +111,7 @@ func (w *Watch[T]) setIfEmpty(value T) {
 // start runs the watch and waits for its first value. The name is for error messages.
 func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from source) (*Watch[T], error) {
 	life, stop := context.WithCancel(c.life)
-	w.stop = stop
+	w.client, w.stop = c, stop
 	go func() {
 		defer stop()
 		err := w.run(life, c, from)
@@ -117,6 +119,7 @@ func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from sourc
 		if isRefused || err == ErrClosed {
 			w.err = err
 		}
+		c.verdicts.Delete(w)
 		close(w.done)
 		// A program that only calls Current would not notice that its value has stopped changing.
 		if isRefused && isClosed(w.ready) {

@@ -58,6 +58,7 @@ class ConfigFollower(Follower[Config]):
         self._received: Config | None = None
         self._rejection: str | None = None  # The reason why the program rejected `_received`.
         self._report: Any = None  # The report that the member of the open stream has not counted yet.
+        self._is_judging = False  # The program has a configuration, and its report does not exist yet.
         self._reporter = threading.Thread(target=self._send_reports, name=f"cairn: reports of {namespace}", daemon=True)
 
     @property
@@ -67,8 +68,9 @@ class ConfigFollower(Follower[Config]):
 
     def close(self) -> None:
         """Ends the watch. A pending report is sent first, because a program often exits right after a rejection."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._report is None, self._connection.timeout)
+        if self._thread is not threading.current_thread():
+            with self._changed:
+                self._changed.wait_for(lambda: self._report is None and not self._is_judging, self._connection.timeout)
         super().close()
 
     def _run(self) -> None:
@@ -98,6 +100,7 @@ class ConfigFollower(Follower[Config]):
                 parts.append(response)
                 if not response.complete:
                     continue
+                self._is_judging = True
                 report = self._take(parts) if response.version else None  # Progress has no version.
                 # The request never names `after_version`. A member would then stay silent until the next change, like
                 # a member that hangs. So each stream starts with a full state, and the new member gets its own report.
@@ -106,10 +109,11 @@ class ConfigFollower(Follower[Config]):
                 with self._changed:
                     if report is not None and report.client_id:
                         self._report = report
+                    self._is_judging = False
                     self._set_outcome(None)
         finally:
             with self._changed:
-                self._report = None
+                self._report, self._is_judging = None, False
                 self._changed.notify_all()
 
     def _take(self, parts: list[Any]) -> Any:

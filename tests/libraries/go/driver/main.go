@@ -69,7 +69,10 @@ func record[T any](d *driver, name string, watch *cairn.Watch[T], err error) (an
 	return first, nil
 }
 
-func apply(config *cairn.Config) error {
+func (d *driver) apply(config *cairn.Config) error {
+	if config.Values["reject"] == "fatal" {
+		go d.client.Close()
+	}
 	if reason, isSet := config.Values["reject"]; isSet {
 		return errors.New(reason)
 	}
@@ -163,7 +166,7 @@ func (d *driver) run(c command) (value any, err error) {
 		watch, err := d.client.WatchService(ctx, c.Query)
 		return record(d, c.Query.Service, watch, err)
 	case "follow":
-		c.Config.Apply = apply
+		c.Config.Apply = d.apply
 		watch, err := d.client.FollowConfig(ctx, c.Config)
 		return record(d, c.Config.Namespace, watch, err)
 	case "seen":
