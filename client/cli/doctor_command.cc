@@ -168,6 +168,12 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     if (alarms.ok()) facts.alarms = *std::move(alarms);
     facts.upgrade = AskAboutUpgrade(session, facts);
   }
+  const bool lacks_diagnosis = std::ranges::any_of(facts.members, [](const MemberFacts& member) {
+    return member.answers() && !member.diagnosis.has_value();
+  });
+  if (lacks_diagnosis && absl::IsPermissionDenied(session.client().Diagnose().status()))
+    session.Note(
+        "disks, clocks and the members' own findings were not checked: that needs the grant cluster read");
   if (arguments.hash) CompareHashes(session, &facts);
   return facts;
 }

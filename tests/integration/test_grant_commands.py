@@ -10,6 +10,7 @@ import pytest
 from harness import Cluster, wait_until
 from harness.agent import Agent
 from harness.logins import SECONDS, Cairn, as_root, client_of, own_settings, set_up
+from harness.tls import TlsCluster
 
 pytestmark = pytest.mark.usefixtures("own_ports")
 
@@ -19,9 +20,15 @@ BAD_TOKEN = "invalid auth token"
 ESCAPE = "\x1b[2J"
 
 
+@pytest.fixture(scope="module", autouse=True)
+def without_outside_settings(tmp_path_factory):
+    with own_settings(tmp_path_factory.mktemp("config")):
+        yield
+
+
 @pytest.fixture(scope="module")
-def cluster(server, cli, tmp_path_factory):
-    with own_settings(tmp_path_factory.mktemp("config")), Cluster(server, members=1, flags=FLAGS) as running:
+def cluster(server, cli):
+    with Cluster(server, members=1, flags=FLAGS) as running:
         set_up(client_of(cli, running))
         yield running
 
@@ -230,6 +237,28 @@ files: [{{config: acme/prod/edge, template: {template}, target: {target}}}]
             root("role", "grant", "host", *grant.split())
         wait_until(lambda: has_port("90") and agent.ids("db") == ["db-1", "db-2"], SECONDS, "the watches to recover")
         assert (tmp_path / "host").read_text().strip() not in agent.log()
+
+
+def test_an_agent_logs_in_by_certificate(cli, server, monkeypatch):
+    with TlsCluster(server, members=1) as secure:
+        endpoints = [f"https://127.0.0.1:{secure.members[0].ports['client']}"]
+        monkeypatch.setenv("CAIRN_CACERT", str(secure.trusted))
+        root = Cairn(cli, "--endpoints", *endpoints, "--timeout", f"{SECONDS}s")
+        root = root.using("--cert", secure.root.cert, "--key", secure.root.key)
+        set_up(root, "--closed")
+        root("user", "add", "host", "--no-password")
+        root("role", "add", "web")
+        root("role", "grant", "web", "service", "write", "--name", "web")
+        root("user", "grant-role", "host", "web")
+        host = secure.ca.issue("host", usage="clientAuth")
+        monkeypatch.setenv("CAIRN_CERT", str(host.cert))
+        monkeypatch.setenv("CAIRN_KEY", str(host.key))
+        with contextlib.closing(Agent(cli, endpoints)) as agent:
+            agent.write("services: [{service: web, id: web-1, address: '127.0.0.1:80'}]\nwatch: [web, db]\n")
+            agent.start()
+            wait_until(lambda: agent.ids("web") == ["web-1"], SECONDS, "the agent to register and to see its service")
+            agent.wait_for_log("the watch was refused")
+            assert "default/db" in agent.log() and agent.ids("db") is None
 
 
 def policy(name, rules, **fields):
