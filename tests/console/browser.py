@@ -112,7 +112,14 @@ class Console:
 
     def expect_rows(self, names):
         """Waits until the links that name the tables' rows are exactly these."""
-        self.wait(lambda: self.texts("tbody th a") == list(names), f"the rows {names}")
+        wanted = list(names)
+        self.wait(lambda: self.texts("tbody th a") == wanted, f"the rows {wanted}")
+
+    def expect_filter(self, text):
+        """Waits until a filter has taken effect, which it does after a pause in typing."""
+        in_url = "return [...new URLSearchParams(location.hash.split('?')[1]).values()].includes(arguments[0])"
+        self.wait(lambda: self.script(in_url, text), f"the filter {text!r}")
+        self.expect_gone("Loading")
 
     def click(self, label, near=None):
         """Clicks a link or button, in the dialog if one is open. `near` is a text of the control's row or panel."""
@@ -138,6 +145,8 @@ class Console:
         else:
             self.script("arguments[0].focus(); arguments[0].select()", field)
             self.devtools("Input.insertText", text=value)
+            if self.script("return Boolean(arguments[0].closest('.filter'))", field):
+                self.expect_filter(value)
 
     def press(self, *keys):
         self.driver.switch_to.active_element.send_keys(*keys)

@@ -27,6 +27,7 @@ def test_an_instance_is_found_drained_and_deregistered_by_keyboard(console, call
     expect_title(console, "Services")
     console.press("/")
     console.press("typed")
+    console.expect_filter("typed")
     console.expect_rows(["typed"])
     console.press(Keys.ESCAPE)
     console.press("j")

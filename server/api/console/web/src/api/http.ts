@@ -1,8 +1,9 @@
 // Calls the member that served the page.
 import { Store } from "../store";
 
-/** A member answers within 7 s, if only with an error. */
+/** With the default election timeout, a member answers within 7 s, if only with an error. */
 const TIMEOUT_MS = 10_000;
+const PROBE_TIMEOUT_MS = 3000;
 
 export class ApiError extends Error {
   /** `status` is the HTTP status, or 0 if the member did not answer. */
@@ -51,11 +52,21 @@ async function post(path: string, body: object, signal: AbortSignal): Promise<Re
   throw new ApiError(response.status, error.message ?? error.error?.message ?? text);
 }
 
+/** Tells a member that waits for a quorum from one that is lost. /version needs neither a quorum nor a login. */
+function explainTimeout(): Promise<ApiError> {
+  return fetch("/version", { cache: "no-store", signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) }).then(() => {
+    reachable.set(true);
+    return new ApiError(504, "The call has timed out. The cluster may be overloaded or without a quorum.");
+  }, unreachable);
+}
+
 export async function call<T = unknown>(path: string, body: object = {}): Promise<T> {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
   try {
-    return await (await post(path, body, AbortSignal.timeout(TIMEOUT_MS))).json();
+    return await (await post(path, body, timeout)).json();
   } catch (error) {
-    throw error instanceof ApiError ? error : unreachable();
+    if (error instanceof ApiError) throw error;
+    throw timeout.aborted ? await explainTimeout() : unreachable();
   }
 }
 
