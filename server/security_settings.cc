@@ -158,6 +158,16 @@ void ReadLogins(Converter* in, StartRequest* request) {
         {LogLevel::kWarn, "a setting is ignored", "--bcrypt-cost", "the cost must be from 4 to 31"});
 }
 
+void ReadAudit(Converter* in, SecurityOptions* security) {
+  const std::string where = in->Text("audit-log");
+  if (where.empty()) in->Fail("audit-log", "use off, log, or the path of a file");
+  security->audits = where != "off";
+  if (security->audits && where != "log") security->audit_file = where;
+  security->audits_reads = in->Boolean("audit-reads");
+  if (security->audits_reads && security->audit_file.empty())
+    in->Fail("audit-reads", "reads go only into a file: set --audit-log=FILE");
+}
+
 }  // namespace
 
 void ReadSecurity(Converter* in, StartRequest* request) {
@@ -175,6 +185,7 @@ void ReadSecurity(Converter* in, StartRequest* request) {
   CheckReachable(in, &options, /*is_peer=*/true, for_peers, &security.peer_tls);
   security.verify_peer_hosts = !in->Boolean("peer-skip-client-san-verification");
   ReadLogins(in, request);
+  ReadAudit(in, &security);
   security.cors = ListSetting(*in, "cors");
   security.host_whitelist = ListSetting(*in, "host-whitelist");
 }

@@ -130,7 +130,8 @@ constexpr SettingInfo kSettings[] = {
     {"auth-token-ttl", kSecurity, "COUNT", "300", "Seconds for which an unused session token stays valid"},
     {"bcrypt-cost", kSecurity, "COUNT", "10", "Cost of new password hashes, from 4 to 31"},
     {"audit-log", kSecurity, "WHERE", "log",
-     "off; log: failed logins, refusals and changes of rights or members; or a file, which also gets every write"},
+     "off; log: failed logins, refusals and changes of rights or members; or a file, which also gets every "
+     "write"},
     {"audit-reads", kSecurity, "", "false", "The file of --audit-log also gets every read"},
     {"cors", kSecurity, "LIST", "", "Origins of web pages that may change data through a browser; *: all"},
     {"host-whitelist", kSecurity, "LIST", "",

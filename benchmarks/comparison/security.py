@@ -11,18 +11,18 @@ Results = dict[str, float]
 
 
 def login(cluster: Cluster, plan: Plan) -> Results:
-    """Logs in at full speed, then with a wrong password, then 1,000 times a second beside steady puts."""
+    """Logs in at full speed, then 1,000 times a second beside steady puts, then with a wrong password."""
     cached = cluster.load.run("login", seconds=plan.seconds, outstanding=16)
-    hashed = cluster.load.run("login-wrong", seconds=plan.seconds, connections=1, outstanding=1)
     results: Results = {
         "per_second": cached["per_second"],
         "server_cpu_us": cached["server_cpu_us"],
-        "hash_cpu_ms": hashed["server_cpu_us"] / 1000,
     }
     # A server that hashes each password cannot reach the rate, and its backlog would stop the puts.
     if cached["per_second"] >= 1000:
         results |= _during(cluster, plan, lambda: _paced_logins(cluster, plan))
-    return results
+    # cairn blocks an address after ten failed logins.
+    hashed = cluster.load.run("login-wrong", operations=10, connections=1, outstanding=1)
+    return results | {"hash_cpu_ms": hashed["server_cpu_us"] / 1000}
 
 
 def _paced_logins(cluster: Cluster, plan: Plan) -> Results:

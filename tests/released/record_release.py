@@ -348,6 +348,17 @@ def fill_level_4(w):
     w.cli("--user", f"ann:{PASSWORD}", "auth", "whoami")
 
 
+def fill_level_5(w):
+    """Adds grants, fixed tokens, and a release whose author is its login."""
+    root = ("--user", f"root:{PASSWORD}")
+    w.cli(*root, "role", "grant", "team", "service", "write", "--namespace", "default", "--name", "web", "--prefix")
+    w.cli(*root, "role", "grant", "team", "config", "publish", "--namespace", "acme/signed/shop")
+    w.cli(*root, "role", "grant", "team", "cluster", "read")
+    w.cli(*root, "user", "token", "add", "web", "--remark", "without an end")
+    w.cli(*root, "user", "token", "add", "web", "--remark", "with an end", "--ttl", f"{YEARS}s")
+    w.cli("--user", f"ann:{PASSWORD}", "config", "set", "acme/signed/shop", "port", "80", "--author", "pipeline")
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -357,6 +368,7 @@ def fill(w):
     fill_configurations(w)
     fill_level_3(w)
     fill_level_4(w)
+    fill_level_5(w)
 
 
 # --- The questions ---
@@ -380,7 +392,14 @@ def questions(compacted):
     ]
     asked += [
         {"cli": ["-o", "json", "--user", f"{user}:{PASSWORD}", *command.split()]}
-        for user, command in (("root", "user list"), ("root", "role get team"), ("ann", "auth whoami"))
+        for user, command in (
+            ("root", "user list"),
+            ("root", "role get team"),
+            ("ann", "auth whoami"),
+            ("root", "user token list web"),
+            ("ann", "config history acme/signed/shop"),
+            ("ann", "auth can ann register web-2"),
+        )
     ]
     for past in (3, 6, 8):
         asked.append({"cli": ["-o", "json", "get", "--rev", str(compacted + past), "--prefix", "app/"]})
