@@ -14,3 +14,10 @@ set_property(TEST console_large APPEND PROPERTY LABELS long)
 
 add_test(NAME lint_console COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${CMAKE_BINARY_DIR}/lint/console)
 set_tests_properties(lint_console PROPERTIES LABELS lint TIMEOUT 600)
+
+# Without the console, no step of cairnd's build uses Node or npm.
+add_test(NAME tree_builds-without-console
+         COMMAND sh -c "cmake -G Ninja -DCAIRN_CONSOLE=OFF -DCAIRN_TESTS=OFF -DCAIRN_BENCHMARKS=OFF \
+-S ${CMAKE_SOURCE_DIR} -B without_console && ninja -C without_console -t commands cairnd >commands.txt && \
+grep -q no_console_files commands.txt && ! grep -E 'npm ci|build.mjs' commands.txt")
+set_tests_properties(tree_builds-without-console PROPERTIES LABELS tree)

@@ -49,8 +49,9 @@ def chromium():
     for flag in ("headless=new", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server"):
         options.add_argument(f"--{flag}")
     options.add_argument("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
-    # These flags save CPU: no animations, and no new process for each test.
+    # These flags save CPU: no animations, no toolbar, and no new process for each test.
     options.add_argument("--force-prefers-reduced-motion")
+    options.add_argument("--kiosk")
     options.add_argument("--disable-site-isolation-trials")
     options.add_argument("--disable-features=BackForwardCache,ProactivelySwapBrowsingInstance,RenderDocument")
     service = Service(shutil.which("chromedriver") or "chromedriver", port=free_port())
@@ -69,7 +70,8 @@ class Console:
         self.url = f"http://{endpoint}/console"
         self._cli = cli
         self._unused_endpoint = f"127.0.0.1:{free_port()}"
-        driver.get("about:blank")
+        # The previous test's console must be unloaded. A page of the same site saves the start of a process.
+        driver.get(f"http://{endpoint}/livez")
         driver.get_log("browser")
         self.resize(DESKTOP)
 

@@ -100,7 +100,12 @@ def test_a_role_gets_and_loses_rights(as_root, cluster):
     console.act("Grant cluster", {"Action": "read"})
     fields = {"Action": "publish", "Configuration": "acme/prod", "Also everything below it": True}
     assert console.act("Grant config", fields) == "cairn role grant shop config publish --namespace acme/prod --prefix"
-    rights = ["keys readwrite shop/*", "service write default/web", "cluster read", "config publish acme/prod and below"]
+    rights = [
+        "keys readwrite shop/*",
+        "service write default/web",
+        "cluster read",
+        "config publish acme/prod and below",
+    ]
     console.expect(*rights, within="aside")
 
     shop = {"Configuration": "acme/prod/shop"}

@@ -122,7 +122,9 @@ def test_every_page_fits_a_phone(console, calls, watch):
         console.open(page, **parameters)
         console.expect(text)
         console.expect_gone("Loading")
-        assert console.script("const page = document.documentElement; return page.scrollWidth <= page.clientWidth"), page
+        assert console.script("const page = document.documentElement; return page.scrollWidth <= page.clientWidth"), (
+            page
+        )
     console.click(long, near="passing")
     console.act("Set state", {"State": "warning"})
     console.click("Close")
