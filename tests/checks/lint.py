@@ -72,11 +72,13 @@ def group(targets):
 
 
 def write_unit(targets, folder):
-    """Writes a source that includes the targets' files, and its compile command. Returns the source."""
+    """Writes the compile command of one source that has all the targets' files. Returns that source."""
     folder.mkdir(parents=True, exist_ok=True)
-    source = folder / "unit.cc"
     names = [name for target in targets for name in target.files]
-    source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
+    source = ROOT / names[0]
+    if len(names) > 1:
+        source = folder / "unit.cc"
+        source.write_text("".join(f'#include "{name}"  // NOLINT(bugprone-suspicious-include)\n' for name in names))
     entry = targets[0].entry
     all_commands = " ".join(target.entry["command"] for target in targets)
     flags = dict.fromkeys(re.findall(r" (?:-D|-I|-isystem )\S+", all_commands))
@@ -99,8 +101,9 @@ def clang_tidy(files, build):
         return max(results, key=lambda done: abs(done.returncode))
 
     def check(targets):
-        source = write_unit(targets, build / "lint" / "units" / targets[0].name)
-        done = run("clang-tidy-19", "-p", source.parent, *options, source, capture_output=True, text=True)
+        folder = build / "lint" / "units" / targets[0].name
+        source = write_unit(targets, folder)
+        done = run("clang-tidy-19", "-p", folder, *options, source, capture_output=True, text=True)
         errors = [line for line in done.stdout.splitlines() if "[clang-diagnostic-error]" in line]
         if errors and len(targets) > 1:
             print("These targets are checked one by one, which is slow. Equal local names?", *errors, sep="\n")

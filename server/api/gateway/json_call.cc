@@ -57,8 +57,7 @@ class JsonCodec {
     std::string_view rest = absl::StripAsciiWhitespace(body).empty() ? std::string_view() : body;
     while (!rest.empty()) {
       const auto message = New(method_->input_type());
-      const absl::Status status =
-          is_etcd_ ? TakeEtcdJson(&rest, message.get()) : FromJson(body, message.get());
+      absl::Status status = is_etcd_ ? TakeEtcdJson(&rest, message.get()) : FromJson(body, message.get());
       if (!status.ok()) return status;
       const size_t bytes = requests.emplace_back(message->SerializeAsString()).size();
       if (bytes > max_message_bytes_) {
@@ -161,10 +160,11 @@ class JsonCall final : public rpc::Call {
       stream_.WhenWritable([self = Ptr(this)] { self->OnWritable(); });
     }
     const size_t bytes = line->size();
-    const bool ends_last_watch = watches_ > 0 && absl::StrContains(*line, kWatchCanceled) && --watches_ == 0;
+    const bool ends_watch = watches_ > 0 && absl::StrContains(*line, kWatchCanceled);
+    if (ends_watch) --watches_;
     if (!stream_.Send(*std::move(line))) queued_bytes_ += bytes;
     // The client cannot add a watch. Some clients, such as Patroni, notice only the end of the stream.
-    if (ends_last_watch) FinishWithinSend(GrpcCode::kOk, {});
+    if (ends_watch && watches_ == 0) FinishWithinSend(GrpcCode::kOk, {});
   }
 
   // Counts only the bytes since the connection has reached its high-water mark.

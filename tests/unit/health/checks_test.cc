@@ -27,7 +27,7 @@ Check Http(const std::string& path = "/health") {
   check.mutable_http()->set_path(path);
   return check;
 }
-std::string Refusal(const Check& check) {
+std::string WhyRefused(const Check& check) {
   const absl::Status status = CheckRegistration(WithCheck(check));
   EXPECT_TRUE(status.ok() || absl::IsInvalidArgument(status)) << status;
   return std::string(status.message());
@@ -35,7 +35,7 @@ std::string Refusal(const Check& check) {
 
 TEST(ChecksTest, DefaultsAreFilledIn) {
   const Check check = Http();
-  EXPECT_EQ(Refusal(check), "");
+  EXPECT_EQ(WhyRefused(check), "");
   EXPECT_EQ(IntervalOf(check), absl::Seconds(10));
   EXPECT_EQ(TimeoutOf(check), absl::Seconds(5));
   EXPECT_EQ(PassingAfter(check), 1u);
@@ -43,56 +43,56 @@ TEST(ChecksTest, DefaultsAreFilledIn) {
   EXPECT_EQ(PortOf(check, WithCheck(check)), 8080u);
   Check fast = Http();
   fast.set_interval_ms(1'000);
-  EXPECT_EQ(Refusal(fast), "");
+  EXPECT_EQ(WhyRefused(fast), "");
   EXPECT_EQ(TimeoutOf(fast), absl::Seconds(1));
 }
 
 TEST(ChecksTest, WhatIsOutOfRangeIsRefusedWithTheRange) {
   Check check = Http();
   check.set_interval_ms(999);
-  EXPECT_EQ(Refusal(check), "checks[0]: interval_ms 999 is out of range: use 1000 to 3600000");
+  EXPECT_EQ(WhyRefused(check), "checks[0]: interval_ms 999 is out of range: use 1000 to 3600000");
   check.set_interval_ms(2'000);
   check.set_timeout_ms(2'001);
-  EXPECT_THAT(Refusal(check), HasSubstr("timeout_ms 2001 is above the interval of 2000 ms"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("timeout_ms 2001 is above the interval of 2000 ms"));
   check = Http();
   check.set_timeout_ms(99);
-  EXPECT_THAT(Refusal(check), HasSubstr("use 100 to 60000"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("use 100 to 60000"));
   check = Http();
   check.set_failing_after(101);
-  EXPECT_THAT(Refusal(check), HasSubstr("failing_after 101"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("failing_after 101"));
   check = Http();
   check.set_port(70'000);
-  EXPECT_THAT(Refusal(check), HasSubstr("port 70000"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("port 70000"));
 }
 
 TEST(ChecksTest, ACheckSaysOneThingToDo) {
   Check check;
   check.set_id("script");
-  EXPECT_THAT(Refusal(check), HasSubstr("give one of http, tcp, grpc and ttl (members run no scripts"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("give one of http, tcp, grpc and ttl (members run no scripts"));
   check.set_id("");
-  EXPECT_THAT(Refusal(check), HasSubstr("check id is empty"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("check id is empty"));
 }
 
 TEST(ChecksTest, APathCannotNameAnotherHostOrAddHeaders) {
-  EXPECT_THAT(Refusal(Http("http://10.0.0.9/")), HasSubstr("does not begin with \"/\""));
-  EXPECT_THAT(Refusal(Http("/a b")), HasSubstr("character at 2 that cannot stand there"));
-  EXPECT_THAT(Refusal(Http("/a\r\nX: y")), HasSubstr("control character"));
-  EXPECT_THAT(Refusal(Http("/" + std::string(1024, 'a'))), HasSubstr("at most 1024"));
+  EXPECT_THAT(WhyRefused(Http("http://10.0.0.9/")), HasSubstr("does not begin with \"/\""));
+  EXPECT_THAT(WhyRefused(Http("/a b")), HasSubstr("character at 2 that cannot stand there"));
+  EXPECT_THAT(WhyRefused(Http("/a\r\nX: y")), HasSubstr("control character"));
+  EXPECT_THAT(WhyRefused(Http("/" + std::string(1024, 'a'))), HasSubstr("at most 1024"));
   Check check = Http();
   check.mutable_http()->set_host("a\nb");
-  EXPECT_THAT(Refusal(check), HasSubstr("http.host"));
+  EXPECT_THAT(WhyRefused(check), HasSubstr("http.host"));
 }
 
 TEST(ChecksTest, AnAddressIsAHostAlone) {
   Check check = Http();
   for (const char* address : {"web.test", "::1"}) {
     check.set_address(address);
-    EXPECT_EQ(Refusal(check), "");
+    EXPECT_EQ(WhyRefused(check), "");
     EXPECT_EQ(AddressOf(check, WithCheck(check)), address);
   }
   for (const char* address : {"web.test:80", "http://web.test", "a\r\nb"}) {
     check.set_address(address);
-    EXPECT_THAT(Refusal(check), HasSubstr("checks[0]: address"));
+    EXPECT_THAT(WhyRefused(check), HasSubstr("checks[0]: address"));
   }
 }
 
@@ -103,7 +103,7 @@ TEST(ChecksTest, ACheckThatWasCopiedFromAResponseIsRefused) {
   ASSERT_TRUE(HasSecrets(instance));
   RedactSecrets(&instance);
   EXPECT_FALSE(HasSecrets(instance));
-  EXPECT_THAT(Refusal(instance.checks(0)), HasSubstr("give its headers and body again"));
+  EXPECT_THAT(WhyRefused(instance.checks(0)), HasSubstr("give its headers and body again"));
 }
 
 TEST(ChecksTest, IdsAreUniqueAndTheirNumberIsLimited) {
@@ -132,7 +132,7 @@ TEST(ChecksTest, OneThatItsOwnerReportsNeedsNoPortAndStaysTheSameWhereverThatIs)
   EXPECT_EQ(FingerprintOf(check, instance), before);
   for (const uint32_t ttl_s : {0u, 86'401u}) {
     check.mutable_ttl()->set_ttl_s(ttl_s);
-    EXPECT_THAT(Refusal(check), HasSubstr("use 1 to 86400"));
+    EXPECT_THAT(WhyRefused(check), HasSubstr("use 1 to 86400"));
   }
 }
 

@@ -183,7 +183,7 @@ function Graphs({ members, spanMs }: { members: Member[]; spanMs: number }) {
       />
       <Graph
         {...span}
-        title="Write latency"
+        title="Log write latency"
         unit="p99, the slowest"
         series={series((each) => each.writeP99Ms)}
         combine={Math.max}
