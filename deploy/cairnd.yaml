@@ -126,6 +126,9 @@ insecure-listen: false
 # auth-token-ttl: 300
 # The cost of new password hashes, from 4 to 31.
 # bcrypt-cost: 10
+# Where audit events go: off, log, or a file that also gets every write. With audit-reads, the file also gets every read.
+# audit-log: log
+# audit-reads: false
 # Origins of web pages that may change data, and host names by which a browser may reach a plain loopback port.
 # cors:
 # host-whitelist:
