@@ -508,15 +508,31 @@ void RocksDbStateEngine::Flush(absl::AnyInvocable<void(absl::Status)> done) {
   });
 }
 
+// RocksDB still flushes by itself if a later write falls into the range. It chooses the families without
+// waiting for a running write, and leaves out the empty ones (see TouchAllFamilies). After this call, no
+// family is empty.
+void RocksDbStateEngine::FillMemtables(const std::string& last_event) const {
+  rocksdb::WriteBatch batch;
+  batch.Delete(handle(Family::kMeta), "");
+  batch.Delete(handle(Family::kLease), "");
+  batch.Delete(handle(Family::kEvents), last_event + std::string(16, '\xff'));  // No event has so long a key.
+  rocksdb::WriteOptions write;
+  write.disableWAL = true;
+  write.no_slowdown = true;
+  // A stall means that the families hold unflushed writes. The compaction reports any other error.
+  db_->Write(write, &batch).PermitUncheckedError();
+}
+
 void RocksDbStateEngine::CompactRange(Family family, std::string_view begin, std::string_view end,
                                       absl::AnyInvocable<void(absl::Status)> done) {
   compactor_.Post([this, alive = std::weak_ptr<bool>(alive_), family, begin = std::string(begin),
-                   end = std::string(end), done = std::move(done)]() mutable {
+                   end = std::string(end), newest_event = newest_event_, done = std::move(done)]() mutable {
     const rocksdb::CompactRangeOptions compact = ManualCompaction();
     const rocksdb::Slice from(begin);
     const rocksdb::Slice to(end);
     // So that RocksDB need not flush by itself, which may begin in the middle of a write.
     rocksdb::Status status = FlushAll();
+    if (status.ok()) FillMemtables(family == Family::kEvents ? std::max(newest_event, end) : newest_event);
     if (status.ok()) status = db_->CompactRange(compact, handle(family), &from, end.empty() ? nullptr : &to);
     post_([alive, done = std::move(done), status = FromRocksDb(status, "compacting the state")]() mutable {
       if (!alive.expired()) done(status);

@@ -92,6 +92,7 @@ class RocksDbStateEngine : public StateEngine {
 
   absl::Status Prepare(const RocksDbStateEngineOptions& options);
   void TouchAllFamilies(StateBatch* batch) const;
+  void FillMemtables(const std::string& last_event) const;
   rocksdb::Status FlushAll() const;  // atomically; blocks
   void TendTables() const;
   bool CanReadEvents() const;  // reads all of them; blocks
