@@ -289,11 +289,11 @@ def test_etcdctl_logs_in_by_certificate_or_by_password(guarded):
     [
         ("client", "/kv/?keys"),
         ("client", "/v2/keys"),
-        ("registry", "/v1/registry/services"),
-        ("consul", "/v1/catalog/services"),
+        ("registry", "/v1/registry/discover?service=web"),
+        ("consul", "/v1/catalog/service/web"),
     ],
 )
-def test_http_needs_the_certificate_of_root(guarded, port, target):
+def test_http_checks_the_rights_of_a_certificates_user(guarded, port, target):
     assert guarded.ask(0, "GET", target, port=port)[0] == 200
     assert guarded.ask(0, "GET", target, port=port, identity=guarded.ann)[0] == (401 if "v2" in target else 403)
 
