@@ -106,6 +106,7 @@ class LoginLoad {
       meter_.Time(Clock::now() - began);
       meter_.Count(1);
       if (code != expected_) return meter_.CountError();
+      if (meter_.operations() == options_.operations) return reactor_.Stop();
       if (options_.rate <= 0) Begin();
     });
   }
