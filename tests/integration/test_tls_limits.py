@@ -2,14 +2,13 @@
 
 import asyncio
 import contextlib
-import pathlib
-import re
 import resource
 import socket
 import ssl
 
 import pytest
 from harness import wait_until
+from harness.auth import cap_memory
 from harness.tls import PATIENCE, TlsCluster, client_context, client_hello, whole_log
 
 MEMBER_FILES = 4096
@@ -29,8 +28,7 @@ def cluster(server, api):
         member = running.members[0]
         member.command = ["prlimit", f"--nofile={MEMBER_FILES}", *member.command]
         running.start()
-        used = int(re.search(r"VmData:\s*(\d+)", pathlib.Path(f"/proc/{member.pid}/status").read_text())[1]) << 10
-        resource.prlimit(member.pid, resource.RLIMIT_DATA, (used + SPARE_MEMORY, used + SPARE_MEMORY))
+        cap_memory(member, SPARE_MEMORY)
         yield running
 
 

@@ -28,7 +28,7 @@ class SampleHistory : public std::enable_shared_from_this<SampleHistory> {
                 std::string data_dir);
 
   void AddSamplesAfter(int64_t unix_ms, v1::MemberOverview* member) const;
-  // The space of the data directory's volume at the last sample.
+  // Returns the disk space that the last sample measured on the data directory's volume.
   const std::optional<DiskSpace>& disk() const { return disk_; }
 
  private:

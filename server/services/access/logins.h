@@ -1,4 +1,5 @@
-// Checks a name and a password, and hands out a session token.
+// Checks a name and a password, and limits the failed logins of each address. A login by Authenticate gets a
+// session token, and a login by HTTP Basic gets none.
 //
 // The member remembers an HMAC of each user's last good password, so only the first login costs a hash.
 // Logins of one user within a minute share a token, because scripts log in for each command.
