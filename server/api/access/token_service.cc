@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "proto/cairn/v1/access.pb.h"
 #include "server/api/shared/service_door.h"
 #include "server/services/access/fixed_token.h"
@@ -72,7 +73,7 @@ void RemoveToken(Accounts& accounts, const rpc::CallPtr& call, v1::RemoveTokenRe
   }
   internal::AuthCommand change;
   change.mutable_remove_fixed_token()->set_user(request.user());
-  change.mutable_remove_fixed_token()->set_digest(absl::HexStringToBytes(request.id()));
+  change.mutable_remove_fixed_token()->set_digest(HexToBytes(request.id()));
   accounts.Change(call->caller(), std::move(change), [call](const storage::Result& result) {
     if (result.error != ClientError::kOk) return Fail(*call, StatusOf(result.error));
     call->Respond(v1::RemoveTokenResponse());
