@@ -24,11 +24,10 @@ set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=: address,undef
 option(CAIRN_UNITY_BUILD "Compile the files of a library or test as one file" ON)
 option(CAIRN_PRECOMPILED_HEADERS "Precompile the headers that most files include" ON)
 
-# ccache cannot reuse files that were compiled with a precompiled header.
-if(PROJECT_IS_TOP_LEVEL AND NOT CAIRN_PRECOMPILED_HEADERS)
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   find_program(CCACHE ccache)
   if(CCACHE)
-    set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+    set(CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/cmake/cached_compiler.sh ${PROJECT_SOURCE_DIR})
   endif()
 endif()
 

@@ -1,10 +1,31 @@
 # The functions that declare cairn's libraries, programs and tests.
 
-# cairn_compile(TARGET HEADER [SEPARATE file...]): applies the unity build and a precompiled header to a target.
+# cairn_unity_file(VARIABLE NAME file...): sets VARIABLE to one source that includes the files, or to the files
+# themselves if unity builds are off. CMake's own unity files have absolute paths, which would give each clone other
+# keys in the compiler cache.
+function(cairn_unity_file variable name)
+  list(LENGTH ARGN count)
+  if(NOT CAIRN_UNITY_BUILD OR count LESS 2)
+    set(${variable} ${ARGN} PARENT_SCOPE)
+    return()
+  endif()
+  set(includes)
+  foreach(file ${ARGN})
+    cmake_path(ABSOLUTE_PATH file NORMALIZE)
+    cmake_path(RELATIVE_PATH file BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    string(APPEND includes "#include \"${file}\"\n")
+  endforeach()
+  set(unity_file ${CMAKE_CURRENT_BINARY_DIR}/Unity/${name}.cc)
+  file(CONFIGURE OUTPUT ${unity_file} CONTENT "${includes}")
+  set(${variable} ${unity_file} PARENT_SCOPE)
+endfunction()
+
+# cairn_compile(TARGET HEADER [SOURCES file...] [SEPARATE file...]): gives a target its files and a precompiled header.
 function(cairn_compile target header)
-  cmake_parse_arguments(ARG "" "" "SEPARATE" ${ARGN})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${CAIRN_UNITY_BUILD} UNITY_BUILD_BATCH_SIZE 0)
-  set_source_files_properties(${ARG_SEPARATE} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  cmake_parse_arguments(ARG "" "" "SOURCES;SEPARATE" ${ARGN})
+  cairn_unity_file(sources ${target} ${ARG_SOURCES})
+  target_sources(${target} PRIVATE ${sources} ${ARG_SEPARATE})
+  set_property(TARGET ${target} PROPERTY CAIRN_FILES ${ARG_SOURCES} ${ARG_SEPARATE})
   cairn_use_precompiled(${target} ${header})
 endfunction()
 
@@ -15,21 +36,21 @@ endfunction()
 # put, get or watch runs through. A release build compiles such code with -O1.
 function(cairn_library name)
   cmake_parse_arguments(ARG "COLD" "" "SOURCES;SEPARATE;LINK" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES} ${ARG_SEPARATE})
+  add_library(${name} STATIC)
   target_link_libraries(${name} PUBLIC cairn_flags ${ARG_LINK})
   if(ARG_COLD)
     target_compile_options(${name} PRIVATE "$<$<CONFIG:Release>:${cairn_cold_flags}>")
   endif()
   set_property(GLOBAL APPEND PROPERTY cairn_libraries ${name})
-  cairn_compile(${name} ${cairn_precompiled} SEPARATE ${ARG_SEPARATE})
+  cairn_compile(${name} ${cairn_precompiled} SOURCES ${ARG_SOURCES} SEPARATE ${ARG_SEPARATE})
 endfunction()
 
 # cairn_program(NAME SOURCES file... [SEPARATE file...] [LINK target...])
 function(cairn_program name)
   cmake_parse_arguments(ARG "" "" "SOURCES;SEPARATE;LINK" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES} ${ARG_SEPARATE})
+  add_executable(${name})
   target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK})
-  cairn_compile(${name} ${cairn_precompiled} SEPARATE ${ARG_SEPARATE})
+  cairn_compile(${name} ${cairn_precompiled} SOURCES ${ARG_SOURCES} SEPARATE ${ARG_SEPARATE})
 endfunction()
 
 # A sanitizer build registers only the tests that have its label, with its prefix in their names.
@@ -75,19 +96,19 @@ endfunction()
 # cairn_test_library(NAME SOURCES file... [LINK target...]): helpers that several GoogleTest programs use.
 function(cairn_test_library name)
   cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
-  add_library(${name} STATIC ${ARG_SOURCES})
+  add_library(${name} STATIC)
   target_link_libraries(${name} PUBLIC cairn_flags ${ARG_LINK} PRIVATE GTest::gmock cairn_test_flags)
-  cairn_compile(${name} test)
+  cairn_compile(${name} test SOURCES ${ARG_SOURCES})
 endfunction()
 
 # cairn_test(NAME SOURCES file... [LINK target...] [DEFINITIONS name=value...] [LABELS label...] [TIMEOUT seconds])
 # Declares one GoogleTest program as one ctest entry. docs/hacking.md lists the labels.
 function(cairn_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;DEFINITIONS;LABELS" ${ARGN})
-  add_executable(${name} ${ARG_SOURCES})
+  add_executable(${name})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
   target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK} GTest::gmock GTest::gtest_main cairn_test_flags)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINITIONS})
-  cairn_compile(${name} test)
+  cairn_compile(${name} test SOURCES ${ARG_SOURCES})
   cairn_add_test(${name} PROGRAM ${name} LABELS ${ARG_LABELS} TIMEOUT ${ARG_TIMEOUT})
 endfunction()

@@ -6,7 +6,7 @@ set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
 build_packages=(
-  ca-certificates cmake ninja-build g++ pkg-config git dpkg-dev file
+  ca-certificates cmake ninja-build g++ ccache pkg-config git dpkg-dev file
   libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev libcrypt-dev zlib1g-dev libgoogle-perftools-dev

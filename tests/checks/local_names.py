@@ -33,7 +33,7 @@ def called_from_headers(text):
 def clashes(build):
     for unity_file in UNITY_FILE.findall((build / "compile_commands.json").read_text()):
         owners = {}
-        for path in map(pathlib.Path, INCLUDED.findall(pathlib.Path(unity_file).read_text())):
+        for path in map(ROOT.joinpath, INCLUDED.findall(pathlib.Path(unity_file).read_text())):
             if path.is_relative_to(build):
                 continue
             text = path.read_text()

@@ -19,27 +19,28 @@ set(sources)
 get_property(libraries GLOBAL PROPERTY cairn_libraries)
 foreach(library ${libraries})
   get_target_property(folder ${library} SOURCE_DIR)
-  get_target_property(own ${library} SOURCES)
+  get_target_property(own ${library} CAIRN_FILES)
   list(TRANSFORM own PREPEND ${folder}/)
   set(unchanged ${own})
   list(REMOVE_ITEM unchanged ${originals})
   if(unchanged STREQUAL own)
     continue()
   endif()
+  set(mutated)
   foreach(source ${own})
     if(source IN_LIST originals)
       string(REPLACE ${CMAKE_SOURCE_DIR} ${generated} source ${source})
     endif()
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${library})
-    list(APPEND sources ${source})
+    list(APPEND mutated ${source})
   endforeach()
+  cairn_unity_file(mutated ${library}_mutated ${mutated})
+  list(APPEND sources ${mutated})
 endforeach()
 
 cairn_program(simulate_mutated
-  SOURCES simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc ${sources}
-          ${generated}/mutation_list.cc
+  SEPARATE simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc ${sources}
+           ${generated}/mutation_list.cc
   LINK cairn_simulation CLI11::CLI11)
-set_target_properties(simulate_mutated PROPERTIES UNITY_BUILD_MODE GROUP)
 
 add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
 set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS simulation)

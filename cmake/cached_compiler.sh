@@ -1,0 +1,23 @@
+#!/bin/sh
+# Runs a compiler through ccache, so that all clones on a machine share their results.
+#
+# usage: cached_compiler.sh SOURCE_DIRECTORY COMPILER ARGUMENT...
+set -eu
+export CCACHE_DIR="${CCACHE_DIR:-${CAIRN_CACHE:-${XDG_CACHE_HOME:-${HOME:-}/.cache}/cairn}/compiler}"
+# Paths below the source directory become relative, so the place of a clone is no part of a key.
+export CCACHE_BASEDIR="$1" CCACHE_NOHASHDIR=1
+shift
+# A miss takes the list of headers from the compiler, and needs no separate run of the preprocessor.
+export CCACHE_DEPEND=1
+# Precompiled headers need the first two settings. No source uses __DATE__ or __TIME__. The other two settings let
+# ccache store a file whose headers the build has just generated.
+export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+
+# A read-only home folder must not stop the build.
+if ! mkdir -p "$CCACHE_DIR" 2>/dev/null || [ ! -w "$CCACHE_DIR" ]; then exec "$@"; fi
+
+# ccache would take an outdated precompiled header for an input of its successor.
+for argument; do
+  case $argument in *.gch) rm -f "$argument" ;; esac
+done
+exec ccache "$@"
