@@ -16,7 +16,7 @@
 #include "client/cairn/connection_settings.h"
 #include "client/cli/commands.h"
 #include "client/cli/completion.h"
-#include "client/cli/plan_command.h"
+#include "client/cli/plan/plan_command.h"
 #include "client/endpoint.h"
 #include "client/offline/commands.h"
 #include "client/security/commands.h"

@@ -1,5 +1,5 @@
 // The capacity model, and `cairn plan` on it.
-#include "client/cli/capacity.h"
+#include "client/cli/plan/capacity.h"
 
 #include <string>
 

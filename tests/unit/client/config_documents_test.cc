@@ -1,5 +1,5 @@
 // Files of `cairn config import` and `export`, and what the commands show of differences and steps.
-#include "client/cli/config_documents.h"
+#include "client/cli/config/config_documents.h"
 
 #include <cstdint>
 #include <map>
@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/config_diff.h"
-#include "client/cli/config_text.h"
-#include "client/cli/line_files.h"
-#include "client/cli/rollout_syntax.h"
+#include "client/cli/config/config_diff.h"
+#include "client/cli/config/config_text.h"
+#include "client/cli/config/line_files.h"
+#include "client/cli/config/rollout_syntax.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

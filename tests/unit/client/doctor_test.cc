@@ -1,4 +1,4 @@
-#include "client/cli/doctor.h"
+#include "client/cli/doctor/doctor.h"
 
 #include <chrono>
 #include <future>

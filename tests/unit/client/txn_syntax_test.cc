@@ -1,4 +1,4 @@
-#include "client/cli/txn_syntax.h"
+#include "client/cli/keys/txn_syntax.h"
 
 #include <string>
 #include <vector>

@@ -1,0 +1,146 @@
+#include "client/cli/config/config_diff.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/cli/config/config_text.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+// Above this many comparisons two values are shown whole.
+constexpr size_t kMostComparisons = 4'000'000;
+// Lines that are the same around those that differ.
+constexpr size_t kContext = 2;
+
+struct Line {
+  char sign;  // '-', '+' or ' '
+  std::string_view text;
+};
+
+// "a\n" has two lines, the second of them empty: that is how it differs from "a".
+std::vector<std::string_view> LinesOf(std::string_view text) {
+  std::vector<std::string_view> lines;
+  for (size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    lines.push_back(text.substr(0, end));
+    text.remove_prefix(end + 1);
+  }
+  lines.push_back(text);
+  return lines;
+}
+
+// The longest common subsequence of the lines stays; of equal length, what goes comes before what is new.
+std::vector<Line> CompareLines(const std::vector<std::string_view>& before,
+                               const std::vector<std::string_view>& after) {
+  std::vector<Line> result;
+  const size_t rows = before.size(), columns = after.size();
+  if ((rows + 1) * (columns + 1) > kMostComparisons) {
+    for (const std::string_view line : before) result.push_back({'-', line});
+    for (const std::string_view line : after) result.push_back({'+', line});
+    return result;
+  }
+  // common[i][j]: how many lines before[i…] and after[j…] have in common.
+  std::vector<uint32_t> common((rows + 1) * (columns + 1), 0);
+  const auto at = [&](size_t i, size_t j) -> uint32_t& { return common[i * (columns + 1) + j]; };
+  for (size_t i = rows; i-- > 0;) {
+    for (size_t j = columns; j-- > 0;) {
+      at(i, j) = before[i] == after[j] ? at(i + 1, j + 1) + 1 : std::max(at(i + 1, j), at(i, j + 1));
+    }
+  }
+  size_t i = 0, j = 0;
+  while (i < rows || j < columns) {
+    if (i < rows && j < columns && before[i] == after[j]) {
+      result.push_back({' ', before[i]});
+      ++i, ++j;
+    } else if (i < rows && (j == columns || at(i + 1, j) >= at(i, j + 1))) {
+      result.push_back({'-', before[i++]});
+    } else {
+      result.push_back({'+', after[j++]});
+    }
+  }
+  return result;
+}
+
+class Printer {
+ public:
+  Printer(std::ostream& out, bool colours) : out_(out), colours_(colours) {}
+
+  void Title(const std::string& text) { Coloured("\x1b[1m", text); }
+
+  void Lines(const std::vector<Line>& lines) {
+    size_t shown_to = 0;
+    for (size_t i = 0; i < lines.size(); ++i) {
+      if (!Near(lines, i)) continue;
+      if (i > shown_to) out_ << "    …\n";
+      shown_to = i + 1;
+      const std::string text = std::string("  ") + lines[i].sign + " " + Cell(lines[i].text);
+      if (lines[i].sign == ' ') {
+        out_ << text << '\n';
+      } else {
+        Coloured(lines[i].sign == '-' ? "\x1b[31m" : "\x1b[32m", text);
+      }
+    }
+    if (shown_to > 0 && shown_to < lines.size()) out_ << "    …\n";
+  }
+
+ private:
+  static bool Near(const std::vector<Line>& lines, size_t at) {
+    const size_t first = at < kContext ? 0 : at - kContext;
+    const size_t last = std::min(lines.size() - 1, at + kContext);
+    for (size_t i = first; i <= last; ++i) {
+      if (lines[i].sign != ' ') return true;
+    }
+    return false;
+  }
+
+  void Coloured(std::string_view colour, const std::string& text) {
+    if (colours_) {
+      out_ << colour << text << "\x1b[0m\n";
+    } else {
+      out_ << text << '\n';
+    }
+  }
+
+  std::ostream& out_;
+  const bool colours_;
+};
+
+// "json", "hidden"
+std::string KindNameOf(const v1::ConfigItem& item) {
+  return item.hidden() ? "hidden" : FormatName(item.format());
+}
+
+std::string TitleOf(const v1::ConfigItemChange& change) {
+  const std::string key = Printable(change.key());
+  if (!change.has_before()) return "added    " + key + " (" + KindNameOf(change.after()) + ")";
+  if (!change.has_after()) return "removed  " + key + " (" + KindNameOf(change.before()) + ")";
+  const std::string before = KindNameOf(change.before()), after = KindNameOf(change.after());
+  const bool nests_alike = std::ranges::equal(change.before().literal_dots(), change.after().literal_dots());
+  return "changed  " + key + " (" + (before == after ? after : before + " → " + after) +
+         (nests_alike ? ")" : ", nested differently)");
+}
+
+}  // namespace
+
+void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours) {
+  Printer printer(out, colours);
+  for (const v1::ConfigItemChange& change : diff.items()) {
+    printer.Title(TitleOf(change));
+    const auto lines = [](bool there, const v1::ConfigItem& item) {
+      return there && !item.hidden() ? LinesOf(item.value()) : std::vector<std::string_view>();
+    };
+    printer.Lines(
+        CompareLines(lines(change.has_before(), change.before()), lines(change.has_after(), change.after())));
+  }
+  if (diff.schema_changed()) printer.Title("another schema");
+  if (diff.parents_changed()) printer.Title("other parents");
+  if (diff.more()) out << "there are more changes than one answer can hold\n";
+  if (diff.items().empty() && !diff.schema_changed() && !diff.parents_changed()) out << "nothing differs\n";
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,422 @@
+// config import, export.
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
+#include "client/cli/commands.h"
+#include "client/cli/config/config_arguments.h"
+#include "client/cli/config/config_documents.h"
+#include "client/cli/config/config_text.h"
+#include "client/cli/config/line_files.h"
+#include "client/cli/replace_file.h"
+#include "client/config_client.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr size_t kFileBytes = 32 << 20;  // more than any release can hold
+// Of one call: members take --max-request-bytes, 1.5 MiB.
+constexpr size_t kCallBytes = 1'000'000;
+
+absl::StatusOr<FileFormat> FormatOf(const std::string& named, const std::string& path) {
+  const std::optional<FileFormat> format = named.empty() ? FileFormatOf(path) : ParseFileFormat(named);
+  if (format.has_value()) return *format;
+  return absl::InvalidArgumentError(absl::StrCat("how ", path == "-" ? "standard input" : path,
+                                                 " is written cannot be told from its name: say --format ",
+                                                 absl::StrJoin(FileFormatNames(), "|")));
+}
+
+void AddFormat(CLI::App& command, std::string* format) {
+  command.add_option("--format", *format, "How the file is written; by the ending of its name when left out")
+      ->check(CLI::IsMember(FileFormatNames()));
+}
+
+// --- What there is ---
+
+struct Known {
+  uint64_t release = 0;  // 0: there is none yet
+  ConfigItems items;     // its own
+  Json header, details;  // of the release, as answers show them; null: there is none
+};
+
+ConfigItems ByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items) {
+  ConfigItems by_key;
+  for (const v1::ConfigItem& item : items) by_key.emplace(item.key(), item);
+  return by_key;
+}
+
+absl::StatusOr<Known> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number) {
+  v1::GetReleaseRequest request;
+  request.set_namespace_(name_space);
+  request.set_number(number);
+  const auto response = config.GetRelease(request);
+  if (response.ok()) {
+    return Known{response->release().number(), ByKey(response->items()), ToJson(response->header()),
+                 ToJson(response->release())};
+  }
+  if (number == 0 && absl::IsNotFound(response.status())) return Known();
+  return response.status();
+}
+
+// What the draft would make; without such a draft, what is current.
+absl::StatusOr<Known> ReadDraft(ConfigClient& config, const std::string& name_space,
+                                const std::string& draft) {
+  v1::GetDraftRequest request;
+  request.set_namespace_(name_space);
+  request.set_draft(draft);
+  request.set_items(true);
+  const auto response = config.GetDraft(request);
+  if (response.ok()) return Known{response->draft().base(), ByKey(response->items()), {}, {}};
+  if (absl::IsNotFound(response.status())) return ReadRelease(config, name_space, 0);
+  return response.status();
+}
+
+// --- import ---
+
+struct ImportArguments {
+  EditArguments edit;
+  std::string file, format, prefix;
+  bool replace = false;
+};
+
+// Returns the items whose keys are longer than the prefix and begin with it, by the rest of their keys.
+ConfigItems WithoutPrefix(const ConfigItems& items, const std::string& prefix) {
+  ConfigItems below;
+  for (const auto& [key, item] : items) {
+    if (!key.starts_with(prefix) || key.size() == prefix.size()) continue;
+    v1::ConfigItem& copy = below[key.substr(prefix.size())] = item;
+    copy.clear_literal_dots();
+    for (const uint32_t dot : item.literal_dots()) {
+      if (dot >= prefix.size()) copy.add_literal_dots(static_cast<uint32_t>(dot - prefix.size()));
+    }
+  }
+  return below;
+}
+
+// What leads from the items there are to those of the file.
+v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
+                           const ImportArguments& arguments, FileFormat format) {
+  const std::string& prefix = arguments.prefix;
+  v1::ConfigEdit edit;
+  for (auto& [key, item] : ChangedItems(WithoutPrefix(before, prefix), read, format)) {
+    item.set_key(prefix + key);
+    for (uint32_t& dot : *item.mutable_literal_dots()) dot += static_cast<uint32_t>(prefix.size());
+    *edit.add_set() = std::move(item);
+  }
+  if (!arguments.replace) return edit;
+  for (const auto& [key, item] : before) {
+    const bool can_be_said = HasTypes(format) || !item.hidden();
+    if (can_be_said && key.starts_with(prefix) && !read.contains(key.substr(prefix.size()))) {
+      edit.add_remove(key);
+    }
+  }
+  return edit;
+}
+
+// Into the draft, in as many calls as it takes. The draft as it is then.
+absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
+                                                  const v1::ConfigEdit& edit) {
+  absl::StatusOr<v1::EditDraftResponse> response;
+  size_t bytes = 0;
+  const auto send = [&] {
+    response = config.EditDraft(request);
+    request.clear_edit();
+    request.set_restart(false);
+    bytes = 0;
+  };
+  for (const std::string& key : edit.remove()) request.mutable_edit()->add_remove(key);
+  for (const v1::ConfigItem& item : edit.set()) {
+    const size_t more = item.ByteSizeLong();
+    if (bytes > 0 && bytes + more > kCallBytes) {
+      send();
+      if (!response.ok()) return response;
+    }
+    *request.mutable_edit()->add_set() = item;
+    bytes += more;
+  }
+  send();
+  return response;
+}
+
+// A change that is too large for one call: by way of a draft of its own, which is gone afterwards.
+int PublishLarge(Session& session, ConfigClient& config, const PublicationArguments& publication,
+                 const v1::ConfigEdit& edit) {
+  v1::EditDraftRequest first;
+  first.set_namespace_(publication.name_space);
+  first.set_draft(absl::StrFormat("import-%x", absl::ToUnixNanos(absl::Now())));
+  first.set_author(publication.author);
+  const auto publish = [&]() -> absl::StatusOr<v1::PublishResponse> {
+    const absl::StatusOr<v1::EditDraftResponse> drafted = EditInParts(config, first, edit);
+    if (!drafted.ok()) return drafted.status();
+    v1::PublishRequest request;
+    FillIn(publication, &request);
+    request.set_draft(first.draft());
+    return config.Publish(request);
+  };
+  const absl::StatusOr<v1::PublishResponse> published = publish();
+  if (!published.ok() || publication.dry_run || published->unchanged()) {
+    v1::DiscardDraftRequest discard;
+    discard.set_namespace_(publication.name_space);
+    discard.set_draft(first.draft());
+    const auto discarded = config.DiscardDraft(discard);
+    if (!discarded.ok() && !absl::IsNotFound(discarded.status())) {
+      session.Note(absl::StrCat("draft ", first.draft(), " is left over: cairn config draft discard ",
+                                publication.name_space, " ", first.draft()));
+    }
+  }
+  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
+                        : FailPublication(session, publication, "", published.status());
+}
+
+int NothingToImport(Session& session, const Known& known, size_t items, bool dry_run) {
+  if (session.json()) {
+    Json json = {{"unchanged", true}, {"dry_run", dry_run}};
+    if (!known.header.is_null()) json.update({{"header", known.header}, {"release", known.details}});
+    session.PrintJson(json);
+  } else {
+    session.out() << "nothing to import: all " << items << " items are so already\n";
+  }
+  return kExitOk;
+}
+
+int Import(Session& session, const ImportArguments& arguments) {
+  PublicationArguments publication = arguments.edit.publication;
+  const absl::StatusOr<FileFormat> format = FormatOf(arguments.format, arguments.file);
+  if (!format.ok()) return session.FailUsage(format.status());
+  const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
+  if (!text.ok()) return session.FailUsage(text.status());
+  absl::StatusOr<ConfigItems> read = ReadDocument(*text, *format);
+  if (!read.ok()) {
+    return session.FailUsage(
+        absl::InvalidArgumentError(absl::StrCat(arguments.file == "-" ? "standard input" : arguments.file,
+                                                ": ", std::string(read.status().message()))));
+  }
+  const ConfigItems& wanted = *read;
+  ConfigClient config(session.client());
+  const std::string& draft = arguments.edit.draft;
+  const absl::StatusOr<Known> known = draft.empty() ? ReadRelease(config, publication.name_space, 0)
+                                                    : ReadDraft(config, publication.name_space, draft);
+  if (!known.ok()) return session.Fail(known.status());
+  v1::ConfigEdit edit = EditBetween(known->items, wanted, arguments, *format);
+  // A draft is made all the same, as by `set`: who publishes it next names it.
+  if (draft.empty() && edit.set().empty() && edit.remove().empty()) {
+    return NothingToImport(session, *known, wanted.size(), publication.dry_run);
+  }
+  if (wanted.empty() && !edit.remove().empty() && !publication.dry_run) {
+    // As when what should have written it has failed.
+    const absl::Status confirmed = session.Confirm(
+        absl::StrCat("the file has no items: ", edit.remove().size(), " will be removed"), publication.yes);
+    if (!confirmed.ok()) return session.Fail(confirmed);
+  }
+
+  if (!draft.empty()) {
+    v1::EditDraftRequest request;
+    request.set_namespace_(publication.name_space);
+    request.set_draft(draft);
+    request.set_author(publication.author);
+    const auto response = EditInParts(config, request, edit);
+    if (response.ok()) return PrintDraft(session, *response);
+    // Of several parts the first may be in the draft.
+    return session.Fail(edit.ByteSizeLong() > kCallBytes ? WithUnknownOutcome(response.status())
+                                                         : response.status());
+  }
+  // What was compared with is what it has to be published on.
+  if (!publication.base.has_value()) publication.base = known->release;
+  if (edit.ByteSizeLong() <= kCallBytes) return CarryOut(session, {publication, ""}, std::move(edit));
+  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
+    return session.Fail(confirmed);
+  return PublishLarge(session, config, publication, edit);
+}
+
+void AddImport(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<ImportArguments>();
+  CLI::App* command = config.add_subcommand(
+      "import", "Publish the items of a YAML, JSON, properties or .env file, as one release");
+  command->footer(
+      "Nested documents are laid flat: db: {host: x} is the item db.host. Strings become text; numbers, "
+      "booleans\n"
+      "and lists JSON; null hides what parents have. Published only on top of what it was compared with.\n\n"
+      "Examples:\n"
+      "  cairn config import acme/prod/shop shop.yaml --dry-run\n"
+      "  cairn config import acme/prod/shop shop.yaml -m 'from the old system'\n"
+      "  cairn config import acme/prod/shop db.properties --prefix db. --replace\n"
+      "  cairn config import acme/prod/shop shop.json --draft next\n"
+      "  ssh old cat .env | cairn config import acme/prod/shop - --format env");
+  AddConfigNamespace(*command, &arguments->edit.publication.name_space);
+  command->add_option("file", arguments->file, "The file; - is standard input")->required();
+  AddFormat(*command, &arguments->format);
+  command->add_option("--prefix", arguments->prefix, "Put before each key");
+  command->add_flag("--replace", arguments->replace,
+                    "Also remove the items (with the prefix) that are not in the file");
+  AddEdit(*command, &arguments->edit);
+  Runs(command, action, arguments, Import);
+}
+
+// --- export ---
+
+struct ExportArguments {
+  std::string name_space, file, format, prefix;
+  uint64_t release = 0;
+  ConfigClientArguments client;
+  bool effective = false, env_names = false, yes = false;
+};
+
+absl::StatusOr<Known> ReadEffective(ConfigClient& config, const ExportArguments& arguments,
+                                    const v1::ConfigClientIdentity& client) {
+  v1::GetConfigRequest request;
+  request.set_namespace_(arguments.name_space);
+  *request.mutable_client() = client;
+  const auto response = config.Get(request);
+  if (!response.ok()) return response.status();
+  return Known{response->release(), ByKey(response->items()), {}, {}};
+}
+
+// "db.host" as DB_HOST. INVALID_ARGUMENT: two keys become one.
+absl::StatusOr<ConfigItems> WithEnvNames(const ConfigItems& items) {
+  ConfigItems named;
+  for (const auto& [key, item] : items) {
+    std::string name = absl::AsciiStrToUpper(key);
+    std::replace_if(
+        name.begin(), name.end(), [](unsigned char c) { return absl::ascii_isalnum(c) == 0; }, '_');
+    if (absl::ascii_isdigit(static_cast<unsigned char>(name.front()))) name.insert(0, "_");
+    const auto [at, added] = named.emplace(name, item);
+    if (!added) {
+      return absl::InvalidArgumentError(absl::StrCat("keys ", at->second.key(), " and ", key,
+                                                     " would both be ", name,
+                                                     ": leave out --env-names, or export by --prefix"));
+    }
+  }
+  return named;
+}
+
+int PrintExported(Session& session, const ExportArguments& arguments, uint64_t release,
+                  const std::string& format, const std::string& content) {
+  const bool to_file = !arguments.file.empty() && arguments.file != "-";
+  if (to_file) {
+    if (access(arguments.file.c_str(), F_OK) == 0) {
+      const absl::Status confirmed =
+          session.Confirm(absl::StrCat(arguments.file, " exists and will be replaced"), arguments.yes);
+      if (!confirmed.ok()) return session.Fail(confirmed);
+    }
+    if (absl::Status written = ReplaceFile(arguments.file, content); !written.ok())
+      return session.Fail(written);
+  }
+  if (session.json()) {
+    Json json = {{"namespace", arguments.name_space}, {"release", release}, {"format", format}};
+    if (to_file) {
+      json["file"] = arguments.file;
+    } else {
+      json["content"] = BytesToJson(content);
+    }
+    session.PrintJson(json);
+  } else if (!to_file) {
+    session.out() << content;
+  } else {
+    session.out() << "wrote release " << release << " of " << Printable(arguments.name_space) << " to "
+                  << arguments.file << '\n';
+  }
+  return kExitOk;
+}
+
+int Export(Session& session, const ExportArguments& arguments) {
+  const bool to_file = !arguments.file.empty() && arguments.file != "-";
+  const std::string named = arguments.format.empty() && !to_file ? "yaml" : arguments.format;
+  const absl::StatusOr<FileFormat> format = FormatOf(named, arguments.file);
+  if (!format.ok()) return session.FailUsage(format.status());
+  std::error_code error;
+  if (to_file && std::filesystem::is_directory(arguments.file, error)) {
+    return session.FailUsage(
+        absl::InvalidArgumentError(absl::StrCat(arguments.file, " is a directory: name a file in it")));
+  }
+  const absl::StatusOr<v1::ConfigClientIdentity> client = arguments.client.Parse();
+  if (!client.ok()) return session.FailUsage(client.status());
+  ConfigClient config(session.client());
+  absl::StatusOr<Known> known = arguments.effective
+                                    ? ReadEffective(config, arguments, *client)
+                                    : ReadRelease(config, arguments.name_space, arguments.release);
+  if (!known.ok()) return session.FailOrNo(known.status());
+  if (known->release == 0) {
+    return session.FailOrNo(
+        absl::NotFoundError(absl::StrCat("there is no configuration ", arguments.name_space,
+                                         ": see cairn config list for those that there are")));
+  }
+  ConfigItems items;
+  std::vector<std::string> left_out;
+  for (auto& [key, item] : WithoutPrefix(known->items, arguments.prefix)) {
+    if (item.hidden() && !HasTypes(*format)) {
+      left_out.push_back(item.key());
+    } else {
+      items.emplace(key, std::move(item));
+    }
+  }
+  if (arguments.env_names) {
+    absl::StatusOr<ConfigItems> renamed = WithEnvNames(items);
+    if (!renamed.ok()) return session.FailUsage(renamed.status());
+    items = *std::move(renamed);
+  }
+  for (const auto& [key, item] : items) {
+    if (*format != FileFormat::kEnv || IsEnvKey(key)) continue;
+    return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
+        "a .env file cannot hold the key ", Printable(key), ": add --env-names, or choose another format")));
+  }
+  if (!left_out.empty()) {
+    session.Note(absl::StrCat("without what is hidden, which this format cannot say: ",
+                              Printable(absl::StrJoin(left_out, " "))));
+  }
+  const auto names = FileFormatNames();
+  return PrintExported(session, arguments, known->release, names[static_cast<size_t>(*format)],
+                       WriteDocument(items, *format));
+}
+
+void AddExport(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<ExportArguments>();
+  CLI::App* command = config.add_subcommand(
+      "export", "Write the items of a release as YAML, JSON, properties or a .env file");
+  command->footer(
+      "What is exported can be imported again. Without a file it is printed, as YAML unless --format says "
+      "otherwise.\n\n"
+      "Examples:\n"
+      "  cairn config export acme/prod/shop\n"
+      "  cairn config export acme/prod/shop shop.json --release 3\n"
+      "  cairn config export acme/prod/shop db.properties --prefix db.\n"
+      "  cairn config export acme/prod/shop --format env --env-names --effective > .env");
+  AddConfigNamespace(*command, &arguments->name_space);
+  command->add_option("file", arguments->file, "The file to write; standard output when left out");
+  AddFormat(*command, &arguments->format);
+  command->add_option("--prefix", arguments->prefix, "Only keys with this prefix, which is left off");
+  CLI::Option* release =
+      command->add_option("--release", arguments->release, "That release; the current one when left out")
+          ->check(IsPositive());
+  command
+      ->add_flag("--effective", arguments->effective,
+                 "What a client gets: also what comes from parents and rollouts")
+      ->excludes(release);
+  arguments->client.AddTo(*command);
+  for (const char* option : {"--id", "--label", "--zone"}) command->get_option(option)->needs("--effective");
+  command->add_flag("--env-names", arguments->env_names, "Keys as variables are called: db.host as DB_HOST");
+  AddYes(*command, &arguments->yes);
+  Runs(command, action, arguments, Export);
+}
+
+}  // namespace
+
+void AddConfigFiles(CLI::App& config, Action* action) {
+  AddImport(config, action);
+  AddExport(config, action);
+}
+
+}  // namespace cairn::client

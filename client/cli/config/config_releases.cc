@@ -1,0 +1,367 @@
+// config draft, publish, rollback, retention, delete.
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "client/cli/commands.h"
+#include "client/cli/config/config_arguments.h"
+#include "client/cli/config/config_diff.h"
+#include "client/cli/config/config_text.h"
+#include "client/config_client.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr char kDefaultDraft[] = "draft";
+
+// --- draft ---
+
+struct DraftArguments {
+  std::string name_space, author;
+  std::string draft = kDefaultDraft;
+  bool items = false, yes = false;
+};
+
+int ListDrafts(Session& session, const DraftArguments& arguments) {
+  v1::DescribeConfigRequest request;
+  request.set_namespace_(arguments.name_space);
+  const auto response = ConfigClient(session.client()).Describe(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  if (session.json()) {
+    session.PrintJson(
+        {{"header", ToJson(response->header())}, {"drafts", ConfigListToJson(response->drafts())}});
+    return kExitOk;
+  }
+  Table table({"DRAFT", ">BASE", ">ITEMS", ">SIZE", "EDITED", "AUTHOR"});
+  for (const v1::ConfigDraft& each : response->drafts()) {
+    table.Add({Printable(each.draft()), absl::StrCat(each.base()), absl::StrCat(each.edits()),
+               FormatBytes(static_cast<int64_t>(each.bytes())), TimeText(each.time_ms()),
+               each.author().empty() ? "-" : Cell(each.author())});
+  }
+  table.Print(session.out());
+  return kExitOk;
+}
+
+int ShowDraft(Session& session, const DraftArguments& arguments) {
+  ConfigClient config(session.client());
+  v1::GetDraftRequest request;
+  request.set_namespace_(arguments.name_space);
+  request.set_draft(arguments.draft);
+  request.set_items(arguments.items);
+  const auto response = config.GetDraft(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  const v1::ConfigDraft& draft = response->draft();
+  if (session.json()) {
+    const v1::ConfigEdit& edit = response->edit();
+    Json json = {{"header", ToJson(response->header())},
+                 {"draft", ToJson(draft)},
+                 {"clear", edit.clear()},
+                 {"set", ConfigListToJson(edit.set())},
+                 {"remove", std::vector<std::string>(edit.remove().begin(), edit.remove().end())}};
+    if (arguments.items) json["items"] = ConfigListToJson(response->items());
+    session.PrintJson(json);
+    return kExitOk;
+  }
+  session.out() << "draft " << Printable(draft.draft()) << " of " << Printable(draft.namespace_())
+                << ", on top of release " << draft.base() << ", edited " << TimeText(draft.time_ms())
+                << " UTC by " << (draft.author().empty() ? "-" : Printable(draft.author())) << '\n';
+  if (arguments.items) {
+    PrintItems(session.out(), {response->items().begin(), response->items().end()});
+    return kExitOk;
+  }
+  v1::DiffReleasesRequest compare;
+  compare.set_namespace_(arguments.name_space);
+  compare.set_draft(arguments.draft);
+  const auto compared = config.Diff(compare);
+  if (!compared.ok()) return session.FailOrNo(compared.status());
+  PrintDiff(session.out(), compared->diff(), session.colours());
+  return kExitOk;
+}
+
+int DiscardDraft(Session& session, const DraftArguments& arguments) {
+  const absl::Status confirmed =
+      session.Confirm(absl::StrCat("draft ", arguments.draft, " of ", arguments.name_space,
+                                   " ends, and nothing of it is published"),
+                      arguments.yes);
+  if (!confirmed.ok()) return session.Fail(confirmed);
+  v1::DiscardDraftRequest request;
+  request.set_namespace_(arguments.name_space);
+  request.set_draft(arguments.draft);
+  const auto response = ConfigClient(session.client()).DiscardDraft(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(response->header())}, {"discarded", arguments.draft}});
+  } else {
+    session.out() << "discarded draft " << Printable(arguments.draft) << " of "
+                  << Printable(arguments.name_space) << '\n';
+  }
+  return kExitOk;
+}
+
+int RestartDraft(Session& session, const DraftArguments& arguments) {
+  const absl::Status confirmed =
+      session.Confirm(absl::StrCat("draft ", arguments.draft, " of ", arguments.name_space,
+                                   " begins anew on top of the current release: its edits are gone"),
+                      arguments.yes);
+  if (!confirmed.ok()) return session.Fail(confirmed);
+  v1::EditDraftRequest request;
+  request.set_namespace_(arguments.name_space);
+  request.set_draft(arguments.draft);
+  request.set_author(arguments.author);
+  request.set_restart(true);
+  const auto response = ConfigClient(session.client()).EditDraft(request);
+  return response.ok() ? PrintDraft(session, *response) : session.Fail(response.status());
+}
+
+std::shared_ptr<DraftArguments> AddDraftCommand(CLI::App& draft, Action* action, const std::string& name,
+                                                const std::string& what,
+                                                int (*run)(Session&, const DraftArguments&)) {
+  auto arguments = std::make_shared<DraftArguments>();
+  CLI::App* command = draft.add_subcommand(name, what);
+  command->footer(absl::StrCat("Example:\n  cairn config draft ", name, " acme/prod/shop next"));
+  AddConfigNamespace(*command, &arguments->name_space);
+  command->add_option("draft", arguments->draft, "Name of the draft")->capture_default_str();
+  Runs(command, action, arguments, run);
+  return arguments;
+}
+
+void AddDraft(CLI::App& config, Action* action) {
+  CLI::App* draft = config.add_subcommand("draft", "Edits that are kept until they are published");
+  draft->footer(
+      "A draft is made, and added to, by --draft of set, remove, parents, schema and import.\n\n"
+      "Examples:\n"
+      "  cairn config set acme/prod/shop port 8081 --draft next\n"
+      "  cairn config draft show acme/prod/shop next\n"
+      "  cairn config publish acme/prod/shop next");
+  draft->require_subcommand(1);
+  const auto listed = std::make_shared<DraftArguments>();
+  CLI::App* list = draft->add_subcommand("list", "Show which drafts there are");
+  list->footer("Example:\n  cairn config draft list acme/prod/shop");
+  AddConfigNamespace(*list, &listed->name_space);
+  Runs(list, action, listed, ListDrafts);
+  const auto shown = AddDraftCommand(*draft, action, "show", "Show what a draft changes", ShowDraft);
+  draft->get_subcommand("show")->add_flag("--items", shown->items,
+                                          "Show all items that the release would have");
+  const auto discarded =
+      AddDraftCommand(*draft, action, "discard", "End a draft; nothing of it is published", DiscardDraft);
+  AddYes(*draft->get_subcommand("discard"), &discarded->yes);
+  const auto restarted = AddDraftCommand(*draft, action, "restart",
+                                         "Begin a draft anew, on top of the current release", RestartDraft);
+  AddAuthor(*draft->get_subcommand("restart"), &restarted->author);
+  AddYes(*draft->get_subcommand("restart"), &restarted->yes);
+}
+
+// --- publish, rollback ---
+
+struct PublishArguments {
+  PublicationArguments publication;
+  std::string draft = kDefaultDraft;
+};
+
+int Publish(Session& session, const PublishArguments& arguments) {
+  if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
+    return session.Fail(confirmed);
+  }
+  v1::PublishRequest request;
+  FillIn(arguments.publication, &request);
+  request.set_draft(arguments.draft);
+  const auto response = ConfigClient(session.client()).Publish(request);
+  return response.ok() ? PrintPublished(session, *response, arguments.publication.dry_run)
+                       : FailPublication(session, arguments.publication, arguments.draft, response.status());
+}
+
+void AddPublish(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<PublishArguments>();
+  CLI::App* command = config.add_subcommand("publish", "Make a release of a draft, which ends the draft");
+  command->footer(
+      "Refused when another release than the draft's base is current by then, with what differs.\n"
+      "To publish in steps: cairn config rollout start.\n\n"
+      "Examples:\n"
+      "  cairn config publish acme/prod/shop next -m 'another port'\n"
+      "  cairn config publish acme/prod/shop next --dry-run");
+  AddConfigNamespace(*command, &arguments->publication.name_space);
+  command->add_option("draft", arguments->draft, "Name of the draft")->capture_default_str();
+  AddPublication(*command, &arguments->publication);
+  Runs(command, action, arguments, Publish);
+}
+
+struct RollbackArguments {
+  PublicationArguments publication;
+  uint64_t to = 0;
+};
+
+int Rollback(Session& session, const RollbackArguments& arguments) {
+  if (absl::Status confirmed = ConfirmForce(session, arguments.publication); !confirmed.ok()) {
+    return session.Fail(confirmed);
+  }
+  v1::RollbackRequest request;
+  FillIn(arguments.publication, &request);
+  request.set_to(arguments.to);
+  const auto response = ConfigClient(session.client()).Rollback(request);
+  return response.ok() ? PrintPublished(session, *response, arguments.publication.dry_run)
+                       : FailPublication(session, arguments.publication, "", response.status());
+}
+
+void AddRollback(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<RollbackArguments>();
+  CLI::App* command = config.add_subcommand(
+      "rollback", "Make a new release with all that an earlier one had: items, schema, parents");
+  command->footer(
+      "Examples:\n"
+      "  cairn config rollback acme/prod/shop 3 --dry-run\n"
+      "  cairn config rollback acme/prod/shop 3 -m 'the new port is not open'\n"
+      "  cairn config rollback acme/prod/shop 3 --force        though it breaks today's schema");
+  AddConfigNamespace(*command, &arguments->publication.name_space);
+  command->add_option("release", arguments->to, "The release to go back to")->required()->check(IsPositive());
+  AddPublication(*command, &arguments->publication);
+  Runs(command, action, arguments, Rollback);
+}
+
+// --- retention ---
+
+struct RetentionArguments {
+  std::string name_space, max_age;
+  std::optional<uint32_t> releases;
+  bool yes = false;
+};
+
+// "90d", "12h", "30m", "45s"; "0": no limit.
+absl::StatusOr<uint64_t> ParseAge(const std::string& text) {
+  if (text == "0") return 0;
+  constexpr uint64_t kMost = 100ull * 366 * 86'400;
+  const uint64_t unit = text.empty()         ? 0
+                        : text.back() == 'd' ? 86'400
+                        : text.back() == 'h' ? 3'600
+                        : text.back() == 'm' ? 60
+                        : text.back() == 's' ? 1
+                                             : 0;
+  uint64_t count = 0;
+  if (unit == 0 || !absl::SimpleAtoi(absl::string_view(text.data(), text.size() - 1), &count) || count == 0 ||
+      count > kMost / unit) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("age '", text, "': write it like 90d, 12h, 30m or 45s, or 0 for any age"));
+  }
+  return count * unit;
+}
+
+int Retention(Session& session, const RetentionArguments& arguments) {
+  ConfigClient config(session.client());
+  v1::DescribeConfigRequest about;
+  about.set_namespace_(arguments.name_space);
+  const auto described = config.Describe(about);
+  if (!described.ok()) return session.FailOrNo(described.status());
+  v1::ConfigRetention retention = described->retention();
+  v1::ConfigHeader header = described->header();
+  if (arguments.releases.has_value() || !arguments.max_age.empty()) {
+    if (arguments.releases.has_value()) retention.set_releases(*arguments.releases);
+    if (!arguments.max_age.empty()) {
+      const absl::StatusOr<uint64_t> age = ParseAge(arguments.max_age);
+      if (!age.ok()) return session.FailUsage(age.status());
+      retention.set_max_age_s(*age);
+    }
+    const absl::Status confirmed = session.Confirm(
+        absl::StrCat("older releases of ", arguments.name_space, " are deleted, the first of them at once"),
+        arguments.yes);
+    if (!confirmed.ok()) return session.Fail(confirmed);
+    v1::SetRetentionRequest request;
+    request.set_namespace_(arguments.name_space);
+    *request.mutable_retention() = retention;
+    const auto response = config.SetRetention(request);
+    if (!response.ok()) return session.FailOrNo(response.status());
+    retention = response->retention();
+    header = response->header();
+  }
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(header)}, {"retention", ToJson(retention)}});
+  } else {
+    session.out() << "releases kept  " << retention.releases() << '\n'
+                  << "at most        "
+                  << (retention.max_age_s() == 0 ? std::string("of any age")
+                                                 : absl::FormatDuration(absl::Seconds(retention.max_age_s())))
+                  << '\n';
+  }
+  return kExitOk;
+}
+
+void AddRetention(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<RetentionArguments>();
+  CLI::App* command =
+      config.add_subcommand("retention", "Show or set how many releases are kept, and for how long");
+  command->footer(
+      "The current release, those of a rollout and those that a child has pinned are kept in any case.\n\n"
+      "Examples:\n"
+      "  cairn config retention acme/prod/shop\n"
+      "  cairn config retention acme/prod/shop --releases 500 --max-age 90d --yes");
+  AddConfigNamespace(*command, &arguments->name_space);
+  command->add_option("--releases", arguments->releases, "Keep this many")->check(CLI::Range(1, 1'000));
+  command->add_option("--max-age", arguments->max_age, "Keep none that is older, as in 90d; 0: of any age");
+  AddYes(*command, &arguments->yes);
+  Runs(command, action, arguments, Retention);
+}
+
+// --- delete ---
+
+struct DeleteArguments {
+  std::string name_space, author;
+  std::optional<uint64_t> base;
+  bool abort_rollout = false, yes = false;
+};
+
+int Delete(Session& session, const DeleteArguments& arguments) {
+  const absl::Status confirmed = session.Confirm(
+      absl::StrCat(arguments.name_space,
+                   " ends with all its releases and drafts; clients that watch it get nothing"),
+      arguments.yes);
+  if (!confirmed.ok()) return session.Fail(confirmed);
+  v1::DeleteConfigRequest request;
+  request.set_namespace_(arguments.name_space);
+  request.set_author(arguments.author);
+  request.set_abort_rollout(arguments.abort_rollout);
+  if (arguments.base.has_value()) request.set_base(*arguments.base);
+  const auto response = ConfigClient(session.client()).Delete(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(response->header())},
+                       {"deleted", arguments.name_space},
+                       {"was", response->was()}});
+  } else {
+    session.out() << "deleted " << Printable(arguments.name_space);
+    if (response->was() != 0) session.out() << ", which had release " << response->was();
+    session.out() << '\n';
+  }
+  return kExitOk;
+}
+
+void AddDelete(CLI::App& config, Action* action) {
+  auto arguments = std::make_shared<DeleteArguments>();
+  CLI::App* command = config.add_subcommand("delete", "End a namespace with all its releases and drafts");
+  command->footer(
+      "Refused while other namespaces have it for a parent. Releases published later have higher numbers.\n\n"
+      "Example:\n"
+      "  cairn config delete acme/test/shop");
+  AddConfigNamespace(*command, &arguments->name_space);
+  AddAuthor(*command, &arguments->author);
+  command->add_option("--base", arguments->base, "Only if this release is current; 0: only if there is none");
+  command->add_flag("--abort-rollout", arguments->abort_rollout, "Also when a rollout is under way");
+  AddYes(*command, &arguments->yes);
+  Runs(command, action, arguments, Delete);
+}
+
+}  // namespace
+
+void AddConfigReleases(CLI::App& config, Action* action) {
+  AddDraft(config, action);
+  AddPublish(config, action);
+  AddRollback(config, action);
+  AddRetention(config, action);
+  AddDelete(config, action);
+}
+
+}  // namespace cairn::client

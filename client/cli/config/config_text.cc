@@ -1,0 +1,306 @@
+#include "client/cli/config/config_text.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "client/cli/config/rollout_syntax.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+// "rolling-out" for RELEASE_STATE_ROLLING_OUT; "" for the value 0, which says nothing.
+std::string EnumName(int value, const std::string& full, std::string_view prefix) {
+  if (value == 0 || full.size() <= prefix.size()) return "";
+  std::string name = absl::AsciiStrToLower(full.substr(prefix.size()));
+  std::replace(name.begin(), name.end(), '_', '-');
+  return name;
+}
+
+std::string OrDash(const std::string& text) { return text.empty() ? "-" : Cell(text); }
+
+std::string ValueCell(const v1::ConfigItem& item) { return item.hidden() ? "(hidden)" : Cell(item.value()); }
+
+Json ParentsToJson(const google::protobuf::RepeatedPtrField<v1::ConfigParent>& parents) {
+  Json list = Json::array();
+  for (const v1::ConfigParent& parent : parents) {
+    Json each = {{"namespace", parent.namespace_()}};
+    if (parent.release() != 0) each["release"] = parent.release();
+    list.push_back(std::move(each));
+  }
+  return list;
+}
+
+void PrintField(std::ostream& out, std::string_view name, const std::string& value) {
+  if (value.empty()) return;
+  out << name << std::string(name.size() < 11 ? 11 - name.size() : 1, ' ') << value << '\n';
+}
+
+}  // namespace
+
+std::string FormatName(v1::ConfigFormat format) {
+  return EnumName(format, v1::ConfigFormat_Name(format), "CONFIG_FORMAT_");
+}
+
+std::vector<std::string> FormatNames() {
+  std::vector<std::string> names;
+  for (int value = v1::ConfigFormat_MIN + 1; value <= v1::ConfigFormat_MAX; ++value) {
+    names.push_back(FormatName(static_cast<v1::ConfigFormat>(value)));
+  }
+  return names;
+}
+
+v1::ConfigFormat ParseFormat(std::string_view name) {
+  for (int value = v1::ConfigFormat_MIN + 1; value <= v1::ConfigFormat_MAX; ++value) {
+    const auto format = static_cast<v1::ConfigFormat>(value);
+    if (FormatName(format) == name) return format;
+  }
+  return v1::CONFIG_FORMAT_UNSPECIFIED;
+}
+
+v1::ConfigFormat FormatOfFile(std::string_view path) {
+  const size_t dot = path.rfind('.');
+  if (dot == std::string_view::npos) return v1::CONFIG_FORMAT_UNSPECIFIED;
+  const std::string ending = absl::AsciiStrToLower(std::string(path.substr(dot + 1)));
+  if (ending == "text") return v1::CONFIG_FORMAT_UNSPECIFIED;
+  return ParseFormat(ending == "yml" ? "yaml" : ending);
+}
+
+std::string StateName(v1::ReleaseState state) {
+  return EnumName(state, v1::ReleaseState_Name(state), "RELEASE_STATE_");
+}
+
+std::string StateName(v1::RolloutState state) {
+  return EnumName(state, v1::RolloutState_Name(state), "ROLLOUT_STATE_");
+}
+
+std::string StateName(v1::ConfigClientState state) {
+  return EnumName(state, v1::ConfigClientState_Name(state), "CONFIG_CLIENT_STATE_");
+}
+
+std::string TimeText(int64_t ms) {
+  return absl::FormatTime("%Y-%m-%d %H:%M:%S", absl::FromUnixMillis(ms), absl::UTCTimeZone());
+}
+
+std::string ParentText(const v1::ConfigParent& parent) {
+  return parent.release() == 0 ? parent.namespace_()
+                               : absl::StrCat(parent.namespace_(), "@", parent.release());
+}
+
+// --- JSON ---
+
+Json ToJson(const v1::ConfigHeader& header) {
+  Json json = {{"cluster_id", FormatId(header.cluster_id())},
+               {"member_id", FormatId(header.member_id())},
+               {"revision", header.revision()}};
+  if (header.age_ms() != 0) json["age_ms"] = header.age_ms();
+  return json;
+}
+
+Json ToJson(const v1::ConfigItem& item) {
+  Json json = {{"key", BytesToJson(item.key())}};
+  if (item.hidden()) {
+    json["hidden"] = true;
+  } else {
+    json["value"] = BytesToJson(item.value());
+    json["format"] = FormatName(item.format());
+  }
+  if (item.release() != 0) json["release"] = item.release();
+  if (!item.from().empty()) json["from"] = item.from();
+  return json;
+}
+
+std::string AuthorText(const v1::ConfigRelease& release) {
+  const std::string& remark = release.author_remark();
+  if (remark.empty() || remark == release.author()) return release.author();
+  return absl::StrCat(release.author(), " (", remark, ")");
+}
+
+Json ToJson(const v1::ConfigRelease& release) {
+  Json json = {{"namespace", release.namespace_()},
+               {"number", release.number()},
+               {"state", StateName(release.state())},
+               {"base", release.base()},
+               {"author", BytesToJson(release.author())},
+               {"comment", BytesToJson(release.comment())},
+               {"time_ms", release.time_ms()},
+               {"revision", release.revision()},
+               {"items", release.items()},
+               {"bytes", release.bytes()},
+               {"parents", ParentsToJson(release.parents())}};
+  if (!release.author_remark().empty()) json["author_remark"] = BytesToJson(release.author_remark());
+  if (!release.schema().empty()) json["schema"] = BytesToJson(release.schema());
+  if (release.restored() != 0) json["restored"] = release.restored();
+  if (release.forced()) json["forced"] = true;
+  return json;
+}
+
+Json ToJson(const v1::ConfigDraft& draft) {
+  return {{"namespace", draft.namespace_()}, {"draft", draft.draft()},     {"base", draft.base()},
+          {"author", draft.author()},        {"time_ms", draft.time_ms()}, {"revision", draft.revision()},
+          {"edits", draft.edits()},          {"bytes", draft.bytes()}};
+}
+
+Json ToJson(const v1::ConfigRetention& retention) {
+  return {{"releases", retention.releases()}, {"max_age_s", retention.max_age_s()}};
+}
+
+Json ToJson(const v1::ConfigSummary& summary) {
+  return {{"namespace", summary.namespace_()},
+          {"release", summary.release()},
+          {"items", summary.items()},
+          {"bytes", summary.bytes()},
+          {"mod_revision", summary.mod_revision()},
+          {"rolling_out", summary.rolling_out()},
+          {"drafts", summary.drafts()}};
+}
+
+Json ToJson(const v1::ConfigDiff& diff) {
+  Json json = {{"from", diff.from()}, {"to", diff.to()}, {"items", Json::array()}};
+  for (const v1::ConfigItemChange& change : diff.items()) {
+    Json each = {{"key", BytesToJson(change.key())}};
+    if (change.has_before()) each["before"] = ToJson(change.before());
+    if (change.has_after()) each["after"] = ToJson(change.after());
+    json["items"].push_back(std::move(each));
+  }
+  json["schema_changed"] = diff.schema_changed();
+  json["parents_changed"] = diff.parents_changed();
+  json["more"] = diff.more();
+  return json;
+}
+
+Json ToJson(const v1::Rollout& rollout) {
+  Json json = {{"id", rollout.id()},         {"namespace", rollout.namespace_()},   {"base", rollout.base()},
+               {"target", rollout.target()}, {"state", StateName(rollout.state())}, {"step", rollout.step()},
+               {"steps", Json::array()}};
+  for (const v1::RolloutStep& step : rollout.plan().steps()) json["steps"].push_back(StepText(step));
+  if (rollout.plan().has_guard()) {
+    const v1::RolloutGuard& guard = rollout.plan().guard();
+    Json each = Json::object();
+    if (guard.has_max_rejected()) each["max_rejected"] = guard.max_rejected();
+    if (guard.has_max_rejected_percent()) each["max_rejected_percent"] = guard.max_rejected_percent();
+    if (guard.min_applied_percent() != 0) {
+      each["min_applied_percent"] = guard.min_applied_percent();
+      each["within_s"] = guard.within_s();
+    }
+    json["guard"] = std::move(each);
+  }
+  json["author"] = BytesToJson(rollout.author());
+  json["time_ms"] = rollout.time_ms();
+  json["mod_revision"] = rollout.mod_revision();
+  if (!rollout.moved_by().empty()) json["moved_by"] = BytesToJson(rollout.moved_by());
+  if (!rollout.reason().empty()) json["reason"] = BytesToJson(rollout.reason());
+  json["selected"] = rollout.selected();
+  json["applied"] = rollout.applied();
+  json["rejected"] = rollout.rejected();
+  json["gone"] = rollout.gone();
+  json["rejections"] = Json::array();
+  for (const std::string& rejection : rollout.rejections())
+    json["rejections"].push_back(BytesToJson(rejection));
+  return json;
+}
+
+Json ToJson(const v1::ConfigClientInfo& client) {
+  Json json = {{"member", FormatId(client.member_id())},
+               {"namespace", client.namespace_()},
+               {"client_id", BytesToJson(client.client_id())},
+               {"client_name", BytesToJson(client.client_name())},
+               {"peer_address", BytesToJson(client.peer_address())},
+               {"version", BytesToJson(client.version())},
+               {"release", client.release()}};
+  if (const std::string state = StateName(client.state()); !state.empty()) json["state"] = state;
+  if (!client.reason().empty()) json["reason"] = BytesToJson(client.reason());
+  json["selected"] = client.selected();
+  json["watching_ms"] = client.watching_ms();
+  return json;
+}
+
+// --- For people ---
+
+void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items) {
+  const bool inherited = std::any_of(items.begin(), items.end(),
+                                     [](const v1::ConfigItem& item) { return !item.from().empty(); });
+  if (inherited) {
+    Table table({"KEY", "VALUE", "FORMAT", ">RELEASE", "FROM"});
+    for (const v1::ConfigItem& item : items) {
+      table.Add({Printable(item.key()), ValueCell(item), FormatName(item.format()),
+                 absl::StrCat(item.release()), OrDash(item.from())});
+    }
+    return table.Print(out);
+  }
+  Table table({"KEY", "VALUE", "FORMAT", ">RELEASE"});
+  for (const v1::ConfigItem& item : items) {
+    table.Add({Printable(item.key()), ValueCell(item), FormatName(item.format()),
+               item.release() == 0 ? "-" : absl::StrCat(item.release())});
+  }
+  table.Print(out);
+}
+
+void PrintRelease(std::ostream& out, const v1::ConfigRelease& release) {
+  PrintField(out, "release",
+             absl::StrCat(release.number(), " of ", release.namespace_(), ", ", StateName(release.state()),
+                          release.forced() ? ", published although it breaks its schema" : ""));
+  PrintField(out, "base", release.base() == 0 ? "none" : absl::StrCat(release.base()));
+  if (release.restored() != 0) PrintField(out, "restored", absl::StrCat("release ", release.restored()));
+  PrintField(out, "published",
+             absl::StrCat(TimeText(release.time_ms()), " UTC by ", OrDash(AuthorText(release)), ", revision ",
+                          release.revision()));
+  PrintField(out, "comment", Printable(release.comment()));
+  PrintField(out, "items",
+             absl::StrCat(release.items(), ", ", FormatBytes(static_cast<int64_t>(release.bytes()))));
+  std::vector<std::string> parents;
+  for (const v1::ConfigParent& parent : release.parents()) parents.push_back(ParentText(parent));
+  PrintField(out, "parents", absl::StrJoin(parents, " "));
+  if (!release.schema().empty()) PrintField(out, "schema", absl::StrCat(release.schema().size(), " bytes"));
+}
+
+void PrintRollout(std::ostream& out, const v1::Rollout& rollout) {
+  PrintField(out, "rollout",
+             absl::StrCat(rollout.id(), " of ", rollout.namespace_(), ", ", StateName(rollout.state())));
+  PrintField(out, "release", absl::StrCat(rollout.base(), " → ", rollout.target()));
+  PrintField(out, "begun", absl::StrCat(TimeText(rollout.time_ms()), " UTC by ", OrDash(rollout.author())));
+  for (int i = 0; i < rollout.plan().steps_size(); ++i) {
+    const bool reached = static_cast<uint32_t>(i) <= rollout.step();
+    PrintField(out, absl::StrCat("step ", i + 1),
+               absl::StrCat(Printable(StepText(rollout.plan().steps(i))), reached ? "" : "  (to come)"));
+  }
+  const v1::RolloutGuard& guard = rollout.plan().guard();
+  std::vector<std::string> rules;
+  if (guard.has_max_rejected()) rules.push_back(absl::StrCat("at most ", guard.max_rejected(), " rejected"));
+  if (guard.has_max_rejected_percent()) {
+    rules.push_back(absl::StrCat("at most ", guard.max_rejected_percent(), " % rejected"));
+  }
+  if (guard.min_applied_percent() != 0) {
+    rules.push_back(
+        absl::StrCat(guard.min_applied_percent(), " % applied within ", guard.within_s(), " s of each step"));
+  }
+  PrintField(out, "guard", absl::StrJoin(rules, ", "));
+  PrintField(out, "clients", ProgressText(rollout));
+  for (const std::string& rejection : rollout.rejections()) PrintField(out, "rejected", Cell(rejection));
+  if (!rollout.moved_by().empty()) {
+    PrintField(out, rollout.state() == v1::ROLLOUT_STATE_RUNNING ? "promoted" : "ended",
+               absl::StrCat("by ", Printable(rollout.moved_by())));
+  }
+  PrintField(out, "reason", Printable(rollout.reason()));
+}
+
+std::string ProgressText(const v1::Rollout& rollout) {
+  const uint32_t others = rollout.applied() + rollout.rejected() + rollout.gone();
+  const uint32_t silent = rollout.selected() > others ? rollout.selected() - others : 0;
+  const std::string gone =
+      rollout.gone() == 0 ? "" : absl::StrCat(", ", rollout.gone(), " sent the target and gone");
+  const std::string where =
+      rollout.state() == v1::ROLLOUT_STATE_RUNNING
+          ? absl::StrCat("step ", rollout.step() + 1, " of ", rollout.plan().steps_size(), ": ")
+          : absl::StrCat(StateName(rollout.state()), ": ");
+  return absl::StrCat(where, rollout.applied(), " of ", rollout.selected(), " applied, ", rollout.rejected(),
+                      " rejected, ", silent, " silent", gone);
+}
+
+}  // namespace cairn::client

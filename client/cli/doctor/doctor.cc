@@ -1,0 +1,30 @@
+#include "client/cli/doctor/doctor.h"
+
+#include <algorithm>
+
+namespace cairn::client {
+
+std::vector<v1::Finding> Examine(const ClusterFacts& facts) {
+  return doctor::Examine({facts.view.members, facts.view.linearizable}, facts);
+}
+
+std::vector<std::string> InOrder(const ClusterFacts& facts, const std::vector<v1::Finding>& findings) {
+  bool answers = false, diagnosed = false, integrity = false;
+  for (const MemberFacts& member : facts.members) {
+    answers |= member.answers();
+    diagnosed |= member.diagnosis.has_value();
+    integrity |= member.integrity.has_value() || member.hash.has_value();
+  }
+  std::vector<std::string> checks;
+  if (answers) checks = {"quorum", "peer", "progress", "alarm", "version"};
+  if (diagnosed) checks.insert(checks.end(), {"disk-sync", "disk-space", "quota", "clock"});
+  if (integrity) checks.push_back("integrity");
+  const auto leave_out = [&checks](const std::string& check) {
+    checks.erase(std::remove(checks.begin(), checks.end(), check), checks.end());
+  };
+  if (!facts.KnowsAlarms(facts.view.linearizable)) leave_out("alarm");
+  for (const v1::Finding& finding : findings) leave_out(finding.check());
+  return checks;
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,379 @@
+// service register, deregister, drain, status.
+#include <algorithm>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/cli/commands.h"
+#include "client/cli/positional_list.h"
+#include "client/cli/service/service_arguments.h"
+#include "client/registration_keeper.h"
+#include "client/registry_client.h"
+#include "client/terminal/service_text.h"
+#include "client/terminal/text.h"
+
+namespace cairn::client {
+namespace {
+
+constexpr uint32_t kKeptTtlS = 30;
+
+struct RegisterArguments {
+  ServiceArguments service;
+  std::string address;
+  std::string id;
+  std::vector<std::string> ports;
+  std::string zone, version, state;
+  uint32_t weight = 1;
+  uint32_t priority = 0;
+  std::vector<std::string> tags, metadata;
+  std::string ttl, remove_after;
+  std::vector<std::string> checks;
+  std::string check_interval;
+  bool keep = false;
+};
+
+absl::Status AddChecks(const RegisterArguments& arguments, v1::Instance* instance) {
+  if (arguments.checks.empty() && !arguments.check_interval.empty()) {
+    return absl::InvalidArgumentError("--check-interval needs a --check");
+  }
+  for (const std::string& text : arguments.checks) {
+    absl::StatusOr<v1::Check> check = ParseCheck(text);
+    if (!check.ok()) return check.status();
+    if (!arguments.check_interval.empty()) {
+      const absl::StatusOr<uint32_t> interval = ParseSeconds(arguments.check_interval);
+      if (!interval.ok()) return interval.status();
+      constexpr uint32_t kMostS = 3'600;
+      check->set_interval_ms(std::min(*interval, kMostS + 1) * 1'000);
+    }
+    *instance->add_checks() = *std::move(check);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Instance> ToInstance(const RegisterArguments& arguments) {
+  v1::Instance instance;
+  instance.set_namespace_(arguments.service.name_space);
+  instance.set_service(arguments.service.service);
+  if (absl::Status parsed = ParseAddress(arguments.address, &instance); !parsed.ok()) return parsed;
+  for (const std::string& text : arguments.ports) {
+    absl::StatusOr<v1::Port> port = ParsePort(text);
+    if (!port.ok()) return port.status();
+    *instance.add_ports() = *std::move(port);
+  }
+  instance.set_id(arguments.id.empty() ? DefaultId(instance) : arguments.id);
+  instance.set_zone(arguments.zone);
+  instance.set_weight(arguments.weight);
+  instance.set_priority(arguments.priority);
+  instance.set_version(arguments.version);
+  for (const std::string& tag : arguments.tags) instance.add_tags(tag);
+  for (const std::string& text : arguments.metadata) {
+    absl::StatusOr<std::pair<std::string, std::string>> pair = ParsePair(text);
+    if (!pair.ok()) return pair.status();
+    (*instance.mutable_metadata())[pair->first] = pair->second;
+  }
+  instance.set_state(ParseState(arguments.state));
+  if (arguments.keep) instance.set_ttl_s(kKeptTtlS);
+  if (!arguments.ttl.empty()) {
+    const absl::StatusOr<uint32_t> ttl = ParseSeconds(arguments.ttl);
+    if (!ttl.ok()) return ttl.status();
+    instance.set_ttl_s(*ttl);
+  }
+  if (!arguments.remove_after.empty()) {
+    if (instance.ttl_s() == 0) return absl::InvalidArgumentError("--remove-after needs a --ttl");
+    const absl::StatusOr<uint32_t> time = ParseSeconds(arguments.remove_after);
+    if (!time.ok()) return time.status();
+    instance.set_remove_after_s(*time);
+  }
+  if (absl::Status added = AddChecks(arguments, &instance); !added.ok()) return added;
+  return instance;
+}
+
+void PrintRegistered(Session& session, const v1::Instance& instance, const v1::RegisterResult& result) {
+  if (session.json()) {
+    session.PrintJson({{"service", instance.service()},
+                       {"id", instance.id()},
+                       {"generation", result.generation()},
+                       {"ttl_s", result.ttl_s()}});
+  } else {
+    session.out() << "instance " << Printable(instance.id()) << " of " << Printable(instance.service())
+                  << " registered, "
+                  << (result.ttl_s() == 0 ? std::string("permanently")
+                                          : absl::StrCat("for ", result.ttl_s(), " s without a heartbeat"))
+                  << '\n';
+  }
+  session.out().flush();
+}
+
+int Keep(Session& session, const v1::Instance& instance) {
+  RegistryClient registry(session.client());
+  std::mutex mutex;
+  std::condition_variable ended;
+  absl::Status why;
+  RegistrationKeeper keeper(
+      registry,
+      {.on_registered = [&](const auto& kept, const auto& result) { PrintRegistered(session, kept, result); },
+       .on_refused =
+           [&](const v1::Instance&, const absl::Status& status) {
+             const std::lock_guard lock(mutex);
+             why = status;
+             ended.notify_all();
+           },
+       .on_trouble =
+           [&](const absl::Status& status) {
+             session.Note(absl::StrCat("no heartbeat was taken: ", std::string(status.message())));
+           }});
+  keeper.Keep(instance);
+  std::unique_lock lock(mutex);
+  ended.wait(lock, [&] { return !why.ok(); });
+  return session.Fail(why);
+}
+
+int Register(Session& session, const RegisterArguments& arguments) {
+  const absl::StatusOr<v1::Instance> instance = ToInstance(arguments);
+  if (!instance.ok()) return session.FailUsage(instance.status());
+  if (arguments.keep) {
+    if (instance->ttl_s() == 0) {
+      return session.FailUsage(absl::InvalidArgumentError("--keep needs a TTL of more than 0"));
+    }
+    return Keep(session, *instance);
+  }
+  const auto result = RegistryClient(session.client()).Register(*instance);
+  if (!result.ok()) return session.Fail(result.status());
+  PrintRegistered(session, *instance, *result);
+  return kExitOk;
+}
+
+struct InstanceArguments {
+  ServiceArguments service;
+  std::vector<std::string> ids;
+  int64_t generation = 0;
+  std::string note, state, check;
+  bool cancel = false, clear = false;
+};
+
+v1::InstanceId IdOf(const InstanceArguments& arguments, const std::string& id) {
+  v1::InstanceId instance;
+  instance.set_namespace_(arguments.service.name_space);
+  instance.set_service(arguments.service.service);
+  instance.set_id(id);
+  instance.set_generation(arguments.generation);
+  return instance;
+}
+
+int Deregister(Session& session, const InstanceArguments& arguments) {
+  v1::DeregisterRequest request;
+  for (const std::string& id : arguments.ids) *request.add_instances() = IdOf(arguments, id);
+  const auto response = RegistryClient(session.client()).Deregister(request);
+  if (!response.ok()) return session.Fail(response.status());
+  std::vector<std::string> missing;
+  for (const uint32_t position : response->not_found()) {
+    if (position < arguments.ids.size()) missing.push_back(arguments.ids[position]);
+  }
+  const size_t removed = arguments.ids.size() - missing.size();
+  if (session.json()) {
+    session.PrintJson(
+        {{"header", ToJson(response->header())}, {"deregistered", removed}, {"not_found", missing}});
+  } else {
+    session.out() << "deregistered " << removed << (removed == 1 ? " instance\n" : " instances\n");
+    if (!missing.empty()) session.out() << "not there: " << Printable(absl::StrJoin(missing, " ")) << '\n';
+  }
+  return missing.empty() ? kExitOk : kExitNo;
+}
+
+int Heartbeat(Session& session, const InstanceArguments& arguments) {
+  const std::string& id = arguments.ids.front();
+  v1::HeartbeatRequest request;
+  v1::Heartbeat* heartbeat = request.add_heartbeats();
+  *heartbeat->mutable_instance() = IdOf(arguments, id);
+  heartbeat->set_state(ParseState(arguments.state));
+  heartbeat->set_note(arguments.note);
+  heartbeat->set_check(arguments.check);
+  const auto response = RegistryClient(session.client()).Heartbeat(request);
+  if (!response.ok()) return session.Fail(response.status());
+  const bool found = response->not_found().empty();
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(response->header())}, {"found", found}});
+  } else {
+    session.out() << "service " << Printable(arguments.service.service)
+                  << (found ? " heard of " : " has no instance ") << Printable(id);
+    if (!arguments.check.empty())
+      session.out() << (found ? ", " : " with a TTL check ") << Printable(arguments.check);
+    session.out() << '\n';
+  }
+  return found ? kExitOk : kExitNo;
+}
+
+// What became of an instance by a change.
+int Changed(Session& session, const v1::RegistryHeader& header, const v1::Instance& instance) {
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(header)}, {"instance", ToJson(instance)}});
+  } else {
+    PrintInstance(session.out(), instance);
+  }
+  return kExitOk;
+}
+
+int Drain(Session& session, const InstanceArguments& arguments) {
+  v1::DrainRequest request;
+  *request.mutable_instance() = IdOf(arguments, arguments.ids.front());
+  request.set_cancel(arguments.cancel);
+  request.set_note(arguments.note);
+  const auto response = RegistryClient(session.client()).Drain(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  return Changed(session, response->header(), response->instance());
+}
+
+int SetInstanceStatus(Session& session, const InstanceArguments& arguments) {
+  const std::string& id = arguments.ids.front();
+  if (!arguments.state.empty() || arguments.clear) {
+    v1::SetStatusRequest request;
+    *request.mutable_instance() = IdOf(arguments, id);
+    request.set_state(ParseState(arguments.state));
+    request.set_note(arguments.note);
+    const auto response = RegistryClient(session.client()).SetStatus(request);
+    if (!response.ok()) return session.FailOrNo(response.status());
+    return Changed(session, response->header(), response->instance());
+  }
+  v1::DiscoverRequest request;
+  request.set_namespace_(arguments.service.name_space);
+  request.set_service(arguments.service.service);
+  const auto response = RegistryClient(session.client()).Discover(request);
+  if (!response.ok()) return session.Fail(response.status());
+  for (const v1::Instance& instance : response->instances()) {
+    if (instance.id() == id) return Changed(session, response->header(), instance);
+  }
+  if (session.json()) {
+    session.PrintJson({{"header", ToJson(response->header())}});
+  } else {
+    session.out() << "service " << Printable(arguments.service.service) << " has no instance "
+                  << Printable(id) << '\n';
+  }
+  return kExitNo;
+}
+
+void AddRegister(CLI::App& service, Action* action) {
+  auto arguments = std::make_shared<RegisterArguments>();
+  CLI::App* command = service.add_subcommand("register", "Add an instance of a service, or replace it");
+  command->footer(
+      "Without --ttl it is permanent: it stays until it is deregistered. With --keep the command goes on\n"
+      "sending heartbeats until it is interrupted; then the TTL runs out and the instance turns critical.\n\n"
+      "Examples:\n"
+      "  cairn service register compute 10.0.0.7:5000\n"
+      "  cairn service register compute 10.0.0.7:5000 --id c1 --zone north --tag blue --meta rack=12\n"
+      "  cairn service register compute 10.0.0.7 --port grpc=5000 --port metrics=9100/http\n"
+      "  cairn service register compute 10.0.0.7:5000 --check http/health --check tcp:9100\n"
+      "  cairn service register compute 10.0.0.7:5000 --check ttl/disk=30s\n"
+      "  cairn service register compute 10.0.0.7:5000 --ttl 15s --keep");
+  AddService(*command, &arguments->service);
+  command->add_option("address", arguments->address, "Where it listens: HOST, HOST:PORT or [IPV6]:PORT")
+      ->required();
+  command->add_option("--id", arguments->id, "Its id within the service; address and port when left out");
+  command->add_option("--port", arguments->ports, "A further port, [NAME=]NUMBER[/PROTOCOL]; more than once")
+      ->allow_extra_args(false);
+  command->add_option("--zone", arguments->zone, "Where it runs");
+  command
+      ->add_option("--weight", arguments->weight, "Its share beside others; 0: only if there is nobody else")
+      ->capture_default_str();
+  command->add_option("--priority", arguments->priority, "Lower ones are used first")->capture_default_str();
+  command->add_option("--version", arguments->version, "Version of the program");
+  command->add_option("--tag", arguments->tags, "A tag; may be given more than once")
+      ->allow_extra_args(false);
+  command->add_option("--meta", arguments->metadata, "Metadata, KEY=VALUE; may be given more than once")
+      ->allow_extra_args(false);
+  command->add_option("--state", arguments->state, "The state it begins with; passing when left out")
+      ->check(CLI::IsMember(SettableStates()));
+  command->add_option("--ttl", arguments->ttl,
+                      "Time without a heartbeat after which it turns critical, as in 30s; with --keep 30s");
+  command
+      ->add_option(
+          "--check", arguments->checks,
+          "A check that the members run: tcp, http, https or grpc, then [:PORT], then /PATH (http) "
+          "or /SERVICE (grpc), as in http:8080/health; or ttl/NAME=TIME, which heartbeats report; may "
+          "be given more than once")
+      ->allow_extra_args(false);
+  command->add_option("--check-interval", arguments->check_interval, "Time between two runs [10s]");
+  command->add_option("--remove-after", arguments->remove_after,
+                      "How long it stays critical then before it is removed; three TTLs when left out");
+  command->add_flag("--keep", arguments->keep, "Go on with heartbeats until interrupted");
+  Runs(command, action, arguments, Register);
+}
+
+void AddGeneration(CLI::App& command, InstanceArguments* arguments) {
+  command.add_option("--generation", arguments->generation, "Only this life of it; 0: whichever there is");
+}
+
+CLI::App* AddForOne(CLI::App& service, const std::string& name, const std::string& what,
+                    const std::shared_ptr<InstanceArguments>& arguments) {
+  CLI::App* command = service.add_subcommand(name, what);
+  AddService(*command, &arguments->service);
+  arguments->ids.resize(1);
+  command->add_option("id", arguments->ids.front(), "Id of the instance")->required();
+  AddGeneration(*command, arguments.get());
+  command->add_option("--note", arguments->note, "Why, for those who look");
+  return command;
+}
+
+}  // namespace
+
+void AddServiceChanges(CLI::App& service, Action* action) {
+  AddRegister(service, action);
+
+  auto removed = std::make_shared<InstanceArguments>();
+  CLI::App* deregister = service.add_subcommand("deregister", "Remove instances, at once");
+  deregister->footer(
+      "Ends with 3 when one was not there.\n\n"
+      "Examples:\n"
+      "  cairn service deregister compute 10.0.0.7:5000\n"
+      "  cairn service deregister compute c1 c2 c3");
+  AddService(*deregister, &removed->service);
+  AddPositionalList(*deregister, "id", &removed->ids, "Ids of instances")->required();
+  AddGeneration(*deregister, removed.get());
+  Runs(deregister, action, removed, Deregister);
+
+  auto heard = std::make_shared<InstanceArguments>();
+  CLI::App* heartbeat = AddForOne(service, "heartbeat", "Say that an instance lives, or how it is", heard);
+  heartbeat->footer(
+      "For scripts that look after an instance or one of its TTL checks. Ends with 3 when there is no such\n"
+      "instance or check.\n\n"
+      "Examples:\n"
+      "  cairn service heartbeat compute c1\n"
+      "  cairn service heartbeat compute c1 warning --check disk --note '91 % full'");
+  heartbeat->add_option("state", heard->state, "How it is; as before when left out")
+      ->check(CLI::IsMember(SettableStates()));
+  heartbeat->add_option("--check", heard->check, "One of its TTL checks alone; needs the state");
+  Runs(heartbeat, action, heard, Heartbeat);
+
+  auto drained = std::make_shared<InstanceArguments>();
+  CLI::App* drain = AddForOne(service, "drain", "Give an instance no new work, or new work again", drained);
+  drain->footer(
+      "Stands above its checks and above a status set by hand, until it is cancelled or the instance is\n"
+      "registered anew.\n\n"
+      "Examples:\n"
+      "  cairn service drain compute c1 --note 'moves to another host'\n"
+      "  cairn service drain compute c1 --cancel");
+  drain->add_flag("--cancel", drained->cancel, "Back into use");
+  Runs(drain, action, drained, Drain);
+
+  auto set = std::make_shared<InstanceArguments>();
+  CLI::App* status = AddForOne(service, "status", "Show an instance, or set its state by hand", set);
+  status->footer(
+      "A state set by hand stands above TTL and checks, over new registrations too, until it is cleared.\n"
+      "Ends with 3 when there is no such instance.\n\n"
+      "Examples:\n"
+      "  cairn service status compute c1\n"
+      "  cairn service status compute c1 critical --note 'wrong data, see ticket 4711'\n"
+      "  cairn service status compute c1 --clear");
+  CLI::Option* state = status->add_option("state", set->state, "The state to set; shown when left out")
+                           ->check(CLI::IsMember(SettableStates()));
+  status->add_flag("--clear", set->clear, "Let TTL and checks decide again")->excludes(state);
+  Runs(status, action, set, SetInstanceStatus);
+}
+
+}  // namespace cairn::client
