@@ -13,7 +13,7 @@
 #include "benchmark/benchmark.h"
 #include "server/core/watch/watch_hub.h"
 #include "tests/unit/fake_loop.h"
-#include "tests/unit/watch/fake_store.h"
+#include "tests/unit/server/core/watch/fake_store.h"
 
 namespace cairn::server {
 namespace {

@@ -21,7 +21,7 @@ namespace {
 constexpr absl::Duration kBetweenTries = absl::Milliseconds(20);  // of a write that finds no room
 
 #ifdef CAIRN_MUTATE_NO_SYNC
-// A planted bug: tests/unit/storage proves that its crash test finds it.
+// A planted bug: tests/unit/storage/disk proves that its crash test finds it.
 constexpr bool kSync = false;
 #else
 constexpr bool kSync = true;

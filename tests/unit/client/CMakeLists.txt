@@ -1,21 +1,21 @@
 cairn_test(client_test
   SOURCES
-    capacity_test.cc
-    cli_test.cc
-    completion_test.cc
-    doctor_test.cc
+    cli/plan/capacity_test.cc
+    cairn/cli_test.cc
+    cli/completion_test.cc
+    cli/doctor/doctor_test.cc
     endpoint_test.cc
     error_test.cc
     failover_test.cc
-    json_test.cc
+    terminal/json_test.cc
     login_test.cc
-    member_commands_test.cc
-    recovery_test.cc
-    service_commands_test.cc
-    snapshot_command_test.cc
-    text_test.cc
-    txn_syntax_test.cc
-    upgrade_commands_test.cc
+    cli/cluster/member_commands_test.cc
+    offline/recovery_test.cc
+    cli/service/service_commands_test.cc
+    cli/backup/snapshot_command_test.cc
+    terminal/text_test.cc
+    cli/keys/txn_syntax_test.cc
+    cli/upgrade/upgrade_commands_test.cc
   LINK cairn_commands
   LABELS unit)
 
@@ -27,4 +27,10 @@ if(CAIRN_SANITIZE MATCHES thread)
 endif()
 
 # What reads files of strangers.
-cairn_test(client_documents_test SOURCES config_documents_test.cc durable_file_test.cc replace_file_test.cc LINK cairn_cli_files LABELS unit sanitized)
+cairn_test(client_documents_test
+  SOURCES
+    cli/config/config_documents_test.cc
+    durable_file_test.cc
+    cli/replace_file_test.cc
+  LINK cairn_cli_files
+  LABELS unit sanitized)

@@ -14,7 +14,7 @@
 #include "client/watcher.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/unit/client/cli_fixture.h"
+#include "tests/unit/client/cairn/cli_fixture.h"
 
 namespace cairn::client {
 namespace {

@@ -1,8 +1,0 @@
-cairn_test(health_test
-  SOURCES check_request_test.cc check_targets_test.cc checks_test.cc health_plan_test.cc health_service_test.cc
-  LINK mvcc_store_disk cairn_health cairn_watch cairn_mvcc cairn_storage
-  LABELS unit sanitized)
-cairn_test(prober_test
-  SOURCES asio_prober_test.cc grpc_exchange_test.cc
-  LINK cairn_prober PkgConfig::NGHTTP2 OpenSSL::SSL OpenSSL::Crypto
-  LABELS unit sanitized threads)

@@ -1,9 +1,0 @@
-cairn_test(metrics_test
-  SOURCES
-    families_test.cc
-    histogram_test.cc
-    metrics_test.cc
-    process_stats_test.cc
-    transport_metrics_test.cc
-  LINK mvcc_store_disk cairn_metrics cairn_transport cairn_etcd cairn_watch cairn_rpc cairn_mvcc cairn_storage
-  LABELS unit sanitized)

@@ -1,0 +1,87 @@
+#include "tests/unit/server/core/node/parts_fixture.h"
+
+namespace cairn::server {
+namespace {
+
+class CommandQueueTest : public PartsTest {
+ protected:
+  static internal::Command Alarm() {
+    internal::Command command;
+    command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
+    return command;
+  }
+  // Returns the error with which member 3's forwarded command is refused.
+  ClientError Forward(const internal::Command& command, raft::Term term) {
+    internal::CommandBatch batch;
+    *batch.add_commands() = command;
+    commands_.OnForwarded(kThree, term, {std::make_shared<const std::string>(batch.SerializeAsString())});
+    const std::vector<ForwardRefused> refused = std::exchange(peers_.OutboxOf(kThree).refused, {});
+    return refused.empty() ? ClientError::kOk : refused[0].error;
+  }
+};
+
+TEST_F(CommandQueueTest, WaitingCommandsShareOneEntry) {
+  Lead();
+  const raft::LogIndex before = raft_.last_index();
+  const auto first = Propose(Put());
+  const auto second = Propose(Put());
+  EXPECT_EQ(Forward(Put(), raft_.term()), ClientError::kOk);
+  Settle();
+  EXPECT_EQ(raft_.last_index(), before + 1);
+  EXPECT_EQ(store().revision().value(), 4);
+  EXPECT_EQ(*first, ClientError::kOk);
+  EXPECT_EQ(*second, ClientError::kOk);
+}
+
+TEST_F(CommandQueueTest, RefusesAboveTheLimitOfWaitingCallers) {
+  for (int i = 0; i < 4; ++i) EXPECT_FALSE(Propose(Put())->has_value());
+  EXPECT_EQ(*Propose(Put()), ClientError::kTooManyRequests);
+}
+
+TEST_F(CommandQueueTest, RefusesACommandThatIsTooLarge) {
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kRequestTooLarge);
+  EXPECT_FALSE(commands_.proposals().has_queued());
+}
+
+// Such a command would end every member that applies it, and again at each start.
+TEST_F(CommandQueueTest, RefusesAStringThatNoMemberCouldParse) {
+  internal::Command command;
+  command.mutable_v2()->set_path("/\xff");
+  EXPECT_EQ(*Propose(command), ClientError::kNotUtf8);
+  EXPECT_FALSE(commands_.proposals().has_queued());
+  command.mutable_v2()->set_path("/\xc3\xa4");
+  EXPECT_FALSE(Propose(command)->has_value());
+}
+
+TEST_F(CommandQueueTest, RefusalsComeInAFixedOrder) {
+  Lead();
+  Propose(Alarm());
+  Settle();
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kNoSpace);
+  commands_.SetLearner(true);
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kNotSupportedForLearner);
+  commands_.SetGate(CommandQueue::Gate::kWritesStopped);
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kCorrupt);
+  context_.stopped = true;
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kStopped);
+}
+
+TEST_F(CommandQueueTest, AClosedGateLetsOnlyRepairsThrough) {
+  Lead();
+  internal::Command change;
+  change.mutable_member_change()->set_member_id(3);
+  commands_.SetGate(CommandQueue::Gate::kWritesStopped);
+  EXPECT_EQ(Forward(Put(), raft_.term()), ClientError::kCorrupt);
+  EXPECT_EQ(Forward(change, raft_.term()), ClientError::kOk);
+  commands_.SetGate(CommandQueue::Gate::kQuarantined);
+  EXPECT_EQ(Forward(change, raft_.term()), ClientError::kNoLeader);
+  EXPECT_EQ(Forward(Alarm(), raft_.term()), ClientError::kOk);
+}
+
+TEST_F(CommandQueueTest, ALeaderRefusesCommandsForAnotherTerm) {
+  Lead();
+  EXPECT_EQ(Forward(Put(), raft_.term() - 1), ClientError::kLeaderChanged);
+}
+
+}  // namespace
+}  // namespace cairn::server

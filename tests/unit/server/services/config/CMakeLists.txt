@@ -1,0 +1,17 @@
+cairn_test(config_validation_test
+  SOURCES
+    json_schema_test.cc
+    release_check_test.cc
+    validation_test.cc
+  LINK cairn_config_validation
+  LABELS unit sanitized)
+cairn_test(config_service_test
+  SOURCES
+    config_levels_test.cc
+    config_service_test.cc
+    config_watches_test.cc
+    rollout_guards_test.cc
+    rollout_reports_test.cc
+    rollouts_test.cc
+  LINK mvcc_store_disk cairn_config cairn_watch cairn_mvcc cairn_storage
+  LABELS unit sanitized)

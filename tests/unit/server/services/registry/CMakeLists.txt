@@ -1,0 +1,12 @@
+cairn_test(registry_catalog_test
+  SOURCES
+    catalog_test.cc
+    ${unit}/common/names/names_test.cc
+    picks_test.cc
+    watches_test.cc
+  LINK cairn_registry
+  LABELS unit sanitized)
+cairn_test(registry_service_test
+  SOURCES registry_service_test.cc
+  LINK mvcc_store_disk cairn_registry cairn_watch cairn_mvcc cairn_storage
+  LABELS unit sanitized)

@@ -1,0 +1,152 @@
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "gtest/gtest.h"
+#include "tests/unit/storage/auth/auth_fixture.h"
+
+namespace cairn::storage {
+namespace {
+
+class GrantsTest : public AuthFixture {
+ protected:
+  ClientError Give(const std::string& grant, const std::string& role = "team") {
+    return Change(absl::StrCat("add_grant {role: '", role, "' grant {", grant, "}}"));
+  }
+  bool AnnMay(const Need& need) { return Authorize(table_, *this, ann_, need).error == ClientError::kOk; }
+  bool AnnMay(const std::string& command) { return Ask(ann_, command).error == ClientError::kOk; }
+  bool AnnMayRead(const char* name_space, const char* service) {
+    return AnnMay(Need::Service(internal::SERVICE_READ, name_space, service));
+  }
+};
+
+TEST_F(GrantsTest, NoLetterOfAServiceNameIsSpecial) {
+  ASSERT_EQ(Give("right: SERVICE_READ namespace: 'shop' name: 'web*'"), ClientError::kOk);
+  ASSERT_EQ(Give("right: SERVICE_WRITE namespace: 'a' name: 'b/c' prefix: true"), ClientError::kOk);
+  EXPECT_TRUE(AnnMayRead("shop", "web*"));
+  EXPECT_FALSE(AnnMayRead("shop", "web1"));
+  EXPECT_FALSE(AnnMayRead("shop", "web*1"));
+  EXPECT_FALSE(AnnMay(Need::Service(internal::SERVICE_WRITE, "shop", "web*")));
+  EXPECT_TRUE(AnnMayRead("a", "b/c"));
+  EXPECT_TRUE(AnnMayRead("a", "b/cd"));
+  EXPECT_FALSE(AnnMayRead("a/b", "c"));
+  EXPECT_FALSE(AnnMayRead("a", "b/"));
+}
+
+TEST_F(GrantsTest, APrefixCoversANamespaceOrAllServices) {
+  ASSERT_EQ(Give("right: SERVICE_READ namespace: 'shop' prefix: true"), ClientError::kOk);
+  EXPECT_TRUE(AnnMayRead("shop", "web"));
+  EXPECT_FALSE(AnnMayRead("shop2", "web"));
+  ASSERT_EQ(Give("right: SERVICE_READ prefix: true"), ClientError::kOk);
+  EXPECT_TRUE(AnnMayRead("shop2", "web"));
+  EXPECT_FALSE(AnnMay(Need::Config(internal::CONFIG_READ, "shop/a/b")));
+}
+
+TEST_F(GrantsTest, AConfigPrefixEndsAtASlashAndEachActionIncludesOnlyRead) {
+  ASSERT_EQ(Give("right: CONFIG_APPROVE namespace: 'acme/prod' prefix: true"), ClientError::kOk);
+  EXPECT_TRUE(AnnMay(Need::Config(internal::CONFIG_APPROVE, "acme/prod/shop")));
+  EXPECT_TRUE(AnnMay(Need::Config(internal::CONFIG_READ, "acme/prod/shop")));
+  EXPECT_FALSE(AnnMay(Need::Config(internal::CONFIG_PUBLISH, "acme/prod/shop")));
+  EXPECT_FALSE(AnnMay(Need::Config(internal::CONFIG_READ, "acme/production/shop")));
+}
+
+TEST_F(GrantsTest, AGrantWhoseFieldsDoNotFitIsRefused) {
+  for (const char* grant :
+       {"", "right: 11", "right: SERVICE_READ", "right: SERVICE_READ name: 'web'",
+        "right: SERVICE_READ namespace: 'a'", "right: SERVICE_READ name: 'web' prefix: true",
+        R"(right: SERVICE_READ namespace: 'a\0b' prefix: true)", "right: CONFIG_READ namespace: 'a/b'",
+        "right: CONFIG_READ namespace: 'a/' prefix: true", "right: CONFIG_READ namespace: 'a/b/c' name: 'd'",
+        "right: CLUSTER_READ prefix: true"}) {
+    EXPECT_EQ(Give(grant), ClientError::kGrantInvalid) << grant;
+  }
+}
+
+TEST_F(GrantsTest, RepeatingAChangeOfAGrantChangesNothing) {
+  const std::string removal = "remove_grant {role: 'team' grant {right: CLUSTER_OPERATE}}";
+  const uint64_t before = table_.revision();
+  for (int round = 0; round < 2; ++round) ASSERT_EQ(Give("right: CLUSTER_OPERATE"), ClientError::kOk);
+  EXPECT_TRUE(AnnMay("compact {}"));
+  for (int round = 0; round < 2; ++round) ASSERT_EQ(Change(removal), ClientError::kOk);
+  EXPECT_FALSE(AnnMay("compact {}"));
+  EXPECT_EQ(table_.revision(), before + 2);
+}
+
+TEST_F(GrantsTest, APublicationNeedsARightForEachOfItsOptions) {
+  const auto publish = [this](const char* options) {
+    return AnnMay(absl::StrCat("config {namespace: 'a/b/c' publish {", options, "}}"));
+  };
+  EXPECT_FALSE(publish(""));
+  ASSERT_EQ(Give("right: CONFIG_PUBLISH namespace: 'a/b/c'"), ClientError::kOk);
+  EXPECT_TRUE(publish(""));
+  for (const char* option : {"steps: 1", "abort_rollout: true", "forced: true"})
+    EXPECT_FALSE(publish(option)) << option;
+  ASSERT_EQ(Give("right: CONFIG_ROLLOUT namespace: 'a/b/c'"), ClientError::kOk);
+  EXPECT_TRUE(publish("steps: 1 abort_rollout: true"));
+  EXPECT_FALSE(publish("forced: true"));
+}
+
+TEST_F(GrantsTest, ConsulAndV2CommandsNeedTheirKeysFromTheLevelOn) {
+  ASSERT_EQ(
+      Change("grant_permission {role: 'team' permission {permType: READWRITE key: '/d' range_end: '/d0'}}"),
+      ClientError::kOk);
+  ASSERT_EQ(Change("grant_permission {role: 'team' permission {permType: READWRITE key: '/one'}}"),
+            ClientError::kOk);
+  const std::vector<std::string> allowed = {"consul {txn {ops {verb: CONSUL_VERB_LOCK key: 'w'}}}",
+                                            "consul {txn {ops {verb: CONSUL_VERB_DELETE_TREE key: 'a'}}}",
+                                            "consul {create_session {}}",
+                                            "consul {end_session {id: 'hers'}}",
+                                            "v2 {path: '/d'}",
+                                            "v2 {path: '/d/e'}"};
+  for (const std::string& command : allowed) EXPECT_TRUE(AnnMay(command)) << command;
+  for (const char* command :
+       {"consul {txn {ops {verb: CONSUL_VERB_SET key: 'w'} ops {verb: CONSUL_VERB_GET key: 'w'}}}",
+        "consul {txn {ops {verb: CONSUL_VERB_DELETE_TREE key: 'w'}}}",
+        "consul {txn {ops {verb: CONSUL_VERB_GET_TREE}}}", "consul {end_session {id: 'his'}}",
+        "v2 {path: '/'}", "v2 {path: '/one'}"}) {
+    EXPECT_FALSE(AnnMay(command)) << command;
+  }
+  knows_grants_ = false;
+  for (const std::string& command : allowed) EXPECT_FALSE(AnnMay(command)) << command;
+  EXPECT_EQ(Give("right: CLUSTER_READ"), ClientError::kLevelTooLow);
+  EXPECT_EQ(Change("add_fixed_token {user: 'ann' digest: 'd'}"), ClientError::kLevelTooLow);
+}
+
+TEST_F(GrantsTest, AFixedTokenOutlivesThePasswordAndEndsWithItsLeaseItsRemovalOrItsUser) {
+  for (const char* token : {"digest: 'leased' ttl_s: 5", "digest: 'removed'", "digest: 'kept'"}) {
+    ASSERT_EQ(Change(absl::StrCat("add_fixed_token {user: 'ann' ", token, "}")), ClientError::kOk);
+  }
+  const auto put_with = [this](const char* token) {
+    return Ask({.user = "ann", .fixed_token = token}, "put {key: 'a'}").error;
+  };
+  for (const char* change :
+       {"change_password {user: 'ann' hash: 'new'}", "set_enabled: false", "set_enabled: true"}) {
+    ASSERT_EQ(Change(change), ClientError::kOk);
+  }
+  EXPECT_EQ(put_with("leased"), ClientError::kOk);
+  EXPECT_TRUE(OnTokenLeaseExpired(last_lease_, this));
+  EXPECT_EQ(put_with("leased"), ClientError::kInvalidAuthToken);
+  EXPECT_EQ(Change("remove_fixed_token {user: 'root' digest: 'rem'}"), ClientError::kTokenNotFound);
+  EXPECT_EQ(Change("remove_fixed_token {user: 'ann' digest: 'rem'}"), ClientError::kOk);
+  EXPECT_EQ(put_with("removed"), ClientError::kInvalidAuthToken);
+  EXPECT_EQ(put_with("kept"), ClientError::kOk);
+  ASSERT_EQ(Change("delete_user: 'ann'"), ClientError::kOk);
+  EXPECT_TRUE(table_.tokens().empty());
+}
+
+TEST(GrantSetTest, ASetIncludesAnotherOnlyIfItAllowsAllThatTheOtherDoes) {
+  const auto set_of = [](const char* grant) {
+    GrantSet set;
+    set.Add(FromText<internal::GrantRecord>(grant));
+    return set;
+  };
+  const GrantSet one = set_of("right: SERVICE_WRITE namespace: 'a' name: 'web'");
+  const GrantSet many = set_of("right: SERVICE_READ namespace: 'a' name: 'web' prefix: true");
+  EXPECT_TRUE(many.Includes(one, internal::SERVICE_READ));
+  EXPECT_FALSE(many.Includes(one, internal::SERVICE_WRITE));
+  EXPECT_FALSE(one.Includes(many, internal::SERVICE_READ));
+  EXPECT_NE(one.id(), many.id());
+}
+
+}  // namespace
+
+}  // namespace cairn::storage
