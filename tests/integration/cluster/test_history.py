@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from history import OK, REFUSED, UNKNOWN, Change, History, KeyState, Read, WatchLog, Write  # noqa: E402
 

@@ -24,7 +24,7 @@ from harness.auth import (
     send_http,
 )
 
-LIST = pathlib.Path(__file__).with_name("route_rules.txt")
+LIST = pathlib.Path(__file__).parents[1] / "route_rules.txt"
 
 
 def read_list():

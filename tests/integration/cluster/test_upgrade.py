@@ -12,7 +12,7 @@ from mixed_cluster import PATIENCE_SECONDS, MixedCluster, metric, whole_log
 from released.programs import released_programs, why_unavailable
 from retrying_load import RetryingLoad
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 RELEASED_LEVEL = 1
 NEWEST_LEVEL = len(re.findall(r"^CAIRN_LEVEL", (ROOT / "storage" / "levels.def").read_text(), re.MULTILINE))
 DEAD_INSTANCES = 4

@@ -9,9 +9,9 @@ import pytest
 
 from harness import Api, Client, Cluster, despite_elections, wait_until
 from test_config_cli import Cli, Lines
-from test_membership import add, remove
-from test_membership import members as members_of
-from test_snapshots import BEHIND, installed, put
+from cluster.test_membership import add, remove
+from cluster.test_membership import members as members_of
+from cluster.test_snapshots import BEHIND, installed, put
 
 PROTO = "proto/cairn/v1/config.proto"
 JSON = 3  # ConfigFormat

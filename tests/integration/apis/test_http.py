@@ -286,7 +286,7 @@ def test_ten_thousand_connections_leave_nothing_behind(shared_cluster, member):
 
 
 def test_every_metric_is_documented_and_nothing_else(shared_cluster):
-    text = (pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md").read_text()
+    text = (pathlib.Path(__file__).resolve().parents[3] / "docs" / "metrics.md").read_text()
     documented = set(re.findall(r"`((?:etcd|cairn|grpc_server|process|os)_\w+)`", text))
     names = set()
     for member in shared_cluster.members:
