@@ -7,5 +7,5 @@ endfunction()
 
 add_subdirectory(rpc)
 add_subdirectory(clients)
-add_subdirectory(seeds)
+add_subdirectory(programs)
 add_subdirectory(examples)

@@ -1,5 +1,5 @@
 # Small programs that use the registry, Consul's API and etcd v2 as their users do, against three members. By hand:
-#   /usr/bin/python3 -m pytest tests/conformance/seeds/test_consul_programs.py
+#   /usr/bin/python3 -m pytest tests/conformance/programs/test_consul_programs.py
 function(seed_test name)
   # Debian's interpreter: it has Debian's python3-requests, python3-consul, python3-etcd and python3-flask.
   add_test(NAME seed_${name}
