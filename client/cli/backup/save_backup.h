@@ -2,8 +2,8 @@
 //
 // Thread safety:    none; one command runs at a time.
 // Survives a crash: see client/cli/backup/snapshot_file.h.
-#ifndef CAIRN_CLIENT_CLI_SAVE_BACKUP_H_
-#define CAIRN_CLIENT_CLI_SAVE_BACKUP_H_
+#ifndef CAIRN_CLIENT_CLI_BACKUP_SAVE_BACKUP_H_
+#define CAIRN_CLIENT_CLI_BACKUP_SAVE_BACKUP_H_
 
 #include <cstdint>
 #include <string>
@@ -41,4 +41,4 @@ std::string DescribeBackup(const SavedBackup& backup);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_SAVE_BACKUP_H_
+#endif  // CAIRN_CLIENT_CLI_BACKUP_SAVE_BACKUP_H_

@@ -4,8 +4,8 @@
 //
 // Thread safety:    none; all calls may block.
 // Survives a crash: FILE is the whole backup or what was there before; FILE.part may be left over.
-#ifndef CAIRN_CLIENT_CLI_SNAPSHOT_FILE_H_
-#define CAIRN_CLIENT_CLI_SNAPSHOT_FILE_H_
+#ifndef CAIRN_CLIENT_CLI_BACKUP_SNAPSHOT_FILE_H_
+#define CAIRN_CLIENT_CLI_BACKUP_SNAPSHOT_FILE_H_
 
 #include <cstdint>
 #include <functional>
@@ -49,4 +49,4 @@ class SnapshotFile {
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_SNAPSHOT_FILE_H_
+#endif  // CAIRN_CLIENT_CLI_BACKUP_SNAPSHOT_FILE_H_

@@ -1,8 +1,8 @@
 // The cluster as the commands show it: the list of members, and what the leader knows of each.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_CLUSTER_VIEW_H_
-#define CAIRN_CLIENT_CLI_CLUSTER_VIEW_H_
+#ifndef CAIRN_CLIENT_CLI_CLUSTER_CLUSTER_VIEW_H_
+#define CAIRN_CLIENT_CLI_CLUSTER_CLUSTER_VIEW_H_
 
 #include <cstdint>
 #include <optional>
@@ -45,4 +45,4 @@ absl::StatusOr<std::string> EndpointOf(const v1::ClusterMember& member);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CLUSTER_VIEW_H_
+#endif  // CAIRN_CLIENT_CLI_CLUSTER_CLUSTER_VIEW_H_

@@ -1,8 +1,8 @@
 // Arguments that several commands of `cairn config` have, and how a change is carried out.
 //
 // Thread safety: none; plain values.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_ARGUMENTS_H_
-#define CAIRN_CLIENT_CLI_CONFIG_ARGUMENTS_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_CONFIG_ARGUMENTS_H_
+#define CAIRN_CLIENT_CLI_CONFIG_CONFIG_ARGUMENTS_H_
 
 #include <cstdint>
 #include <optional>
@@ -85,4 +85,4 @@ void AddConfigFiles(CLI::App& config, Action* action);     // import, export
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_ARGUMENTS_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_ARGUMENTS_H_

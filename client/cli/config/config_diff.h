@@ -1,8 +1,8 @@
 // What differs between two releases, for people: each item, and of long values the lines that differ.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_DIFF_H_
-#define CAIRN_CLIENT_CLI_CONFIG_DIFF_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_CONFIG_DIFF_H_
+#define CAIRN_CLIENT_CLI_CONFIG_CONFIG_DIFF_H_
 
 #include <ostream>
 
@@ -15,4 +15,4 @@ void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_DIFF_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_DIFF_H_

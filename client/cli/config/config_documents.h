@@ -13,8 +13,8 @@
 // hidden.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_DOCUMENTS_H_
-#define CAIRN_CLIENT_CLI_CONFIG_DOCUMENTS_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_
+#define CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_
 
 #include <cstdint>
 #include <map>
@@ -54,4 +54,4 @@ ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_DOCUMENTS_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_

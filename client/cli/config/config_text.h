@@ -1,8 +1,8 @@
 // Configurations as the commands of `cairn config` read and show them.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_TEXT_H_
-#define CAIRN_CLIENT_CLI_CONFIG_TEXT_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_CONFIG_TEXT_H_
+#define CAIRN_CLIENT_CLI_CONFIG_CONFIG_TEXT_H_
 
 #include <cstdint>
 #include <ostream>
@@ -64,4 +64,4 @@ std::string ProgressText(const v1::Rollout& rollout);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_TEXT_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_TEXT_H_

@@ -1,8 +1,8 @@
 // Writes Java's properties and .env files. The readers in common/formats read the same pairs back.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_LINE_FILES_H_
-#define CAIRN_CLIENT_CLI_LINE_FILES_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_
+#define CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_
 
 #include <string>
 #include <string_view>
@@ -22,4 +22,4 @@ std::string WriteEnv(const KeyValues& pairs);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_LINE_FILES_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_

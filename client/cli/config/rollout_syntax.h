@@ -8,8 +8,8 @@
 // Of labels all must hold; of networks and of zones one of those named.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_ROLLOUT_SYNTAX_H_
-#define CAIRN_CLIENT_CLI_ROLLOUT_SYNTAX_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_SYNTAX_H_
+#define CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_SYNTAX_H_
 
 #include <string>
 #include <string_view>
@@ -26,4 +26,4 @@ std::string StepText(const v1::RolloutStep& step);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_ROLLOUT_SYNTAX_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_ROLLOUT_SYNTAX_H_

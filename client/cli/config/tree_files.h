@@ -1,8 +1,8 @@
 // Writes a tree as YAML or JSON. Numbers keep their text, which the libraries' writers would change.
 //
 // Thread safety: pure functions.
-#ifndef CAIRN_CLIENT_CLI_TREE_FILES_H_
-#define CAIRN_CLIENT_CLI_TREE_FILES_H_
+#ifndef CAIRN_CLIENT_CLI_CONFIG_TREE_FILES_H_
+#define CAIRN_CLIENT_CLI_CONFIG_TREE_FILES_H_
 
 #include <string>
 
@@ -24,4 +24,4 @@ bool IsJson(const formats::Node& node);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_TREE_FILES_H_
+#endif  // CAIRN_CLIENT_CLI_CONFIG_TREE_FILES_H_

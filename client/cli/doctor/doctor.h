@@ -1,8 +1,8 @@
 // What `cairn doctor` knows of a cluster. common/doctor has the rules that judge it.
 //
 // Thread safety: free functions over values.
-#ifndef CAIRN_CLIENT_CLI_DOCTOR_H_
-#define CAIRN_CLIENT_CLI_DOCTOR_H_
+#ifndef CAIRN_CLIENT_CLI_DOCTOR_DOCTOR_H_
+#define CAIRN_CLIENT_CLI_DOCTOR_DOCTOR_H_
 
 #include <string>
 #include <vector>
@@ -27,4 +27,4 @@ std::vector<std::string> InOrder(const ClusterFacts& facts, const std::vector<v1
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_DOCTOR_H_
+#endif  // CAIRN_CLIENT_CLI_DOCTOR_DOCTOR_H_

@@ -1,8 +1,8 @@
 // The options that put, get, del and watch share.
 //
 // Thread safety: none; belongs to one command.
-#ifndef CAIRN_CLIENT_CLI_KEY_ARGUMENTS_H_
-#define CAIRN_CLIENT_CLI_KEY_ARGUMENTS_H_
+#ifndef CAIRN_CLIENT_CLI_KEYS_KEY_ARGUMENTS_H_
+#define CAIRN_CLIENT_CLI_KEYS_KEY_ARGUMENTS_H_
 
 #include <cstdint>
 #include <string>
@@ -29,4 +29,4 @@ void AddRevision(CLI::App& command, int64_t* revision, const std::string& what);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_KEY_ARGUMENTS_H_
+#endif  // CAIRN_CLIENT_CLI_KEYS_KEY_ARGUMENTS_H_

@@ -19,8 +19,8 @@
 //   KEYS         KEY | KEY END | prefix KEY | from KEY        (every one of them must compare so)
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_TXN_SYNTAX_H_
-#define CAIRN_CLIENT_CLI_TXN_SYNTAX_H_
+#ifndef CAIRN_CLIENT_CLI_KEYS_TXN_SYNTAX_H_
+#define CAIRN_CLIENT_CLI_KEYS_TXN_SYNTAX_H_
 
 #include <string>
 #include <vector>
@@ -35,4 +35,4 @@ absl::StatusOr<etcdserverpb::TxnRequest> ParseTxn(const std::vector<std::string>
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_TXN_SYNTAX_H_
+#endif  // CAIRN_CLIENT_CLI_KEYS_TXN_SYNTAX_H_

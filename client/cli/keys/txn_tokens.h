@@ -1,8 +1,8 @@
 // The words of one line of a transaction (client/cli/keys/txn_syntax.h).
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_CLIENT_CLI_TXN_TOKENS_H_
-#define CAIRN_CLIENT_CLI_TXN_TOKENS_H_
+#ifndef CAIRN_CLIENT_CLI_KEYS_TXN_TOKENS_H_
+#define CAIRN_CLIENT_CLI_KEYS_TXN_TOKENS_H_
 
 #include <cstdint>
 #include <string>
@@ -30,4 +30,4 @@ absl::StatusOr<std::vector<TxnToken>> TokenizeTxnLine(std::string_view line);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_TXN_TOKENS_H_
+#endif  // CAIRN_CLIENT_CLI_KEYS_TXN_TOKENS_H_

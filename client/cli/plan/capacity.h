@@ -2,8 +2,8 @@
 // coefficients that benchmarks/capacity has measured.
 //
 // Thread safety: plain values.
-#ifndef CAIRN_CLIENT_CLI_CAPACITY_H_
-#define CAIRN_CLIENT_CLI_CAPACITY_H_
+#ifndef CAIRN_CLIENT_CLI_PLAN_CAPACITY_H_
+#define CAIRN_CLIENT_CLI_PLAN_CAPACITY_H_
 
 #include <map>
 #include <string>
@@ -69,4 +69,4 @@ class CapacityModel {
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_CAPACITY_H_
+#endif  // CAIRN_CLIENT_CLI_PLAN_CAPACITY_H_

@@ -1,8 +1,8 @@
 // Arguments that several commands of `cairn service` have.
 //
 // Thread safety: none; plain values.
-#ifndef CAIRN_CLIENT_CLI_SERVICE_ARGUMENTS_H_
-#define CAIRN_CLIENT_CLI_SERVICE_ARGUMENTS_H_
+#ifndef CAIRN_CLIENT_CLI_SERVICE_SERVICE_ARGUMENTS_H_
+#define CAIRN_CLIENT_CLI_SERVICE_SERVICE_ARGUMENTS_H_
 
 #include <string>
 #include <vector>
@@ -38,4 +38,4 @@ void AddServiceReads(CLI::App& service, Action* action);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_SERVICE_ARGUMENTS_H_
+#endif  // CAIRN_CLIENT_CLI_SERVICE_SERVICE_ARGUMENTS_H_

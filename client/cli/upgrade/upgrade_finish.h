@@ -1,8 +1,8 @@
 // `cairn upgrade finish`: saves a backup if asked to, and raises the feature level.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_UPGRADE_FINISH_H_
-#define CAIRN_CLIENT_CLI_UPGRADE_FINISH_H_
+#ifndef CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_FINISH_H_
+#define CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_FINISH_H_
 
 #include <string>
 
@@ -20,4 +20,4 @@ int FinishUpgrade(Session& session, const UpgradeFinishArguments& arguments);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_UPGRADE_FINISH_H_
+#endif  // CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_FINISH_H_

@@ -1,8 +1,8 @@
 // `cairn upgrade status`: prints the members' builds, the feature level and the next step.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_UPGRADE_STATUS_H_
-#define CAIRN_CLIENT_CLI_UPGRADE_STATUS_H_
+#ifndef CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_STATUS_H_
+#define CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_STATUS_H_
 
 #include "client/terminal/session.h"
 
@@ -13,4 +13,4 @@ int ShowUpgrade(Session& session);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_UPGRADE_STATUS_H_
+#endif  // CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_STATUS_H_

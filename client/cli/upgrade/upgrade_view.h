@@ -1,8 +1,8 @@
 // Finds out how far an upgrade is, even if some or all members run a build without feature levels.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_UPGRADE_VIEW_H_
-#define CAIRN_CLIENT_CLI_UPGRADE_VIEW_H_
+#ifndef CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_VIEW_H_
+#define CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_VIEW_H_
 
 #include <memory>
 #include <optional>
@@ -35,4 +35,4 @@ std::optional<UpgradeView> FindUpgradeView(const Session& session, const Cluster
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_UPGRADE_VIEW_H_
+#endif  // CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_VIEW_H_

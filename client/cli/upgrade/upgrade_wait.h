@@ -3,8 +3,8 @@
 // It uses only calls that every release has, because going back to an older build needs it too.
 //
 // Thread safety: none; one command runs at a time.
-#ifndef CAIRN_CLIENT_CLI_UPGRADE_WAIT_H_
-#define CAIRN_CLIENT_CLI_UPGRADE_WAIT_H_
+#ifndef CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_WAIT_H_
+#define CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_WAIT_H_
 
 #include <string>
 
@@ -22,4 +22,4 @@ int WaitForUpgradedMember(Session& session, const UpgradeWaitArguments& argument
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_UPGRADE_WAIT_H_
+#endif  // CAIRN_CLIENT_CLI_UPGRADE_UPGRADE_WAIT_H_

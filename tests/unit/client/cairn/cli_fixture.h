@@ -1,6 +1,6 @@
 // Runs command lines against a fake member and keeps what was printed.
-#ifndef CAIRN_TESTS_UNIT_CLIENT_CLI_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_CLIENT_CLI_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_CLIENT_CAIRN_CLI_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_CLIENT_CAIRN_CLI_FIXTURE_H_
 
 #include <sstream>
 #include <string>
@@ -43,4 +43,4 @@ class CliTest : public ::testing::Test {
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_TESTS_UNIT_CLIENT_CLI_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_CLIENT_CAIRN_CLI_FIXTURE_H_

@@ -1,6 +1,6 @@
 // Lists of candidates and counted picks.
-#ifndef CAIRN_TESTS_UNIT_BALANCE_DRAWS_H_
-#define CAIRN_TESTS_UNIT_BALANCE_DRAWS_H_
+#ifndef CAIRN_TESTS_UNIT_COMMON_BALANCE_DRAWS_H_
+#define CAIRN_TESTS_UNIT_COMMON_BALANCE_DRAWS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -57,4 +57,4 @@ inline void ExpectShares(const std::vector<double>& counts, const std::vector<ui
 
 }  // namespace cairn::balance
 
-#endif  // CAIRN_TESTS_UNIT_BALANCE_DRAWS_H_
+#endif  // CAIRN_TESTS_UNIT_COMMON_BALANCE_DRAWS_H_

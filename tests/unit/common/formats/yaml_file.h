@@ -1,6 +1,6 @@
 // Reads a YAML file of the source tree in a test.
-#ifndef CAIRN_TESTS_UNIT_FORMATS_YAML_FILE_H_
-#define CAIRN_TESTS_UNIT_FORMATS_YAML_FILE_H_
+#ifndef CAIRN_TESTS_UNIT_COMMON_FORMATS_YAML_FILE_H_
+#define CAIRN_TESTS_UNIT_COMMON_FORMATS_YAML_FILE_H_
 
 #include <fstream>
 #include <initializer_list>
@@ -35,4 +35,4 @@ inline Node NodeAt(const Node& root, std::initializer_list<std::string_view> key
 
 }  // namespace cairn::formats
 
-#endif  // CAIRN_TESTS_UNIT_FORMATS_YAML_FILE_H_
+#endif  // CAIRN_TESTS_UNIT_COMMON_FORMATS_YAML_FILE_H_

@@ -1,6 +1,6 @@
 // A table of users and roles without a store.
-#ifndef CAIRN_TESTS_UNIT_AUTH_AUTH_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_AUTH_AUTH_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_AUTH_AUTH_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_STORAGE_AUTH_AUTH_FIXTURE_H_
 
 #include <string>
 #include <vector>
@@ -66,4 +66,4 @@ class AuthFixture : public testing::Test, public AuthTxn, public StoreFacts {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_AUTH_AUTH_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_AUTH_AUTH_FIXTURE_H_

@@ -3,8 +3,8 @@
 //
 // The log's entries are the same for everybody: what entry i does depends on i alone. So one table of state
 // hashes, made once in memory, says what the state must be at each index, whoever applied it.
-#ifndef CAIRN_TESTS_UNIT_STORAGE_CRASH_WORLD_H_
-#define CAIRN_TESTS_UNIT_STORAGE_CRASH_WORLD_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_CRASH_WORLD_H_
+#define CAIRN_TESTS_UNIT_STORAGE_DISK_CRASH_WORLD_H_
 
 #include <cstdint>
 #include <map>
@@ -103,4 +103,4 @@ class CrashWorld {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_STORAGE_CRASH_WORLD_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_DISK_CRASH_WORLD_H_

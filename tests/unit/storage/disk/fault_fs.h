@@ -9,8 +9,8 @@
 // After CutPower every call fails until Crash has put the directory into that state.
 //
 // Thread safety: all calls from any thread.
-#ifndef CAIRN_TESTS_UNIT_STORAGE_FAULT_FS_H_
-#define CAIRN_TESTS_UNIT_STORAGE_FAULT_FS_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_FAULT_FS_H_
+#define CAIRN_TESTS_UNIT_STORAGE_DISK_FAULT_FS_H_
 
 #include <cstdint>
 #include <functional>
@@ -133,4 +133,4 @@ std::unique_ptr<rocksdb::Env> NewFaultEnv(std::shared_ptr<FaultFs> fs);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_STORAGE_FAULT_FS_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_DISK_FAULT_FS_H_

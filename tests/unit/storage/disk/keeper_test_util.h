@@ -1,6 +1,6 @@
 // Helpers for tests of state keepers: entries for their stores, and the transfer of a snapshot.
-#ifndef CAIRN_TESTS_UNIT_STORAGE_KEEPER_TEST_UTIL_H_
-#define CAIRN_TESTS_UNIT_STORAGE_KEEPER_TEST_UTIL_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_KEEPER_TEST_UTIL_H_
+#define CAIRN_TESTS_UNIT_STORAGE_DISK_KEEPER_TEST_UTIL_H_
 
 #include <memory>
 #include <string>
@@ -132,4 +132,4 @@ inline absl::Status Copy(SnapshotSource* source, SnapshotSink* sink, size_t part
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_STORAGE_KEEPER_TEST_UTIL_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_DISK_KEEPER_TEST_UTIL_H_

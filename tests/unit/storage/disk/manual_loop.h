@@ -1,6 +1,6 @@
 // A core loop for tests of storage: what is posted runs when the test says so, on the test's thread.
-#ifndef CAIRN_TESTS_UNIT_STORAGE_MANUAL_LOOP_H_
-#define CAIRN_TESTS_UNIT_STORAGE_MANUAL_LOOP_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_MANUAL_LOOP_H_
+#define CAIRN_TESTS_UNIT_STORAGE_DISK_MANUAL_LOOP_H_
 
 #include <condition_variable>
 #include <deque>
@@ -53,4 +53,4 @@ class ManualLoop {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_STORAGE_MANUAL_LOOP_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_DISK_MANUAL_LOOP_H_

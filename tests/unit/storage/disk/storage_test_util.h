@@ -1,6 +1,6 @@
 // Small helpers of the storage tests.
-#ifndef CAIRN_TESTS_UNIT_STORAGE_STORAGE_TEST_UTIL_H_
-#define CAIRN_TESTS_UNIT_STORAGE_STORAGE_TEST_UTIL_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_STORAGE_TEST_UTIL_H_
+#define CAIRN_TESTS_UNIT_STORAGE_DISK_STORAGE_TEST_UTIL_H_
 
 #include <cstdint>
 #include <filesystem>
@@ -59,4 +59,4 @@ inline std::vector<uint64_t> IndexesOf(const std::vector<raft::Entry>& entries) 
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_STORAGE_STORAGE_TEST_UTIL_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_DISK_STORAGE_TEST_UTIL_H_

@@ -1,8 +1,8 @@
 // Configurations and commands about the cluster, for tests.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_TESTS_UNIT_MVCC_CLUSTER_COMMANDS_H_
-#define CAIRN_TESTS_UNIT_MVCC_CLUSTER_COMMANDS_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_MVCC_CLUSTER_COMMANDS_H_
+#define CAIRN_TESTS_UNIT_STORAGE_MVCC_CLUSTER_COMMANDS_H_
 
 #include <cstdint>
 #include <initializer_list>
@@ -69,4 +69,4 @@ inline cairn::internal::Command AlarmCommand(bool clear, uint64_t id, etcdserver
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_CLUSTER_COMMANDS_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_MVCC_CLUSTER_COMMANDS_H_

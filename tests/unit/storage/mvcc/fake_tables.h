@@ -1,8 +1,8 @@
 // Tables in maps, for the rules that write to them. Each command is a transaction: Begin, then the rule.
 //
 // Thread safety: none.
-#ifndef CAIRN_TESTS_UNIT_MVCC_FAKE_TABLES_H_
-#define CAIRN_TESTS_UNIT_MVCC_FAKE_TABLES_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_MVCC_FAKE_TABLES_H_
+#define CAIRN_TESTS_UNIT_STORAGE_MVCC_FAKE_TABLES_H_
 
 #include <map>
 #include <memory>
@@ -86,4 +86,4 @@ class FakeTables final : public TableTxn {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_FAKE_TABLES_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_MVCC_FAKE_TABLES_H_

@@ -2,8 +2,8 @@
 // writes refused, reads that find nothing in memory, power cuts.
 //
 // Thread safety: one thread, but for the queue of what is posted.
-#ifndef CAIRN_TESTS_UNIT_MVCC_STORE_DISK_H_
-#define CAIRN_TESTS_UNIT_MVCC_STORE_DISK_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_DISK_H_
+#define CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_DISK_H_
 
 #include <cstdint>
 #include <functional>
@@ -61,4 +61,4 @@ std::unique_ptr<StoreDisk> MakeStoreDisk(Form form);
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_STORE_DISK_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_DISK_H_

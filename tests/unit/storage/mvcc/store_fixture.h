@@ -2,8 +2,8 @@
 // would keep, and the log replays the rest.
 //
 // Thread safety: one thread; callbacks wait in a queue until Drain().
-#ifndef CAIRN_TESTS_UNIT_MVCC_STORE_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_MVCC_STORE_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_FIXTURE_H_
 
 #include <functional>
 #include <memory>
@@ -248,4 +248,4 @@ inline cairn::internal::Command GrantCommand(int64_t id, int64_t ttl_s) {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_STORE_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_FIXTURE_H_

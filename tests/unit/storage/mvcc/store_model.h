@@ -1,7 +1,7 @@
 // A naive store to compare the real one with: every version of every key in a map, every answer made by going
 // over all of it. Written from the API's rules, not from the store's code.
-#ifndef CAIRN_TESTS_UNIT_MVCC_STORE_MODEL_H_
-#define CAIRN_TESTS_UNIT_MVCC_STORE_MODEL_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_MODEL_H_
+#define CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_MODEL_H_
 
 #include <cstdint>
 #include <map>
@@ -82,4 +82,4 @@ class StoreModel {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_STORE_MODEL_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_MVCC_STORE_MODEL_H_

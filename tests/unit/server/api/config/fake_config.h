@@ -1,6 +1,6 @@
 // A configuration for doors under test: says what it was asked, and that all is well.
-#ifndef CAIRN_TESTS_UNIT_HTTP_CONFIG_FAKE_CONFIG_H_
-#define CAIRN_TESTS_UNIT_HTTP_CONFIG_FAKE_CONFIG_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_CONFIG_FAKE_CONFIG_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_CONFIG_FAKE_CONFIG_H_
 
 #include <memory>
 #include <string>
@@ -136,4 +136,4 @@ class FakeConfig final : public Config {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_HTTP_CONFIG_FAKE_CONFIG_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_CONFIG_FAKE_CONFIG_H_

@@ -1,6 +1,6 @@
 // Consul's door over a registry in memory, and its clients.
-#ifndef CAIRN_TESTS_UNIT_CONSUL_CONSUL_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_CONSUL_CONSUL_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_CONSUL_CONSUL_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_CONSUL_CONSUL_FIXTURE_H_
 
 #include <cstdint>
 #include <memory>
@@ -127,4 +127,4 @@ inline constexpr char kWebWithTtl[] =
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_CONSUL_CONSUL_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_CONSUL_CONSUL_FIXTURE_H_

@@ -1,6 +1,6 @@
 // Queries made and answers read by hand, byte by byte, beside the library that the server uses.
-#ifndef CAIRN_TESTS_UNIT_DNS_DNS_MESSAGES_H_
-#define CAIRN_TESTS_UNIT_DNS_DNS_MESSAGES_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_DNS_DNS_MESSAGES_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_DNS_DNS_MESSAGES_H_
 
 #include <cstdint>
 #include <string>
@@ -142,4 +142,4 @@ inline ReadAnswer ReadDnsAnswer(std::string_view wire) { return AnswerReader(wir
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_DNS_DNS_MESSAGES_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_DNS_DNS_MESSAGES_H_

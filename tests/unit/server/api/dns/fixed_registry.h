@@ -1,6 +1,6 @@
 // A registry that holds what a test gives it and answers Visit and ChangedAt: all that DNS asks for.
-#ifndef CAIRN_TESTS_UNIT_DNS_FIXED_REGISTRY_H_
-#define CAIRN_TESTS_UNIT_DNS_FIXED_REGISTRY_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_DNS_FIXED_REGISTRY_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_DNS_FIXED_REGISTRY_H_
 
 #include <map>
 #include <string>
@@ -140,4 +140,4 @@ inline cairn::v1::Instance MakeInstance(std::string service, std::string id, std
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_DNS_FIXED_REGISTRY_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_DNS_FIXED_REGISTRY_H_

@@ -1,6 +1,6 @@
 // A server with the etcd door on a local kernel, on a thread of its own, and clients of it.
-#ifndef CAIRN_TESTS_UNIT_ETCD_DOOR_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_ETCD_DOOR_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_ETCD_DOOR_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_ETCD_DOOR_FIXTURE_H_
 
 #include <future>
 #include <memory>
@@ -138,4 +138,4 @@ class EtcdDoorTest : public ::testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_ETCD_DOOR_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_ETCD_DOOR_FIXTURE_H_

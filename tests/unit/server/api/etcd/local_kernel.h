@@ -2,8 +2,8 @@
 // have the TTLs that the test sets. Renewals can be held, to be answered in any order.
 //
 // Thread safety: one thread, as the kernel itself.
-#ifndef CAIRN_TESTS_UNIT_ETCD_LOCAL_KERNEL_H_
-#define CAIRN_TESTS_UNIT_ETCD_LOCAL_KERNEL_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_ETCD_LOCAL_KERNEL_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_ETCD_LOCAL_KERNEL_H_
 
 #include <algorithm>
 #include <memory>
@@ -267,4 +267,4 @@ class LocalKernel final : public MemberKernel {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_ETCD_LOCAL_KERNEL_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_ETCD_LOCAL_KERNEL_H_

@@ -1,6 +1,6 @@
 // A registry for doors under test: the rules a door can see, in memory, answered at once.
-#ifndef CAIRN_TESTS_UNIT_HTTP_REGISTRY_FAKE_REGISTRY_H_
-#define CAIRN_TESTS_UNIT_HTTP_REGISTRY_FAKE_REGISTRY_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_API_REGISTRY_FAKE_REGISTRY_H_
+#define CAIRN_TESTS_UNIT_SERVER_API_REGISTRY_FAKE_REGISTRY_H_
 
 #include <algorithm>
 #include <functional>
@@ -441,4 +441,4 @@ class FakeRegistry final : public Registry {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_HTTP_REGISTRY_FAKE_REGISTRY_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_API_REGISTRY_FAKE_REGISTRY_H_

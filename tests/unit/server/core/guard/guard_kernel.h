@@ -2,8 +2,8 @@
 // test answers them, or are applied at once.
 //
 // Thread safety: one thread.
-#ifndef CAIRN_TESTS_UNIT_GUARD_GUARD_KERNEL_H_
-#define CAIRN_TESTS_UNIT_GUARD_GUARD_KERNEL_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_GUARD_GUARD_KERNEL_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_GUARD_GUARD_KERNEL_H_
 
 #include <algorithm>
 #include <deque>
@@ -247,4 +247,4 @@ class LinesLogger final : public Logger {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_GUARD_GUARD_KERNEL_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_GUARD_GUARD_KERNEL_H_

@@ -1,8 +1,8 @@
 // A state keeper for tests that keeps nothing but snapshots: one to give, and the files that were received.
 //
 // Thread safety: none; the test's thread.
-#ifndef CAIRN_TESTS_UNIT_NODE_FAKE_SNAPSHOTS_H_
-#define CAIRN_TESTS_UNIT_NODE_FAKE_SNAPSHOTS_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_NODE_FAKE_SNAPSHOTS_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_NODE_FAKE_SNAPSHOTS_H_
 
 #include <algorithm>
 #include <functional>
@@ -141,4 +141,4 @@ class FakeSnapshotKeeper final : public storage::StateKeeper {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_NODE_FAKE_SNAPSHOTS_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_NODE_FAKE_SNAPSHOTS_H_

@@ -1,8 +1,8 @@
 // A small simulated cluster whose members' states can be made wrong or be damaged, and what is asked of it.
 //
 // Thread safety: one thread.
-#ifndef CAIRN_TESTS_UNIT_NODE_INTEGRITY_SCENES_H_
-#define CAIRN_TESTS_UNIT_NODE_INTEGRITY_SCENES_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_NODE_INTEGRITY_SCENES_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_NODE_INTEGRITY_SCENES_H_
 
 #include <algorithm>
 #include <map>
@@ -171,4 +171,4 @@ class IntegrityScenesTest : public ScenesTest {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_NODE_INTEGRITY_SCENES_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_NODE_INTEGRITY_SCENES_H_

@@ -1,6 +1,6 @@
 // The parts of member 1 in a cluster of three, without a Node. A test plays members 2 and 3 by hand.
-#ifndef CAIRN_TESTS_UNIT_NODE_PARTS_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_NODE_PARTS_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_NODE_PARTS_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_NODE_PARTS_FIXTURE_H_
 
 #include <functional>
 #include <memory>
@@ -234,4 +234,4 @@ class PartsTest : public testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_NODE_PARTS_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_NODE_PARTS_FIXTURE_H_

@@ -2,8 +2,8 @@
 // unless a scene says so.
 //
 // Thread safety: none.
-#ifndef CAIRN_TESTS_UNIT_NODE_SCENES_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_NODE_SCENES_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_NODE_SCENES_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_NODE_SCENES_FIXTURE_H_
 
 #include <cstdint>
 #include <functional>
@@ -84,4 +84,4 @@ class ScenesTest : public ::testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_NODE_SCENES_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_NODE_SCENES_FIXTURE_H_

@@ -1,8 +1,8 @@
 // A stream's far end for tests of the watch hub: takes so many responses, then no more until told so.
 //
 // Thread safety: none.
-#ifndef CAIRN_TESTS_UNIT_WATCH_FAKE_SINK_H_
-#define CAIRN_TESTS_UNIT_WATCH_FAKE_SINK_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_SINK_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_SINK_H_
 
 #include <limits>
 #include <memory>
@@ -53,4 +53,4 @@ class FakeSink final : public WatchSink {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_WATCH_FAKE_SINK_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_SINK_H_

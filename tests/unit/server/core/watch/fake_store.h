@@ -2,8 +2,8 @@
 // revision.
 //
 // Thread safety: none.
-#ifndef CAIRN_TESTS_UNIT_WATCH_FAKE_STORE_H_
-#define CAIRN_TESTS_UNIT_WATCH_FAKE_STORE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_STORE_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_STORE_H_
 
 #include <cstdint>
 #include <functional>
@@ -211,4 +211,4 @@ class FakeStore : public storage::Store {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_WATCH_FAKE_STORE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_FAKE_STORE_H_

@@ -1,8 +1,8 @@
 // A watch hub over a store in memory, and what one stream gets from it.
 //
 // Thread safety: none.
-#ifndef CAIRN_TESTS_UNIT_WATCH_WATCH_HUB_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_WATCH_WATCH_HUB_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_WATCH_HUB_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_WATCH_HUB_FIXTURE_H_
 
 #include <memory>
 #include <string>
@@ -123,4 +123,4 @@ class WatchHubTest : public testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_WATCH_WATCH_HUB_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_CORE_WATCH_WATCH_HUB_FIXTURE_H_

@@ -1,7 +1,7 @@
 // What the tests of the configuration's service share: one member with a store of its own, clients that watch
 // it, and short ways to ask it.
-#ifndef CAIRN_TESTS_UNIT_CONFIG_CONFIG_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_CONFIG_CONFIG_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_SERVICES_CONFIG_CONFIG_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_SERVICES_CONFIG_CONFIG_FIXTURE_H_
 
 #include <cstdint>
 #include <map>
@@ -266,4 +266,4 @@ class ConfigServiceTest : public testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_CONFIG_CONFIG_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_SERVICES_CONFIG_CONFIG_FIXTURE_H_

@@ -1,6 +1,6 @@
 // What the registry's tests share: records as the store keeps them, and sinks that remember.
-#ifndef CAIRN_TESTS_UNIT_REGISTRY_REGISTRY_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_REGISTRY_REGISTRY_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_SERVICES_REGISTRY_REGISTRY_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_SERVICES_REGISTRY_REGISTRY_FIXTURE_H_
 
 #include <map>
 #include <memory>
@@ -105,4 +105,4 @@ class FakeWatchSink final : public TableWatchSink {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_REGISTRY_REGISTRY_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_SERVICES_REGISTRY_REGISTRY_FIXTURE_H_

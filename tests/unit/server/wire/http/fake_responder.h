@@ -1,6 +1,6 @@
 // A connection for handlers under test: keeps what it is answered.
-#ifndef CAIRN_TESTS_UNIT_HTTP_FAKE_RESPONDER_H_
-#define CAIRN_TESTS_UNIT_HTTP_FAKE_RESPONDER_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_WIRE_HTTP_FAKE_RESPONDER_H_
+#define CAIRN_TESTS_UNIT_SERVER_WIRE_HTTP_FAKE_RESPONDER_H_
 
 #include <memory>
 #include <optional>
@@ -72,4 +72,4 @@ inline HttpResponse Ask(const HttpRouter& router, const std::string& method, con
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_HTTP_FAKE_RESPONDER_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_WIRE_HTTP_FAKE_RESPONDER_H_

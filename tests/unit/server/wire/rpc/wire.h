@@ -1,6 +1,6 @@
 // HTTP/2 bytes as a client writes them, right and wrong ones, without a client library that would object.
-#ifndef CAIRN_TESTS_UNIT_RPC_WIRE_H_
-#define CAIRN_TESTS_UNIT_RPC_WIRE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_WIRE_RPC_WIRE_H_
+#define CAIRN_TESTS_UNIT_SERVER_WIRE_RPC_WIRE_H_
 
 #include <nghttp2/nghttp2.h>
 
@@ -71,4 +71,4 @@ inline std::string UnaryCall(uint32_t stream, std::string_view message) {
 
 }  // namespace cairn::rpc
 
-#endif  // CAIRN_TESTS_UNIT_RPC_WIRE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_WIRE_RPC_WIRE_H_

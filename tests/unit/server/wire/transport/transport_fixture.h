@@ -1,8 +1,8 @@
 // Transports of several members on one loop, on loopback, and what each has told.
 //
 // Thread safety: the test's thread.
-#ifndef CAIRN_TESTS_UNIT_TRANSPORT_TRANSPORT_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_TRANSPORT_TRANSPORT_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_WIRE_TRANSPORT_TRANSPORT_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_SERVER_WIRE_TRANSPORT_TRANSPORT_FIXTURE_H_
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -184,4 +184,4 @@ class TransportTest : public testing::Test {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_TRANSPORT_TRANSPORT_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_WIRE_TRANSPORT_TRANSPORT_FIXTURE_H_

@@ -1,6 +1,6 @@
 // What the tests of the configuration's rules share: records in memory, and short ways to command them.
-#ifndef CAIRN_TESTS_UNIT_CONFIG_RULES_FIXTURE_H_
-#define CAIRN_TESTS_UNIT_CONFIG_RULES_FIXTURE_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_TABLES_CONFIG_RULES_FIXTURE_H_
+#define CAIRN_TESTS_UNIT_STORAGE_TABLES_CONFIG_RULES_FIXTURE_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -181,4 +181,4 @@ class ConfigRulesTest : public testing::Test {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_CONFIG_RULES_FIXTURE_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_TABLES_CONFIG_RULES_FIXTURE_H_

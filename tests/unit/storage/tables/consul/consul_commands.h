@@ -1,6 +1,6 @@
 // Commands of Consul's door, short to write.
-#ifndef CAIRN_TESTS_UNIT_MVCC_CONSUL_COMMANDS_H_
-#define CAIRN_TESTS_UNIT_MVCC_CONSUL_COMMANDS_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_TABLES_CONSUL_CONSUL_COMMANDS_H_
+#define CAIRN_TESTS_UNIT_STORAGE_TABLES_CONSUL_CONSUL_COMMANDS_H_
 
 #include <cstdint>
 #include <string>
@@ -88,4 +88,4 @@ inline cairn::internal::Command Replicated(const ConsulCommand& command) {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_CONSUL_COMMANDS_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_TABLES_CONSUL_CONSUL_COMMANDS_H_

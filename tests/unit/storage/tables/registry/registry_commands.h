@@ -1,6 +1,6 @@
 // Commands of the registry, short to write.
-#ifndef CAIRN_TESTS_UNIT_MVCC_REGISTRY_COMMANDS_H_
-#define CAIRN_TESTS_UNIT_MVCC_REGISTRY_COMMANDS_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_COMMANDS_H_
+#define CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_COMMANDS_H_
 
 #include <cstdint>
 #include <string>
@@ -112,4 +112,4 @@ inline cairn::internal::Command ExpireCommand(int64_t lease, uint64_t term = 1) 
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_REGISTRY_COMMANDS_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_COMMANDS_H_

@@ -1,7 +1,7 @@
 // What the registry promises, as naively as can be: one struct an instance, no leases but a counter. Written
 // from the API's words, not from the rules' code.
-#ifndef CAIRN_TESTS_UNIT_MVCC_REGISTRY_MODEL_H_
-#define CAIRN_TESTS_UNIT_MVCC_REGISTRY_MODEL_H_
+#ifndef CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_MODEL_H_
+#define CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_MODEL_H_
 
 #include <cstdint>
 #include <map>
@@ -50,4 +50,4 @@ class RegistryModel {
 
 }  // namespace cairn::storage
 
-#endif  // CAIRN_TESTS_UNIT_MVCC_REGISTRY_MODEL_H_
+#endif  // CAIRN_TESTS_UNIT_STORAGE_TABLES_REGISTRY_REGISTRY_MODEL_H_
