@@ -101,14 +101,14 @@ function(cairn_test_library name)
   cairn_compile(${name} test SOURCES ${ARG_SOURCES})
 endfunction()
 
-# cairn_test(NAME SOURCES file... [LINK target...] [DEFINITIONS name=value...] [LABELS label...] [TIMEOUT seconds])
+# cairn_test(NAME SOURCES file... [LINK target...] [LABELS label...] [TIMEOUT seconds])
 # Declares one GoogleTest program as one ctest entry. docs/hacking.md lists the labels.
 function(cairn_test name)
-  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;DEFINITIONS;LABELS" ${ARGN})
+  cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;LABELS" ${ARGN})
   add_executable(${name})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
-  target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK} GTest::gmock GTest::gtest_main cairn_test_flags)
-  target_compile_definitions(${name} PRIVATE ${ARG_DEFINITIONS})
+  target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK} cairn_test_paths GTest::gmock GTest::gtest_main
+                                        cairn_test_flags)
   cairn_compile(${name} test SOURCES ${ARG_SOURCES})
   cairn_add_test(${name} PROGRAM ${name} LABELS ${ARG_LABELS} TIMEOUT ${ARG_TIMEOUT})
 endfunction()

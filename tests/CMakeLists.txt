@@ -1,5 +1,11 @@
 set(CAIRN_UNDER_TEST ${CMAKE_BINARY_DIR}/cairnd CACHE FILEPATH "Server that the black-box tests start")
 
+# No other target may have an absolute path as a definition, because it would miss the compiler cache in each clone.
+add_library(cairn_test_paths STATIC harness/paths.cc)
+target_link_libraries(cairn_test_paths PRIVATE cairn_flags cairn_test_flags)
+target_compile_definitions(cairn_test_paths PRIVATE
+  CAIRN_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CAIRN_BUILD_DIR="${PROJECT_BINARY_DIR}" CAIRN_UNDER_TEST="${CAIRN_UNDER_TEST}")
+
 add_subdirectory(unit)
 add_subdirectory(simulation)
 if(CAIRN_SANITIZE)

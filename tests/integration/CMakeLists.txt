@@ -114,4 +114,4 @@ add_library(real_timers MODULE cluster/real_timers.cc) # preloaded by test_clock
 set_target_properties(real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(clocks cluster/test_clocks.py)
 cairn_test(integration_balancer SOURCES registry/balancer_test.cc LINK cairn_client cairn_test_cluster
-  DEFINITIONS CAIRN_UNDER_TEST="${CAIRN_UNDER_TEST}" LABELS integration)
+  LABELS integration)

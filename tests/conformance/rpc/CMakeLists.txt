@@ -11,7 +11,6 @@ cairn_program(rpc_echo_server SOURCES echo_server.cc LINK cairn_rpc rpc_echo_pro
 set_target_properties(rpc_echo_server PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 cairn_test(rpc_conformance_cpp SOURCES grpcpp_test.cc LINK rpc_echo_stubs LABELS conformance)
-target_compile_definitions(rpc_conformance_cpp PRIVATE CAIRN_ECHO_SERVER="$<TARGET_FILE:rpc_echo_server>")
 add_dependencies(rpc_conformance_cpp rpc_echo_server)
 
 # The other languages run their own test tools; what they need (modules of pinned versions) is fetched by the test itself into the

@@ -19,6 +19,7 @@
 #include "proto/grpc/reflection_v1.grpc.pb.h"
 #include "proto/grpc/reflection_v1alpha.grpc.pb.h"
 #include "tests/conformance/rpc/echo.grpc.pb.h"
+#include "tests/harness/paths.h"
 
 namespace cairn {
 namespace {
@@ -40,6 +41,7 @@ std::chrono::system_clock::time_point In(milliseconds time) {
 class EchoServer {
  public:
   EchoServer() {
+    const std::string program = test_paths::InBuild("tests/rpc_echo_server");
     int fds[2];
     if (pipe(fds) != 0) std::abort();
     pid_ = fork();
@@ -47,7 +49,7 @@ class EchoServer {
       dup2(fds[1], STDOUT_FILENO);
       close(fds[0]);
       close(fds[1]);
-      execl(CAIRN_ECHO_SERVER, CAIRN_ECHO_SERVER, nullptr);
+      execl(program.c_str(), program.c_str(), nullptr);
       _exit(127);
     }
     close(fds[1]);

@@ -22,6 +22,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/harness/cluster.h"
+#include "tests/harness/paths.h"
 
 namespace cairn::client {
 namespace {
@@ -71,7 +72,7 @@ class BalancerOnAClusterTest : public ::testing::Test {
  protected:
   void SetUp() override {
     cairn::testing::ClusterOptions options;
-    options.program = CAIRN_UNDER_TEST;
+    options.program = test_paths::ServerUnderTest();
     auto cluster = cairn::testing::Cluster::Start(options);
     ASSERT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);

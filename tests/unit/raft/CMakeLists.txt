@@ -3,7 +3,7 @@ set(cairn_precompiled base)
 cairn_library(raft_test_cluster SOURCES cluster.cc test_log.cc LINK cairn_raft GTest::gtest)
 
 cairn_test(raft_scenario_test SOURCES scenario_test.cc LINK raft_test_cluster
-  DEFINITIONS CAIRN_SCENARIO_DIR="${CMAKE_SOURCE_DIR}/tests/scenario" LABELS unit raft sanitized)
+  LABELS unit raft sanitized)
 cairn_test(raft_random_test SOURCES random_test.cc LINK raft_test_cluster LABELS unit raft sanitized)
 cairn_test(raft_conf_change_test SOURCES conf_change_test.cc LINK raft_test_cluster LABELS unit raft sanitized)
 cairn_test(raft_configuration_history_test SOURCES configuration_history_test.cc LINK raft_test_cluster

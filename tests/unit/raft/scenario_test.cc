@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "tests/harness/paths.h"
 #include "tests/unit/raft/cluster.h"
 
 namespace cairn::raft {
@@ -313,7 +314,7 @@ class Scenario {
 
 std::vector<std::string> Files() {
   std::vector<std::string> files;
-  for (const auto& file : std::filesystem::directory_iterator(CAIRN_SCENARIO_DIR)) {
+  for (const auto& file : std::filesystem::directory_iterator(test_paths::InSource("tests/scenario"))) {
     if (file.path().extension() == ".txt") files.push_back(file.path().string());
   }
   std::sort(files.begin(), files.end());

@@ -10,6 +10,5 @@ cairn_test(server_base_test
     loop/memory_trimmer_test.cc
     loop/name_lookups_test.cc
   LINK cairn_options
-  DEFINITIONS CAIRN_SOURCE_DIR="${CMAKE_SOURCE_DIR}"
   LABELS unit sanitized threads)
 cairn_test(joining_test SOURCES joining_test.cc LINK cairn_options LABELS unit)

@@ -10,11 +10,12 @@
 #include "server/options.h"
 #include "server/settings.h"
 #include "server/wire/transport/identity.h"
+#include "tests/harness/paths.h"
 
 namespace cairn::server {
 namespace {
 
-const std::filesystem::path kDeploy = std::filesystem::path(CAIRN_SOURCE_DIR) / "deploy";
+const std::filesystem::path kDeploy = test_paths::InSource("deploy");
 
 Options MustTake(const std::filesystem::path& path) {
   OptionSources sources;

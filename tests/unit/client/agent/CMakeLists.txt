@@ -10,5 +10,4 @@ cairn_test(agent_test
     probe_test.cc
     template_text_test.cc
   LINK cairn_agent
-  DEFINITIONS CAIRN_SOURCE_DIR="${CMAKE_SOURCE_DIR}"
   LABELS unit)

@@ -10,6 +10,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/harness/paths.h"
 
 namespace cairn::agent {
 namespace {
@@ -251,8 +252,7 @@ TEST(AgentConfigTest, AFileThatCannotBeReadIsNamed) {
 }
 
 TEST(AgentConfigTest, TheFilesOfDeployAreGood) {
-  const absl::StatusOr<AgentConfig> config =
-      ReadAgentConfig(std::filesystem::path(CAIRN_SOURCE_DIR) / "deploy" / "agent.yaml");
+  const absl::StatusOr<AgentConfig> config = ReadAgentConfig(test_paths::InSource("deploy/agent.yaml"));
   ASSERT_TRUE(config.ok()) << config.status();
   EXPECT_FALSE(config->services.empty());
 }

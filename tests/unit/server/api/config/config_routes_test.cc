@@ -10,6 +10,7 @@
 #include "gmock/gmock.h"
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
+#include "tests/harness/paths.h"
 #include "tests/unit/common/formats/yaml_file.h"
 #include "tests/unit/server/api/config/fake_config.h"
 #include "tests/unit/server/wire/http/fake_responder.h"
@@ -190,7 +191,7 @@ TEST_F(ConfigRoutesTest, WhatCannotBeReadAgainIsAnErrorOfTheWatch) {
 // --- The description ---
 
 TEST_F(ConfigRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
-  const formats::Node description = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
+  const formats::Node description = formats::LoadYamlFile(test_paths::InSource("docs/openapi/config.yaml"));
   std::set<std::pair<std::string, std::string>> described;
   for (const auto& path : NodeAt(description, {"paths"}).children) {
     for (const auto& method : path.children) {
@@ -206,7 +207,8 @@ TEST_F(ConfigRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
 }
 
 TEST_F(ConfigRoutesTest, TheDescriptionsSchemasAreTheMessages) {
-  const formats::Node schemas = NodeAt(formats::LoadYamlFile(CAIRN_OPENAPI_FILE), {"components", "schemas"});
+  const formats::Node schemas = NodeAt(
+      formats::LoadYamlFile(test_paths::InSource("docs/openapi/config.yaml")), {"components", "schemas"});
   const google::protobuf::FileDescriptor* file = cairn::v1::ConfigItem::descriptor()->file();
   for (int i = 0; i < file->message_type_count(); ++i) {
     const google::protobuf::Descriptor* type = file->message_type(i);

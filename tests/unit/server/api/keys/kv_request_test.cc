@@ -8,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "server/api/keys/kv_door.h"
+#include "tests/harness/paths.h"
 #include "tests/unit/common/formats/yaml_file.h"
 
 namespace cairn::server {
@@ -82,7 +83,7 @@ TEST(KvRequestTest, TheDescriptionHasTheRoutesThereAre) {
   std::set<std::string> routes;
   for (const auto& [method, path] : router.Routes()) routes.insert(method + " " + path);
   std::set<std::string> described;
-  const formats::Node document = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
+  const formats::Node document = formats::LoadYamlFile(test_paths::InSource("docs/openapi/kv.yaml"));
   for (const auto& path : NodeAt(document, {"paths"}).children) {
     for (const auto& operation : path.children) {
       std::string method = operation.key;

@@ -8,6 +8,7 @@
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
 #include "server/api/registry/plain_registry.h"
+#include "tests/harness/paths.h"
 #include "tests/unit/common/formats/yaml_file.h"
 #include "tests/unit/server/api/registry/fake_registry.h"
 #include "tests/unit/server/wire/http/fake_responder.h"
@@ -203,7 +204,7 @@ std::string Pattern(const std::string& path) {
 
 TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
   RegisterPlainRegistry(router_, registry_, [] { return false; }, [] { return false; });
-  const formats::Node description = formats::LoadYamlFile(CAIRN_OPENAPI_FILE);
+  const formats::Node description = formats::LoadYamlFile(test_paths::InSource("docs/openapi/registry.yaml"));
   std::set<std::pair<std::string, std::string>> described;
   for (const auto& path : NodeAt(description, {"paths"}).children) {
     for (const auto& method : path.children) {
@@ -219,7 +220,8 @@ TEST_F(RegistryRoutesTest, TheDescriptionHasEveryPathAndNoOther) {
 }
 
 TEST_F(RegistryRoutesTest, TheDescriptionsSchemasAreTheMessages) {
-  const formats::Node schemas = NodeAt(formats::LoadYamlFile(CAIRN_OPENAPI_FILE), {"components", "schemas"});
+  const formats::Node schemas = NodeAt(
+      formats::LoadYamlFile(test_paths::InSource("docs/openapi/registry.yaml")), {"components", "schemas"});
   const google::protobuf::FileDescriptor* file = cairn::v1::Instance::descriptor()->file();
   for (int i = 0; i < file->message_type_count(); ++i) {
     const google::protobuf::Descriptor* type = file->message_type(i);
