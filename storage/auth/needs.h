@@ -10,53 +10,13 @@
 #include <compare>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
+#include "storage/ports/need.h"
 
 namespace cairn::storage {
-
-// The views point into the request.
-struct Need {
-  enum class Kind : uint8_t {
-    kRead,              // `key` and `range_end`, as in etcd's API
-    kWrite,             // the same
-    kReadPrefix,        // all keys that begin with `key`
-    kWritePrefix,       // the same
-    kReadLeaseKeys,     // each key of `lease`
-    kWriteLeaseKeys,    // the same
-    kWriteSessionKeys,  // each key that Consul's session `key` holds
-    kAnyKey,            // a permission on any key
-    kGrant,             // `right` on the namespace `key`, and for a service on the name `range_end`
-    kAnyGrant,          // `right` on anything
-    kLoginOrAnyGrant,
-    kLogin,
-    kEverything,              // role `root`, or the grant `everything`
-    kEverythingBeforeGrants,  // the same below feature level kGrants, and nothing from that level on
-    kRoot,
-    kUserOrRoot,  // `key` is the user's name
-    kRoleOrRoot,  // `key` is the role's name
-    kMember,      // a member's own work
-  };
-
-  // The namespace of a service must be written out: "default", and not "".
-  static Need Service(internal::Right right, std::string_view name_space, std::string_view name) {
-    return {.kind = Kind::kGrant, .key = name_space, .range_end = name, .right = right};
-  }
-  static Need Config(internal::Right right, std::string_view name) {
-    return {.kind = Kind::kGrant, .key = name, .right = right};
-  }
-  static constexpr Need Cluster(internal::Right right) { return {.kind = Kind::kGrant, .right = right}; }
-
-  Kind kind;
-  std::string_view key = {};
-  std::string_view range_end = {};
-  int64_t lease = 0;
-  internal::Right right = internal::RIGHT_UNSPECIFIED;
-};
 
 // A Need that outlives its request.
 struct OwnedNeed {
@@ -72,8 +32,7 @@ struct OwnedNeed {
   internal::Right right;
 };
 
-using NeedVisitor = absl::FunctionRef<void(const Need&)>;
-
+// The rules of a table name the needs of its commands (storage/tables).
 void NeedsOf(const internal::Command& command, NeedVisitor visit);
 void NeedsOf(const etcdserverpb::RangeRequest& range, NeedVisitor visit);
 // Covers both branches and all nested transactions, whichever of them would run.
@@ -88,13 +47,6 @@ struct LeaseUse {
   int64_t id;
 };
 void NeedsOf(const LeaseUse& use, NeedVisitor visit);
-
-// A path of etcd's v2 API, with all keys below it.
-struct V2PathUse {
-  std::string_view path;
-  bool writes;
-};
-void NeedsOf(const V2PathUse& use, NeedVisitor visit);
 
 }  // namespace cairn::storage
 

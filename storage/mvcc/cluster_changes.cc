@@ -225,7 +225,7 @@ ClientError StoreImpl::CheckAlarms(const Command& command) const {
     default:
       const TableRules* rules = RulesOf(command);
       reads_or_writes = rules != nullptr;
-      takes_space = rules != nullptr && rules->takes_space(command);
+      takes_space = rules != nullptr && rules->space_cost(command) != 0;
   }
   if (reads_or_writes && corrupt()) return ClientError::kCorrupt;
   return takes_space && state_.cluster.no_space() ? ClientError::kNoSpace : ClientError::kOk;

@@ -23,6 +23,10 @@ enum class Space : uint8_t {
   kSystem = 1,  // tables of the server's own; the first byte of a key names the table
 };
 
+// etcd's estimates of the bytes that a record takes beyond its key and value, and that a lease takes.
+inline constexpr uint64_t kPutOverhead = 256;
+inline constexpr uint64_t kLeaseOverhead = 64;
+
 struct TableValue {
   std::shared_ptr<const std::string> bytes;
   Revision create_revision;

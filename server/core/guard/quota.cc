@@ -3,14 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "storage/tables/consul/consul_rules.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
-
-// etcd's estimates of what comes on top of key and value.
-constexpr uint64_t kPutOverhead = 256;
-constexpr uint64_t kLeaseOverhead = 64;
 
 constexpr uint64_t kClearPercent = 90;
 // Of what was admitted, no more can be on its way or not yet on the disk: 64 MiB of proposals, and the state
@@ -20,7 +16,7 @@ constexpr uint64_t kMostUnwritten = uint64_t{128} << 20;
 constexpr uint64_t kMarkHysteresis = 5;
 
 uint64_t CostOf(const etcdserverpb::PutRequest& put) {
-  return kPutOverhead + put.key().size() + put.value().size();
+  return storage::kPutOverhead + put.key().size() + put.value().size();
 }
 
 uint64_t CostOf(const etcdserverpb::TxnRequest& txn) {
@@ -35,39 +31,6 @@ uint64_t CostOf(const etcdserverpb::TxnRequest& txn) {
   return std::max(branch(txn.success()), branch(txn.failure()));
 }
 
-// Only a registration takes space: what changes or ends an instance has to go through on a full disk, too.
-uint64_t CostOf(const internal::RegistryCommand& command) {
-  if (!command.has_register_()) return 0;
-  const internal::InstanceRegistration& registration = command.register_();
-  const internal::InstanceKey& key = registration.key();
-  return kPutOverhead + kLeaseOverhead + key.namespace_().size() + key.service().size() + key.id().size() +
-         registration.spec().size();
-}
-
-// Edits and publications bring items; all else of configurations has to go through on a full disk, too.
-uint64_t CostOf(const internal::ConfigCommand& command) {
-  if (!command.has_edit_draft() && !command.has_publish()) return 0;
-  return kPutOverhead + command.ByteSizeLong();
-}
-
-uint64_t CostOf(const internal::ConsulCommand& command) {
-  if (!storage::TakesSpace(command)) return 0;
-  if (command.has_create_session())
-    return kPutOverhead + kLeaseOverhead + command.create_session().ByteSizeLong();
-  uint64_t sum = 0;
-  for (const internal::ConsulOp& op : command.txn().ops()) {
-    sum += kPutOverhead + op.key().size() + op.value().size();
-  }
-  return sum;
-}
-
-// The key, and the record of what the change was.
-uint64_t CostOf(const internal::V2Command& command) {
-  if (command.kind() == internal::V2Command::DELETE) return 0;
-  return 2 * (kPutOverhead + command.path().size()) + command.value().size() +
-         (command.has_ttl_s() ? kLeaseOverhead : 0);
-}
-
 }  // namespace
 
 uint64_t EffectiveQuota(int64_t setting) {
@@ -76,13 +39,32 @@ uint64_t EffectiveQuota(int64_t setting) {
 }
 
 uint64_t SpaceCost(const internal::Command& command) {
+  using internal::Command;
   if (command.has_put()) return CostOf(command.put());
-  if (command.has_txn()) return CostOf(command.txn());
-  if (command.has_registry()) return CostOf(command.registry());
-  if (command.has_config()) return CostOf(command.config());
-  if (command.has_consul()) return CostOf(command.consul());
-  if (command.has_v2()) return CostOf(command.v2());
-  return command.has_lease_grant() ? kLeaseOverhead : 0;
+  switch (command.request_case()) {
+    case Command::kTxn:
+      return CostOf(command.txn());
+    case Command::kLeaseGrant:
+      return storage::kLeaseOverhead;
+    // These commands free space or keep the cluster manageable, so a full member must accept them.
+    case Command::kDeleteRange:
+    case Command::kCompact:
+    case Command::kLeaseRevoke:
+    case Command::kLeaseExpire:
+    case Command::kLeaseCheckpoint:
+    case Command::kMemberAttributes:
+    case Command::kMemberChange:
+    case Command::kMemberStarted:
+    case Command::kMemberSeen:
+    case Command::kClusterFounding:
+    case Command::kAlarmChange:
+    case Command::kRaiseLevel:
+    case Command::kAuth:
+    case Command::REQUEST_NOT_SET:
+      return 0;
+    default:
+      return storage::SpaceCostByRules(storage::RulesOf(command), command);
+  }
 }
 
 ClientError Quota::Admit(const internal::Command& command) {

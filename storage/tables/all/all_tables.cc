@@ -51,27 +51,40 @@ ClientError ApplyToV2(const Command& command, TableTxn* txn, std::string* body) 
   return ClientError::kOk;
 }
 
+// `Part` is the accessor of the table's field in Command. The table's folder has the overload for its type.
+template <auto Part>
+void NeedsOfPart(const Command& command, NeedVisitor visit) {
+  NeedsOf((command.*Part)(), visit);
+}
+
+template <auto Part>
+uint64_t SpaceCostOfPart(const Command& command) {
+  return SpaceCost((command.*Part)());
+}
+
 const TableRules kAllTables[] = {
-    // A full disk must not keep dead instances in use, so it refuses only registrations.
     {.command = Command::kRegistry,
      .apply = ApplyToRegistry,
-     .takes_space = [](const Command& c) { return c.registry().has_register_(); },
+     .needs = NeedsOfPart<&Command::registry>,
+     .space_cost = SpaceCostOfPart<&Command::registry>,
      .leased_tables = {kInstanceTable, kQuietTable, kFlapTable, kCriticalTable, kTtlCheckTable},
      .expire = ExpireInstances,
      .followed_table = kInstanceTable,
      .on_changed = OnInstanceChanged},  // ends Consul's sessions
-    // Rollouts can still end on a full disk.
     {.command = Command::kConfig,
      .apply = ApplyToConfig,
-     .takes_space = [](const Command& c) { return c.config().has_edit_draft() || c.config().has_publish(); }},
+     .needs = NeedsOfPart<&Command::config>,
+     .space_cost = SpaceCostOfPart<&Command::config>},
     {.command = Command::kConsul,
      .apply = ApplyToConsul,
-     .takes_space = [](const Command& c) { return TakesSpace(c.consul()); },
+     .needs = NeedsOfPart<&Command::consul>,
+     .space_cost = SpaceCostOfPart<&Command::consul>,
      .leased_tables = {kConsulTable},
      .expire = ExpireConsulRecords},
     {.command = Command::kV2,
      .apply = ApplyToV2,
-     .takes_space = [](const Command& c) { return c.v2().kind() != internal::V2Command::DELETE; },
+     .needs = NeedsOfPart<&Command::v2>,
+     .space_cost = SpaceCostOfPart<&Command::v2>,
      .leased_tables = {kV2Table},
      .expire = ExpireV2Records},
 };
@@ -88,6 +101,21 @@ const TableRules* RulesOfLeasedKey(std::string_view key) {
     if (rules.leased_tables.find(key.front()) != std::string::npos) return &rules;
   }
   return nullptr;
+}
+
+void NeedsByRules(const TableRules* rules, const Command& command, NeedVisitor visit) {
+  bool names_a_need = false;
+  if (rules != nullptr) {
+    rules->needs(command, [&](const Need& need) {
+      names_a_need = true;
+      visit(need);
+    });
+  }
+  if (!names_a_need) visit({Need::Kind::kRoot});
+}
+
+uint64_t SpaceCostByRules(const TableRules* rules, const Command& command) {
+  return rules != nullptr ? rules->space_cost(command) : kPutOverhead + command.ByteSizeLong();
 }
 
 void OnEtcdKeyDeleted(std::string_view key, TableTxn* txn) { ForgetKeyMark(key, txn); }

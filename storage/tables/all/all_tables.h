@@ -3,22 +3,28 @@
 #ifndef CAIRN_STORAGE_TABLES_ALL_ALL_TABLES_H_
 #define CAIRN_STORAGE_TABLES_ALL_ALL_TABLES_H_
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
+#include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
 
+// The first three functions are references, so a table that omits one does not compile.
 struct TableRules {
   internal::Command::RequestCase command;
   // Appends the result to `body`, which is null if nobody waits for it.
-  ClientError (*apply)(const internal::Command& command, TableTxn* txn, std::string* body);
-  // True if the NOSPACE alarm refuses the command.
-  bool (*takes_space)(const internal::Command& command);
+  ClientError (&apply)(const internal::Command& command, TableTxn* txn, std::string* body);
+  // Names the rights that the command needs. Apply checks them, so a change needs a feature level.
+  void (&needs)(const internal::Command& command, NeedVisitor visit);
+  // The bytes that the command may add to the state. Under the NOSPACE alarm, Apply refuses every command
+  // that has a cost. A change from or to 0 therefore needs a feature level.
+  uint64_t (&space_cost)(const internal::Command& command);
   // The first bytes of the keys that these rules attach to leases.
   std::string leased_tables = {};
   // Called with the keys of a lease that has ended. A lease holds keys of one TableRules only.
@@ -31,6 +37,11 @@ struct TableRules {
 // Both return null if no rules match.
 const TableRules* RulesOf(const internal::Command& command);
 const TableRules* RulesOfLeasedKey(std::string_view key);
+
+// Requires root if `rules` is null or names no need.
+void NeedsByRules(const TableRules* rules, const internal::Command& command, NeedVisitor visit);
+// Charges the command's full size if `rules` is null.
+uint64_t SpaceCostByRules(const TableRules* rules, const internal::Command& command);
 
 // Removes what the tables know about a key of etcd's space. Grants and ends no leases.
 void OnEtcdKeyDeleted(std::string_view key, TableTxn* txn);

@@ -187,4 +187,38 @@ ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, Conf
   return ClientError::kOk;
 }
 
+// The service checks the new parents of a release, because only the state knows which parents are new.
+void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
+  const auto needs = [&](internal::Right right) { visit(Need::Config(right, command.namespace_())); };
+  switch (command.change_case()) {
+    case internal::ConfigCommand::kEditDraft:
+    case internal::ConfigCommand::kDiscardDraft:
+      return needs(internal::CONFIG_DRAFT);
+    case internal::ConfigCommand::kPublish:
+      needs(internal::CONFIG_PUBLISH);
+      if (!command.publish().plan().empty() || command.publish().steps() != 0 ||
+          command.publish().abort_rollout())
+        needs(internal::CONFIG_ROLLOUT);
+      if (command.publish().forced()) needs(internal::CONFIG_APPROVE);
+      return;
+    case internal::ConfigCommand::kMoveRollout:
+      return needs(internal::CONFIG_ROLLOUT);
+    case internal::ConfigCommand::kDeleteNamespace:
+      if (command.delete_namespace().abort_rollout()) needs(internal::CONFIG_ROLLOUT);
+      return needs(internal::CONFIG_APPROVE);
+    case internal::ConfigCommand::kSetRetention:
+      return needs(internal::CONFIG_APPROVE);
+    case internal::ConfigCommand::kTotals:
+    case internal::ConfigCommand::kSweep:
+    case internal::ConfigCommand::CHANGE_NOT_SET:
+      return visit({Need::Kind::kEverything});
+  }
+}
+
+// Edits and publications bring items; all else of configurations has to go through on a full disk, too.
+uint64_t SpaceCost(const internal::ConfigCommand& command) {
+  if (!command.has_edit_draft() && !command.has_publish()) return 0;
+  return kPutOverhead + command.ByteSizeLong();
+}
+
 }  // namespace cairn::storage

@@ -13,6 +13,7 @@
 
 #include "proto/errors.h"
 #include "proto/internal/config.pb.h"
+#include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
@@ -20,6 +21,10 @@ namespace cairn::storage {
 // `result` may be nullptr: nobody waits for it. The errors are those with kConfig in their names.
 ClientError ApplyConfigCommand(const cairn::internal::ConfigCommand& command, TableTxn* txn,
                                cairn::internal::ConfigResult* result);
+
+// TableRules describes both functions.
+void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit);
+uint64_t SpaceCost(const internal::ConfigCommand& command);
 
 }  // namespace cairn::storage
 

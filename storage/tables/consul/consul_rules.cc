@@ -11,6 +11,27 @@ namespace cairn::storage {
 using cairn::internal::ConsulCommand;
 using cairn::internal::ConsulResult;
 
+namespace {
+
+Need NeedOfConsulOp(const internal::ConsulOp& op) {
+  switch (op.verb()) {
+    case internal::CONSUL_VERB_GET:
+    case internal::CONSUL_VERB_GET_OR_EMPTY:
+    case internal::CONSUL_VERB_CHECK_INDEX:
+    case internal::CONSUL_VERB_CHECK_SESSION:
+    case internal::CONSUL_VERB_CHECK_NOT_EXISTS:
+      return {Need::Kind::kRead, op.key()};
+    case internal::CONSUL_VERB_GET_TREE:
+      return {Need::Kind::kReadPrefix, op.key()};
+    case internal::CONSUL_VERB_DELETE_TREE:
+      return {Need::Kind::kWritePrefix, op.key()};
+    default:
+      return {Need::Kind::kWrite, op.key()};
+  }
+}
+
+}  // namespace
+
 ConsulResult ApplyConsulCommand(const ConsulCommand& command, TableTxn* txn) {
   switch (command.change_case()) {
     case ConsulCommand::kTxn:
@@ -33,6 +54,24 @@ bool TakesSpace(const ConsulCommand& command) {
     return op.verb() == cairn::internal::CONSUL_VERB_SET || op.verb() == cairn::internal::CONSUL_VERB_CAS ||
            op.verb() == cairn::internal::CONSUL_VERB_LOCK;
   });
+}
+
+void NeedsOf(const internal::ConsulCommand& command, NeedVisitor visit) {
+  visit({Need::Kind::kEverythingBeforeGrants});
+  for (const internal::ConsulOp& op : command.txn().ops()) visit(NeedOfConsulOp(op));
+  if (command.txn().ops().empty()) visit({Need::Kind::kLogin});
+  if (command.has_end_session()) visit({Need::Kind::kWriteSessionKeys, command.end_session().id()});
+}
+
+uint64_t SpaceCost(const internal::ConsulCommand& command) {
+  if (!TakesSpace(command)) return 0;
+  if (command.has_create_session())
+    return kPutOverhead + kLeaseOverhead + command.create_session().ByteSizeLong();
+  uint64_t sum = 0;
+  for (const internal::ConsulOp& op : command.txn().ops()) {
+    sum += kPutOverhead + op.key().size() + op.value().size();
+  }
+  return sum;
 }
 
 }  // namespace cairn::storage

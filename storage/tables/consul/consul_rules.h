@@ -8,6 +8,7 @@
 #define CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_
 
 #include "proto/internal/consul.pb.h"
+#include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
@@ -17,6 +18,10 @@ cairn::internal::ConsulResult ApplyConsulCommand(const cairn::internal::ConsulCo
 
 // Whether it takes space: what only reads, ends or deletes has to go through on a full disk, too.
 bool TakesSpace(const cairn::internal::ConsulCommand& command);
+
+// TableRules describes both functions.
+void NeedsOf(const internal::ConsulCommand& command, NeedVisitor visit);
+uint64_t SpaceCost(const internal::ConsulCommand& command);
 
 }  // namespace cairn::storage
 

@@ -293,4 +293,35 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
   }
 }
 
+void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
+  const auto writes = [visit](const internal::InstanceKey& key) {
+    visit(Need::Service(internal::SERVICE_WRITE, key.namespace_(), key.service()));
+  };
+  switch (command.change_case()) {
+    case internal::RegistryCommand::kRegister:
+      return writes(command.register_().key());
+    case internal::RegistryCommand::kDeregister:
+      return writes(command.deregister().key());
+    case internal::RegistryCommand::kDrain:
+      return writes(command.drain().key());
+    case internal::RegistryCommand::kSetStatus:
+      return writes(command.set_status().key());
+    case internal::RegistryCommand::kReport:
+      return writes(command.report().key());
+    case internal::RegistryCommand::kCheckResult:
+    case internal::RegistryCommand::kHealthPlan:
+    case internal::RegistryCommand::CHANGE_NOT_SET:
+      return visit({Need::Kind::kEverything});
+  }
+}
+
+// Only a registration takes space: what changes or ends an instance has to go through on a full disk, too.
+uint64_t SpaceCost(const internal::RegistryCommand& command) {
+  if (!command.has_register_()) return 0;
+  const internal::InstanceRegistration& registration = command.register_();
+  const internal::InstanceKey& key = registration.key();
+  return kPutOverhead + kLeaseOverhead + key.namespace_().size() + key.service().size() + key.id().size() +
+         registration.spec().size();
+}
+
 }  // namespace cairn::storage

@@ -24,6 +24,7 @@
 
 #include "proto/errors.h"
 #include "proto/internal/registry.pb.h"
+#include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
@@ -36,6 +37,10 @@ ClientError ApplyRegistryCommand(const cairn::internal::RegistryCommand& command
 // The lease to which these records are attached (instances, quiet times, times of checks) has ended
 // by expiry.
 void ExpireInstances(std::span<const std::string> keys, TableTxn* txn);
+
+// TableRules describes both functions.
+void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit);
+uint64_t SpaceCost(const internal::RegistryCommand& command);
 
 }  // namespace cairn::storage
 

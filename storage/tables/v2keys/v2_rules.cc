@@ -284,4 +284,25 @@ void ExpireV2Records(std::span<const std::string> keys, TableTxn* txn) {
   }
 }
 
+void NeedsOf(const V2PathUse& use, NeedVisitor visit) {
+  const bool is_root = use.path.ends_with('/');
+  if (!is_root) visit({use.writes ? Need::Kind::kWrite : Need::Kind::kRead, use.path});
+  const std::string below = std::string(use.path).append(is_root ? "" : "/");
+  visit({use.writes ? Need::Kind::kWritePrefix : Need::Kind::kReadPrefix, below});
+}
+
+// The answer to a write shows the former node, so a write also reads.
+void NeedsOf(const internal::V2Command& command, NeedVisitor visit) {
+  visit({Need::Kind::kEverythingBeforeGrants});
+  NeedsOf(V2PathUse{command.path(), /*writes=*/true}, visit);
+  NeedsOf(V2PathUse{command.path(), /*writes=*/false}, visit);
+}
+
+// The key, and the record of what the change was.
+uint64_t SpaceCost(const internal::V2Command& command) {
+  if (command.kind() == internal::V2Command::DELETE) return 0;
+  return 2 * (kPutOverhead + command.path().size()) + command.value().size() +
+         (command.has_ttl_s() ? kLeaseOverhead : 0);
+}
+
 }  // namespace cairn::storage

@@ -11,8 +11,10 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include "proto/internal/v2keys.pb.h"
+#include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
@@ -33,6 +35,17 @@ void ApplyV2Command(const cairn::internal::V2Command& command, TableTxn* txn,
 // The lease to which these records of the table were attached has ended by expiry; keys of etcd's space that
 // were attached to it are gone already.
 void ExpireV2Records(std::span<const std::string> keys, TableTxn* txn);
+
+// A path of etcd's v2 API, with all keys below it.
+struct V2PathUse {
+  std::string_view path;
+  bool writes;
+};
+void NeedsOf(const V2PathUse& use, NeedVisitor visit);
+
+// TableRules describes both functions.
+void NeedsOf(const internal::V2Command& command, NeedVisitor visit);
+uint64_t SpaceCost(const internal::V2Command& command);
 
 }  // namespace cairn::storage
 
