@@ -1,5 +1,5 @@
 set(cairn_precompiled none)
-cairn_library(cairn_durable_file SOURCES durable_file.cc)
+cairn_library(cairn_durable_file SOURCES durable_file.cc LINK cairn_common)
 
 # The client library: the whole API over grpc++.
 if(CAIRN_PROGRAMS)

@@ -1,7 +1,6 @@
 #include "client/snapshot_envelope.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #include <cerrno>
@@ -10,7 +9,7 @@
 #include <iterator>
 
 #include "absl/strings/str_cat.h"
-#include "client/durable_file.h"
+#include "common/file.h"
 
 namespace cairn::client {
 namespace {
@@ -37,15 +36,6 @@ absl::Status ErrorOf(std::string_view doing, const std::string& path) {
   return absl::UnavailableError(absl::StrCat(std::string(doing), " ", path, ": ", std::strerror(errno)));
 }
 
-absl::Status WriteFile(const std::string& path, std::string_view bytes) {
-  const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  if (file < 0) return ErrorOf("cannot create", path);
-  absl::Status status = WriteAll(file, bytes) ? absl::OkStatus() : ErrorOf("cannot write", path);
-  if (status.ok() && fsync(file) != 0) status = ErrorOf("cannot sync", path);
-  if (close(file) != 0 && status.ok()) status = ErrorOf("cannot close", path);
-  return status;
-}
-
 }  // namespace
 
 absl::Status DamagedSnapshot(const std::string& path, std::string_view why) {
@@ -66,13 +56,13 @@ absl::Status WriteSnapshotEnvelope(const std::string& path, const SnapshotFormat
   Append<uint64_t>(&bytes, XXH3_64bits(body.data(), body.size()));
   bytes += body;
 
-  const std::string temporary = absl::StrCat(path, ".new");
-  if (absl::Status written = WriteFile(temporary, bytes); !written.ok()) {
-    unlink(temporary.c_str());
-    return written;
-  }
-  if (rename(temporary.c_str(), path.c_str()) != 0) return ErrorOf("cannot replace", path);
-  return SyncDirectoryOf(path) ? absl::OkStatus() : ErrorOf("cannot sync the directory of", path);
+  StagedFile file(path);
+  if (!file.Create(path + ".new", O_WRONLY | O_TRUNC)) return ErrorOf("cannot create", file.name());
+  if (!file.Write(bytes)) return ErrorOf("cannot write", file.name());
+  if (!file.Sync()) return ErrorOf("cannot sync", file.name());
+  if (!file.Close()) return ErrorOf("cannot close", file.name());
+  if (file.Commit()) return absl::OkStatus();
+  return ErrorOf(file.renamed() ? "cannot sync the directory of" : "cannot replace", path);
 }
 
 absl::StatusOr<SnapshotEnvelope> ReadSnapshotEnvelope(const std::string& path, const SnapshotFormat& format,

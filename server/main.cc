@@ -13,15 +13,14 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <fstream>
 #include <future>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <string_view>
 #include <thread>
 
+#include "common/file.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/system_random.h"
 #include "server/options.h"
@@ -44,12 +43,12 @@ std::optional<std::string> ReadEnvironment(const std::string& name) {
 }
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  if (!file) return absl::NotFoundError(std::strerror(errno));
-  std::ostringstream text;
-  text << file.rdbuf();
-  if (file.bad()) return absl::UnavailableError("reading failed; is it a plain file?");
-  return text.str();
+  FileContent file = ReadWholeFile(path);
+  if (!file.opened) return absl::NotFoundError(std::strerror(file.error));
+  // Released builds read a directory as an empty file.
+  if (file.error != 0 && file.error != EISDIR)
+    return absl::UnavailableError("reading failed; is it a plain file?");
+  return std::move(file.bytes);
 }
 
 void WriteToStdout(std::string_view line) {

@@ -10,9 +10,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "client/durable_file.h"
 
 namespace cairn::agent {
 namespace {
@@ -27,29 +25,17 @@ std::string Beside(const std::string& path, const char* prefix) {
 }
 
 absl::Status SyncDirectoryOf(const std::string& path) {
-  return client::SyncDirectoryOf(path) ? absl::OkStatus()
-                                       : ErrnoStatusOf("cannot sync the directory of", path);
+  return cairn::SyncDirectoryOf(path) ? absl::OkStatus()
+                                      : ErrnoStatusOf("cannot sync the directory of", path);
 }
 
 }  // namespace
 
 FileSwap::FileSwap(std::string path)
     : path_(std::move(path)),
-      new_path_(Beside(path_, ".cairn-new.")),
+      new_(path_),
       old_path_(Beside(path_, ".cairn-old.")),
       none_path_(Beside(path_, ".cairn-none.")) {}
-
-FileSwap::FileSwap(FileSwap&& other) noexcept
-    : path_(std::move(other.path_)),
-      new_path_(std::move(other.new_path_)),
-      old_path_(std::move(other.old_path_)),
-      none_path_(std::move(other.none_path_)),
-      prepared_(std::exchange(other.prepared_, false)),
-      replaced_(other.replaced_) {}
-
-FileSwap::~FileSwap() {
-  if (prepared_) unlink(new_path_.c_str());
-}
 
 absl::StatusOr<FileSwap> FileSwap::Prepare(const std::string& path, const std::string& text,
                                            std::optional<mode_t> mode) {
@@ -61,19 +47,18 @@ absl::StatusOr<FileSwap> FileSwap::Prepare(const std::string& path, const std::s
     return absl::FailedPreconditionError(
         absl::StrCat(path, " is no regular file: name the file itself, or move that away"));
   }
-  unlink(swap.new_path_.c_str());  // of a process that was killed
-  const int handle = open(swap.new_path_.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-  if (handle < 0) return ErrnoStatusOf("cannot make", swap.new_path_);
-  const absl::Cleanup close_it = [handle] { close(handle); };
-  swap.prepared_ = true;
+  const std::string name = Beside(path, ".cairn-new.");
+  unlink(name.c_str());  // of a process that was killed
+  if (!swap.new_.Create(name, O_WRONLY | O_EXCL)) return ErrnoStatusOf("cannot make", name);
+  const int handle = swap.new_.fd();
   // Before the mode: a change of owner takes bits away.
   if (swap.replaced_ && fchown(handle, there.st_uid, there.st_gid) != 0 && errno != EPERM) {
-    return ErrnoStatusOf("cannot give its owner to", swap.new_path_);
+    return ErrnoStatusOf("cannot give its owner to", name);
   }
   const mode_t wanted = mode.value_or(swap.replaced_ ? there.st_mode & 07777 : 0640);
-  if (fchmod(handle, wanted) != 0) return ErrnoStatusOf("cannot give its mode to", swap.new_path_);
-  if (!client::WriteAll(handle, text)) return ErrnoStatusOf("cannot write", swap.new_path_);
-  if (fsync(handle) != 0) return ErrnoStatusOf("cannot sync", swap.new_path_);
+  if (fchmod(handle, wanted) != 0) return ErrnoStatusOf("cannot give its mode to", name);
+  if (!swap.new_.Write(text)) return ErrnoStatusOf("cannot write", name);
+  if (!swap.new_.Sync() || !swap.new_.Close()) return ErrnoStatusOf("cannot sync", name);
   return swap;
 }
 
@@ -87,13 +72,11 @@ absl::Status FileSwap::Commit() {
     if (handle < 0) return ErrnoStatusOf("cannot make", mark);
     close(handle);
   }
-  if (std::rename(new_path_.c_str(), path_.c_str()) != 0) {
-    absl::Status status = ErrnoStatusOf("cannot replace", path_);
-    unlink(mark.c_str());
-    return status;
-  }
-  prepared_ = false;
-  return SyncDirectoryOf(path_);
+  if (new_.Commit()) return absl::OkStatus();
+  if (new_.renamed()) return ErrnoStatusOf("cannot sync the directory of", path_);
+  absl::Status status = ErrnoStatusOf("cannot replace", path_);
+  unlink(mark.c_str());
+  return status;
 }
 
 absl::Status FileSwap::Finish() {

@@ -22,6 +22,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/file.h"
 
 namespace cairn::agent {
 
@@ -32,11 +33,8 @@ class FileSwap {
   // UNAVAILABLE: it cannot be written there, with the reason.
   static absl::StatusOr<FileSwap> Prepare(const std::string& path, const std::string& text,
                                           std::optional<mode_t> mode);
-  FileSwap(FileSwap&& other) noexcept;
-  FileSwap& operator=(FileSwap&&) = delete;
-  ~FileSwap();
 
-  const std::string& new_path() const { return new_path_; }
+  const std::string& new_path() const { return new_.name(); }
 
   // Each once, in the order above. UNAVAILABLE: the file system refuses.
   absl::Status Commit();
@@ -50,10 +48,9 @@ class FileSwap {
   explicit FileSwap(std::string path);
 
   std::string path_;
-  std::string new_path_;
+  StagedFile new_;
   std::string old_path_;
   std::string none_path_;
-  bool prepared_ = false;
   bool replaced_ = false;  // there was a file before
 };
 

@@ -25,4 +25,4 @@ set(cairn_precompiled messages)
 cairn_library(cairn_cli_files COLD
   SOURCES config/config_diff.cc config/config_documents.cc config/config_text.cc config/line_files.cc replace_file.cc
           config/rollout_syntax.cc config/tree_files.cc
-  LINK cairn_durable_file cairn_text cairn_formats)
+  LINK cairn_text cairn_formats)

@@ -5,15 +5,12 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <system_error>
-#include <utility>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_cat.h"
-#include "client/durable_file.h"
+#include "common/file.h"
 
 namespace cairn::client {
 namespace {
@@ -22,20 +19,15 @@ absl::Status Refused(const std::string& path) {
   return absl::UnavailableError(absl::StrCat("cannot write ", path, ": ", std::strerror(errno)));
 }
 
-// Whether all that was written is on the disk: some say only now that they are full.
-bool Close(int handle, bool written) {
-  // Pipes and terminals cannot be synced.
-  written = written && (fsync(handle) == 0 || errno == EINVAL || errno == EROFS);
-  const int why = errno;
-  if (close(handle) != 0) return false;
-  errno = why;
-  return written;
-}
+// Pipes and terminals cannot be synced.
+bool IsSyncUnsupported() { return errno == EINVAL || errno == EROFS; }
 
 absl::Status WriteTo(const std::string& path, const std::string& content, bool make) {
-  const int handle = open(path.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC | (make ? O_CREAT : 0), 0666);
-  if (handle < 0) return Refused(path);
-  return Close(handle, WriteAll(handle, content)) ? absl::OkStatus() : Refused(path);
+  FileDescriptor file(open(path.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC | (make ? O_CREAT : 0), 0666));
+  // Some file systems report a full disk only when the file is closed.
+  const bool written = file.valid() && WriteAll(file.get(), content) &&
+                       (fsync(file.get()) == 0 || IsSyncUnsupported()) && close(file.Release()) == 0;
+  return written ? absl::OkStatus() : Refused(path);
 }
 
 // False: this process may not make files of that owner and group.
@@ -55,15 +47,6 @@ absl::Status WriteInPlace(const std::string& path, const std::string& content, c
                                              ": do this as that user, or write to another file"));
 }
 
-// A new file beside `path`, under a name that nobody has. Below 0: there can be none.
-int MakeBeside(const std::string& path, mode_t mode, std::string* name) {
-  for (int attempt = 0;; ++attempt) {
-    *name = absl::StrCat(path, ".", getpid(), ".", attempt, ".new");
-    const int handle = open(name->c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-    if (handle >= 0 || errno != EEXIST) return handle;
-  }
-}
-
 }  // namespace
 
 absl::Status ReplaceFile(const std::string& path, const std::string& content) {
@@ -74,22 +57,14 @@ absl::Status ReplaceFile(const std::string& path, const std::string& content) {
   if (leads_nowhere || (exists && !S_ISREG(there.st_mode))) {
     return WriteTo(path, content, /*make=*/leads_nowhere);
   }
-  const std::string target = FileBehind(path);
-  std::string temporary;
+  StagedFile file(FileBehind(path));
   // Until it has its mode nobody else may read what may be secret.
-  const int handle = MakeBeside(target, exists ? 0600 : 0666, &temporary);
-  if (handle < 0) return Refused(path);
-  absl::Cleanup remove_it = [&temporary] { unlink(temporary.c_str()); };
+  if (!file.CreateUnique(exists ? 0600 : 0666)) return Refused(path);
   // Before the mode: a change of owner takes bits away.
-  if (exists && !GiveOwner(handle, there)) {
-    close(handle);
-    return WriteInPlace(path, content, there);
-  }
-  const bool has_mode = !exists || fchmod(handle, there.st_mode & 07777) == 0;
-  if (!Close(handle, has_mode && WriteAll(handle, content))) return Refused(path);
-  if (std::rename(temporary.c_str(), target.c_str()) != 0) return Refused(path);
-  std::move(remove_it).Cancel();
-  return absl::OkStatus();
+  if (exists && !GiveOwner(file.fd(), there)) return WriteInPlace(path, content, there);
+  const bool written = (!exists || fchmod(file.fd(), there.st_mode & 07777) == 0) && file.Write(content) &&
+                       (file.Sync() || IsSyncUnsupported()) && file.CommitInAnyDirectory();
+  return written ? absl::OkStatus() : Refused(path);
 }
 
 std::string FileBehind(const std::string& path) {

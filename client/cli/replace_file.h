@@ -13,7 +13,8 @@ namespace cairn::client {
 // A file that is there keeps its mode, owner and group; a symbolic link stays one, and what it leads to is
 // replaced. What is no regular file (a pipe, a terminal) is written to, and so is a file whose owner or group
 // this process may not give to a new one: only that may be seen, or left, half written.
-// UNAVAILABLE: the file system refuses, and otherwise what was there is there still.
+// UNAVAILABLE: the file system refuses, and otherwise what was there is there still. If only the sync of the
+// directory fails, the file has the new text.
 absl::Status ReplaceFile(const std::string& path, const std::string& content);
 
 // The file that `path` leads to, by symbolic links or itself: the one to replace, so that links stay. `path`

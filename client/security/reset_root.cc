@@ -1,10 +1,10 @@
 // `cairn auth reset-root`. The command leaves a password hash in a member's data directory. The member
 // removes the file once the cluster has applied the hash.
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <string>
 
@@ -15,8 +15,8 @@
 #include "client/security/auth_client.h"
 #include "client/security/password_input.h"
 #include "client/terminal/progress.h"
-#include "common/crypto/certificate_authority.h"
 #include "common/crypto/password.h"
+#include "common/file.h"
 
 namespace cairn::client {
 namespace {
@@ -27,13 +27,15 @@ constexpr int kResetLooksPerSecond = 10;
 // The member must be able to read the file from the moment it appears, also if root runs this command.
 absl::Status HandOverHash(const std::string& path, const std::string& hash, const struct stat& directory) {
   const std::string staged = absl::StrCat(path, ".", getpid());
-  if (absl::Status status = WriteFileWhole(staged, hash + "\n", /*is_secret=*/true); !status.ok())
-    return status;
+  unlink(staged.c_str());  // A killed process with the same id may have left the file.
+  StagedFile file(path);
+  if (!file.Create(staged, O_WRONLY | O_EXCL) || !file.Write(hash + "\n") || !file.Sync())
+    return absl::FailedPreconditionError(absl::StrCat("cannot write ", staged, ": ", std::strerror(errno)));
   const bool is_owned =
-      directory.st_uid == geteuid() || lchown(staged.c_str(), directory.st_uid, directory.st_gid) == 0;
-  if (is_owned && std::rename(staged.c_str(), path.c_str()) == 0) return absl::OkStatus();
+      directory.st_uid == geteuid() || fchown(file.fd(), directory.st_uid, directory.st_gid) == 0;
+  if (is_owned && file.CommitInAnyDirectory()) return absl::OkStatus();
   const int error = errno;
-  unlink(staged.c_str());
+  if (file.renamed()) unlink(path.c_str());
   return absl::FailedPreconditionError(
       absl::StrCat("cannot hand ", path, " to the member: ", std::strerror(error)));
 }
@@ -48,7 +50,9 @@ bool AwaitHashRemoval(Session& session, const std::string& path) {
                                kResetWaitSeconds, " s"));
     absl::SleepFor(absl::Seconds(1) / kResetLooksPerSecond);
   }
-  return unlink(path.c_str()) != 0 && errno == ENOENT;
+  if (unlink(path.c_str()) != 0) return errno == ENOENT;
+  SyncDirectoryOf(path);
+  return false;
 }
 
 }  // namespace

@@ -1,6 +1,5 @@
 #include "common/crypto/certificate_authority.h"
 
-#include <fcntl.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <sys/stat.h>
@@ -8,13 +7,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/crypto/x509.h"
+#include "common/file.h"
 
 namespace cairn {
 namespace {
@@ -103,7 +102,11 @@ absl::Status WritePem(const std::string& path, bool is_secret, Write write) {
   if (write(bio.get()) != 1) return CannotSign();
   char* bytes = nullptr;
   const auto size = BIO_get_mem_data(bio.get(), &bytes);
-  return WriteFileWhole(path, {bytes, static_cast<size_t>(size)}, is_secret);
+  StagedFile file(path);
+  const bool written = file.CreateUnique() && (is_secret || fchmod(file.fd(), 0644) == 0) &&
+                       file.Write({bytes, static_cast<size_t>(size)}) && file.CommitInAnyDirectory();
+  if (written) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("cannot write ", path, ": ", std::strerror(errno)));
 }
 
 absl::StatusOr<RevocationListPtr> ListWith(const Signer& signer, const std::string& certificate_path,
@@ -191,20 +194,6 @@ absl::Status RevokeCertificate(const KeyPairFiles& issuer, const std::string& ce
   if (!made) return CannotSign();
   return WritePem(list_path, /*is_secret=*/false,
                   [list](BIO* bio) { return PEM_write_bio_X509_CRL(bio, list); });
-}
-
-absl::Status WriteFileWhole(const std::string& path, std::string_view bytes, bool is_secret) {
-  std::string temporary = path + ".XXXXXX";
-  const int fd = mkostemp(temporary.data(), O_CLOEXEC);
-  errno = fd < 0 ? errno : ENOSPC;  // A short write sets no error.
-  const bool written = fd >= 0 && (is_secret || fchmod(fd, 0644) == 0) &&
-                       write(fd, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()) &&
-                       fsync(fd) == 0 && std::rename(temporary.c_str(), path.c_str()) == 0;
-  const int error = errno;
-  if (fd >= 0) close(fd);
-  if (written) return absl::OkStatus();
-  if (fd >= 0) unlink(temporary.c_str());
-  return absl::FailedPreconditionError(absl::StrCat("cannot write ", path, ": ", std::strerror(error)));
 }
 
 }  // namespace cairn

@@ -38,9 +38,6 @@ absl::Status IssueCertificate(const CertificateRequest& request, const KeyPairFi
 absl::Status RevokeCertificate(const KeyPairFiles& issuer, const std::string& certificate_path,
                                const std::string& list_path);
 
-// Replaces the file in one step. Only the owner may read the file if `is_secret`.
-absl::Status WriteFileWhole(const std::string& path, std::string_view bytes, bool is_secret);
-
 }  // namespace cairn
 
 #endif  // CAIRN_COMMON_CRYPTO_CERTIFICATE_AUTHORITY_H_

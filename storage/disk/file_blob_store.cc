@@ -41,24 +41,16 @@ struct HashStateFree {
 
 class FileBlobWriter : public BlobWriter {
  public:
-  FileBlobWriter(std::string directory, std::string_view name, FileDescriptor file)
-      : directory_(std::move(directory)),
-        path_(directory_ + "/" + std::string(name)),
-        temporary_(path_ + std::string(kTemporarySuffix)),
-        file_(std::move(file)),
-        hash_(XXH3_createState()) {
+  explicit FileBlobWriter(StagedFile file) : file_(std::move(file)), hash_(XXH3_createState()) {
     XXH3_64bits_reset(hash_.get());
-  }
-  ~FileBlobWriter() override {
-    if (!committed_) unlink(temporary_.c_str());
   }
 
   absl::Status Append(std::string_view bytes) override {
     XXH3_64bits_update(hash_.get(), bytes.data(), bytes.size());
-    absl::Status status = WriteAll(file_.get(), bytes, temporary_);
+    absl::Status status = file_.Write(bytes) ? absl::OkStatus() : ErrnoStatus(file_);
     written_ += bytes.size();
     if (written_ - written_back_ >= kWritebackBytes) {
-      sync_file_range(file_.get(), static_cast<off64_t>(written_back_),
+      sync_file_range(file_.fd(), static_cast<off64_t>(written_back_),
                       static_cast<off64_t>(written_ - written_back_), SYNC_FILE_RANGE_WRITE);
       written_back_ = written_;
     }
@@ -66,29 +58,20 @@ class FileBlobWriter : public BlobWriter {
   }
 
   absl::Status Commit() override {
-    CAIRN_CHECK(!committed_) << "blob " << path_ << " committed twice";
+    CAIRN_CHECK(!file_.renamed()) << "blob " << file_.path() << " committed twice";
     char trailer[kTrailerSize];
     StoreLittle64(trailer, XXH3_64bits_digest(hash_.get()));
-    if (auto status = WriteAll(file_.get(), {trailer, sizeof trailer}, temporary_); !status.ok())
-      return status;
-    if (fsync(file_.get()) != 0) return ErrnoStatus(errno, "syncing", temporary_);
-    if (std::rename(temporary_.c_str(), path_.c_str()) != 0)
-      return ErrnoStatus(errno, "renaming", temporary_);
-    committed_ = true;
-    absl::Status status = SyncDirectory(directory_);
+    if (file_.Write({trailer, sizeof trailer}) && file_.Commit()) return absl::OkStatus();
+    absl::Status status = ErrnoStatus(file_);
     // Its writer takes it for lost: it must not be found later.
-    if (!status.ok()) unlink(path_.c_str());
+    if (file_.renamed()) unlink(file_.path().c_str());
     return status;
   }
 
  private:
-  const std::string directory_;
-  const std::string path_;
-  const std::string temporary_;
-  FileDescriptor file_;
+  StagedFile file_;
   const std::unique_ptr<XXH3_state_t, HashStateFree> hash_;  // of header and content
   uint64_t written_ = 0, written_back_ = 0;
-  bool committed_ = false;
 };
 
 }  // namespace
@@ -106,11 +89,9 @@ absl::StatusOr<std::unique_ptr<FileBlobStore>> FileBlobStore::Open(std::string d
 
 absl::StatusOr<std::unique_ptr<BlobWriter>> FileBlobStore::Create(std::string_view name) {
   if (absl::Status status = CheckName(name); !status.ok()) return status;
-  const std::string temporary =
-      absl::StrCat(directory_, "/", std::string(name), std::string(kTemporarySuffix));
-  FileDescriptor file(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-  if (!file.valid()) return ErrnoStatus(errno, "creating", temporary);
-  auto writer = std::make_unique<FileBlobWriter>(directory_, name, std::move(file));
+  StagedFile file(absl::StrCat(directory_, "/", std::string(name)));
+  if (!file.Create(file.path() + std::string(kTemporarySuffix), O_WRONLY | O_TRUNC)) return ErrnoStatus(file);
+  auto writer = std::make_unique<FileBlobWriter>(std::move(file));
   std::string header(kMagic);
   header.resize(kHeaderSize);
   StoreLittle32(header.data() + kMagic.size(), kBlobFormat);

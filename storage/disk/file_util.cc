@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <utility>
@@ -33,40 +32,24 @@ absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view pat
   }
 }
 
-FileDescriptor& FileDescriptor::operator=(FileDescriptor&& other) noexcept {
-  std::swap(fd_, other.fd_);
-  return *this;
-}
-
-FileDescriptor::~FileDescriptor() {
-  if (fd_ >= 0) close(fd_);
+absl::Status ErrnoStatus(const StagedFile& file) {
+  const int error = errno;
+  // In the order of StagedFile::Step.
+  constexpr std::string_view kDoing[] = {"creating", "writing", "syncing", "closing",
+                                         "renaming", "opening", "syncing"};
+  return ErrnoStatus(
+      error, kDoing[static_cast<size_t>(file.step())],
+      file.renamed() ? std::filesystem::path(file.path()).parent_path().string() : file.name());
 }
 
 absl::Status WriteAll(int fd, std::string_view bytes, std::string_view path) {
-  while (!bytes.empty()) {
-    const ssize_t written = write(fd, bytes.data(), bytes.size());
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return ErrnoStatus(errno, "writing", path);
-    bytes.remove_prefix(static_cast<size_t>(written));
-  }
-  return absl::OkStatus();
+  return cairn::WriteAll(fd, bytes) ? absl::OkStatus() : ErrnoStatus(errno, "writing", path);
 }
 
 absl::StatusOr<std::string> ReadFile(const std::string& path) {
-  FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  if (!file.valid()) return ErrnoStatus(errno, "opening", path);
-  std::string bytes;
-  const off_t size = lseek(file.get(), 0, SEEK_END);
-  if (size < 0) return ErrnoStatus(errno, "reading", path);
-  bytes.resize(static_cast<size_t>(size));
-  for (size_t at = 0; at < bytes.size();) {
-    const ssize_t got = pread(file.get(), bytes.data() + at, bytes.size() - at, static_cast<off_t>(at));
-    if (got < 0 && errno == EINTR) continue;
-    if (got < 0) return ErrnoStatus(errno, "reading", path);
-    if (got == 0) bytes.resize(at);  // it became shorter meanwhile
-    at += static_cast<size_t>(got);
-  }
-  return bytes;
+  FileContent file = ReadWholeFile(path);
+  if (file.error != 0) return ErrnoStatus(file.error, file.opened ? "reading" : "opening", path);
+  return std::move(file.bytes);
 }
 
 absl::Status SyncDirectory(const std::string& path) {
@@ -77,15 +60,9 @@ absl::Status SyncDirectory(const std::string& path) {
 }
 
 absl::Status WriteFileDurably(const std::string& path, std::string_view bytes) {
-  const std::string temporary = path + ".tmp";
-  {
-    FileDescriptor file(open(temporary.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600));
-    if (!file.valid()) return ErrnoStatus(errno, "creating", temporary);
-    if (absl::Status status = WriteAll(file.get(), bytes, temporary); !status.ok()) return status;
-    if (fsync(file.get()) != 0) return ErrnoStatus(errno, "syncing", temporary);
-  }
-  if (std::rename(temporary.c_str(), path.c_str()) != 0) return ErrnoStatus(errno, "renaming", temporary);
-  return SyncDirectory(std::filesystem::path(path).parent_path().string());
+  StagedFile file(path);
+  const bool written = file.Create(path + ".tmp", O_WRONLY | O_TRUNC) && file.Write(bytes) && file.Commit();
+  return written ? absl::OkStatus() : ErrnoStatus(file);
 }
 
 }  // namespace cairn::storage

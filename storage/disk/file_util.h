@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/file.h"
 
 namespace cairn::storage {
 
@@ -17,20 +18,8 @@ namespace cairn::storage {
 // INTERNAL.
 absl::Status ErrnoStatus(int error, std::string_view doing, std::string_view path);
 
-// A file descriptor that closes itself.
-class FileDescriptor {
- public:
-  explicit FileDescriptor(int fd = -1) : fd_(fd) {}
-  FileDescriptor(FileDescriptor&& other) noexcept : fd_(other.fd_) { other.fd_ = -1; }
-  FileDescriptor& operator=(FileDescriptor&& other) noexcept;
-  ~FileDescriptor();
-
-  int get() const { return fd_; }
-  bool valid() const { return fd_ >= 0; }
-
- private:
-  int fd_;
-};
+// The error of the step that has just failed.
+absl::Status ErrnoStatus(const StagedFile& file);
 
 // Large files are given to the disk in such parts while they are written: all at once, at their end, would
 // hold up whoever syncs then.

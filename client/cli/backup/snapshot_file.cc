@@ -9,15 +9,12 @@
 #include <array>
 #include <cerrno>
 #include <cstddef>
-#include <cstdio>
 #include <cstring>
 #include <memory>
-#include <utility>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/replace_file.h"
-#include "client/durable_file.h"
 
 namespace cairn::client {
 namespace {
@@ -30,16 +27,10 @@ struct FreeDigest {
 
 }  // namespace
 
-SnapshotFile::SnapshotFile(const std::string& path) : path_(FileBehind(path)), part_path_(path_ + ".part") {}
-
-SnapshotFile::~SnapshotFile() {
-  if (fd_ < 0) return;
-  close(fd_);
-  unlink(part_path_.c_str());
-}
+SnapshotFile::SnapshotFile(const std::string& path) : path_(FileBehind(path)), part_(path_) {}
 
 absl::Status SnapshotFile::Fail(const char* doing, int error) const {
-  const std::string message = absl::StrCat("cannot ", doing, " ", part_path_, ": ", std::strerror(error));
+  const std::string message = absl::StrCat("cannot ", doing, " ", part_.name(), ": ", std::strerror(error));
   if (error == ENOSPC || error == EDQUOT) return absl::ResourceExhaustedError(message);
   if (error == EACCES || error == EROFS) return absl::PermissionDeniedError(message);
   if (error == ENOENT) return absl::NotFoundError(message);
@@ -59,18 +50,17 @@ absl::Status SnapshotFile::CheckPlace() const {
 absl::Status SnapshotFile::Create() {
   if (absl::Status place = CheckPlace(); !place.ok()) return place;
   // It holds all of the store's secrets.
-  fd_ = open(part_path_.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-  return fd_ < 0 ? Fail("create", errno) : absl::OkStatus();
+  return part_.Create(path_ + ".part", O_RDWR | O_TRUNC) ? absl::OkStatus() : Fail("create", errno);
 }
 
 absl::Status SnapshotFile::Append(std::string_view bytes) {
-  if (!WriteAll(fd_, bytes)) return Fail("write", errno);
+  if (!part_.Write(bytes)) return Fail("write", errno);
   bytes_ += bytes.size();
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> SnapshotFile::Finish(const OnProgress& on_progress) {
-  if (fsync(fd_) != 0) return Fail("sync", errno);
+  if (!part_.Sync()) return Fail("sync", errno);
   const absl::Status bad = absl::DataLossError(
       absl::StrCat("what was received is no whole backup: the SHA-256 at its end is not that of its ", bytes_,
                    " bytes; it was not kept"));
@@ -81,7 +71,7 @@ absl::StatusOr<std::string> SnapshotFile::Finish(const OnProgress& on_progress) 
   std::string stored;
   const uint64_t content = bytes_ - kSumBytes;
   for (uint64_t at = 0; at < bytes_;) {
-    const ssize_t got = pread(fd_, buffer.data(), buffer.size(), static_cast<off_t>(at));
+    const ssize_t got = pread(part_.fd(), buffer.data(), buffer.size(), static_cast<off_t>(at));
     if (got < 0 && errno == EINTR) continue;
     if (got < 0) return Fail("read", errno);
     if (got == 0) return bad;
@@ -95,9 +85,7 @@ absl::StatusOr<std::string> SnapshotFile::Finish(const OnProgress& on_progress) 
   EVP_DigestFinal_ex(digest.get(), reinterpret_cast<unsigned char*>(sum.data()), nullptr);
   if (sum != stored) return bad;
 
-  if (std::rename(part_path_.c_str(), path_.c_str()) != 0) return Fail("rename", errno);
-  close(std::exchange(fd_, -1));
-  if (!SyncDirectoryOf(path_)) return Fail("sync the directory of", errno);
+  if (!part_.Commit()) return Fail(part_.renamed() ? "sync the directory of" : "rename", errno);
   return absl::BytesToHexString(sum);
 }
 

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/file.h"
 
 namespace cairn::client {
 
@@ -22,10 +23,6 @@ class SnapshotFile {
   using OnProgress = std::function<void(uint64_t done, uint64_t total)>;
 
   explicit SnapshotFile(const std::string& path);
-  ~SnapshotFile();  // removes FILE.part
-
-  SnapshotFile(const SnapshotFile&) = delete;
-  SnapshotFile& operator=(const SnapshotFile&) = delete;
 
   // INVALID_ARGUMENT: what is there is no regular file, and stays.
   absl::Status CheckPlace() const;
@@ -42,8 +39,7 @@ class SnapshotFile {
   absl::Status Fail(const char* doing, int error) const;
 
   const std::string path_;
-  const std::string part_path_;
-  int fd_ = -1;
+  StagedFile part_;
   uint64_t bytes_ = 0;
 };
 

@@ -6,19 +6,14 @@
 #include <unistd.h>
 
 #include <ctime>
-#include <fstream>
 #include <iterator>
 #include <sstream>
 #include <vector>
 
+#include "common/file.h"
+
 namespace cairn::server {
 namespace {
-
-std::optional<std::string> ReadFile(const char* path) {
-  std::ifstream file(path);
-  if (!file) return std::nullopt;
-  return std::string(std::istreambuf_iterator<char>(file), {});
-}
 
 uint64_t CountOpenFiles() {
   DIR* const directory = opendir("/proc/self/fd");
@@ -46,10 +41,10 @@ double BootTime() {
 
 std::optional<ProcessStats> ReadProcessStats() {
   // The second field is the program's name in parentheses, which may hold anything: count from its end.
-  const std::optional<std::string> stat = ReadFile("/proc/self/stat");
-  const size_t name_end = stat ? stat->rfind(')') : std::string::npos;
+  const std::string stat = ReadWholeFile("/proc/self/stat").bytes;
+  const size_t name_end = stat.rfind(')');
   if (name_end == std::string::npos) return std::nullopt;
-  std::istringstream rest(stat->substr(name_end + 1));
+  std::istringstream rest(stat.substr(name_end + 1));
   const std::vector<std::string> fields(std::istream_iterator<std::string>(rest), {});
   // proc(5) numbers the fields from 1; the first one here is number 3.
   const auto field = [&](size_t number) { return std::strtoull(fields[number - 3].c_str(), nullptr, 10); };

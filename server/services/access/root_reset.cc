@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/crypto/password.h"
+#include "common/file.h"
 #include "server/core/kernel/client_status.h"
 
 namespace cairn::server {
@@ -35,6 +36,7 @@ void RootReset::Look() {
 void RootReset::OnProposed(ClientError error) {
   if (error == ClientError::kOk) {
     unlink(path_.c_str());
+    SyncDirectoryOf(path_);  // A file that returns after a power cut would reset the password again.
     log_.Warn("the password of user root was reset through the data directory", {{"file", path_}});
   } else {
     log_.Error("cannot reset the password of user root", {{"file", path_}, {"reason", StatusOf(error)}});

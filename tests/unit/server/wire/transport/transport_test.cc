@@ -285,7 +285,7 @@ TEST_F(TransportTest, AcceptsAtAllItsAddressesAgainOnceThereAreFileDescriptors) 
   a.port = first_port;
   tcp::socket first = Connect(a);
   {
-    std::vector<storage::FileDescriptor> all;
+    std::vector<FileDescriptor> all;
     rlimit limit;
     ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
     const rlimit low{std::min<rlim_t>(limit.rlim_cur, 256), limit.rlim_max};
