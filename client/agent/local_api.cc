@@ -3,12 +3,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "client/terminal/text.h"
-#include "common/hex.h"
+#include "common/escapes.h"
 #include "common/utf8.h"
 #include "google/protobuf/util/json_util.h"
 
@@ -23,22 +22,6 @@ LocalAnswer Refuse(const absl::Status& status, const std::string& hint) {
                      {"message", std::string(status.message())},
                      {"hint", hint}};
   return {code, json.dump(-1, ' ', false, Json::error_handler_t::replace)};
-}
-
-// "%41b+c" -> "Ab c"; what is no escape stays as it is.
-std::string Unescape(absl::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const bool escaped = text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
-                         absl::ascii_isxdigit(text[i + 2]);
-    if (escaped) {
-      plain += HexToBytes(text.substr(i + 1, 2));
-      i += 2;
-    } else {
-      plain.push_back(text[i] == '+' ? ' ' : text[i]);
-    }
-  }
-  return plain;
 }
 
 bool SetFlag(const std::string& value, bool* flag) {
@@ -104,10 +87,9 @@ LocalAnswer LocalApi::Health() const {
 LocalAnswer LocalApi::Discover(std::string query) const {
   v1::DiscoverRequest request;
   for (const absl::string_view part : absl::StrSplit(query, '&', absl::SkipEmpty())) {
-    const std::pair<absl::string_view, absl::string_view> pair =
-        absl::StrSplit(part, absl::MaxSplits('=', 1));
-    const std::string name = Unescape(pair.first);
-    const std::string value = Unescape(pair.second);
+    const std::pair<std::string, std::string> pair = absl::StrSplit(part, absl::MaxSplits('=', 1));
+    const std::string name = PercentDecode(pair.first, ' ');
+    const std::string value = PercentDecode(pair.second, ' ');
     if (!IsUtf8(name) || !IsUtf8(value) || !SetParameter(name, value, &request)) {
       return Refuse(
           absl::InvalidArgumentError(absl::StrCat("?", client::Printable(name), "=", client::Printable(value),

@@ -1,7 +1,6 @@
 #include "common/names/check_url.h"
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -13,6 +12,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
+#include "common/escapes.h"
 #include "common/names/limits.h"
 
 namespace cairn::server {
@@ -37,20 +37,7 @@ std::string EncodeUrlPath(std::string_view path) {
 }
 
 std::string DecodeCredentials(std::string_view text) {
-  const auto is_hex = [text](size_t at) {
-    return at < text.size() && absl::ascii_isxdigit(static_cast<unsigned char>(text[at]));
-  };
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '%' && is_hex(i + 1) && is_hex(i + 2)) {
-      unsigned char byte = 0;
-      std::from_chars(text.data() + i + 1, text.data() + i + 3, byte, 16);
-      decoded += static_cast<char>(byte);
-      i += 2;
-    } else {
-      decoded.push_back(text[i]);
-    }
-  }
+  std::string decoded = PercentDecode(text);
   if (text.find(':') == std::string_view::npos) decoded.push_back(':');
   return decoded;
 }

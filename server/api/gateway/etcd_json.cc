@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/escapes.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/util/json_util.h"
 
@@ -18,19 +19,6 @@ using google::protobuf::Message;
 
 // Protobuf's parser does not limit the depth of lists. One nested transaction takes three levels.
 constexpr int kMaxJsonDepth = 100;
-
-void AppendQuoted(std::string_view text, std::string* out) {
-  out->push_back('"');
-  for (const char c : text) {
-    if (static_cast<unsigned char>(c) < 0x20) {
-      absl::StrAppend(out, "\\u", absl::Hex(c, absl::kZeroPad4));
-      continue;
-    }
-    if (c == '"' || c == '\\') out->push_back('\\');
-    out->push_back(c);
-  }
-  out->push_back('"');
-}
 
 // `index` counts only for a repeated field.
 void AppendValue(const Message& message, const FieldDescriptor* field, int index, std::string* out) {
@@ -44,7 +32,7 @@ void AppendValue(const Message& message, const FieldDescriptor* field, int index
       std::string scratch;
       const std::string& value = list ? get.GetRepeatedStringReference(message, field, index, &scratch)
                                       : get.GetStringReference(message, field, &scratch);
-      if (field->type() == FieldDescriptor::TYPE_STRING) return AppendQuoted(value, out);
+      if (field->type() == FieldDescriptor::TYPE_STRING) return AppendJsonString(value, out);
       return absl::StrAppend(out, "\"", absl::Base64Escape(value), "\"");
     }
     case FieldDescriptor::CPPTYPE_INT64:
@@ -65,7 +53,7 @@ void AppendValue(const Message& message, const FieldDescriptor* field, int index
       const int number =
           list ? get.GetRepeatedEnumValue(message, field, index) : get.GetEnumValue(message, field);
       const auto* named = field->enum_type()->FindValueByNumber(number);
-      return named == nullptr ? absl::StrAppend(out, number) : AppendQuoted(named->name(), out);
+      return named == nullptr ? absl::StrAppend(out, number) : AppendJsonString(named->name(), out);
     }
     default:
       CAIRN_CHECK(false) << field->full_name() << " has a type that etcd's messages do not use";

@@ -4,9 +4,9 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "common/absl_view.h"
+#include "common/escapes.h"
 #include "common/utf8.h"
 
 namespace cairn::server {
@@ -26,16 +26,8 @@ std::string ShownName(std::string_view name) {
 }
 
 void AppendAuditField(std::string_view name, std::string_view text, std::string* line) {
-  line->append(",\"").append(name).append("\":\"");
-  for (const char letter : text) {
-    if (static_cast<unsigned char>(letter) < ' ') {
-      absl::StrAppendFormat(line, "\\u%04x", letter);
-      continue;
-    }
-    if (letter == '"' || letter == '\\') line->push_back('\\');
-    line->push_back(letter);
-  }
-  line->push_back('"');
+  line->append(",\"").append(name).append("\":");
+  AppendJsonString(text, line);
 }
 
 }  // namespace

@@ -5,9 +5,8 @@
 #include <filesystem>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "common/hex.h"
+#include "common/escapes.h"
 #include "common/message_text.h"
 
 namespace cairn::server {
@@ -30,24 +29,10 @@ std::string ResolveSchemaUri(const std::string& base, const std::string& referen
   return base.substr(0, path) + (folder / reference).lexically_normal().string();
 }
 
-std::string DecodeFragment(const std::string& text) {
-  std::string decoded;
-  for (size_t at = 0; at < text.size(); ++at) {
-    if (text[at] == '%' && at + 2 < text.size() && absl::ascii_isxdigit(text[at + 1]) &&
-        absl::ascii_isxdigit(text[at + 2])) {
-      decoded += HexToBytes(text.substr(at + 1, 2));
-      at += 2;
-    } else {
-      decoded += text[at];
-    }
-  }
-  return decoded;
-}
-
 // Returns the URI before the # and the decoded fragment.
 std::pair<std::string, std::string> SplitFragment(const std::string& uri) {
   const size_t mark = uri.find('#');
-  return {uri.substr(0, mark), mark == std::string::npos ? "" : DecodeFragment(uri.substr(mark + 1))};
+  return {uri.substr(0, mark), mark == std::string::npos ? "" : PercentDecode(uri.substr(mark + 1))};
 }
 
 const json* FollowPointer(const json& document, const std::string& pointer) {

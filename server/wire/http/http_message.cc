@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "common/absl_view.h"
+#include "common/escapes.h"
 
 namespace cairn::server {
 namespace {
@@ -18,34 +19,13 @@ const std::string* Find(const Pairs& pairs, std::string_view name) {
   return nullptr;
 }
 
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 enum class TargetPart { kPath, kQuery };
 
 // With percent escapes resolved; in a query "+" is a blank, in a path a NUL is refused.
 std::optional<std::string> Decode(std::string_view text, TargetPart part) {
-  std::string out;
-  out.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    char c = text[i];
-    if (c == '%') {
-      if (i + 2 >= text.size()) return std::nullopt;
-      const int high = HexDigit(text[i + 1]);
-      const int low = HexDigit(text[i + 2]);
-      if (high < 0 || low < 0) return std::nullopt;
-      c = static_cast<char>(high << 4 | low);
-      i += 2;
-    } else if (c == '+' && part == TargetPart::kQuery) {
-      c = ' ';
-    }
-    if (c == '\0' && part == TargetPart::kPath) return std::nullopt;
-    out.push_back(c);
-  }
+  bool malformed = false;
+  std::string out = PercentDecode(text, part == TargetPart::kQuery ? ' ' : '+', &malformed);
+  if (malformed || (part == TargetPart::kPath && out.find('\0') != std::string::npos)) return std::nullopt;
   return out;
 }
 

@@ -31,6 +31,7 @@ cairn_test(client_documents_test
   SOURCES
     cli/config/config_documents_test.cc
     durable_file_test.cc
+    ${unit}/common/escapes_test.cc
     ${unit}/common/file_test.cc
     cli/replace_file_test.cc
   LINK cairn_cli_files cairn_durable_file
