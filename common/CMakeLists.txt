@@ -23,6 +23,7 @@ add_subdirectory(crypto)
 add_subdirectory(doctor)
 add_subdirectory(formats)
 add_subdirectory(names)
+add_subdirectory(probe)
 cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann_json)
 cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Threads)
 

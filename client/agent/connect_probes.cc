@@ -1,7 +1,6 @@
 // The probes that connect to a port themselves: TCP and HTTP.
 #include <atomic>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <system_error>
 #include <thread>
@@ -10,27 +9,24 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "boost/asio/co_spawn.hpp"
 #include "boost/asio/connect.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/post.hpp"
 #include "boost/asio/steady_timer.hpp"
-#include "boost/asio/write.hpp"
-#include "boost/beast/core/flat_buffer.hpp"
-#include "boost/beast/http/empty_body.hpp"
-#include "boost/beast/http/parser.hpp"
-#include "boost/beast/http/read.hpp"
 #include "client/agent/probe.h"
+#include "common/check.h"
 #include "common/names/check_request.h"
+#include "common/probe/http_probe.h"
 
 namespace cairn::agent {
 namespace {
 
-namespace http = boost::beast::http;
 using boost::asio::ip::tcp;
 using boost::system::error_code;
 using Outcome = CheckResult::Outcome;
 
-constexpr uint32_t kMostHeaderBytes = 16 << 10;
+constexpr uint64_t kMaxAnnouncedBodyBytes = 8 << 20;
 
 // One lookup of a name, on a thread of its own: the system's call for it can neither be called off nor be
 // waited for on a loop, and a name whose servers say nothing holds it up for many seconds. (Asio's resolver
@@ -112,32 +108,25 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
 
   void Ask() {
     if (!done_) return;
-    request_text_ = request_.Serialize("cairn agent");
-    buffer_.clear();
-    parser_.emplace().header_limit(kMostHeaderBytes);
-    boost::asio::async_write(socket_, boost::asio::buffer(request_text_),
-                             [self = shared_from_this()](const error_code& error, size_t) {
-                               if (error) return self->Fail("no answer", error);
-                               http::async_read_header(self->socket_, self->buffer_, *self->parser_,
-                                                       [self](const error_code& read_error, size_t) {
-                                                         if (read_error)
-                                                           return self->Fail("no answer", read_error);
-                                                         self->Judge(self->parser_->get().result_int());
-                                                       });
-                             });
+    boost::asio::co_spawn(
+        io_, ProbeHttp(socket_, request_.Serialize("cairn agent"), kMaxAnnouncedBodyBytes),
+        [self = shared_from_this()](const std::exception_ptr& thrown, const HttpProbeAnswer& answer) {
+          CAIRN_CHECK(thrown == nullptr) << "a check ended with an exception";
+          self->Judge(answer);
+        });
   }
 
-  void Judge(unsigned status) {
-    const std::string text =
-        absl::StrCat(check_.method.empty() ? "GET" : check_.method, " ", check_.path, " answered ", status);
-    const std::string location(parser_->get()[http::field::location]);
-    if (request_.Follows(status, location)) {
-      const absl::Status followed = Follow(status, location);
+  void Judge(const HttpProbeAnswer& answer) {
+    if (answer.error) return Fail("no answer", answer.error);
+    const std::string text = absl::StrCat(check_.method.empty() ? "GET" : check_.method, " ", check_.path,
+                                          " answered ", answer.status);
+    if (request_.Follows(answer.status, answer.location)) {
+      const absl::Status followed = Follow(answer.status, answer.location);
       if (!followed.ok()) Finish(Outcome::kFailing, absl::StrCat(text, ": ", followed.message()));
       return;
     }
-    const bool well = status >= 200 && status < 300;
-    Finish(well ? Outcome::kPassing : (status == 429 ? Outcome::kWarning : Outcome::kFailing), text);
+    Finish(answer.passes() ? Outcome::kPassing : (answer.warns() ? Outcome::kWarning : Outcome::kFailing),
+           text);
   }
 
   // The agent has no rules for targets, so a service can redirect it only within the host that the file
@@ -179,10 +168,7 @@ class Attempt : public std::enable_shared_from_this<Attempt> {
   boost::asio::steady_timer timer_;
   Probe::Done done_;
   server::HttpCheckRequest request_;  // a TCP check uses only its host and port
-  std::string request_text_;
   std::vector<tcp::endpoint> endpoints_;
-  boost::beast::flat_buffer buffer_{kMostHeaderBytes};
-  std::optional<http::response_parser<http::empty_body>> parser_;  // one for each answer
 };
 
 class ConnectProbe final : public Probe {

@@ -5,8 +5,4 @@ cairn_library(cairn_health
 
 cairn_library(cairn_prober COLD
   SOURCES asio_prober.cc asio_ssl.cc grpc_exchange.cc probe.cc
-  LINK cairn_health cairn_loop PkgConfig::NGHTTP2 OpenSSL::SSL)
-if(CAIRN_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # GCC inlines the operator new of Asio's coroutines but not their operator delete, and reports a mismatch.
-  target_compile_options(cairn_prober PRIVATE -Wno-mismatched-new-delete)
-endif()
+  LINK cairn_health cairn_loop cairn_probe PkgConfig::NGHTTP2 OpenSSL::SSL)

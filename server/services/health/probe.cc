@@ -17,14 +17,11 @@
 #include "boost/asio/this_coro.hpp"
 #include "boost/asio/use_awaitable.hpp"
 #include "boost/asio/write.hpp"
-#include "boost/beast/core/flat_buffer.hpp"
 #include "boost/beast/core/tcp_stream.hpp"
-#include "boost/beast/http/empty_body.hpp"
-#include "boost/beast/http/parser.hpp"
-#include "boost/beast/http/read.hpp"
 #include "boost/beast/ssl/ssl_stream.hpp"
 #include "common/names/check_request.h"
 #include "common/names/check_url.h"
+#include "common/probe/http_probe.h"
 #include "server/services/health/grpc_exchange.h"
 
 namespace cairn::server {
@@ -32,13 +29,11 @@ namespace {
 
 namespace asio = boost::asio;
 namespace beast = boost::beast;
-namespace http = boost::beast::http;
 using asio::awaitable;
 using asio::ip::tcp;
 using boost::system::error_code;
 
 constexpr auto kAsync = asio::as_tuple(asio::use_awaitable);
-constexpr size_t kHeadBytes = 16 << 10;
 constexpr size_t kNoteBytes = 200;
 
 using TlsStream = beast::ssl_stream<beast::tcp_stream>;
@@ -80,19 +75,15 @@ bool Trusts(const cairn::v1::Check& check) {
 
 template <typename Stream>
 awaitable<ProbeResult> AskHttp(Stream& stream, const ProbeTarget& target, Hop& hop) {
-  const auto [not_written, written] = co_await asio::async_write(stream, asio::buffer(hop.request), kAsync);
-  if (not_written) co_return BadFor("writing the request", not_written, target);
-  beast::flat_buffer buffer(kHeadBytes);
-  http::response_parser<http::empty_body> parser;
-  parser.header_limit(kHeadBytes);
-  parser.body_limit(boost::none);  // it is not read, however long it is said to be
-  const auto [not_read, read] = co_await http::async_read_header(stream, buffer, parser, kAsync);
-  if (not_read) co_return BadFor("reading the answer", not_read, target);
-  hop.status = parser.get().result_int();
-  hop.location = std::string(parser.get()[http::field::location]);
-  const std::string note = absl::StrCat("HTTP ", hop.status, " ", std::string(parser.get().reason()));
-  if (hop.status >= 200 && hop.status < 300) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, note);
-  if (hop.status == 429) co_return Result(cairn::v1::INSTANCE_STATE_WARNING, note);
+  const HttpProbeAnswer answer = co_await ProbeHttp(stream, hop.request, /*body_limit=*/boost::none);
+  if (answer.error)
+    co_return BadFor(answer.request_sent ? "reading the answer" : "writing the request", answer.error,
+                     target);
+  hop.status = answer.status;
+  hop.location = answer.location;
+  const std::string note = absl::StrCat("HTTP ", answer.status, " ", answer.reason);
+  if (answer.passes()) co_return Result(cairn::v1::INSTANCE_STATE_PASSING, note);
+  if (answer.warns()) co_return Result(cairn::v1::INSTANCE_STATE_WARNING, note);
   const bool is_barred = !target.may_redirect || target.check.http().disable_redirects();
   co_return Bad(hop.status / 100 == 3 && is_barred ? note + ": redirects are not followed" : note);
 }
