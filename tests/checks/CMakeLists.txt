@@ -9,8 +9,16 @@ add_test(NAME tree_local-names COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(tree_folder-order tree_local-names PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 foreach(tool clang-tidy ruff shellcheck mypy)
-  add_test(NAME lint_${tool} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
+  add_test(NAME lint_${tool} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
   set_tests_properties(lint_${tool} PROPERTIES LABELS lint TIMEOUT 4800 COST 200)
+endforeach()
+# With a cold cache, this test is the longest, so it starts first.
+set_tests_properties(lint_clang-tidy PROPERTIES COST 5000)
+
+foreach(name lint_cache)
+  add_test(NAME checks_${name}
+    COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+  set_tests_properties(checks_${name} PROPERTIES LABELS unit TIMEOUT 300)
 endforeach()
 
 # What ./run builds where nothing is built yet, from nothing but its packages.
