@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `test` adds
-# what ./test needs, and `all` adds debootstrap and HAProxy for ./test --all. The script prints
-# nothing if all packages are installed.
+# Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
+# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap and HAProxy for
+# ./test --all. The script prints nothing if all packages are installed.
 set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
@@ -13,13 +13,16 @@ build_packages=(
   libldns-dev libcli11-dev libfyaml-dev libspdlog-dev nlohmann-json3-dev libxxhash-dev prometheus-cpp-dev
   libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev
 )
+quick_packages=(
+  libgtest-dev libgmock-dev libbenchmark-dev mold
+  clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv
+  python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux
+)
 test_packages=(
-  libgtest-dev libgmock-dev libbenchmark-dev clang-format-19 clang-tidy-19 shellcheck mypy python3-venv
   etcd-server etcd-client nghttp2-client
-  python3 python3-grpcio python3-grpc-tools python3-protobuf python3-pytest python3-etcd3 python3-yaml
-  python3-requests python3-consul python3-etcd python3-flask patroni bind9-dnsutils curl openssl
+  python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
   chromium chromium-driver python3-selenium fonts-dejavu-core
-  procps strace faketime iproute2 nftables util-linux mount
+  bind9-dnsutils strace faketime iproute2 nftables mount
 )
 toolchain_packages=(debootstrap haproxy)
 # Go and Node from another source work too.
@@ -29,10 +32,11 @@ command -v npm >/dev/null || build_packages+=(npm)
 
 case "${1:-}" in
   build) wanted=("${build_packages[@]}") ;;
-  test) wanted=("${build_packages[@]}" "${test_packages[@]}") ;;
-  all) wanted=("${build_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
+  quick) wanted=("${build_packages[@]}" "${quick_packages[@]}") ;;
+  test) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}") ;;
+  all) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
   *)
-    echo "usage: $0 build|test|all" >&2
+    echo "usage: $0 build|quick|test|all" >&2
     exit 2
     ;;
 esac
