@@ -12,24 +12,29 @@ class Step:
 
 
 def read_steps(document, machines=()):
-    """The blocks and directives of a page of Markdown, in order. Other languages than sh and text are for reading."""
+    """The blocks and directives of a page of Markdown, in order. Other languages than sh and text are for reading.
+
+    A block ```sh m2 m3 gives one step for each of these machines.
+    """
     steps, section, block = [], "", None
     for number, line in enumerate(document.splitlines(), 1):
         if block is not None:
             if line.startswith("```"):
-                kind, machine, begun, lines = block
+                kind, names, begun, lines = block
                 if kind == "sh":
-                    steps.append(Step(begun, section, "run", "\n".join(lines), machine))
+                    steps += [Step(begun, section, "run", "\n".join(lines), machine) for machine in names or [None]]
                 elif kind == "text":
                     assert steps and steps[-1].kind == "run", f"line {begun}: output of what?"
-                    steps[-1].expected = lines
+                    for step in steps:
+                        if step.line == steps[-1].line:
+                            step.expected = lines
                 block = None
             else:
                 block[3].append(line)
         elif line.startswith("```"):
-            kind, _, machine = line[3:].partition(" ")
-            assert kind in ("", "sh", "text", "yaml", "python") and machine in ("", *machines), f"line {number}: {line}"
-            block = (kind, machine or None, number, [])
+            kind, *names = line[3:].split(" ")
+            assert kind in ("", "sh", "text", "yaml", "python") and set(names) <= set(machines), f"line {number}: {line}"
+            block = (kind, names, number, [])
         elif line.startswith("## "):
             section = line[3:]
         elif match := re.fullmatch(r"<!-- test: (.*) -->", line):

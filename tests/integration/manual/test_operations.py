@@ -1,4 +1,4 @@
-"""The commands of docs/operations.md, run as they stand, in order, against real members.
+"""The commands of docs/operations.md, upgrades.md and recovery.md, run as they stand against real members.
 
 A block ```sh runs anywhere, ```sh m2 on the machine m2; a block ```text behind it is what its output must contain, line by line,
 with … for anything. What the page cannot do itself (a machine that dies) stands in comments: <!-- test: kill m2 -->. So the commands
@@ -24,7 +24,10 @@ from harness.cluster import free_port
 from harness.pages import contains, read_steps
 from released.programs import released_programs
 
-DOCUMENT = SOURCE_ROOT / "docs" / "operations.md"
+PAGES = ("operations.md", "upgrades.md", "recovery.md")
+# One cluster goes through all sections that have commands, in this order. The first is the top of operations.md.
+SECTIONS = ("", "Adding and removing members", "Rolling restart", "Rolling upgrade", "A dead member", "Replacing a member",
+            "Alarms and quota", "A full disk", "Backup", "Restore", "A lost quorum")
 MACHINES = [f"m{number}" for number in range(1, 8)]
 BLOCK_SECONDS = 60
 QUOTA = 32 << 20
@@ -115,7 +118,7 @@ class Machines:
         if machine is not None:
             folder = self.directory / machine
             environment.update(MACHINE_DIR=str(folder), CONFIG=str(folder / "cairnd.yaml"), DATA=str(folder / "data"),
-                               BIN=str(self.directory / f"bin-{machine}"))
+                               BIN=str(self.directory / f"bin-{machine}"), NAME=machine, PEER=self.peer[machine])
         # The output through a file: a member that a block starts would keep a pipe open.
         with open(self.directory / "output", "w+", encoding="utf-8") as output:
             ended = subprocess.run(["timeout", str(BLOCK_SECONDS), "bash", "-euo", "pipefail", "-c", script],
@@ -210,7 +213,13 @@ def machines(server, cli):
         running.close()
 
 
-def follow(machines, step):
+def all_steps():
+    """Pairs of a page and a step. A section that SECTIONS lacks is an error."""
+    steps = [(page, step) for page in PAGES for step in read_steps((SOURCE_ROOT / "docs" / page).read_text(), MACHINES)]
+    return sorted(steps, key=lambda pair: SECTIONS.index(pair[1].section))
+
+
+def follow(machines, page, step):
     if step.kind == "directive":
         action, _, names = step.text.partition(" ")
         for name in names.split():
@@ -218,7 +227,7 @@ def follow(machines, step):
              "await": machines.wait_for, "downgrade": lambda machine: machines.install(machine, "OLD")}[action](name)
         return
     code, output = machines.run(step.text, step.machine)
-    where = f"docs/operations.md:{step.line} ({step.section})\n$ {step.text}\n{output}"
+    where = f"docs/{page}:{step.line} ({step.section}, on {step.machine or 'any machine'})\n$ {step.text}\n{output}"
     # What doctor calls critical is what some sections are about.
     assert code == 0 or (step.text.strip() == "cairn doctor" and code == 1), f"{where}ended with {code}\n{machines.logs()}"
     if step.section == "A full disk" and not machines.has_small_disk:
@@ -228,28 +237,29 @@ def follow(machines, step):
 
 
 def test_every_command_of_the_page_does_what_it_says(machines):
-    steps = read_steps(DOCUMENT.read_text(), MACHINES)
-    assert len(steps) > 20 and len({step.section for step in steps}) > 5
+    steps = all_steps()
+    assert len(steps) > 20 and {step.section for _, step in steps} == set(SECTIONS)
     machines.install("m1", "OLD")
     machines.install("m1", "NEW")
     code, output = machines.run("cairn --timeout 30s --endpoints $M1_CLIENT put greeting hello", "m1")
     assert code == 0, output
-    for step in steps:
-        follow(machines, step)
+    for page, step in steps:
+        follow(machines, page, step)
     # The page's upgrade saves this backup only if the level really rises.
     assert (machines.directory / "backup" / "before-upgrade.db").exists() == (released_programs() is not None)
 
 
-@pytest.mark.parametrize("command", ["cairn snapshot restore", "cairn recover --from"])
-def test_nothing_is_started_where_a_restore_has_failed(tmp_path, command):
+@pytest.mark.parametrize("command", ["cairn snapshot restore", "cairn recover --from", "cairn member add"])
+def test_nothing_is_started_where_a_command_has_failed(tmp_path, command):
     """Who pastes a block into a shell goes on behind the command that fails."""
-    block = next(step.text for step in read_steps(DOCUMENT.read_text(), MACHINES) if step.kind == "run" and command in step.text)
+    block = next(step.text for _, step in all_steps() if step.kind == "run" and command in step.text)
     (tmp_path / "data").mkdir()
     (tmp_path / "config").write_text("initial-cluster-state: existing\n")
     script = f'cairn() {{ return 1; }}; systemctl() {{ echo "systemctl $*"; }}\n{block}'
     environment = {"PATH": os.environ["PATH"], "DATA": str(tmp_path / "data"), "CONFIG": str(tmp_path / "config"),
                    "BACKUP": str(tmp_path), "M1_PEER": "http://127.0.0.1:2380"}
-    ended = subprocess.run(["bash", "-c", script], env=environment, capture_output=True, text=True, check=False, timeout=60)
+    ended = subprocess.run(["bash", "-c", script], env=environment, cwd=tmp_path, capture_output=True, text=True, check=False,
+                           timeout=60)
     assert "systemctl" not in ended.stdout, ended
     assert (tmp_path / "data").is_dir() and "existing" in (tmp_path / "config").read_text()
 
