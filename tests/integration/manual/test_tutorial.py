@@ -1,0 +1,67 @@
+"""Runs the commands of docs/tutorial.md in order, against the cluster that ./run starts.
+
+The page's ports move by an offset, so that the test leaves a developer's own cluster alone.
+"""
+
+import os
+import pathlib
+import random
+import re
+import shutil
+import subprocess
+
+import pytest
+from harness.api import SOURCE_ROOT
+from harness.pages import contains, read_steps
+from harness.waiting import wait_until
+
+PATIENCE = 120
+OFFSET = random.randrange(110, 190, 2)
+
+
+def moved(page):
+    page = re.sub(r"\b(2379|22379|32379|8600|(?<=127\.0\.0\.1:)8080)\b", lambda port: str(int(port[0]) + OFFSET), page)
+    return page.replace("data/3-members/", f"data/3-members-{OFFSET}/")
+
+
+@pytest.fixture
+def clone(cli, server, own_ports, tmp_path):
+    """A folder in which the last step of ./run is running."""
+    (tmp_path / "build").mkdir()
+    (tmp_path / "deploy").mkdir()
+    (tmp_path / "build" / "cairn").symlink_to(pathlib.Path(cli).resolve())
+    (tmp_path / "build" / "cairnd").symlink_to(pathlib.Path(server).resolve())
+    script = shutil.copy(SOURCE_ROOT / "deploy" / "local-cluster.sh", tmp_path / "deploy")
+    output = tmp_path / "output"
+    with output.open("w") as file:
+        cluster = subprocess.Popen([script, "--port-offset", str(OFFSET)], stdout=file, stderr=file)
+    try:
+        wait_until(lambda: "Try, in" in output.read_text() or cluster.poll() is not None, PATIENCE, "the cluster")
+        assert cluster.poll() is None and "is taken" not in output.read_text(), output.read_text()
+        yield tmp_path
+    finally:
+        cluster.terminate()
+        cluster.wait(PATIENCE)
+        print(output.read_text())
+
+
+def test_every_command_prints_what_the_tutorial_shows(clone):
+    steps = read_steps(moved((SOURCE_ROOT / "docs" / "tutorial.md").read_text()))
+    assert len(steps) >= 8 and all(step.expected for step in steps)
+    environment = {"PATH": os.environ["PATH"], "HOME": str(clone), "LANG": "C.UTF-8"}
+    for step in steps:
+        done = subprocess.run(
+            ["timeout", str(PATIENCE), "bash", "-euo", "pipefail", "-c", step.text + "\nenv -0 > variables"],
+            cwd=clone,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        where = f"docs/tutorial.md:{step.line}\n$ {step.text}\n{done.stdout}"
+        assert done.returncode == 0, f"{where}ended with {done.returncode}"
+        assert contains(done.stdout, step.expected), f"{where}lacks {step.expected}"
+        # The reader's terminal keeps its exported variables.
+        environment = dict(each.split("=", 1) for each in (clone / "variables").read_text().split("\0")[:-1])
