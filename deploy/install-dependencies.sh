@@ -14,7 +14,7 @@ build_packages=(
   libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev
 )
 quick_packages=(
-  libgtest-dev libgmock-dev libbenchmark-dev mold
+  libgtest-dev libgmock-dev libbenchmark-dev
   clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv
   python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux
 )
