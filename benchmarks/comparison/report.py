@@ -1,4 +1,4 @@
-"""The table: what was measured on both sides, the ratio, and the goal."""
+"""The table: what was measured on both sides, and the ratio."""
 
 import statistics
 
@@ -9,65 +9,60 @@ NOTE = (
 
 
 class Row:
-    """`share`: at most this part of etcd's figure. `most`: at most this value."""
+    """One figure of a workload. `statistic` chooses it from the rounds."""
 
-    def __init__(self, title, measure, value, unit, share=None, most=None, statistic=min):
+    def __init__(self, title, measure, value, unit, statistic=min):
         self.title, self.measure, self.value, self.unit = title, measure, value, unit
-        self.share, self.most, self.statistic = share, most, statistic
-
-    def goal(self):
-        if self.share is not None:
-            return f"{self.share:g}" if self.share > 1 / 2 else f"1/{round(1 / self.share)}"
-        return f"{self.most:g} {self.unit}" if self.most is not None else ""
+        self.statistic = statistic
 
 
-def _cpu(title, measure, share=None):
-    return Row(title, measure, "server_cpu_us", "µs CPU", share)
+def _cpu(title, measure):
+    return Row(title, measure, "server_cpu_us", "µs CPU")
 
 
 ROWS = [
-    _cpu("put 256 B, 64 outstanding on 8 connections", "put-64", 1 / 6),
-    _cpu("put 256 B, 1,000 outstanding on 100 connections", "put-1000", 1 / 5),
-    _cpu("put, one at a time", "put-1", 1 / 4),
-    Row("put, one at a time: time", "put-1", "p50_us", "µs p50", 1 / 2),
-    _cpu("get, serializable, 64 outstanding", "get-serializable", 1 / 10),
-    _cpu("get, linearizable, 64 outstanding", "get-linearizable", 1 / 10),
-    _cpu("compare-and-put transaction, 64 outstanding", "txn", 1 / 8),
-    _cpu("lease grant, 64 outstanding", "lease-grant", 1 / 8),
-    _cpu("lease keep-alive, one a message, 64 outstanding", "keep-alive", 1 / 10),
-    _cpu("event to 1,000 watchers on 10 streams, 100 puts/s", "watch-10-streams", 1 / 5),
-    _cpu("event to 1,000 watchers on 1,000 connections, 100 puts/s", "watch-1000-connections", 1 / 3),
-    _cpu("event to 1,000 watchers on 10 streams, full speed", "watch-full-speed", 1 / 2),
-    Row("memory of an idle watch, a stream each, shared connection", "idle-watches", "kib_per_watch", "KiB", most=2),
-    Row("many keys of 64 B + 256 B: memory a member", "many-keys", "resident_mib", "MiB", 1 / 3),
-    Row("many keys: kill -9, restart, first linearizable get", "many-keys", "restart_s", "s", most=2),
-    Row("many keys: count of all", "many-keys", "count_ms", "ms", most=2),
-    Row("many keys: first 500 and count of all", "many-keys", "page_ms", "ms", most=3),
-    Row("many keys: a range of 500 values", "many-keys", "range_ms", "ms", 1 / 2),
-    Row("kill -9 of the leader to the next acknowledged put", "failover", "median_ms", "ms median", most=300),
-    Row("longest write gap, leader killed with -9: median", "gaps", "kill_gap_median_ms", "ms", most=300),
-    Row("longest write gap, leader killed with -9: worst", "gaps", "kill_gap_worst_ms", "ms", most=600),
-    Row("longest write gap, leader stopped with SIGTERM: worst", "gaps", "term_gap_worst_ms", "ms", most=50),
-    Row("a fourth, empty member has many keys", "join", "join_s", "s", 0.6, statistic=statistics.median),
-    Row("  p99 of 500 puts/s meanwhile, against quiet", "join", "p99_ratio", "x", most=2, statistic=statistics.median),
-    Row("snapshot save of many keys", "snapshot", "snapshot_s", "s", most=2, statistic=statistics.median),
-    Row("  p99 of 500 puts/s meanwhile, against quiet", "snapshot", "p99_ratio", "x", most=1.5, statistic=statistics.median),
+    _cpu("put 256 B, 64 outstanding on 8 connections", "put-64"),
+    _cpu("put 256 B, 1,000 outstanding on 100 connections", "put-1000"),
+    _cpu("put, one at a time", "put-1"),
+    Row("put, one at a time: time", "put-1", "p50_us", "µs p50"),
+    _cpu("get, serializable, 64 outstanding", "get-serializable"),
+    _cpu("get, linearizable, 64 outstanding", "get-linearizable"),
+    _cpu("compare-and-put transaction, 64 outstanding", "txn"),
+    _cpu("lease grant, 64 outstanding", "lease-grant"),
+    _cpu("lease keep-alive, one a message, 64 outstanding", "keep-alive"),
+    _cpu("event to 1,000 watchers on 10 streams, 100 puts/s", "watch-10-streams"),
+    _cpu("event to 1,000 watchers on 1,000 connections, 100 puts/s", "watch-1000-connections"),
+    _cpu("event to 1,000 watchers on 10 streams, full speed", "watch-full-speed"),
+    Row("memory of an idle watch, a stream each, shared connection", "idle-watches", "kib_per_watch", "KiB"),
+    Row("many keys of 64 B + 256 B: memory a member", "many-keys", "resident_mib", "MiB"),
+    Row("many keys: kill -9, restart, first linearizable get", "many-keys", "restart_s", "s"),
+    Row("many keys: count of all", "many-keys", "count_ms", "ms"),
+    Row("many keys: first 500 and count of all", "many-keys", "page_ms", "ms"),
+    Row("many keys: a range of 500 values", "many-keys", "range_ms", "ms"),
+    Row("kill -9 of the leader to the next acknowledged put", "failover", "median_ms", "ms median"),
+    Row("longest write gap, leader killed with -9: median", "gaps", "kill_gap_median_ms", "ms"),
+    Row("longest write gap, leader killed with -9: worst", "gaps", "kill_gap_worst_ms", "ms"),
+    Row("longest write gap, leader stopped with SIGTERM: worst", "gaps", "term_gap_worst_ms", "ms"),
+    Row("a fourth, empty member has many keys", "join", "join_s", "s", statistic=statistics.median),
+    Row("  p99 of 500 puts/s meanwhile, against quiet", "join", "p99_ratio", "x", statistic=statistics.median),
+    Row("snapshot save of many keys", "snapshot", "snapshot_s", "s", statistic=statistics.median),
+    Row("  p99 of 500 puts/s meanwhile, against quiet", "snapshot", "p99_ratio", "x", statistic=statistics.median),
     Row("compaction of superseded values", "compaction", "compaction_s", "s", statistic=statistics.median),
-    Row("  p99 of 500 puts/s meanwhile, against quiet", "compaction", "p99_ratio", "x", most=1.5, statistic=statistics.median),
-    Row("  longest time without an acknowledgement", "compaction", "longest_gap_ms", "ms", most=20, statistic=statistics.median),
+    Row("  p99 of 500 puts/s meanwhile, against quiet", "compaction", "p99_ratio", "x", statistic=statistics.median),
+    Row("  longest time without an acknowledgement", "compaction", "longest_gap_ms", "ms", statistic=statistics.median),
     Row("defragment: longest time without an acknowledgement", "compaction", "defragment_longest_gap_ms", "ms", statistic=statistics.median),
     _cpu("login with a known password, 16 outstanding", "login"),
     Row("  logins a second", "login", "per_second", "/s", statistic=max),
-    Row("  p99 of 500 puts/s beside 1,000 logins/s, against quiet", "login", "p99_ratio", "x", most=1.2, statistic=statistics.median),
+    Row("  p99 of 500 puts/s beside 1,000 logins/s, against quiet", "login", "p99_ratio", "x", statistic=statistics.median),
     Row("login that needs a hash", "login", "hash_cpu_ms", "ms CPU"),
     _cpu("connect, get and close, 64 outstanding", "connect"),
     Row("  connections a second and core", "connect", "per_core_second", "/s", statistic=max),
     Row("memory of an idle connection", "idle-connections", "kib_per_connection", "KiB"),
-    Row("10,000 clients lose their member: all served again", "reconnect", "seconds", "s", most=15),
+    Row("10,000 clients lose their member: all served again", "reconnect", "seconds", "s"),
     Row("  repeated attempts", "reconnect", "retries", "", statistic=max),
-    Row("  elections meanwhile", "reconnect", "elections", "", most=0, statistic=max),
-    Row("at rest, all three members: CPU", "rest", "cpu_percent", "% of a core", most=1),
-    Row("at rest, all three members: memory", "rest", "resident_mib", "MiB", 0.9),
+    Row("  elections meanwhile", "reconnect", "elections", "", statistic=max),
+    Row("at rest, all three members: CPU", "rest", "cpu_percent", "% of a core"),
+    Row("at rest, all three members: memory", "rest", "resident_mib", "MiB"),
     _cpu("five members: put 256 B, 64 outstanding", "five-put-64"),
     _cpu("five members: get, linearizable, 64 outstanding", "five-get-linearizable"),
     Row("puts a second, 64 outstanding", "put-64", "per_second", "/s", statistic=max),
@@ -89,19 +84,13 @@ def best(row, rounds):
 
 
 def lines(comparison):
-    """(row, cairn, etcd, ratio, reached) of every row that was measured."""
+    """(row, cairn, etcd, ratio) of every row that was measured."""
     for row in ROWS:
         cairn = best(row, comparison["rounds"]["cairn"])
         etcd = best(row, comparison["rounds"].get("etcd", []))
         if cairn is None:
             continue
-        ratio = cairn / etcd if etcd else None
-        reached = None
-        if row.share is not None and ratio is not None:
-            reached = ratio <= row.share
-        elif row.most is not None:
-            reached = cairn <= row.most
-        yield row, cairn, etcd, ratio, reached
+        yield row, cairn, etcd, cairn / etcd if etcd else None
 
 
 def number(value):
@@ -121,11 +110,10 @@ def table(comparison):
     if comparison.get("auth"):
         yield "authentication on; the client is a user with one role and a session token"
     yield ""
-    yield f"{'':58} {'cairn':>9} {'etcd':>9}  {'':11} {'ratio':>6}  {'goal':9}"
-    for row, cairn, etcd, ratio, reached in lines(comparison):
+    yield f"{'':58} {'cairn':>9} {'etcd':>9}  {'':11} {'ratio':>6}"
+    for row, cairn, etcd, ratio in lines(comparison):
         share = "" if ratio is None else f"1/{1 / ratio:.1f}" if 0 < ratio < 1 else f"{ratio:.2f}"
-        verdict = {True: "", False: " not reached", None: ""}[reached]
-        yield f"{row.title:58} {number(cairn):>9} {number(etcd):>9}  {row.unit:11} {share:>6}  {row.goal():9}{verdict}"
+        yield f"{row.title:58} {number(cairn):>9} {number(etcd):>9}  {row.unit:11} {share:>6}".rstrip()
     yield ""
     if (comparison["etcd_version"] or "").startswith("3.4."):
         yield NOTE.format(version=comparison["etcd_version"])
