@@ -5,8 +5,11 @@ import shutil
 import subprocess
 
 from .api import SOURCE_ROOT
+from .cache import LEFTOVERS
 
 NPM_FLAGS = ["--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"]
+SOURCES = ("client/node", "proto")
+LIBRARY = "checkout/client/node"
 
 
 def run(command, directory, **options):
@@ -18,10 +21,10 @@ def run(command, directory, **options):
 def copy_library(directory):
     """Copies the library below `directory`, installs its tools, and returns the copy."""
     shutil.rmtree(directory / "checkout", ignore_errors=True)
-    for name in ("client/node", "proto"):
-        ignored = shutil.ignore_patterns("node_modules", "dist", "*.tgz")
+    for name in SOURCES:
+        ignored = shutil.ignore_patterns(*LEFTOVERS)
         shutil.copytree(SOURCE_ROOT / name, directory / "checkout" / name, ignore=ignored)
-    library = directory / "checkout/client/node"
+    library = directory / LIBRARY
     run(["npm", "ci", *NPM_FLAGS], library)
     return library
 

@@ -13,6 +13,7 @@ from google.protobuf import descriptor_pb2
 from harness import Cluster, build_go, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import AuthCluster, grant, metric_total, password_of, revoke
+from harness.cache import cached_folder, key_of
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth
 
 LIBRARY = SOURCE_ROOT / "client" / "go"
@@ -35,21 +36,26 @@ def readme_block(language):
     return re.search(rf"```{language}\n(.*?)```", (LIBRARY / "README.md").read_text(), re.DOTALL)[1]
 
 
-@pytest.fixture(scope="module")
-def project(tmp_path_factory):
-    """A user's module outside the checkout, with the library installed as the README says."""
-    folder = tmp_path_factory.mktemp("go") / "project"
-    shutil.copytree(CONSUMER, folder)
+def build_project(folder):
+    shutil.copytree(CONSUMER, folder, dirs_exist_ok=True)
     shutil.copytree(LIBRARY, folder / "third_party" / "cairn")
     shutil.copytree(EXAMPLE, folder / "example", ignore=shutil.ignore_patterns("go.*"))
     (folder / "readme").mkdir()
     (folder / "readme" / "main.go").write_text(readme_block("go"))
     run(["sh", "-ec", readme_block("sh")], cwd=folder)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("GOFLAGS", f"{os.environ.get('GOFLAGS', '')} -ldflags=-w")  # Debug tables slow the linker down.
+        # Debug tables slow the linker down. The cache may be inside some other repository.
+        patch.setenv("GOFLAGS", f"{os.environ.get('GOFLAGS', '')} -ldflags=-w -buildvcs=false")
         for program in ("driver", "readme"):
             build_go(folder, f"{folder}/bin/", f"./{program}")
-    return folder
+
+
+@pytest.fixture(scope="module")
+def project():
+    """A user's module outside the checkout, with the library installed as the README says."""
+    recipe = [SOURCE_ROOT / "tests/libraries/test_go.py", SOURCE_ROOT / "tests/harness/program.py"]
+    key = key_of([CONSUMER, LIBRARY, EXAMPLE, *recipe], ["go", "env", "GOVERSION", "GOARCH", "GOFLAGS", "CGO_ENABLED"])
+    return cached_folder("go", key, build_project)
 
 
 class Refused(Exception):
