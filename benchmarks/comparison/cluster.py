@@ -23,7 +23,7 @@ LOGIN = {"user": "load", "password": "benchmark"}
 def free_ports(count):
     """Ports nobody listens on, below those the kernel takes for outgoing connections."""
     ports = []
-    candidate = 10000 + (os.getpid() * 37) % 15000
+    candidate = 10000 + (os.getpid() * 37) % 900  # The tests, which may run meanwhile, take ports from 11000 on.
     while len(ports) < count:
         candidate += 1
         with socket.socket() as probe:
