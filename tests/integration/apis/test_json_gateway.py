@@ -332,7 +332,7 @@ def run_patroni(cluster, request, **login):
     pytest.importorskip("patroni")
     settings = json.dumps({"hosts": cluster.endpoints, **login})
     command = [sys.executable, "-c", PATRONI, settings]
-    return subprocess.run(command, cwd=request.path.parents[1], timeout=3 * PATIENCE_SECONDS, check=False).returncode
+    return subprocess.run(command, cwd=request.path.parents[2], timeout=3 * PATIENCE_SECONDS, check=False).returncode
 
 
 def test_patroni_elects_a_leader_and_fails_over(plain, request):
