@@ -37,8 +37,8 @@ function(cairn_simulation_test name timeout)
   cairn_add_test(simulation_${name} PROGRAM simulate TIMEOUT ${timeout} LABELS simulation ARGUMENTS ${ARGN})
 endfunction()
 
-cairn_simulation_test(seeds_1 600 --seed 1 --seeds 950)
-cairn_simulation_test(seeds_2 600 --seed 951 --seeds 950 LABELS long)
+cairn_simulation_test(seeds_1 600 --seed 1 --seeds 500)
+cairn_simulation_test(seeds_2 900 --seed 501 --seeds 1400 LABELS long)
 cairn_simulation_test(seven_members 600 --seed 20001 --seeds 40 --members 7)
 # Long enough for many compactions and checkpoints in one run.
 cairn_simulation_test(long_runs 600 --seed 30001 --seeds 4 --seconds 600)
