@@ -8,11 +8,9 @@ add_subdirectory(wire)
 add_subdirectory(core)
 add_subdirectory(services)
 add_subdirectory(api)
+add_subdirectory(settings)
 
-# What a member learns before it starts: its settings, and its place in a running cluster.
-cairn_library(cairn_options COLD
-  SOURCES etcd_settings.cc joining.cc options.cc security_settings.cc setting_tables.cc settings.cc
-  LINK cairn_dns cairn_transport CLI11::CLI11 cairn_formats)
+cairn_library(cairn_joining COLD SOURCES joining.cc LINK cairn_transport)
 
 # The linker keeps the first copy of each template instance, so the fully optimised libraries come first.
 cairn_program(cairnd
@@ -20,4 +18,4 @@ cairn_program(cairnd
   LINK cairn_malloc cairn_node cairn_etcd cairn_rpc cairn_transport cairn_loop cairn_watch cairn_storage cairn_mvcc
        cairn_raft cairn_registry_api cairn_config_api cairn_consul cairn_dns cairn_keys_api cairn_v2keys cairn_http
        cairn_registry cairn_config cairn_guard cairn_metrics cairn_messages cairn_net
-       cairn_access_api cairn_admin cairn_gateway cairn_options cairn_prober cairn_console)
+       cairn_access_api cairn_admin cairn_gateway cairn_options cairn_joining cairn_prober cairn_console)

@@ -16,11 +16,11 @@
 #include "server/api/etcd/door.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/member_tls.h"
-#include "server/options.h"
 #include "server/services/access/accounts.h"
 #include "server/services/access/gatekeeper.h"
 #include "server/services/access/logins.h"
 #include "server/services/access/root_reset.h"
+#include "server/settings/options.h"
 #include "server/wire/http/http_server.h"
 #include "server/wire/rpc/server.h"
 

@@ -23,8 +23,8 @@
 #include "common/file.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/system_random.h"
-#include "server/options.h"
 #include "server/server.h"
+#include "server/settings/options.h"
 #include "server/telemetry/log.h"
 
 namespace cairn::server {

@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "boost/asio/io_context.hpp"
-#include "server/options.h"
+#include "server/settings/options.h"
 #include "server/telemetry/families.h"
 #include "server/wire/socket/tls_endpoint.h"
 

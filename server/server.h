@@ -19,7 +19,7 @@
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
 #include "server/member_tls.h"
-#include "server/options.h"
+#include "server/settings/options.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/log_limiter.h"
 #include "server/telemetry/sync_stats.h"

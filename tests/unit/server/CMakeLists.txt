@@ -1,14 +1,14 @@
 cairn_test(server_base_test
   SOURCES
     ${unit}/common/cidr_test.cc
-    deploy_files_test.cc
-    options_test.cc
+    settings/deploy_files_test.cc
+    settings/options_test.cc
     wire/transport/identity_test.cc
     telemetry/log_test.cc
-    etcd_settings_test.cc
+    settings/etcd_settings_test.cc
     loop/loop_test.cc
     loop/memory_trimmer_test.cc
     loop/name_lookups_test.cc
   LINK cairn_options
   LABELS unit sanitized threads)
-cairn_test(joining_test SOURCES joining_test.cc LINK cairn_options LABELS unit)
+cairn_test(joining_test SOURCES joining_test.cc LINK cairn_joining LABELS unit)

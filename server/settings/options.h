@@ -5,8 +5,8 @@
 // have.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_OPTIONS_H_
-#define CAIRN_SERVER_OPTIONS_H_
+#ifndef CAIRN_SERVER_SETTINGS_OPTIONS_H_
+#define CAIRN_SERVER_SETTINGS_OPTIONS_H_
 
 #include <cstdint>
 #include <functional>
@@ -135,4 +135,4 @@ absl::Status CheckInitialCluster(const Options& options);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_OPTIONS_H_
+#endif  // CAIRN_SERVER_SETTINGS_OPTIONS_H_

@@ -1,11 +1,11 @@
 // Reads the settings of TLS and logins, and refuses addresses that would open a cluster by accident.
 //
 // Thread safety: a free function.
-#ifndef CAIRN_SERVER_SECURITY_SETTINGS_H_
-#define CAIRN_SERVER_SECURITY_SETTINGS_H_
+#ifndef CAIRN_SERVER_SETTINGS_SECURITY_SETTINGS_H_
+#define CAIRN_SERVER_SETTINGS_SECURITY_SETTINGS_H_
 
-#include "server/options.h"
-#include "server/setting_converter.h"
+#include "server/settings/options.h"
+#include "server/settings/setting_converter.h"
 
 namespace cairn::server {
 
@@ -14,4 +14,4 @@ void ReadSecurity(Converter* in, StartRequest* request);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SECURITY_SETTINGS_H_
+#endif  // CAIRN_SERVER_SETTINGS_SECURITY_SETTINGS_H_

@@ -1,12 +1,12 @@
-#include "server/options.h"
+#include "server/settings/options.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
-#include "server/settings.h"
-#include "tests/unit/server/options_world.h"
+#include "server/settings/settings.h"
+#include "tests/unit/server/settings/options_world.h"
 
 namespace cairn::server {
 namespace {

@@ -1,8 +1,8 @@
 // The names of all settings, and their raw values from flags, environment and file, before they are checked.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_SETTINGS_H_
-#define CAIRN_SERVER_SETTINGS_H_
+#ifndef CAIRN_SERVER_SETTINGS_SETTINGS_H_
+#define CAIRN_SERVER_SETTINGS_SETTINGS_H_
 
 #include <map>
 #include <set>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "server/options.h"
+#include "server/settings/options.h"
 
 namespace cairn::server {
 
@@ -51,4 +51,4 @@ absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SETTINGS_H_
+#endif  // CAIRN_SERVER_SETTINGS_SETTINGS_H_

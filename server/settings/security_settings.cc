@@ -1,4 +1,4 @@
-#include "server/security_settings.h"
+#include "server/settings/security_settings.h"
 
 #include <algorithm>
 #include <limits>

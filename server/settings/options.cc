@@ -1,4 +1,4 @@
-#include "server/options.h"
+#include "server/settings/options.h"
 
 #include <algorithm>
 #include <limits>
@@ -11,9 +11,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
-#include "server/security_settings.h"
-#include "server/setting_converter.h"
-#include "server/settings.h"
+#include "server/settings/security_settings.h"
+#include "server/settings/setting_converter.h"
+#include "server/settings/settings.h"
 
 namespace cairn::server {
 namespace {

@@ -7,8 +7,8 @@
 #include <sstream>
 #include <string>
 
-#include "server/options.h"
-#include "server/settings.h"
+#include "server/settings/options.h"
+#include "server/settings/settings.h"
 #include "server/wire/transport/identity.h"
 #include "tests/harness/paths.h"
 

@@ -1,4 +1,4 @@
-#include "server/settings.h"
+#include "server/settings/settings.h"
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
@@ -18,7 +18,7 @@
 #include "common/formats/problem.h"
 #include "common/formats/yaml_reader.h"
 #include "common/version.h"
-#include "server/etcd_settings.h"
+#include "server/settings/etcd_settings.h"
 
 namespace cairn::server {
 namespace {

@@ -1,6 +1,6 @@
 // The arguments, variables and files of one start of cairnd.
-#ifndef CAIRN_TESTS_UNIT_SERVER_OPTIONS_WORLD_H_
-#define CAIRN_TESTS_UNIT_SERVER_OPTIONS_WORLD_H_
+#ifndef CAIRN_TESTS_UNIT_SERVER_SETTINGS_OPTIONS_WORLD_H_
+#define CAIRN_TESTS_UNIT_SERVER_SETTINGS_OPTIONS_WORLD_H_
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "server/options.h"
+#include "server/settings/options.h"
 
 namespace cairn::server {
 
@@ -49,4 +49,4 @@ struct World {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_TESTS_UNIT_SERVER_OPTIONS_WORLD_H_
+#endif  // CAIRN_TESTS_UNIT_SERVER_SETTINGS_OPTIONS_WORLD_H_

@@ -2,8 +2,8 @@
 // A value that asks for what cairn does anyway is accepted, and every other value is refused.
 //
 // Thread safety: constant data and free functions.
-#ifndef CAIRN_SERVER_ETCD_SETTINGS_H_
-#define CAIRN_SERVER_ETCD_SETTINGS_H_
+#ifndef CAIRN_SERVER_SETTINGS_ETCD_SETTINGS_H_
+#define CAIRN_SERVER_SETTINGS_ETCD_SETTINGS_H_
 
 #include <cstdint>
 #include <optional>
@@ -44,4 +44,4 @@ std::optional<std::string> NameInGroup(std::string_view group, std::string_view 
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_ETCD_SETTINGS_H_
+#endif  // CAIRN_SERVER_SETTINGS_ETCD_SETTINGS_H_

@@ -1,4 +1,4 @@
-#include "server/etcd_settings.h"
+#include "server/settings/etcd_settings.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,5 +1,5 @@
 // Start lines, variables and files that were written for etcd.
-#include "server/etcd_settings.h"
+#include "server/settings/etcd_settings.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "tests/unit/server/options_world.h"
+#include "tests/unit/server/settings/options_world.h"
 
 namespace cairn::server {
 namespace {

@@ -1,8 +1,8 @@
 // Checks raw settings and converts them to their types.
 //
 // Thread safety: none.
-#ifndef CAIRN_SERVER_SETTING_CONVERTER_H_
-#define CAIRN_SERVER_SETTING_CONVERTER_H_
+#ifndef CAIRN_SERVER_SETTINGS_SETTING_CONVERTER_H_
+#define CAIRN_SERVER_SETTINGS_SETTING_CONVERTER_H_
 
 #include <cstdint>
 #include <initializer_list>
@@ -18,8 +18,8 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "common/url.h"
-#include "server/options.h"
-#include "server/settings.h"
+#include "server/settings/options.h"
+#include "server/settings/settings.h"
 
 namespace cairn::server {
 
@@ -108,4 +108,4 @@ class Converter {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SETTING_CONVERTER_H_
+#endif  // CAIRN_SERVER_SETTINGS_SETTING_CONVERTER_H_
