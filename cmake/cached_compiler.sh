@@ -9,9 +9,8 @@ export CCACHE_BASEDIR="$1" CCACHE_NOHASHDIR=1
 shift
 # A miss takes the list of headers from the compiler, and needs no separate run of the preprocessor.
 export CCACHE_DEPEND=1
-# Precompiled headers need the first two settings. No source uses __DATE__ or __TIME__. The other two settings let
-# ccache store a file whose headers the build has just generated.
-export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime
+# Precompiled headers need these two settings. No source uses __DATE__ or __TIME__.
+export CCACHE_SLOPPINESS=pch_defines,time_macros
 
 # A read-only home folder must not stop the build.
 if ! mkdir -p "$CCACHE_DIR" 2>/dev/null || [ ! -w "$CCACHE_DIR" ]; then exec "$@"; fi
