@@ -215,7 +215,7 @@ void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit) {
   }
 }
 
-// Edits and publications bring items; all else of configurations has to go through on a full disk, too.
+// Only edits and publications add items. A member with a full disk must accept all other commands.
 uint64_t SpaceCost(const internal::ConfigCommand& command) {
   if (!command.has_edit_draft() && !command.has_publish()) return 0;
   return kPutOverhead + command.ByteSizeLong();

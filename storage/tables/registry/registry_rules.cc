@@ -315,7 +315,7 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
   }
 }
 
-// Only a registration takes space: what changes or ends an instance has to go through on a full disk, too.
+// Only a registration takes space. A member with a full disk must still change and remove instances.
 uint64_t SpaceCost(const internal::RegistryCommand& command) {
   if (!command.has_register_()) return 0;
   const internal::InstanceRegistration& registration = command.register_();

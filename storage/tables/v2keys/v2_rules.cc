@@ -298,7 +298,7 @@ void NeedsOf(const internal::V2Command& command, NeedVisitor visit) {
   NeedsOf(V2PathUse{command.path(), /*writes=*/false}, visit);
 }
 
-// The key, and the record of what the change was.
+// A change writes the key and a record of the change.
 uint64_t SpaceCost(const internal::V2Command& command) {
   if (command.kind() == internal::V2Command::DELETE) return 0;
   return 2 * (kPutOverhead + command.path().size()) + command.value().size() +
