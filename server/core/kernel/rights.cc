@@ -5,6 +5,9 @@
 namespace cairn::server {
 namespace {
 
+// A connection can read for days. A call that reaches this limit ends when anybody loses a right.
+constexpr size_t kMaxKeptReads = 10'000;
+
 bool IsReadNeed(const storage::Need& need) {
   using enum storage::Need::Kind;
   return need.kind == kRead || need.kind == kReadPrefix ||
@@ -57,6 +60,11 @@ Visible Rights::CurrentlyVisible(const Caller& caller) const {
 ClientError Rights::CheckKept(const Caller& caller) {
   const CallRights* call = caller.call_rights();
   if (call == nullptr) return ClientError::kOk;
+  if (call->reads.size() >= kMaxKeptReads) {
+    const Refusal refusal{ClientError::kAuthOldRevision, "a new check of its rights"};
+    Refuse(caller, refusal, refusal.missing_right);
+    return refusal.error;
+  }
   const auto reads = [call](storage::NeedVisitor visit) {
     for (const storage::OwnedNeed& need : call->reads) visit(need.view());
   };
@@ -98,7 +106,9 @@ void Rights::NoteReads(const Caller& caller, storage::NeedSource needs) {
   // A call that waits checks the same right again and again, and the audit log gets one line for it.
   bool has_new_read = false;
   needs([&](const storage::Need& need) {
-    if (IsReadNeed(need)) has_new_read |= call == nullptr || call->reads.emplace(need).second;
+    if (!IsReadNeed(need)) return;
+    has_new_read |=
+        call == nullptr || call->reads.size() >= kMaxKeptReads || call->reads.emplace(need).second;
   });
   if (audits && has_new_read) audit_.Record({caller, Audit::TargetOf(needs)});
 }
