@@ -61,7 +61,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view wanted_sche
   const std::string scheme = absl::AsciiStrToLower(ToAbsl(rest.substr(0, scheme_end)));
   if (scheme == "unix" || scheme == "unixs")
     return Bad(text, absl::StrCat("Unix sockets do not work in this version: use ", form));
-  const bool tls = scheme == "https" && wanted == "http";
+  const bool tls = scheme == absl::StrCat(wanted, "s");
   if (scheme != wanted && !tls) return Bad(text, absl::StrCat("unknown scheme: use ", form));
   rest.remove_prefix(scheme_end + 3);
   if (!rest.empty() && rest.back() == '/') rest.remove_suffix(1);

@@ -31,7 +31,7 @@ struct Url {
   auto operator<=>(const Url&) const = default;
 };
 
-// `scheme` is the only one that is taken, but "http" also allows "https".
+// `scheme` is the only one that is taken, with an "s" at its end for TLS.
 absl::StatusOr<Url> ParseUrl(std::string_view text, std::string_view scheme = "http");
 
 // Separated by commas; at least one, none twice. One address may appear as http and as https.

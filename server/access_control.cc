@@ -6,6 +6,7 @@
 
 #include "server/api/access/access_service.h"
 #include "server/api/access/auth_service.h"
+#include "server/api/etcd/etcd_error.h"
 #include "server/core/watch/watch_hub.h"
 
 namespace cairn::server {
@@ -32,13 +33,13 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
       gate_(kernel_, catch_ups_, logins_, options.security.token_ttl),
       accounts_(kernel_, catch_ups_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
       callers_(kernel_, dependencies.queries, kernel_.rights().callers(),
-               [this] {
-                 RecheckServers();
+               [this, recheck = dependencies.recheck_calls] {
+                 recheck();
                  kernel_.watches().RecheckRights();
                }),
       root_reset_(kernel_, options.data_dir, log_) {
-  kernel_.rights().SetOnNarrowed([this] {
-    RecheckServers();
+  kernel_.rights().SetOnNarrowed([this, recheck = dependencies.recheck_calls] {
+    recheck();
     WarnOfOpenPeerPort();
   });
   WarnOfOpenPeerPort();
@@ -46,35 +47,12 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
 
 AccessControl::~AccessControl() { kernel_.rights().SetOnNarrowed(nullptr); }
 
-void AccessControl::RegisterServices(rpc::Server& server, const EtcdDoorOptions& etcd) {
-  RegisterAuthService(server, DoorContextPtr(new DoorContext(kernel_, etcd)), accounts_, logins_);
+void AccessControl::RegisterServices(const ApiContext& context, rpc::Server& server) {
+  server.UseDialect(kEtcdDialect);
+  RegisterAuthService(server, DoorContextPtr(new DoorContext(kernel_, EtcdOptionsOf(context))), accounts_,
+                      logins_);
+  server.UseDialect(kCairnDialect);
   RegisterAccessService(server, kernel_, accounts_, callers_, audit_lists_);
-}
-
-void AccessControl::Guard(rpc::Server& server) {
-  server.SetGate(&gate_);
-  rechecks_.emplace_back([&server] { server.RecheckCalls(); });
-  for (const rpc::Method* method : server.methods()) LogRoute("grpc", method->route);
-}
-
-void AccessControl::Guard(std::string_view port, HttpServer& server) {
-  BrowserGuard browsers{options_.security.cors, options_.security.host_whitelist, {}};
-  for (const Url& url : options_.AllListenUrls()) {
-    if (!url.tls && url.IsLoopback()) browsers.plain_loopback_ports.push_back(url.port);
-  }
-  server.SetGate(&gate_, std::move(browsers));
-  rechecks_.emplace_back([&server] { server.RecheckRequests(); });
-  if (!log_.Enabled(LogLevel::kDebug)) return;
-  const HttpRouter& router = server.router();
-  for (const auto& [method, path] : router.Routes()) LogRoute(port, *router.AccessOf(method, path));
-}
-
-void AccessControl::LogRoute(std::string_view port, const Route& route) {
-  log_.Debug("route", {{"port", port}, {"call", route.name}, {"rule", NameOf(route.rule)}});
-}
-
-void AccessControl::RecheckServers() {
-  for (const std::function<void()>& recheck : rechecks_) recheck();
 }
 
 void AccessControl::WarnOfOpenPeerPort() {

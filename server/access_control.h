@@ -1,4 +1,4 @@
-// Assembles logins and rights, and puts the gate in front of all of a member's servers.
+// Assembles logins, rights and the audit log, and provides the gate for the member's listeners.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      the dependencies outlive it. It outlives the servers that it guards.
@@ -6,9 +6,6 @@
 #define CAIRN_SERVER_ACCESS_CONTROL_H_
 
 #include <functional>
-#include <string>
-#include <string_view>
-#include <vector>
 
 #include "server/api/access/audit_lists.h"
 #include "server/api/access/caller_lists.h"
@@ -21,7 +18,6 @@
 #include "server/services/access/logins.h"
 #include "server/services/access/root_reset.h"
 #include "server/settings/options.h"
-#include "server/wire/http/http_server.h"
 #include "server/wire/rpc/server.h"
 
 namespace cairn::server {
@@ -34,6 +30,7 @@ class AccessControl {
     const MemberTls& tls;
     Logger& log;
     std::function<bool()> has_instances;
+    std::function<void()> recheck_calls;  // ends the calls that the gate no longer allows
   };
 
   AccessControl(const Options& options, const Dependencies& dependencies);
@@ -42,18 +39,13 @@ class AccessControl {
   absl::Status StartAuditLog() { return audit_.Start(); }
 
   // Adds etcd's Auth service and cairn.v1.Access.
-  void RegisterServices(rpc::Server& server, const EtcdDoorOptions& etcd);
+  void RegisterServices(const ApiContext& context, rpc::Server& server);
 
-  // Must be called once the server has all its routes. The debug log then lists each route with its rule.
-  void Guard(rpc::Server& server);
-  void Guard(std::string_view port, HttpServer& server);
-
+  Gate& gate() { return gate_; }
   SecurityState State() const;
   void AddMetrics(MetricFamilies* out) const;
 
  private:
-  void LogRoute(std::string_view port, const Route& route);
-  void RecheckServers();
   void WarnOfOpenPeerPort();
 
   const Options& options_;
@@ -69,7 +61,6 @@ class AccessControl {
   Accounts accounts_;
   CallerLists callers_;
   RootReset root_reset_;
-  std::vector<std::function<void()>> rechecks_;  // one for each server
   bool has_warned_ = false;
 };
 

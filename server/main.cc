@@ -23,6 +23,7 @@
 #include "common/file.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/system_random.h"
+#include "server/protocols.h"
 #include "server/server.h"
 #include "server/settings/options.h"
 #include "server/telemetry/log.h"
@@ -133,6 +134,7 @@ int Main(int argc, char** argv) {
   RaiseFileLimit();
   OptionSources sources;
   sources.arguments.assign(argv + 1, argv + argc);
+  sources.protocol_settings = ProtocolSettings();
   sources.environment = ReadEnvironment;
   sources.read_file = ReadFile;
   const absl::StatusOr<StartRequest> request = ParseOptions(sources);

@@ -138,34 +138,4 @@ void Server::OnLogStalled(const absl::Status& reason) {
   guard_->OnWriteRefused();
 }
 
-// --- Of the doors ---
-
-void Server::OnSlowRequest(const SlowRequest& request) {
-  if (!slow_requests_.Allow(loop_.Now())) return;
-  log_.Warn("slow request", {{"method", request.path},
-                             {"peer", request.peer},
-                             {"took", request.took},
-                             {"code", static_cast<int>(request.code)},
-                             {"not_logged", slow_requests_.TakeSuppressed()}});
-}
-
-void Server::OnClientTurnedAway() {
-  if (!turned_away_.Allow(loop_.Now())) return;
-  log_.Warn(
-      "a client was turned away, nearly all file descriptors are in use: raise the limit (ulimit -n, "
-      "LimitNOFILE)",
-      {{"not_logged", turned_away_.TakeSuppressed()}});
-}
-
-// One line a minute for all of them together.
-void Server::OnHttpLimit(std::string_view port, std::string_view what) {
-  if (!http_limits_.Allow(loop_.Now(), "limit")) return;
-  log_.Warn(what, {{"port", port}, {"not_logged", http_limits_.TakeSuppressed()}});
-}
-
-void Server::OnConfigDeleted(const ConfigDeleted& deleted) {
-  log_.Info("a configuration was deleted",
-            {{"namespace", deleted.name_space}, {"release", deleted.release}, {"author", deleted.author}});
-}
-
 }  // namespace cairn::server

@@ -154,7 +154,7 @@ absl::Status Server::Run() {
   if (status.ok()) status = CheckState();
   if (!status.ok()) return status;
   MakeNode();
-  status = OpenDoors();
+  status = OpenFrontend();
   if (!status.ok()) return status;
   node_->Start();
   guard_->Start();
@@ -347,24 +347,14 @@ void Server::MakeNode() {
   node_->SetAdmission(guard_.get());
 }
 
-absl::Status Server::OpenDoors() {
-  doors_ = std::make_unique<Doors>(
-      options_,
-      Doors::Dependencies{loop_,
-                          random_,
-                          *node_,
-                          node_->queries(),
-                          node_->upgrades(),
-                          tls_,
-                          syncs_,
-                          log_,
-                          [this](const SlowRequest& request) { OnSlowRequest(request); },
-                          [this](const ConfigDeleted& deleted) { OnConfigDeleted(deleted); },
-                          [this](std::string_view port, std::string_view what) { OnHttpLimit(port, what); },
-                          {[this](MetricFamilies* out) {
-                            AddTransportMetrics(identity_.member_id, transport_->stats(), out);
-                          }}});
-  return doors_->Listen([this] { OnClientTurnedAway(); });
+absl::Status Server::OpenFrontend() {
+  const auto add_metrics = [this](MetricFamilies* out) {
+    AddTransportMetrics(identity_.member_id, transport_->stats(), out);
+  };
+  frontend_ = std::make_unique<Frontend>(
+      options_, Frontend::Dependencies{loop_, random_, *node_, node_->queries(), node_->upgrades(), tls_,
+                                       syncs_, log_, add_metrics});
+  return frontend_->Open();
 }
 
 void Server::Stop() {
@@ -378,7 +368,7 @@ void Server::Stop() {
     return End(absl::OkStatus());
   }
   node_->HandOver([this] {
-    doors_->Close(kShutdownGrace, [this] {
+    frontend_->Close(kShutdownGrace, [this] {
       node_->Stop();
       transport_->Stop();
       log_.Info("stopped", {{"name", options_.name}});

@@ -1,4 +1,4 @@
-// One member, put together: data directory, store, node, peers, doors.
+// One member, put together: data directory, store, node, peers, frontend.
 //
 // Thread safety: none; everything on the thread that runs the loop.
 // Lifetime:      the loop, random source and log outlive it. It must be destroyed after the loop has stopped.
@@ -14,14 +14,13 @@
 #include "absl/status/statusor.h"
 #include "server/core/guard/guard.h"
 #include "server/core/node/node.h"
-#include "server/doors.h"
+#include "server/frontend.h"
 #include "server/joining.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
 #include "server/member_tls.h"
 #include "server/settings/options.h"
 #include "server/telemetry/log.h"
-#include "server/telemetry/log_limiter.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/transport/identity.h"
 #include "server/wire/transport/transport.h"
@@ -71,7 +70,7 @@ class Server final : private NodeObserver {
   absl::Status RemovedStatus() const;
   absl::Status ListenForPeers();
   void MakeNode();
-  absl::Status OpenDoors();
+  absl::Status OpenFrontend();
   void End(const absl::Status& status);
 
   // --- Events while it runs (member_events.cc) ---
@@ -97,10 +96,6 @@ class Server final : private NodeObserver {
   std::string NameOf(raft::NodeId member) const;
   void OnSlowSync(absl::Duration took);
   void OnLogStalled(const absl::Status& reason);
-  void OnSlowRequest(const SlowRequest& request);
-  void OnClientTurnedAway();
-  void OnHttpLimit(std::string_view port, std::string_view what);
-  void OnConfigDeleted(const ConfigDeleted& deleted);
 
   const Options options_;
   AsioLoop& loop_;
@@ -113,9 +108,6 @@ class Server final : private NodeObserver {
   std::vector<MemberInfo> known_members_;
   bool found_cluster_ = false;
   std::unique_ptr<Joining> joining_;
-  LogLimiter slow_requests_;
-  LogLimiter turned_away_;
-  LogLimiter http_limits_;
   SyncStats syncs_;
   std::unique_ptr<MemoryTrimmer> memory_trimmer_;
   bool stopping_ = false;
@@ -126,7 +118,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<Guard> guard_;
-  std::unique_ptr<Doors> doors_;
+  std::unique_ptr<Frontend> frontend_;
 };
 
 }  // namespace cairn::server

@@ -27,7 +27,7 @@ constexpr int kCallsAtOnce = 10'000;  // in one iteration
 class EchoServer {
  public:
   EchoServer() : work_(boost::asio::make_work_guard(io_)) {
-    server_.AddUnary(kPath,
+    server_.AddUnary(kPath, Rule::kOpen,
                      [](CallPtr call, std::string_view request) { call->Respond(std::string(request)); });
     auto port = server_.Listen("127.0.0.1", 0);
     CAIRN_CHECK(port.ok()) << port.status().ToString();

@@ -6,9 +6,8 @@ RefusalText DescribeRefusal(const Route* route, const Refusal& refusal) {
   const ErrorInfo& info = InfoOf(refusal.error);
   const std::string text(info.text);
   const std::string with_next_step = text + ": " + std::string(info.next_step);
-  if (refusal.error == ClientError::kAuthRequired) return {info.code, with_next_step};
-  if (route != nullptr && route->api == Api::kEtcd)
-    return {info.code, text};  // etcd's clients compare the whole text.
+  if (refusal.error == ClientError::kAuthRequired) return {info.code, with_next_step, refusal.error};
+  if (route != nullptr && route->dialect->has_fixed_texts) return {info.code, text, refusal.error};
   switch (refusal.error) {
     case ClientError::kPermissionDenied:
     case ClientError::kUserNotFound: {
@@ -16,16 +15,17 @@ RefusalText DescribeRefusal(const Route* route, const Refusal& refusal) {
       return {GrpcCode::kPermissionDenied,
               std::string(InfoOf(ClientError::kPermissionDenied).text) + ": " +
                   (route == nullptr ? "the call" : route->name) + " needs " +
-                  (by_rule ? std::string(RightOf(route->rule)) : refusal.missing_right)};
+                  (by_rule ? std::string(RightOf(route->rule)) : refusal.missing_right),
+              refusal.error};
     }
     case ClientError::kUserEmpty:
     case ClientError::kInvalidAuthToken:
     case ClientError::kAuthOldRevision:
     case ClientError::kAuthFailed:
     case ClientError::kNoPasswordUser:
-      return {GrpcCode::kUnauthenticated, with_next_step};
+      return {GrpcCode::kUnauthenticated, with_next_step, refusal.error};
     default:
-      return {info.code, with_next_step};
+      return {info.code, with_next_step, refusal.error};
   }
 }
 

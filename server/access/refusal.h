@@ -15,6 +15,7 @@ namespace cairn {
 struct RefusalText {
   GrpcCode code;
   std::string text;
+  ClientError error;
 };
 
 struct Refusal {

@@ -1,4 +1,4 @@
-// The rule of each gRPC method and HTTP route. route.cc has the table.
+// What a member checks before it serves a gRPC method, an HTTP route or a TCP connection.
 //
 // Thread safety: value types and free functions.
 #ifndef CAIRN_SERVER_ACCESS_ROUTE_H_
@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/access/dialect.h"
+
 namespace cairn {
 
 // What a member checks before a handler sees the call. No rule applies while authentication is off.
@@ -15,7 +17,6 @@ namespace cairn {
 // The rules of keys, services and configurations ask for that right on anything. The exact check follows
 // below the handler, where the names are known.
 enum class Rule : uint8_t {
-  kMissing,    // The table has no row, so only role `root` is let in.
   kOpen,       // nothing
   kLogin,      // any login
   kByRequest,  // nothing; the kernel reads the needed rights from the request
@@ -36,29 +37,49 @@ enum class Rule : uint8_t {
   kRoot,
 };
 
-// Each API words a refusal as its clients expect.
-enum class Api : uint8_t { kEtcd, kCairn, kConsul, kV2 };
-
-struct Route {
-  std::string name;  // "/etcdserverpb.KV/Put", or "GET /kv/*"
-  Rule rule = Rule::kMissing;
-  Api api = Api::kCairn;
-  bool changes = false;  // The HTTP request can change something.
-  bool is_http = false;
-  // The call remembers the rights to read that it has used, and ends when one of them is taken away. An HTTP
-  // request also remembers a refusal, and the server then replaces the handler's answer by that refusal.
-  bool keeps_rights = false;
-  // The stream stays open with a bad token, and each of its requests is refused.
-  bool outlives_bad_token = false;
+// Exceptions to the default checks. A route combines them with `|`.
+enum RouteTrait : uint8_t {
+  // A GET of this route can change data.
+  kChangesByGet = 1,
+  // The handler reports each refusal itself, and ends its own watches when their right is taken away. The
+  // member still checks the rule again when rights change.
+  kGuardsOwnReads = 2,
+  // The call can end its own caller's login, so the member does not check it again. The handler checks the
+  // caller when it answers. A stream cannot have this trait.
+  kChangesLogins = 4,
+  // The stream stays open with a bad token, and the handler refuses each of its requests.
+  kOutlivesBadToken = 8,
 };
 
-Route RouteOfMethod(std::string_view path);
-Route RouteOfHttp(std::string_view method, std::string_view path);
+struct RouteRule {
+  constexpr RouteRule(Rule rule, uint8_t traits = 0)  // NOLINT(google-explicit-constructor)
+      : rule(rule), traits(traits) {}
+
+  Rule rule;
+  uint8_t traits;
+};
+
+struct Route {
+  enum class Kind : uint8_t { kUnary, kStream, kHttp };
+
+  Route(std::string name, Kind kind, RouteRule declared, const Dialect& dialect);
+
+  bool Has(RouteTrait trait) const { return (traits & trait) != 0; }
+
+  std::string name;  // "/etcdserverpb.KV/Put", or "GET /kv/*"
+  const Dialect* dialect;
+  Rule rule;
+  uint8_t traits;
+  bool is_http;
+  bool changes;  // The HTTP request can change something.
+  // The call remembers the rights to read that it has used, and ends when one of them is taken away. An HTTP
+  // request also remembers a refusal, and the server then replaces the handler's answer by that refusal.
+  bool keeps_rights;
+};
 
 std::string_view NameOf(Rule rule);
 // For example "service write".
 std::string_view RightOf(Rule rule);
-std::string_view NameOf(Api api);
 
 }  // namespace cairn
 

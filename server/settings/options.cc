@@ -23,8 +23,6 @@ constexpr int64_t kMinHeartbeatsPerElection = 5;
 constexpr int64_t kMaxRequestBytes = 10 << 20;  // etcd advises against more; a peer frame must hold several
 constexpr int64_t kMaxTxnOps = 100'000;
 constexpr int64_t kMaxRetentionHours = 100 * 365 * 24;
-constexpr absl::Duration kMaxDnsTtl = absl::Hours(24);
-constexpr int64_t kMaxDnsRate = 1'000'000'000;
 constexpr size_t kMaxNameBytes = 255;
 constexpr size_t kMaxMembers = 15;
 
@@ -117,7 +115,6 @@ constexpr std::string_view kAdvertise = "advertise-client-urls";
 
 void ReadAddresses(Converter* in, Options* options) {
   options->insecure_listen = in->Boolean("insecure-listen");
-  options->enable_grpc_gateway = in->Boolean("enable-grpc-gateway");
   options->listen_client_urls = in->Urls("listen-client-urls");
   options->listen_peer_urls = in->Urls("listen-peer-urls");
   CheckListenUrls("listen-client-urls", options->listen_client_urls, in);
@@ -156,42 +153,37 @@ void ReadDatacenter(Converter* in, Options* options) {
   options->datacenter = name;
 }
 
-void ReadDns(Converter* in, Options* options) {
-  constexpr std::string_view kListen = "listen-dns-urls";
-  if (!in->Text(kListen).empty()) options->listen_dns_urls = in->Urls(kListen, "dns");
-  CheckListenUrls(kListen, options->listen_dns_urls, in);
-  absl::StatusOr<DnsLabels> domain = ParseDnsDomain(in->Text("dns-domain"));
-  if (domain.ok()) {
-    options->dns_domain = *std::move(domain);
-  } else {
-    in->Fail("dns-domain", std::string(domain.status().message()));
+// An address may appear in only one setting.
+void ReadClientPorts(Converter* in, Options* options) {
+  for (const Setting& setting : in->settings()) {
+    if (setting.scheme.empty()) continue;
+    const std::vector<Url> urls =
+        in->Text(setting.name).empty() ? std::vector<Url>() : in->Urls(setting.name, setting.scheme);
+    CheckListenUrls(setting.name, urls, in);
+    for (const Url& url : urls) {
+      if (url.tls && setting.is_public)
+        in->Fail(setting.name,
+                 absl::StrCat("this port has no TLS: use ", ToAbsl(setting.scheme), "://HOST:PORT"));
+      const auto refuse_if_in = [&](std::string_view other, const std::vector<Url>& others) {
+        if (!HasAddress(others, url)) return;
+        in->Fail(setting.name, absl::StrCat(url.HostPort(), " stands in --", ToAbsl(other),
+                                            " too: each needs a port of its own"));
+      };
+      for (const ClientPort& port : options->client_ports) refuse_if_in(port.setting.name, port.urls);
+      refuse_if_in("listen-peer-urls", options->listen_peer_urls);
+    }
+    options->client_ports.push_back({setting, urls});
   }
-  options->dns_ttl = in->Duration("dns-ttl", absl::ZeroDuration(), kMaxDnsTtl);
-  if (options->dns_ttl != absl::Trunc(options->dns_ttl, absl::Seconds(1))) {
-    in->Fail("dns-ttl", "DNS counts whole seconds: write it like 0s, 1s or 30s");
-  }
-  options->dns_rate_limit = in->Integer("dns-rate-limit", 0, kMaxDnsRate);
 }
 
-// Each may be left out; none may be an address that stands in another list.
-void ReadHttpDoors(Converter* in, Options* options) {
-  std::vector<std::pair<std::string_view, const std::vector<Url>*>> taken = {
-      {"listen-client-urls", &options->listen_client_urls}, {"listen-peer-urls", &options->listen_peer_urls}};
-  for (const auto& [name, urls] : {std::pair("listen-registry-urls", &options->listen_registry_urls),
-                                   std::pair("listen-consul-urls", &options->listen_consul_urls),
-                                   std::pair("listen-metrics-urls", &options->listen_metrics_urls),
-                                   std::pair("listen-client-http-urls", &options->listen_client_http_urls)}) {
-    if (!in->Text(name).empty()) *urls = in->Urls(name);
-    CheckListenUrls(name, *urls, in);
-    for (const Url& url : *urls) {
-      for (const auto& [other, others] : taken) {
-        if (!HasAddress(*others, url)) continue;
-        in->Fail(name, absl::StrCat(url.ToString(), " stands in --", ToAbsl(other),
-                                    " too: each door needs a port of its own"));
-      }
-    }
-    taken.emplace_back(name, urls);
-  }
+void ReadProtocolSetting(Converter* in, const Setting& setting, SettingValues* values) {
+  if (setting.is_switch()) in->Boolean(setting.name);
+  if (setting.is_number()) in->Integer(setting.name, setting.min, setting.max);
+  if (setting.placeholder == "DURATION")
+    in->Duration(setting.name, absl::Milliseconds(setting.min), absl::Milliseconds(setting.max));
+  const std::string& text = values->texts[setting.name] = in->Text(setting.name);
+  const absl::Status status = setting.check == nullptr ? absl::OkStatus() : setting.check(text);
+  if (!status.ok()) in->Fail(setting.name, std::string(status.message()));
 }
 
 void ReadHealth(Converter* in, Options* options) {
@@ -302,14 +294,13 @@ void ReadOptions(Converter* in, StartRequest* request) {
   options.data_dir = in->IsSet("data-dir") ? in->Text("data-dir") : options.name + ".cairn";
   if (options.data_dir.empty()) in->Fail("data-dir", "is empty: name a directory, or leave it out");
   ReadAddresses(in, &options);
-  ReadHttpDoors(in, &options);
+  ReadClientPorts(in, &options);
   ReadCluster(in, &options);
   ReadSecurity(in, request);
   CheckAdvertisedToClients(in, options, &request->notes);
   options.initial_cluster_token = in->Text("initial-cluster-token");
   options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
   ReadDatacenter(in, &options);
-  ReadDns(in, &options);
   ReadHealth(in, &options);
   ReadLimits(in, &options);
   ReadConnections(in, &options);
@@ -318,19 +309,6 @@ void ReadOptions(Converter* in, StartRequest* request) {
 }
 
 }  // namespace
-
-std::vector<Url> Options::AllListenUrls() const {
-  std::vector<Url> all;
-  for (const auto* urls : {&listen_client_urls, &listen_peer_urls, &listen_registry_urls, &listen_consul_urls,
-                           &listen_metrics_urls, &listen_client_http_urls, &listen_dns_urls}) {
-    all.insert(all.end(), urls->begin(), urls->end());
-  }
-  return all;
-}
-
-bool Options::ListensBeyondLoopback() const {
-  return !std::ranges::all_of(AllListenUrls(), &Url::IsLoopback);
-}
 
 absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
   std::vector<StartNote> ignored;
@@ -346,6 +324,8 @@ absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
     request.notes.insert(request.notes.end(), ignored.begin(), ignored.end());
     Converter in(*raw);
     ReadOptions(&in, &request);
+    for (const Setting& setting : sources.protocol_settings)
+      ReadProtocolSetting(&in, setting, &request.options.of_protocols);
     if (in.status().ok()) return request;
     if (!in.lenient_error().has_value()) return in.status();
     ignored.push_back(*in.lenient_error());

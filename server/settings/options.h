@@ -8,6 +8,7 @@
 #ifndef CAIRN_SERVER_SETTINGS_OPTIONS_H_
 #define CAIRN_SERVER_SETTINGS_OPTIONS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -19,8 +20,8 @@
 #include "absl/time/time.h"
 #include "common/cidr.h"
 #include "common/url.h"
-#include "server/api/dns/dns_name.h"
 #include "server/core/guard/auto_compaction.h"
+#include "server/settings/setting.h"
 #include "server/telemetry/log.h"
 #include "server/wire/socket/tls_settings.h"
 #include "server/wire/transport/identity.h"
@@ -52,22 +53,15 @@ struct Options {
   std::vector<Url> listen_client_urls;
   std::vector<Url> advertise_client_urls;
   std::vector<Url> listen_peer_urls;
-  std::vector<Url> listen_registry_urls;     // may be empty
-  std::vector<Url> listen_consul_urls;       // may be empty
-  std::vector<Url> listen_metrics_urls;      // may be empty
-  std::vector<Url> listen_client_http_urls;  // may be empty
+  std::vector<ClientPort> client_ports;  // one for each listen setting but the peers', even without addresses
   std::vector<Url> initial_advertise_peer_urls;
   bool peer_urls_are_explicit = false;  // they are not just taken from listen_peer_urls
   bool insecure_listen = false;
-  bool enable_grpc_gateway = true;
   SecurityOptions security;
 
   std::string datacenter;  // one DNS label in lower case
 
-  std::vector<Url> listen_dns_urls;  // empty: DNS is not served
-  DnsLabels dns_domain;
-  absl::Duration dns_ttl;
-  int64_t dns_rate_limit = 0;  // answers a second over UDP for each source network; 0 = no limit
+  SettingValues of_protocols;
 
   std::vector<Cidr> check_allow_cidr;
   uint32_t health_floor_percent = 0;  // 0 = there is no floor
@@ -99,14 +93,26 @@ struct Options {
   bool log_to_stdout = false;
   absl::Duration slow_request_threshold;
 
-  std::vector<Url> AllListenUrls() const;
+  // Empty for a port that is not opened, or that no protocol has.
+  std::vector<Url> UrlsOf(std::string_view setting) const {
+    for (const ClientPort& port : client_ports) {
+      if (port.setting.name == setting) return port.urls;
+    }
+    return {};
+  }
+  std::vector<Url> AllListenUrls() const {
+    std::vector<Url> all = listen_peer_urls;
+    for (const ClientPort& port : client_ports) all.insert(all.end(), port.urls.begin(), port.urls.end());
+    return all;
+  }
   // A listen address that other machines can reach.
-  bool ListensBeyondLoopback() const;
+  bool ListensBeyondLoopback() const { return !std::ranges::all_of(AllListenUrls(), &Url::IsLoopback); }
 };
 
 // The outside world that options come from.
 struct OptionSources {
   std::vector<std::string> arguments;  // without the program's name
+  std::vector<Setting> protocol_settings;
   std::function<std::optional<std::string>(const std::string& name)> environment;
   std::function<absl::StatusOr<std::string>(const std::string& path)> read_file;
 };

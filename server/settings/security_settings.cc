@@ -173,11 +173,10 @@ void ReadAudit(Converter* in, SecurityOptions* security) {
 void ReadSecurity(Converter* in, StartRequest* request) {
   Options& options = request->options;
   SecurityOptions& security = options.security;
-  const NamedUrls for_clients = {{"listen-client-urls", &options.listen_client_urls},
-                                 {"listen-client-http-urls", &options.listen_client_http_urls},
-                                 {"listen-registry-urls", &options.listen_registry_urls},
-                                 {"listen-consul-urls", &options.listen_consul_urls},
-                                 {"listen-metrics-urls", &options.listen_metrics_urls}};
+  NamedUrls for_clients;
+  for (const ClientPort& port : options.client_ports) {
+    if (!port.setting.is_public) for_clients.emplace_back(port.setting.name, &port.urls);
+  }
   const NamedUrls for_peers = {{"listen-peer-urls", &options.listen_peer_urls}};
   security.client_tls = ReadTls(in, request, /*is_peer=*/false, for_clients);
   security.peer_tls = ReadTls(in, request, /*is_peer=*/true, for_peers);

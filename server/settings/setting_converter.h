@@ -32,15 +32,14 @@ class Converter {
   // The warning, if the first error is in a value that must not stop the start.
   const std::optional<StartNote>& lenient_error() const { return lenient_error_; }
 
+  const std::vector<Setting>& settings() const { return raw_.known; }
   bool IsSet(std::string_view name) const { return raw_.values.contains(name); }
 
   std::string Text(std::string_view name) const {
     const auto found = raw_.values.find(name);
     if (found != raw_.values.end()) return found->second.text;
-    for (const SettingInfo& setting : Settings()) {
-      if (setting.name == name) return std::string(setting.default_value);
-    }
-    return {};
+    const Setting* setting = raw_.Find(name);
+    return setting == nullptr ? std::string() : std::string(setting->default_value);
   }
 
   int64_t Integer(std::string_view name, int64_t min, int64_t max) {

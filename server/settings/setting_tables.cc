@@ -1,32 +1,45 @@
+#include <algorithm>
+
+#include "common/check.h"
 #include "server/settings/settings.h"
 
 namespace cairn::server {
 namespace {
 
-constexpr std::string_view kMember = "Member";
+constexpr std::string_view kMember = kMemberGroup;
 constexpr std::string_view kCluster = "Cluster";
 constexpr std::string_view kTiming = "Timing and limits";
-constexpr std::string_view kDns = "DNS";
 constexpr std::string_view kHealth = "Health checks";
 constexpr std::string_view kLogging = "Logging";
 constexpr std::string_view kSecurity = kSecurityGroup;
 
-constexpr SettingInfo kSettings[] = {
+constexpr Setting kSettings[] = {
     {"name", kMember, "NAME", "default", "Name of this member; one of those in --initial-cluster"},
     {"data-dir", kMember, "DIR", "", "Where the member keeps its data [<name>.cairn]"},
-    {"listen-client-urls", kMember, "URLS", "http://127.0.0.1:2379", "Addresses to serve clients on"},
+    {.name = "listen-client-urls",
+     .group = kMember,
+     .placeholder = "URLS",
+     .default_value = "http://127.0.0.1:2379",
+     .description = "Addresses to serve clients on",
+     .scheme = "http",
+     .serves = "clients"},
     {"listen-peer-urls", kMember, "URLS", "http://127.0.0.1:2380", "Addresses to talk to other members on"},
-    {"listen-registry-urls", kMember, "URLS", "",
-     "Further addresses to serve the registry, configurations and keys over HTTP on, like "
-     "http://127.0.0.1:8080; none: not opened"},
-    {"listen-consul-urls", kMember, "URLS", "",
-     "Addresses to serve Consul's HTTP API on, like http://127.0.0.1:8500; none: not opened"},
-    {"listen-metrics-urls", kMember, "URLS", "",
-     "Further addresses that serve only metrics and health, like http://127.0.0.1:2381; none: not opened"},
-    {"listen-client-http-urls", kMember, "URLS", "",
-     "Further addresses that serve the client port's HTTP APIs, without gRPC; none: not opened"},
-    {"enable-grpc-gateway", kMember, "", "true",
-     "Serve etcd's API as JSON under /v3/, which the console needs for keys; =false turns it off [true]"},
+    {.name = "listen-registry-urls",
+     .group = kMember,
+     .placeholder = "URLS",
+     .default_value = "",
+     .description = "Further addresses to serve the registry, configurations and keys over HTTP on, like "
+                    "http://127.0.0.1:8080; none: not opened",
+     .scheme = "http",
+     .serves = "the registry"},
+    {.name = "listen-client-http-urls",
+     .group = kMember,
+     .placeholder = "URLS",
+     .default_value = "",
+     .description =
+         "Further addresses that serve the client port's HTTP APIs, without gRPC; none: not opened",
+     .scheme = "http",
+     .serves = "HTTP clients"},
     {"advertise-client-urls", kMember, "URLS", "",
      "Addresses that clients are told to use [same as --listen-client-urls]"},
     {"initial-advertise-peer-urls", kCluster, "URLS", "",
@@ -70,14 +83,6 @@ constexpr SettingInfo kSettings[] = {
     {"auto-compaction-retention", kTiming, "TIME", "0",
      "How much history automatic compaction keeps: hours, or a duration like 30m; with mode revision a "
      "number of revisions; 0 turns it off"},
-    {"listen-dns-urls", kDns, "URLS", "",
-     "Addresses to answer DNS queries about services on, as dns://HOST:PORT (UDP and TCP); none: not served"},
-    {"dns-domain", kDns, "DOMAIN", "cairn", "What the names of services end with: NAME.service.DOMAIN"},
-    {"dns-ttl", kDns, "DURATION", "1s",
-     "How long resolvers may keep an answer; whole seconds, 0s: not at all"},
-    {"dns-rate-limit", kDns, "COUNT", "1000",
-     "Answers a second over UDP to one source network (a /24 of IPv4, a /56 of IPv6), beyond which clients "
-     "are sent to TCP; loopback is not limited; 0: no limit"},
     {"check-allow-cidr", kHealth, "NETWORKS", "",
      "Networks that health checks may go to although they are loopback or link-local, like 127.0.0.0/8,::1"},
     {"health-floor-percent", kHealth, "PERCENT", "50",
@@ -143,6 +148,14 @@ constexpr SettingInfo kSettings[] = {
 
 }  // namespace
 
-std::span<const SettingInfo> Settings() { return kSettings; }
+std::vector<Setting> AllSettings(std::span<const Setting> of_protocols) {
+  std::vector<Setting> all(std::begin(kSettings), std::end(kSettings));
+  all.insert(std::ranges::find(all, kHealth, &Setting::group), of_protocols.begin(), of_protocols.end());
+  for (const Setting& setting : all) {
+    CAIRN_CHECK(std::ranges::count(all, setting.name, &Setting::name) == 1)
+        << "--" << setting.name << " is declared twice";
+  }
+  return all;
+}
 
 }  // namespace cairn::server

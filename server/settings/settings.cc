@@ -26,15 +26,6 @@ namespace {
 constexpr size_t kHelpWidth = 110;
 constexpr size_t kHelpColumn = 42;  // where descriptions begin
 
-bool IsSwitch(const SettingInfo& setting) { return setting.placeholder.empty(); }
-
-const SettingInfo* FindSetting(std::string_view name) {
-  for (const SettingInfo& setting : Settings()) {
-    if (setting.name == name) return &setting;
-  }
-  return nullptr;
-}
-
 // Names that etcd 3.4 and 3.5 have for settings that cairn serves.
 constexpr std::pair<std::string_view, std::string_view> kOlderNames[] = {
     {"experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"},
@@ -89,12 +80,12 @@ absl::StatusOr<std::vector<std::string>> TakeEtcdFlags(const std::vector<std::st
     const bool has_value = equals < argument.size();
     const EtcdSetting* etcd = FindEtcdSetting(name);
     if (etcd == nullptr) {
-      const SettingInfo* served = FindSetting(name);
+      const Setting* served = settings->Find(name);
       // Templates leave an optional port empty, and CLI11 would take the next argument for its value.
       const bool is_off =
           served != nullptr && equals + 1 == argument.size() &&
           (served->group == kSecurityGroup || (name.starts_with("listen-") && served->default_value.empty()));
-      const bool lacks_value = served != nullptr && served->group == kSecurityGroup && !IsSwitch(*served) &&
+      const bool lacks_value = served != nullptr && served->group == kSecurityGroup && !served->is_switch() &&
                                !has_value && i + 1 < arguments.size() && arguments[i + 1].starts_with("--");
       if (lacks_value) return absl::InvalidArgumentError(absl::StrCat(flag, ": the value is missing"));
       if (is_off) {
@@ -146,11 +137,11 @@ absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings
   app.get_formatter()->column_width(kHelpColumn);
   std::map<std::string, std::string> texts;
   std::vector<std::pair<std::string, CLI::Option*>> options;
-  for (const SettingInfo& setting : Settings()) {
+  for (const Setting& setting : settings->known) {
     const std::string name(setting.name);
     std::string description(setting.description);
     CLI::Option* option = nullptr;
-    if (IsSwitch(setting)) {
+    if (setting.is_switch()) {
       option = app.add_flag_function(
           "--" + name, [&texts, name](int64_t count) { texts[name] = count > 0 ? "true" : "false"; },
           Wrapped(description));
@@ -195,7 +186,7 @@ void CollectEnvironment(const OptionSources& sources, const std::set<std::string
       if (value.empty() || ignored_origins.contains(origin)) return;
       Offer(name, {value, origin, is_lenient}, settings);
     };
-    for (const SettingInfo& setting : Settings()) read(setting.name, WasUnknown(setting.name));
+    for (const Setting& setting : settings->known) read(setting.name, WasUnknown(setting.name));
     for (const auto& [older, current] : kOlderNames) read(older, WasUnknown(current));
     for (const EtcdSetting& setting : EtcdSettings()) read(setting.name, setting.was_unknown);
   }
@@ -232,7 +223,7 @@ std::optional<std::string> ListText(const formats::Node& list) {
 absl::Status CollectFileEntry(std::string_view key, const formats::Node& value, const std::string& origin,
                               RawSettings* settings) {
   const std::string_view name = CurrentName(key);
-  const SettingInfo* served = name == "config-file" ? nullptr : FindSetting(name);
+  const Setting* served = name == "config-file" ? nullptr : settings->Find(name);
   const EtcdSetting* etcd = FindEtcdSetting(name);
   if (served == nullptr && etcd == nullptr) {
     return absl::InvalidArgumentError(
@@ -245,9 +236,7 @@ absl::Status CollectFileEntry(std::string_view key, const formats::Node& value, 
                             served->placeholder == "LIST" || name == "log-outputs";
     if (takes_list || (served->group == kSecurityGroup && value.children.empty())) text = ListText(value);
   } else if (served != nullptr) {
-    const std::string_view unit = served->placeholder;
-    text = FlagText(value, unit == "MS" || unit == "COUNT" || unit == "BYTES" || unit == "PERCENT",
-                    TakesNanoseconds(name));
+    text = FlagText(value, served->is_number(), TakesNanoseconds(name));
   } else {
     text =
         FlagText(value, etcd->type == EtcdSetting::Type::kNumber, etcd->type == EtcdSetting::Type::kDuration);
@@ -313,9 +302,15 @@ absl::Status JudgeEtcdSettings(RawSettings* settings) {
 
 }  // namespace
 
+const Setting* RawSettings::Find(std::string_view name) const {
+  const auto found = std::ranges::find(known, name, &Setting::name);
+  return found == known.end() ? nullptr : &*found;
+}
+
 absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
                                             const std::set<std::string>& ignored_origins) {
   RawSettings settings;
+  settings.known = AllSettings(sources.protocol_settings);
   absl::Status status = CollectFlags(sources.arguments, &settings);
   if (!status.ok()) return status;
   if (settings.print.has_value()) return settings;
@@ -323,8 +318,8 @@ absl::StatusOr<RawSettings> CollectSettings(const OptionSources& sources,
   status = CollectNamedFile(sources, &settings);
   if (status.ok()) status = JudgeEtcdSettings(&settings);
   if (!status.ok()) return status;
-  std::erase_if(settings.values, [](const auto& entry) {
-    const SettingInfo* served = FindSetting(entry.first);
+  std::erase_if(settings.values, [&settings](const auto& entry) {
+    const Setting* served = settings.Find(entry.first);
     return served != nullptr && served->group == kSecurityGroup && entry.second.text.empty();
   });
   return settings;

@@ -16,18 +16,8 @@
 
 namespace cairn::server {
 
-// A setting that this version has.
-struct SettingInfo {
-  std::string_view name;
-  std::string_view group;
-  std::string_view placeholder;    // in --help; empty: a switch
-  std::string_view default_value;  // empty: none, or worked out from other settings (the description says so)
-  std::string_view description;
-};
-// An empty value of a setting in this group counts as not set, because templates leave TLS settings empty.
-inline constexpr std::string_view kSecurityGroup = "Security";
-
-std::span<const SettingInfo> Settings();
+// The member's own settings and those of its protocols, in the order of --help.
+std::vector<Setting> AllSettings(std::span<const Setting> of_protocols);
 
 // One value and where it came from.
 struct RawValue {
@@ -39,6 +29,9 @@ struct RawValue {
 };
 
 struct RawSettings {
+  const Setting* Find(std::string_view name) const;  // null for an unknown name
+
+  std::vector<Setting> known;
   std::map<std::string, RawValue, std::less<>> values;  // by name; defaults are not among them
   std::optional<std::string> print;                     // --help, --version
   std::vector<StartNote> notes;

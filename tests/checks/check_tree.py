@@ -29,7 +29,7 @@ MAY_READ_WALL_CLOCK = {
     "server/api/admin/admin_service.cc",
     "server/api/admin/overview_service.cc",
     "server/api/admin/sample_history.cc",
-    "server/doors.cc",
+    "server/frontend.cc",
     "server/core/guard/integrity_scan.cc",
     "server/telemetry/log.cc",
     "server/wire/http/http_connection.cc",
@@ -47,6 +47,7 @@ MAY_READ_WALL_CLOCK = {
 NAMESPACE_OPENS = re.compile(r"namespace(?: ([\w:]+))? ?\{")
 NAMESPACE_CLOSES = re.compile(r"\}  // namespace")
 DEFINITION = re.compile(r"(?:class|struct|enum class|enum) (\w+)(?: final)?(?: : [^;]*)?\s*\{")
+OPENS_A_PORT = re.compile(r"TcpListener|::acceptor|(?<!std::)\b(bind|[Ll]isten|SetGate)\(")
 MACHINE_PATH = re.compile(r"(?<![\w.])/(home|root|work|Users)/\w")
 
 
@@ -126,6 +127,15 @@ def no_machine_paths(root):
                 yield f"{path.relative_to(root)}:{number}: a path of one machine: {line.strip()[:80]}"
 
 
+def apis_open_no_ports(root):
+    for path in tracked(root, "server/api/*.cc", "server/api/*.h"):
+        if path.stem == "listeners":
+            continue
+        for number, line in enumerate(path.read_text().splitlines(), 1):
+            if OPENS_A_PORT.search(line):
+                yield f"{path.relative_to(root)}:{number}: ask Listeners for the port, so that it gets TLS and the gate"
+
+
 def formatted(root):
     paths = [str(path) for path in tracked(root, "*.h", "*.cc")]
     result = subprocess.run(
@@ -146,6 +156,7 @@ RULES = {
     "no-machine-paths": no_machine_paths,
     "no-wall-clock": no_wall_clock,
     "one-definition": one_definition,
+    "apis-open-no-ports": apis_open_no_ports,
     "formatted": formatted,
 }
 

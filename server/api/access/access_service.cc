@@ -5,6 +5,7 @@
 
 #include "proto/cairn/v1/access.pb.h"
 #include "server/api/access/roles.h"
+#include "server/api/access/root_rule.h"
 #include "server/api/access/token_service.h"
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
@@ -88,45 +89,46 @@ void ChangeGrant(Accounts& accounts, const rpc::CallPtr& call, const v1::ChangeG
 void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accounts, CallerLists& callers,
                            AuditLists& audits) {
   using enum storage::Need::Kind;
-  server.AddUnary<v1::WhoAmIRequest>("/cairn.v1.Access/WhoAmI", [&accounts](const rpc::CallPtr& call, auto&) {
-    ReadAccess(accounts, call, kLogin, AnswerWhoAmI);
-  });
+  server.AddUnary<v1::WhoAmIRequest>(
+      "/cairn.v1.Access/WhoAmI", Rule::kLogin,
+      [&accounts](const rpc::CallPtr& call, auto&) { ReadAccess(accounts, call, kLogin, AnswerWhoAmI); });
   server.AddUnary<v1::DescribeAccessRequest>(
-      "/cairn.v1.Access/DescribeAccess", [&kernel, &accounts](const rpc::CallPtr& call, auto&) {
+      "/cairn.v1.Access/DescribeAccess", kRootCall, [&kernel, &accounts](const rpc::CallPtr& call, auto&) {
         ReadAccess(accounts, call, kRoot,
                    [&kernel](const rpc::CallPtr& asked, const storage::AuthTable& table) {
                      asked->Respond(DescribeAccess(kernel, table));
                    });
       });
-  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/AddGrant",
+  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/AddGrant", kRootCall,
                                           [&accounts](const rpc::CallPtr& call, auto& request) {
                                             ChangeGrant(accounts, call, request, /*granted=*/true);
                                           });
-  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/RemoveGrant",
+  server.AddUnary<v1::ChangeGrantRequest>("/cairn.v1.Access/RemoveGrant", kRootCall,
                                           [&accounts](const rpc::CallPtr& call, auto& request) {
                                             ChangeGrant(accounts, call, request, /*granted=*/false);
                                           });
   server.AddUnary<v1::ListCallersRequest>(
-      "/cairn.v1.Access/ListCallers", [&accounts, &callers](const rpc::CallPtr& call, auto&) {
+      "/cairn.v1.Access/ListCallers", kRootCall, [&accounts, &callers](const rpc::CallPtr& call, auto&) {
         ReadAccess(
             accounts, call, kRoot,
             [&callers](const rpc::CallPtr& asked, const storage::AuthTable& /*table*/) {
               callers.Collect([asked](const v1::ListCallersResponse& response) { asked->Respond(response); });
             });
       });
-  server.AddUnary<v1::ListRolesRequest>("/cairn.v1.Access/ListRoles", [&accounts](const rpc::CallPtr& call,
-                                                                                  auto& request) {
-    ReadAccess(accounts, call, kRoot, [request](const rpc::CallPtr& asked, const storage::AuthTable& table) {
-      RespondOrFail(asked, ListRoles(table, request));
-    });
-  });
+  server.AddUnary<v1::ListRolesRequest>(
+      "/cairn.v1.Access/ListRoles", kRootCall, [&accounts](const rpc::CallPtr& call, auto& request) {
+        ReadAccess(accounts, call, kRoot,
+                   [request](const rpc::CallPtr& asked, const storage::AuthTable& table) {
+                     RespondOrFail(asked, ListRoles(table, request));
+                   });
+      });
   server.AddUnary<v1::CheckAccessRequest>(
-      "/cairn.v1.Access/CheckAccess",
+      "/cairn.v1.Access/CheckAccess", Rule::kLogin,
       [&accounts](const rpc::CallPtr& call, auto& request) { AnswerCheckAccess(accounts, call, request); });
   // This call needs no barrier, because an operator also wants to see the events while the cluster has no
   // leader.
   server.AddUnary<v1::ListAuditEventsRequest>(
-      "/cairn.v1.Access/ListAuditEvents", [&audits](const rpc::CallPtr& call, auto& request) {
+      "/cairn.v1.Access/ListAuditEvents", kRootCall, [&audits](const rpc::CallPtr& call, auto& request) {
         audits.Collect(request,
                        [call](const v1::ListAuditEventsResponse& response) { call->Respond(response); });
       });

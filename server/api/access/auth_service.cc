@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "common/crypto/password.h"
 #include "proto/etcd/auth.pb.h"
+#include "server/api/access/root_rule.h"
 #include "server/core/kernel/client_status.h"
 
 namespace cairn::server {
@@ -229,33 +230,33 @@ class AuthService {
 void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts,
                          Logins& logins) {
   const auto service = std::make_shared<AuthService>(accounts, logins);
-  const auto add = [&]<typename Request>(const std::string& name,
+  const auto add = [&]<typename Request>(const std::string& name, RouteRule rule,
                                          void (AuthService::*handle)(UnaryCall, Request&),
                                          OnLearner on_learner = OnLearner::kRefused) {
     door->AddUnary<Request>(
-        server, "/etcdserverpb.Auth/" + name,
+        server, "/etcdserverpb.Auth/" + name, rule,
         [service, handle](DoorContext&, UnaryCall call, Request& request) {
           ((*service).*handle)(std::move(call), request);
         },
         on_learner);
   };
-  add("Authenticate", &AuthService::Authenticate, OnLearner::kServed);
-  add("AuthStatus", &AuthService::AuthStatus, OnLearner::kServed);
-  add("AuthEnable", &AuthService::AuthEnable);
-  add("AuthDisable", &AuthService::AuthDisable);
-  add("UserAdd", &AuthService::UserAdd);
-  add("UserGet", &AuthService::UserGet);
-  add("UserList", &AuthService::UserList);
-  add("UserDelete", &AuthService::UserDelete);
-  add("UserChangePassword", &AuthService::UserChangePassword);
-  add("UserGrantRole", &AuthService::UserGrantRole);
-  add("UserRevokeRole", &AuthService::UserRevokeRole);
-  add("RoleAdd", &AuthService::RoleAdd);
-  add("RoleGet", &AuthService::RoleGet);
-  add("RoleList", &AuthService::RoleList);
-  add("RoleDelete", &AuthService::RoleDelete);
-  add("RoleGrantPermission", &AuthService::RoleGrantPermission);
-  add("RoleRevokePermission", &AuthService::RoleRevokePermission);
+  add("Authenticate", Rule::kOpen, &AuthService::Authenticate, OnLearner::kServed);
+  add("AuthStatus", Rule::kOpen, &AuthService::AuthStatus, OnLearner::kServed);
+  add("AuthEnable", kRootCall, &AuthService::AuthEnable);
+  add("AuthDisable", kRootCall, &AuthService::AuthDisable);
+  add("UserAdd", kRootCall, &AuthService::UserAdd);
+  add("UserGet", Rule::kByRequest, &AuthService::UserGet);
+  add("UserList", kRootCall, &AuthService::UserList);
+  add("UserDelete", kRootCall, &AuthService::UserDelete);
+  add("UserChangePassword", kRootCall, &AuthService::UserChangePassword);
+  add("UserGrantRole", kRootCall, &AuthService::UserGrantRole);
+  add("UserRevokeRole", kRootCall, &AuthService::UserRevokeRole);
+  add("RoleAdd", kRootCall, &AuthService::RoleAdd);
+  add("RoleGet", Rule::kByRequest, &AuthService::RoleGet);
+  add("RoleList", kRootCall, &AuthService::RoleList);
+  add("RoleDelete", kRootCall, &AuthService::RoleDelete);
+  add("RoleGrantPermission", kRootCall, &AuthService::RoleGrantPermission);
+  add("RoleRevokePermission", kRootCall, &AuthService::RoleRevokePermission);
 }
 
 }  // namespace cairn::server

@@ -51,7 +51,7 @@ std::string CallerLists::OwnList() {
     v1::SeenCaller& caller = *list.add_callers();
     caller.set_address(row.address);
     caller.set_user(row.user);
-    caller.set_api(std::string(NameOf(row.api)));
+    caller.set_api(std::string(row.api));
     caller.set_call(row.call);
     caller.set_last_seen_unix_s(absl::ToUnixSeconds(origin + row.last_seen));
     caller.set_tried_login(row.tried_login);

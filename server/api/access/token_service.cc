@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "common/hex.h"
 #include "proto/cairn/v1/access.pb.h"
+#include "server/api/access/root_rule.h"
 #include "server/api/shared/service_door.h"
 #include "server/services/access/fixed_token.h"
 
@@ -84,13 +85,13 @@ void RemoveToken(Accounts& accounts, const rpc::CallPtr& call, v1::RemoveTokenRe
 
 void RegisterTokenCalls(rpc::Server& server, Accounts& accounts) {
   server.AddUnary<v1::AddTokenRequest>(
-      "/cairn.v1.Access/AddToken",
+      "/cairn.v1.Access/AddToken", kRootCall,
       [&accounts](const rpc::CallPtr& call, auto& request) { AddToken(accounts, call, request); });
   server.AddUnary<v1::ListTokensRequest>(
-      "/cairn.v1.Access/ListTokens",
+      "/cairn.v1.Access/ListTokens", kRootCall,
       [&accounts](const rpc::CallPtr& call, auto& request) { ListTokens(accounts, call, request); });
   server.AddUnary<v1::RemoveTokenRequest>(
-      "/cairn.v1.Access/RemoveToken",
+      "/cairn.v1.Access/RemoveToken", kRootCall,
       [&accounts](const rpc::CallPtr& call, auto& request) { RemoveToken(accounts, call, request); });
 }
 

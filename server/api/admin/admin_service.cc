@@ -51,18 +51,19 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
   explicit AdminService(const AdminOptions& options) : options_(options) {}
 
   void Register(rpc::Server& server) {
-    Add<v1::ListMembersRequest>(server, "ListMembers", &AdminService::ListMembers);
-    Add<v1::AddMemberRequest>(server, "AddMember", &AdminService::AddMember);
-    Add<v1::ReplaceMemberRequest>(server, "ReplaceMember", &AdminService::ReplaceMember);
-    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", &AdminService::GetIntegrity);
-    Add<v1::DiagnoseRequest>(server, "Diagnose", &AdminService::Diagnose);
+    Add<v1::ListMembersRequest>(server, "ListMembers", Rule::kLogin, &AdminService::ListMembers);
+    Add<v1::AddMemberRequest>(server, "AddMember", Rule::kClusterOperate, &AdminService::AddMember);
+    Add<v1::ReplaceMemberRequest>(server, "ReplaceMember", Rule::kClusterOperate,
+                                  &AdminService::ReplaceMember);
+    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", Rule::kClusterRead, &AdminService::GetIntegrity);
+    Add<v1::DiagnoseRequest>(server, "Diagnose", Rule::kClusterRead, &AdminService::Diagnose);
   }
 
  private:
   template <typename Request>
-  void Add(rpc::Server& server, const std::string& method,
+  void Add(rpc::Server& server, const std::string& method, Rule rule,
            void (AdminService::*handle)(rpc::CallPtr, const Request&)) {
-    server.AddUnary<Request>("/cairn.v1.Admin/" + method,
+    server.AddUnary<Request>("/cairn.v1.Admin/" + method, rule,
                              [self = shared_from_this(), handle](rpc::CallPtr call, Request& request) {
                                ((*self).*handle)(std::move(call), request);
                              });

@@ -87,7 +87,7 @@ void RegisterOverviewService(rpc::Server& server, const AdminOptions& options, M
                              AskUpgrade ask_upgrade, std::function<uint64_t()> requests) {
   const auto service =
       std::make_shared<OverviewService>(options, queries, std::move(ask_upgrade), std::move(requests));
-  server.AddUnary<v1::GetOverviewRequest>("/cairn.v1.Overview/GetOverview",
+  server.AddUnary<v1::GetOverviewRequest>("/cairn.v1.Overview/GetOverview", Rule::kClusterRead,
                                           [service](rpc::CallPtr call, v1::GetOverviewRequest& request) {
                                             service->Get(std::move(call), request);
                                           });

@@ -172,11 +172,11 @@ AskUpgrade RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQue
                                   Upgrades& upgrades) {
   const auto service = std::make_shared<UpgradeService>(kernel, queries, upgrades);
   server.AddUnary<v1::GetUpgradeRequest>(
-      "/cairn.v1.Admin/GetUpgrade", [service](rpc::CallPtr call, v1::GetUpgradeRequest&) {
+      "/cairn.v1.Admin/GetUpgrade", Rule::kClusterRead, [service](rpc::CallPtr call, v1::GetUpgradeRequest&) {
         service->Get([call = std::move(call)](const GetUpgradeResponse& status) { call->Respond(status); });
       });
   server.AddUnary<v1::FinishUpgradeRequest>(
-      "/cairn.v1.Admin/FinishUpgrade",
+      "/cairn.v1.Admin/FinishUpgrade", Rule::kClusterOperate,
       [service](rpc::CallPtr call, v1::FinishUpgradeRequest&) { service->Finish(std::move(call)); });
   return
       [service](absl::AnyInvocable<void(const GetUpgradeResponse&)> done) { service->Get(std::move(done)); };

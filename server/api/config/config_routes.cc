@@ -45,28 +45,30 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   MessageRoutes<Config> routes(router, config, "/v1/config/",
                                "docs/openapi/config.yaml describes what is wanted");
   routes.AddRead<cairn::v1::GetConfigRequest>(
-      "get", [&config](cairn::v1::GetConfigRequest message, const HttpRequest& request, HttpReply reply) {
+      "get", Rule::kConfigRead,
+      [&config](cairn::v1::GetConfigRequest message, const HttpRequest& request, HttpReply reply) {
         config.Get(reply.caller(), std::move(message), request.peer,
                    AnswerInJson<cairn::v1::GetConfigResponse>(std::move(reply)));
       });
-  routes.Read("list", &Config::List);
-  routes.Read("describe", &Config::Describe);
-  routes.Read("history", &Config::History);
-  routes.Read("release", &Config::GetRelease);
-  routes.Read("diff", &Config::Diff);
-  routes.Read("draft", &Config::GetDraft);
-  routes.Read("rollout", &Config::GetRollout);
-  routes.Read("clients", &Config::Clients);
-  routes.Change("edit-draft", &Config::EditDraft, max_body_bytes);
-  routes.Change("discard-draft", &Config::DiscardDraft);
-  routes.Change("publish", &Config::Publish, max_body_bytes);
-  routes.Change("rollback", &Config::Rollback);
-  routes.Change("set-retention", &Config::SetRetention);
-  routes.Change("delete", &Config::Delete);
-  routes.Change("promote-rollout", &Config::PromoteRollout);
-  routes.Change("abort-rollout", &Config::AbortRollout);
-  routes.Change("report", &Config::Report);
-  router.Add("GET", "/v1/config/watch", WatchEvents(config, ResumeConfigWatch, HeadOfConfigEvent));
+  routes.Read("list", Rule::kConfigList, &Config::List);
+  routes.Read("describe", Rule::kConfigRead, &Config::Describe);
+  routes.Read("history", Rule::kConfigRead, &Config::History);
+  routes.Read("release", Rule::kConfigRead, &Config::GetRelease);
+  routes.Read("diff", Rule::kConfigRead, &Config::Diff);
+  routes.Read("draft", Rule::kConfigDraft, &Config::GetDraft);
+  routes.Read("rollout", Rule::kConfigRead, &Config::GetRollout);
+  routes.Read("clients", Rule::kConfigRead, &Config::Clients);
+  routes.Change("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes);
+  routes.Change("discard-draft", Rule::kConfigDraft, &Config::DiscardDraft);
+  routes.Change("publish", Rule::kConfigPublish, &Config::Publish, max_body_bytes);
+  routes.Change("rollback", Rule::kConfigPublish, &Config::Rollback);
+  routes.Change("set-retention", Rule::kConfigApprove, &Config::SetRetention);
+  routes.Change("delete", Rule::kConfigApprove, &Config::Delete);
+  routes.Change("promote-rollout", Rule::kConfigRollout, &Config::PromoteRollout);
+  routes.Change("abort-rollout", Rule::kConfigRollout, &Config::AbortRollout);
+  routes.Change("report", Rule::kConfigRead, &Config::Report);
+  router.Add("GET", "/v1/config/watch", Rule::kConfigRead,
+             WatchEvents(config, ResumeConfigWatch, HeadOfConfigEvent));
 }
 
 }  // namespace cairn::server

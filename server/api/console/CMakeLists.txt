@@ -31,8 +31,8 @@ if(CAIRN_CONSOLE)
     VERBATIM)
 endif()
 
-cairn_library(cairn_console COLD
-  SOURCES console_routes.cc
+cairn_protocol(cairn_console COLD
+  SOURCES protocol.cc console_routes.cc
   SEPARATE ${console_files}
   LINK cairn_http)
 set_source_files_properties(${console_files} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)

@@ -70,7 +70,7 @@ HttpResponse ConsoleResponse(const HttpRequest& request) {
 
 void RegisterConsole(HttpRouter& router) {
   for (const char* path : {"/console", "/console/*"}) {
-    router.Add("GET", path,
+    router.Add("GET", path, Rule::kOpen,
                [](const HttpRequest& request, HttpReply reply) { reply(ConsoleResponse(request)); });
   }
 }

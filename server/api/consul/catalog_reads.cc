@@ -62,7 +62,7 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
   };
 
   AddRead(
-      router, "/v1/catalog/services", {.sample = CatalogServiceSample()},
+      router, "/v1/catalog/services", Rule::kServiceList, {.sample = CatalogServiceSample()},
       [self, node_json](const View& view) {
         std::map<std::string, std::set<std::string>> services;
         self->VisitSelected({"default", ""}, view, [&](const Instance& instance) {
@@ -72,7 +72,7 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
         });
         return ConsulObjectOf(services);
       });
-  AddRead(router, "/v1/catalog/service/*",
+  AddRead(router, "/v1/catalog/service/*", Rule::kServiceRead,
           {.one_service = true, .nodes = NodesRead::kOfService, .sample = CatalogServiceSample()},
           [self, node_json](const View& view) {
             Json json = Json::array();
@@ -83,29 +83,32 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
             return json;
           });
   // There is no service mesh, so no instance can be reached through one.
-  AddRead(router, "/v1/catalog/connect/*", {.one_service = true, .sample = CatalogServiceSample()},
-          [](const View&) { return Json::array(); });
-  AddRead(
-      router, "/v1/catalog/nodes", {.lists_caller = true, .nodes = NodesRead::kAll, .sample = NodeSample()},
-      [self, node_json](const View& view) {
-        Json json = Json::array();
-        self->VisitNodes(view, [&](const Instance& node) { view.filter.AddIfTaken(node_json(node), &json); });
-        return json;
-      });
+  AddRead(router, "/v1/catalog/connect/*", Rule::kServiceRead,
+          {.one_service = true, .sample = CatalogServiceSample()}, [](const View&) { return Json::array(); });
+  AddRead(router, "/v1/catalog/nodes", Rule::kServiceList,
+          {.lists_caller = true, .nodes = NodesRead::kAll, .sample = NodeSample()},
+          [self, node_json](const View& view) {
+            Json json = Json::array();
+            self->VisitNodes(view,
+                             [&](const Instance& node) { view.filter.AddIfTaken(node_json(node), &json); });
+            return json;
+          });
 
   const ReadKind of_node{.of_caller = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
-  AddRead(router, "/v1/catalog/node/*", of_node, [self, node_json](const View& view) -> Json {
-    const std::optional<Instance> node = self->NodeInPath(view);
-    if (!node) return nullptr;
-    return {{"Node", node_json(*node)}, {"Services", self->ServicesJson(NodeOf(*node), view)}};
-  });
-  AddRead(router, "/v1/catalog/node-services/*", of_node, [self, node_json](const View& view) -> Json {
-    const std::optional<Instance> node = self->NodeInPath(view);
-    if (!node) return {{"Node", nullptr}, {"Services", nullptr}};
-    Json services = Json::array();
-    for (Json& one : self->ServicesJson(NodeOf(*node), view)) services.push_back(std::move(one));
-    return {{"Node", node_json(*node)}, {"Services", std::move(services)}};
-  });
+  AddRead(router, "/v1/catalog/node/*", Rule::kServiceList, of_node,
+          [self, node_json](const View& view) -> Json {
+            const std::optional<Instance> node = self->NodeInPath(view);
+            if (!node) return nullptr;
+            return {{"Node", node_json(*node)}, {"Services", self->ServicesJson(NodeOf(*node), view)}};
+          });
+  AddRead(router, "/v1/catalog/node-services/*", Rule::kServiceList, of_node,
+          [self, node_json](const View& view) -> Json {
+            const std::optional<Instance> node = self->NodeInPath(view);
+            if (!node) return {{"Node", nullptr}, {"Services", nullptr}};
+            Json services = Json::array();
+            for (Json& one : self->ServicesJson(NodeOf(*node), view)) services.push_back(std::move(one));
+            return {{"Node", node_json(*node)}, {"Services", std::move(services)}};
+          });
 }
 
 }  // namespace cairn::server

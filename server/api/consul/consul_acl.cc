@@ -73,7 +73,7 @@ ConsulJson OwnTokenJson(const storage::AuthTable& table, const Caller& caller, c
 
 void ConsulDoor::AddAcl(HttpRouter& router) {
   const auto self = shared_from_this();
-  router.Add("GET", "/v1/acl/token/self", [self](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/v1/acl/token/self", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
     const storage::AuthTable& table = self->options_.auth_table();
     if (!table.enabled()) return reply(AclNotServed(/*auth_enabled=*/false));
     HttpResponse response = ConsulAnswer(OwnTokenJson(table, reply.caller(), request));
@@ -82,7 +82,7 @@ void ConsulDoor::AddAcl(HttpRouter& router) {
     reply(std::move(response));
   });
   for (const char* method : {"GET", "PUT", "POST", "DELETE"}) {
-    router.Add(method, "/v1/acl/*", [self](const HttpRequest&, HttpReply reply) {
+    router.Add(method, "/v1/acl/*", Rule::kEverything, [self](const HttpRequest&, HttpReply reply) {
       reply(AclNotServed(self->options_.auth_table().enabled()));
     });
   }

@@ -189,23 +189,25 @@ void ConsulDoor::MaintainServices(const Caller& caller, const std::string& node,
 void ConsulDoor::AddAgent(HttpRouter& router) {
   const auto self = shared_from_this();
   router.Add(
-      "PUT", "/v1/agent/service/register",
+      "PUT", "/v1/agent/service/register", Rule::kServiceWrite,
       [self](const HttpRequest& request, HttpReply reply) {
         self->RegisterService(request, std::move(reply));
       },
       kMaxRegistrationBytes);
-  router.Add("PUT", "/v1/agent/check/register", [self](const HttpRequest& request, HttpReply reply) {
-    self->RegisterCheck(request, std::move(reply));
-  });
+  router.Add("PUT", "/v1/agent/check/register", Rule::kServiceWrite,
+             [self](const HttpRequest& request, HttpReply reply) {
+               self->RegisterCheck(request, std::move(reply));
+             });
   router.Add(
-      "PUT", "/v1/catalog/register",
+      "PUT", "/v1/catalog/register", Rule::kServiceWrite,
       [self](const HttpRequest& request, HttpReply reply) {
         self->RegisterCatalog(request, std::move(reply));
       },
       kMaxRegistrationBytes);
-  router.Add("PUT", "/v1/catalog/deregister", [self](const HttpRequest& request, HttpReply reply) {
-    self->DeregisterCatalog(request, std::move(reply));
-  });
+  router.Add("PUT", "/v1/catalog/deregister", Rule::kServiceWrite,
+             [self](const HttpRequest& request, HttpReply reply) {
+               self->DeregisterCatalog(request, std::move(reply));
+             });
 
   // What acts on one service of the caller's: finds it first.
   using Act = std::function<void(const HttpRequest&, const Instance&, HttpReply)>;
@@ -231,7 +233,7 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
     return true;
   };
   router.Add(
-      "PUT", "/v1/agent/service/maintenance/*",
+      "PUT", "/v1/agent/service/maintenance/*", Rule::kServiceWrite,
       on_service([self, maintain](const HttpRequest& request, const Instance& instance, HttpReply reply) {
         bool on = false;
         std::string reason;
@@ -240,12 +242,14 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
         }
         self->MaintainService(instance, on, reason, std::move(reply));
       }));
-  router.Add("PUT", "/v1/agent/maintenance", [self, maintain](const HttpRequest& request, HttpReply reply) {
-    bool on = false;
-    std::string reason;
-    if (!maintain(request, &on, &reason)) return reply(HttpResponse::Text(400, "Missing value for enable\n"));
-    self->MaintainNode(self->CallerOf(request), on, reason, std::move(reply));
-  });
+  router.Add("PUT", "/v1/agent/maintenance", Rule::kServiceWrite,
+             [self, maintain](const HttpRequest& request, HttpReply reply) {
+               bool on = false;
+               std::string reason;
+               if (!maintain(request, &on, &reason))
+                 return reply(HttpResponse::Text(400, "Missing value for enable\n"));
+               self->MaintainNode(self->CallerOf(request), on, reason, std::move(reply));
+             });
 
   const HttpHandler remove_check = [self](const HttpRequest& request, HttpReply reply) {
     self->RemoveCheck(reply.caller(), self->CallerOf(request).node, request.below,
@@ -260,20 +264,24 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   };
   // Older clients GET where Consul now wants PUT.
   for (const char* method : {"PUT", "GET"}) {
-    router.Add(method, "/v1/agent/service/deregister/*", deregister);
-    router.Add(method, "/v1/agent/check/deregister/*", remove_check);
-    router.Add(method, "/v1/agent/check/pass/*", report(cairn::v1::INSTANCE_STATE_PASSING));
-    router.Add(method, "/v1/agent/check/warn/*", report(cairn::v1::INSTANCE_STATE_WARNING));
-    router.Add(method, "/v1/agent/check/fail/*", report(cairn::v1::INSTANCE_STATE_CRITICAL));
+    router.Add(method, "/v1/agent/service/deregister/*", {Rule::kServiceWrite, kChangesByGet}, deregister);
+    router.Add(method, "/v1/agent/check/deregister/*", {Rule::kServiceWrite, kChangesByGet}, remove_check);
+    router.Add(method, "/v1/agent/check/pass/*", {Rule::kServiceWrite, kChangesByGet},
+               report(cairn::v1::INSTANCE_STATE_PASSING));
+    router.Add(method, "/v1/agent/check/warn/*", {Rule::kServiceWrite, kChangesByGet},
+               report(cairn::v1::INSTANCE_STATE_WARNING));
+    router.Add(method, "/v1/agent/check/fail/*", {Rule::kServiceWrite, kChangesByGet},
+               report(cairn::v1::INSTANCE_STATE_CRITICAL));
   }
-  router.Add("PUT", "/v1/agent/check/update/*", [self](const HttpRequest& request, HttpReply reply) {
-    const auto body = ParseConsulObject(request.body);
-    if (!body) return reply(ConsulNoObject());
-    const auto state = ParseConsulStatus(ConsulTextOf(*body, "Status"));
-    if (!state) return reply(HttpResponse::Text(400, "Status is passing, warning or critical\n"));
-    self->Report(self->CallerOf(request).node, request.below, *state, ConsulTextOf(*body, "Output"),
-                 kMostTries, std::move(reply));
-  });
+  router.Add("PUT", "/v1/agent/check/update/*", Rule::kServiceWrite,
+             [self](const HttpRequest& request, HttpReply reply) {
+               const auto body = ParseConsulObject(request.body);
+               if (!body) return reply(ConsulNoObject());
+               const auto state = ParseConsulStatus(ConsulTextOf(*body, "Status"));
+               if (!state) return reply(HttpResponse::Text(400, "Status is passing, warning or critical\n"));
+               self->Report(self->CallerOf(request).node, request.below, *state,
+                            ConsulTextOf(*body, "Output"), kMostTries, std::move(reply));
+             });
 }
 
 // --- Reads ---
@@ -305,19 +313,22 @@ void ConsulDoor::AddAgentReads(HttpRouter& router) {
         response.headers.emplace_back("X-Consul-ContentHash", ContentHashOf(found[0]));
         return response;
       });
-  router.Add("GET", "/v1/agent/service/*", [self, read_service](HttpRequest request, HttpReply reply) {
-    // This route blocks by hash, not by index. With the current hash it waits for any service to change.
-    const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
-    if (!found.empty() && request.QueryHas("hash", ContentHashOf(found[0]))) {
-      const storage::Revision now = self->options_.registry->ChangedAt({"default", ""});
-      request.query.emplace(request.query.begin(), "index", std::to_string(now.value()));
-    }
-    read_service(request, std::move(reply));
-  });
-  AddRead(router, "/v1/agent/services", {.of_caller = true, .sample = AgentServiceSample()},
+  router.Add("GET", "/v1/agent/service/*", Rule::kServiceRead,
+             [self, read_service](HttpRequest request, HttpReply reply) {
+               // This route blocks by hash, not by index. With the current hash it waits for any service to
+               // change.
+               const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
+               if (!found.empty() && request.QueryHas("hash", ContentHashOf(found[0]))) {
+                 const storage::Revision now = self->options_.registry->ChangedAt({"default", ""});
+                 request.query.emplace(request.query.begin(), "index", std::to_string(now.value()));
+               }
+               read_service(request, std::move(reply));
+             });
+  AddRead(router, "/v1/agent/services", Rule::kServiceList,
+          {.of_caller = true, .sample = AgentServiceSample()},
           [self](const View& view) { return self->ServicesJson(self->CallerOf(view.request).node, view); });
-  AddRead(router, "/v1/agent/checks", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const View& view) {
+  AddRead(router, "/v1/agent/checks", Rule::kServiceList,
+          {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()}, [self](const View& view) {
             const std::string node = self->CallerOf(view.request).node;
             std::map<std::string, Json> checks;
             Instances all = self->ServicesOf(node);

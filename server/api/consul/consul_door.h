@@ -138,7 +138,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   absl::Status CheckTakeover(const Caller& caller, const Instance& wanted) const;
 
   // --- Reads (consul_reads.cc) ---
-  void AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render);
+  void AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind, Render render);
   // For answers that are not always JSON with status 200.
   HttpHandler ReadHandler(const ReadKind& kind, Compose compose);
   void BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose, HttpReply reply);

@@ -174,14 +174,14 @@ void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
 void ConsulStore::AddKeys(HttpRouter& router) {
   const auto self = shared_from_this();
   for (const char* path : {"/v1/kv", "/v1/kv/*"}) {
-    router.Add("GET", path, [self](const HttpRequest& request, HttpReply reply) {
+    router.Add("GET", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
       self->GetKey(request, std::move(reply));
     });
     router.Add(
-        "PUT", path,
+        "PUT", path, Rule::kKeys,
         [self](const HttpRequest& request, HttpReply reply) { self->PutKey(request, std::move(reply)); },
         kMaxValueBytes);
-    router.Add("DELETE", path, [self](const HttpRequest& request, HttpReply reply) {
+    router.Add("DELETE", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
       self->DeleteKey(request, std::move(reply));
     });
   }

@@ -95,8 +95,9 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
   std::unique_ptr<Registry::Wait> nodes_;
 };
 
-void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, const ReadKind& kind, Render render) {
-  router.Add("GET", path, ReadHandler(kind, [render = std::move(render)](const View& view) {
+void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind,
+                         Render render) {
+  router.Add("GET", path, rule, ReadHandler(kind, [render = std::move(render)](const View& view) {
                return ConsulAnswer(render(view));
              }));
 }

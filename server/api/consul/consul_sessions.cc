@@ -141,25 +141,26 @@ void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
 
 void ConsulStore::AddSessions(HttpRouter& router) {
   const auto self = shared_from_this();
-  router.Add("PUT", "/v1/session/create", [self](const HttpRequest& request, HttpReply reply) {
+  router.Add("PUT", "/v1/session/create", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
     self->CreateSession(request, std::move(reply));
   });
-  router.Add("PUT", "/v1/session/renew/*", [self](const HttpRequest& request, HttpReply reply) {
+  router.Add("PUT", "/v1/session/renew/*", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
     self->RenewSession(request, std::move(reply));
   });
-  router.Add("PUT", "/v1/session/destroy/*", [self](const HttpRequest& request, HttpReply reply) {
-    if (auto refused = RefuseDatacenter(request, self->options_.datacenter))
-      return reply(*std::move(refused));
-    if (request.below.empty()) return reply(MissingSession());
-    // No session has such an id, and one that is not there has been destroyed.
-    if (!IsUtf8(request.below)) return reply(ConsulAnswer(true));
-    internal::ConsulCommand command;
-    command.mutable_end_session()->set_id(request.below);
-    self->Propose(reply.caller(), std::move(command),
-                  [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
-                    reply(done.ok() ? ConsulAnswer(true) : ConsulError(done.status()));
-                  });
-  });
+  router.Add("PUT", "/v1/session/destroy/*", Rule::kLogin,
+             [self](const HttpRequest& request, HttpReply reply) {
+               if (auto refused = RefuseDatacenter(request, self->options_.datacenter))
+                 return reply(*std::move(refused));
+               if (request.below.empty()) return reply(MissingSession());
+               // No session has such an id, and one that is not there has been destroyed.
+               if (!IsUtf8(request.below)) return reply(ConsulAnswer(true));
+               internal::ConsulCommand command;
+               command.mutable_end_session()->set_id(request.below);
+               self->Propose(reply.caller(), std::move(command),
+                             [reply = std::move(reply)](absl::StatusOr<Result> done) mutable {
+                               reply(done.ok() ? ConsulAnswer(true) : ConsulError(done.status()));
+                             });
+             });
   const auto show = [self](std::string prefix, bool single, const HttpRequest& request, HttpReply reply) {
     const size_t id_begins = single ? storage::ConsulSessionKey("").size() : prefix.size();
     self->reads_->Serve(
@@ -169,15 +170,15 @@ void ConsulStore::AddSessions(HttpRouter& router) {
         },
         std::move(reply));
   };
-  router.Add("GET", "/v1/session/info/*", [show](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/v1/session/info/*", Rule::kLogin, [show](const HttpRequest& request, HttpReply reply) {
     if (request.below.empty()) return reply(MissingSession());
     show(storage::ConsulSessionKey(request.below), true, request, std::move(reply));
   });
-  router.Add("GET", "/v1/session/node/*", [show](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/v1/session/node/*", Rule::kLogin, [show](const HttpRequest& request, HttpReply reply) {
     if (request.below.empty()) return reply(HttpResponse::Text(400, "Missing node name\n"));
     show(storage::ConsulNodeKey(request.below, ""), false, request, std::move(reply));
   });
-  router.Add("GET", "/v1/session/list", [show](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/v1/session/list", Rule::kLogin, [show](const HttpRequest& request, HttpReply reply) {
     show(storage::ConsulSessionKey(""), false, request, std::move(reply));
   });
 }

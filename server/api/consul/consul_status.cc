@@ -91,32 +91,32 @@ ConsulDoor::Json ConsulDoor::SelfJson(const ConsulCaller& caller) const {
 
 void ConsulDoor::AddStatus(HttpRouter& router) {
   const auto self = shared_from_this();
-  router.Add("GET", "/v1/status/leader", [self](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/v1/status/leader", Rule::kOpen, [self](const HttpRequest&, HttpReply reply) {
     std::string leader;
     for (const MemberInfo& member : self->options_.members()) {
       if (member.id == self->options_.leader()) leader = AddressOf(member);
     }
     reply(ConsulAnswer(leader));
   });
-  router.Add("GET", "/v1/status/peers", [self](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/v1/status/peers", Rule::kOpen, [self](const HttpRequest&, HttpReply reply) {
     Json peers = Json::array();
     for (const MemberInfo& member : self->options_.members()) peers.push_back(AddressOf(member));
     reply(ConsulAnswer(peers));
   });
-  router.Add("GET", "/v1/agent/members", [self](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/v1/agent/members", Rule::kLogin, [self](const HttpRequest&, HttpReply reply) {
     Json members = Json::array();
     for (const MemberInfo& member : self->options_.members()) members.push_back(self->MemberJson(member));
     reply(ConsulAnswer(members));
   });
-  router.Add("GET", "/v1/agent/self", [self](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/v1/agent/self", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
     reply(ConsulAnswer(self->SelfJson(self->CallerOf(request))));
   });
-  router.Add("GET", "/v1/catalog/datacenters", [self](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/v1/catalog/datacenters", Rule::kLogin, [self](const HttpRequest&, HttpReply reply) {
     reply(ConsulAnswer(Json::array({self->options_.datacenter})));
   });
   // spring-cloud-consul asks for the second path.
   for (const char* path : {"/v1/event/list", "/v1/events"}) {
-    router.Add("GET", path, [self](const HttpRequest& request, HttpReply reply) {
+    router.Add("GET", path, Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
       self->ListEvents(request, std::move(reply));
     });
   }

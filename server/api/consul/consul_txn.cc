@@ -131,7 +131,7 @@ void ConsulStore::Txn(const HttpRequest& request, HttpReply reply) {
 
 void ConsulStore::AddTxn(HttpRouter& router) {
   router.Add(
-      "PUT", "/v1/txn",
+      "PUT", "/v1/txn", Rule::kKeys,
       [self = shared_from_this()](const HttpRequest& request, HttpReply reply) {
         self->Txn(request, std::move(reply));
       },

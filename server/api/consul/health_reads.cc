@@ -129,15 +129,15 @@ HttpResponse ConsulDoor::AgentHealth(const View& view, bool by_id) const {
 
 void ConsulDoor::AddHealthReads(HttpRouter& router) {
   const auto self = shared_from_this();
-  router.Add("GET", "/v1/health/service/*",
+  router.Add("GET", "/v1/health/service/*", Rule::kServiceRead,
              ReadHandler({.one_service = true, .nodes = NodesRead::kOfService, .sample = HealthSample()},
                          [self](const View& view) { return self->ServiceHealth(view); }));
   // There is no service mesh, so no instance can be reached through one.
   for (const char* path : {"/v1/health/connect/*", "/v1/health/ingress/*"}) {
-    AddRead(router, path, {.one_service = true, .sample = HealthSample()},
+    AddRead(router, path, Rule::kServiceRead, {.one_service = true, .sample = HealthSample()},
             [](const View&) { return Json::array(); });
   }
-  AddRead(router, "/v1/health/checks/*", {.one_service = true, .sample = CheckSample()},
+  AddRead(router, "/v1/health/checks/*", Rule::kServiceRead, {.one_service = true, .sample = CheckSample()},
           [self](const View& view) {
             Json json = Json::array();
             self->VisitSelected({"default", view.request.below}, view, [&](const Instance& service) {
@@ -145,8 +145,8 @@ void ConsulDoor::AddHealthReads(HttpRouter& router) {
             });
             return json;
           });
-  AddRead(router, "/v1/health/node/*", {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
-          [self](const View& view) {
+  AddRead(router, "/v1/health/node/*", Rule::kServiceList,
+          {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()}, [self](const View& view) {
             Json json = Json::array();
             const std::optional<Instance> node = self->NodeInPath(view);
             if (!node) return json;
@@ -160,11 +160,12 @@ void ConsulDoor::AddHealthReads(HttpRouter& router) {
           });
   // These two states include serfHealth of the caller's node.
   for (const std::string_view state : {"any", "passing"}) {
-    AddRead(router, "/v1/health/state/" + std::string(state),
+    AddRead(router, "/v1/health/state/" + std::string(state), Rule::kServiceList,
             {.lists_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
             [self, state](const View& view) { return self->ChecksInState(state, view); });
   }
-  AddRead(router, "/v1/health/state/*", {.nodes = NodesRead::kAll, .sample = CheckSample()},
+  AddRead(router, "/v1/health/state/*", Rule::kServiceList,
+          {.nodes = NodesRead::kAll, .sample = CheckSample()},
           [self](const View& view) { return self->ChecksInState(view.request.below, view); });
 
   for (const bool by_id : {true, false}) {
@@ -172,7 +173,7 @@ void ConsulDoor::AddHealthReads(HttpRouter& router) {
         {.one_service = !by_id, .of_caller = true, .nodes = NodesRead::kAll, .sample = Json::object()},
         [self, by_id](const View& view) { return self->AgentHealth(view, by_id); });
     router.Add("GET", by_id ? "/v1/agent/health/service/id/*" : "/v1/agent/health/service/name/*",
-               [read](HttpRequest request, HttpReply reply) {
+               Rule::kServiceRead, [read](HttpRequest request, HttpReply reply) {
                  // Answers are cached by their query, so the header becomes a parameter.
                  const std::string* accept = request.Header("accept");
                  if (accept != nullptr && accept->starts_with("text/plain")) {

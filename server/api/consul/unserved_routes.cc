@@ -6,26 +6,28 @@
 namespace cairn::server {
 
 void AddUnservedRoutes(HttpRouter& router) {
-  const auto refuse = [&router](const std::string& path, int status, const std::string& reason) {
+  const auto refuse = [&router](const std::string& path, const std::string& reason, Rule rule) {
     for (const char* method : {"GET", "PUT", "POST", "DELETE"}) {
-      router.Add(method, "/v1/" + path, [status, reason](const HttpRequest&, HttpReply reply) {
-        reply(HttpResponse::Text(status, reason + "\n"));
+      router.Add(method, "/v1/" + path, rule, [reason](const HttpRequest&, HttpReply reply) {
+        reply(HttpResponse::Text(501, reason + "\n"));
       });
     }
   };
   // Each path, and everything below it.
-  const auto unserved = [&refuse](std::initializer_list<std::string> paths, const std::string& reason) {
+  const auto unserved = [&refuse](std::initializer_list<std::string> paths, const std::string& reason,
+                                  Rule rule = Rule::kEverything) {
     for (const std::string& path : paths) {
-      refuse(path, 501, reason);
-      refuse(path + "/*", 501, reason);
+      refuse(path, reason, rule);
+      refuse(path + "/*", reason, rule);
     }
   };
-  unserved({"event/fire"}, "events are not served: write a key and watch it instead");
+  unserved({"event/fire"}, "events are not served: write a key and watch it instead", Rule::kLogin);
   unserved({"agent/join"}, "members are added with cairn member add");
   unserved({"agent/force-leave", "agent/leave"}, "members are removed with cairn member remove");
-  unserved({"query"}, "prepared queries are not served: ask health/service/NAME");
+  unserved({"query"}, "prepared queries are not served: ask health/service/NAME", Rule::kLogin);
   unserved({"coordinate"}, "network coordinates are not kept");
-  unserved({"operator"}, "the cluster is not operated here: members are shown and changed with cairn member");
+  unserved({"operator"}, "the cluster is not operated here: members are shown and changed with cairn member",
+           Rule::kLogin);
   unserved({"agent/metrics", "agent/host"},
            "Consul's metrics are not served: read /metrics on the client port");
   unserved({"agent/version"}, "Consul's build information is not served: read agent/self");
@@ -42,7 +44,7 @@ void AddUnservedRoutes(HttpRouter& router) {
   const std::string no_mesh = "there is no service mesh: find instances with health/service/NAME";
   unserved({"connect", "agent/connect", "discovery-chain", "catalog/gateway-services"}, no_mesh);
   // The client port serves cairn's own /v1/config/…, so Consul's kinds of entries are listed by name.
-  refuse("config", 501, no_mesh);
+  refuse("config", no_mesh, Rule::kEverything);
   for (const char* kind :
        {"api-gateway", "control-plane-request-limit", "exported-services", "file-system-certificate",
         "http-route", "ingress-gateway", "inline-certificate", "jwt-provider", "mesh", "proxy-defaults",

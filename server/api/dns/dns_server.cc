@@ -32,13 +32,6 @@ constexpr size_t kRoundsInTurn = 4;
 // A query has a name of at most 255 bytes and little besides.
 constexpr size_t kMaxQueryBytes = 1500;
 constexpr int kReceiveBufferBytes = 1 << 20;
-constexpr int kPortTries = 20;
-
-absl::Status ListenError(const std::string& address, uint16_t port, const char* transport,
-                         const ErrorCode& error) {
-  return absl::UnavailableError("cannot listen on " + address + ":" + std::to_string(port) + " (" +
-                                transport + "): " + error.message());
-}
 
 // Room for the address that a query was sent to.
 struct alignas(cmsghdr) AddressControl {
@@ -73,7 +66,7 @@ absl::Duration Now() { return absl::FromChrono(std::chrono::steady_clock::now().
 
 }  // namespace
 
-struct DnsServer::Core : std::enable_shared_from_this<DnsServer::Core> {
+struct DnsServer::Core {
   Core(boost::asio::io_context& loop, const DnsServerOptions& options, DnsResponder& responder)
       : loop(loop),
         options(options),
@@ -81,17 +74,12 @@ struct DnsServer::Core : std::enable_shared_from_this<DnsServer::Core> {
         limit(options.answers_per_second, options.max_networks),
         timers(std::make_shared<TimerQueue>(loop)) {}
 
-  absl::StatusOr<uint16_t> Listen(const boost::asio::ip::address& address, uint16_t port,
-                                  const rpc::TcpListener::OnTurnedAway& on_turned_away);
-  void Admit(tcp::socket socket);
-
   boost::asio::io_context& loop;
   const DnsServerOptions options;
   DnsResponder& responder;
   DnsRateLimit limit;
   const std::shared_ptr<TimerQueue> timers;
   std::vector<std::shared_ptr<UdpSocket>> sockets;
-  std::vector<std::unique_ptr<rpc::TcpListener>> listeners;
   std::list<std::shared_ptr<TcpConnection>> connections;  // quiet for longest first
   DnsServerStats stats;
   bool stopped = false;
@@ -281,56 +269,31 @@ class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnecti
   bool closed_ = false;
 };
 
-absl::StatusOr<uint16_t> DnsServer::Core::Listen(const boost::asio::ip::address& address, uint16_t port,
-                                                 const rpc::TcpListener::OnTurnedAway& on_turned_away) {
-  absl::StatusOr<std::unique_ptr<rpc::TcpListener>> listener = rpc::TcpListener::Open(
-      loop, address.to_string(), port, [this](wire::Socket socket) { Admit(std::move(socket.tcp())); },
-      on_turned_away);
-  if (!listener.ok()) return listener.status();
-  const uint16_t bound = (*listener)->port();
-
-  ErrorCode error;
-  udp::socket socket(loop);
-  const udp::endpoint same(address, bound);
-  socket.open(same.protocol(), error);
-  if (!error) error = ReceiveAddresses(socket, address.is_v6());
-  if (!error) socket.bind(same, error);
-  if (error) return ListenError(address.to_string(), bound, "UDP", error);
-  ErrorCode ignored;
-  socket.set_option(udp::socket::receive_buffer_size(kReceiveBufferBytes), ignored);  // as much as there is
-
-  sockets.push_back(std::make_shared<UdpSocket>(shared_from_this(), std::move(socket)));
-  sockets.back()->Wait();
-  listeners.push_back(*std::move(listener));
-  return bound;
-}
-
-void DnsServer::Core::Admit(tcp::socket socket) {
-  if (connections.size() >= options.max_connections) connections.front()->Close();
-  auto connection = std::make_shared<TcpConnection>(shared_from_this(), std::move(socket));
-  connection->Start(connections.insert(connections.end(), connection));
-}
-
 DnsServer::DnsServer(boost::asio::io_context& loop, const DnsServerOptions& options, DnsResponder& responder)
     : core_(std::make_shared<Core>(loop, options, responder)) {}
 
 DnsServer::~DnsServer() { Stop(); }
 
-absl::StatusOr<uint16_t> DnsServer::Listen(const std::string& address, uint16_t port,
-                                           const rpc::TcpListener::OnTurnedAway& on_turned_away) {
+absl::Status DnsServer::ServeUdp(udp::socket socket) {
   ErrorCode error;
-  const auto parsed = boost::asio::ip::make_address(address, error);
-  if (error) return ListenError(address, port, "DNS", error);
-  absl::StatusOr<uint16_t> listening = core_->Listen(parsed, port, on_turned_away);
-  // A free port of TCP's may be taken by somebody's UDP.
-  for (int i = 0; port == 0 && !listening.ok() && i < kPortTries; ++i)
-    listening = core_->Listen(parsed, port, on_turned_away);
-  return listening;
+  const bool is_v6 = socket.local_endpoint(error).address().is_v6();
+  if (!error) error = ReceiveAddresses(socket, is_v6);
+  if (error) return absl::UnavailableError("UDP: " + error.message());
+  socket.set_option(udp::socket::receive_buffer_size(kReceiveBufferBytes), error);  // as much as there is
+  core_->sockets.push_back(std::make_shared<UdpSocket>(core_, std::move(socket)));
+  core_->sockets.back()->Wait();
+  return absl::OkStatus();
+}
+
+void DnsServer::ServeTcp(wire::Socket socket) {
+  auto& connections = core_->connections;
+  if (connections.size() >= core_->options.max_connections) connections.front()->Close();
+  auto connection = std::make_shared<TcpConnection>(core_, std::move(socket.tcp()));
+  connection->Start(connections.insert(connections.end(), connection));
 }
 
 void DnsServer::Stop() {
   if (std::exchange(core_->stopped, true)) return;
-  core_->listeners.clear();
   for (const auto& socket : core_->sockets) socket->Close();
   while (!core_->connections.empty()) core_->connections.front()->Close();
   core_->timers->Stop();

@@ -13,11 +13,12 @@
 #include <memory>
 #include <string>
 
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "boost/asio/io_context.hpp"
+#include "boost/asio/ip/udp.hpp"
 #include "server/api/dns/dns_responder.h"
-#include "server/wire/rpc/tcp_listener.h"
+#include "server/wire/socket/socket.h"
 
 namespace cairn::server {
 
@@ -44,9 +45,9 @@ class DnsServer {
   DnsServer(const DnsServer&) = delete;
   DnsServer& operator=(const DnsServer&) = delete;
 
-  // UDP and TCP on the same port; 0 = a free one. The port. UNAVAILABLE with the address and the reason.
-  absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
-                                  const rpc::TcpListener::OnTurnedAway& on_turned_away = nullptr);
+  // Serves a bound UDP socket, or an accepted connection.
+  absl::Status ServeUdp(boost::asio::ip::udp::socket socket);
+  void ServeTcp(wire::Socket socket);
   void Stop();
 
   DnsServerStats stats() const;

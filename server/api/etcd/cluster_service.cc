@@ -103,11 +103,15 @@ void MemberPromote(DoorContext&, UnaryCall call, MemberPromoteRequest& request) 
 }  // namespace
 
 void RegisterClusterService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList", MemberList);
-  door->AddUnary<MemberAddRequest>(server, "/etcdserverpb.Cluster/MemberAdd", MemberAdd);
-  door->AddUnary<MemberRemoveRequest>(server, "/etcdserverpb.Cluster/MemberRemove", MemberRemove);
-  door->AddUnary<MemberUpdateRequest>(server, "/etcdserverpb.Cluster/MemberUpdate", MemberUpdate);
-  door->AddUnary<MemberPromoteRequest>(server, "/etcdserverpb.Cluster/MemberPromote", MemberPromote);
+  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList", Rule::kLogin, MemberList);
+  door->AddUnary<MemberAddRequest>(server, "/etcdserverpb.Cluster/MemberAdd", Rule::kClusterOperate,
+                                   MemberAdd);
+  door->AddUnary<MemberRemoveRequest>(server, "/etcdserverpb.Cluster/MemberRemove", Rule::kClusterOperate,
+                                      MemberRemove);
+  door->AddUnary<MemberUpdateRequest>(server, "/etcdserverpb.Cluster/MemberUpdate", Rule::kClusterOperate,
+                                      MemberUpdate);
+  door->AddUnary<MemberPromoteRequest>(server, "/etcdserverpb.Cluster/MemberPromote", Rule::kClusterOperate,
+                                       MemberPromote);
 }
 
 }  // namespace cairn::server

@@ -55,6 +55,9 @@ struct EtcdDoorOptions {
   std::function<void(const SlowRequest&)> on_slow_request;
 };
 
+struct ApiContext;
+EtcdDoorOptions EtcdOptionsOf(const ApiContext& context);
+
 // Ends the calls that would never end by themselves, and refuses new ones: watches, and waits for a lock or
 // an election. Their clients go on at another member. Must be destroyed before the kernel.
 using EndLongCalls = std::function<void()>;

@@ -51,7 +51,7 @@ class DoorContext : public boost::intrusive_ref_counter<DoorContext, boost::thre
   // Registers `handle` behind what every call goes through: the rule for learners, metadata `hasleader` and
   // the slow request report.
   template <typename Request>
-  void AddUnary(rpc::Server& server, std::string_view path,
+  void AddUnary(rpc::Server& server, std::string_view path, RouteRule rule,
                 std::function<void(DoorContext&, UnaryCall, Request&)> handle,
                 OnLearner on_learner = OnLearner::kRefused);
 
@@ -118,14 +118,15 @@ inline Kernel::Done AnswerTo(UnaryCall call) {
 }
 
 template <typename Request>
-void DoorContext::AddUnary(rpc::Server& server, std::string_view path,
+void DoorContext::AddUnary(rpc::Server& server, std::string_view path, RouteRule rule,
                            std::function<void(DoorContext&, UnaryCall, Request&)> handle,
                            OnLearner on_learner) {
-  server.AddUnary<Request>(path, [door = DoorContextPtr(this), handle = std::move(handle), on_learner](
-                                     rpc::CallPtr call, Request& request) {
-    if (door->Refused(*call, on_learner)) return;
-    handle(*door, UnaryCall(door, std::move(call)), request);
-  });
+  server.AddUnary<Request>(path, rule,
+                           [door = DoorContextPtr(this), handle = std::move(handle), on_learner](
+                               rpc::CallPtr call, Request& request) {
+                             if (door->Refused(*call, on_learner)) return;
+                             handle(*door, UnaryCall(door, std::move(call)), request);
+                           });
 }
 
 }  // namespace cairn::server

@@ -83,14 +83,17 @@ void AnswerLeader(DoorContext& door, UnaryCall call, v3electionpb::LeaderRequest
 void RegisterElectionService(rpc::Server& server, const DoorContextPtr& door,
                              const std::shared_ptr<WaitingCalls>& calls) {
   server.AddUnary<v3electionpb::CampaignRequest>(
-      "/v3electionpb.Election/Campaign",
+      "/v3electionpb.Election/Campaign", Rule::kByRequest,
       [calls](rpc::CallPtr call, const v3electionpb::CampaignRequest& request) {
         Contend(*calls, std::move(call), ContenderForElection(request));
       });
-  door->AddUnary<v3electionpb::ProclaimRequest>(server, "/v3electionpb.Election/Proclaim", Proclaim);
-  door->AddUnary<v3electionpb::ResignRequest>(server, "/v3electionpb.Election/Resign", Resign);
-  door->AddUnary<v3electionpb::LeaderRequest>(server, "/v3electionpb.Election/Leader", AnswerLeader);
-  server.AddStream("/v3electionpb.Election/Observe",
+  door->AddUnary<v3electionpb::ProclaimRequest>(server, "/v3electionpb.Election/Proclaim", Rule::kByRequest,
+                                                Proclaim);
+  door->AddUnary<v3electionpb::ResignRequest>(server, "/v3electionpb.Election/Resign", Rule::kByRequest,
+                                              Resign);
+  door->AddUnary<v3electionpb::LeaderRequest>(server, "/v3electionpb.Election/Leader", Rule::kByRequest,
+                                              AnswerLeader);
+  server.AddStream("/v3electionpb.Election/Observe", {Rule::kByRequest, kGuardsOwnReads},
                    [calls](rpc::CallPtr call) { return OpenObserveStream(calls, std::move(call)); });
 }
 

@@ -59,13 +59,13 @@ void Txn(DoorContext& door, UnaryCall call, TxnRequest& request) {
 }  // namespace
 
 void RegisterKvService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", Range, OnLearner::kServed);
-  door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put",
+  door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", Rule::kByRequest, Range, OnLearner::kServed);
+  door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put", Rule::kByRequest,
                              Write<PutRequest, &internal::Command::mutable_put>);
-  door->AddUnary<DeleteRangeRequest>(server, "/etcdserverpb.KV/DeleteRange",
+  door->AddUnary<DeleteRangeRequest>(server, "/etcdserverpb.KV/DeleteRange", Rule::kByRequest,
                                      Write<DeleteRangeRequest, &internal::Command::mutable_delete_range>);
-  door->AddUnary<TxnRequest>(server, "/etcdserverpb.KV/Txn", Txn);
-  door->AddUnary<CompactionRequest>(server, "/etcdserverpb.KV/Compact",
+  door->AddUnary<TxnRequest>(server, "/etcdserverpb.KV/Txn", Rule::kByRequest, Txn);
+  door->AddUnary<CompactionRequest>(server, "/etcdserverpb.KV/Compact", Rule::kClusterOperate,
                                     Write<CompactionRequest, &internal::Command::mutable_compact>);
 }
 

@@ -100,14 +100,15 @@ int64_t PickLeaseId(Random& random) {
 }
 
 void RegisterLeaseService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<LeaseGrantRequest>(server, "/etcdserverpb.Lease/LeaseGrant", Grant);
-  door->AddUnary<LeaseRevokeRequest>(server, "/etcdserverpb.Lease/LeaseRevoke", Revoke);
-  door->AddUnary<LeaseTimeToLiveRequest>(server, "/etcdserverpb.Lease/LeaseTimeToLive", TimeToLive);
-  door->AddUnary<LeaseLeasesRequest>(server, "/etcdserverpb.Lease/LeaseLeases", Leases);
+  door->AddUnary<LeaseGrantRequest>(server, "/etcdserverpb.Lease/LeaseGrant", Rule::kLogin, Grant);
+  door->AddUnary<LeaseRevokeRequest>(server, "/etcdserverpb.Lease/LeaseRevoke", Rule::kLogin, Revoke);
+  door->AddUnary<LeaseTimeToLiveRequest>(server, "/etcdserverpb.Lease/LeaseTimeToLive", Rule::kLogin,
+                                         TimeToLive);
+  door->AddUnary<LeaseLeasesRequest>(server, "/etcdserverpb.Lease/LeaseLeases", Rule::kLogin, Leases);
   const auto needs = std::make_shared<LeaderNeeds>(door->kernel(), door->options().election_timeout);
-  server.AddStream("/etcdserverpb.Lease/LeaseKeepAlive", [door, needs](rpc::CallPtr call) {
-    return OpenKeepAliveStream(door, needs, std::move(call));
-  });
+  server.AddStream(
+      "/etcdserverpb.Lease/LeaseKeepAlive", {Rule::kLogin, kGuardsOwnReads},
+      [door, needs](rpc::CallPtr call) { return OpenKeepAliveStream(door, needs, std::move(call)); });
 }
 
 }  // namespace cairn::server

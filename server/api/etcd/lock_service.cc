@@ -39,11 +39,11 @@ void Unlock(DoorContext& door, UnaryCall call, v3lockpb::UnlockRequest& request)
 
 void RegisterLockService(rpc::Server& server, const DoorContextPtr& door,
                          const std::shared_ptr<WaitingCalls>& calls) {
-  server.AddUnary<v3lockpb::LockRequest>("/v3lockpb.Lock/Lock",
+  server.AddUnary<v3lockpb::LockRequest>("/v3lockpb.Lock/Lock", Rule::kByRequest,
                                          [calls](rpc::CallPtr call, const v3lockpb::LockRequest& request) {
                                            Contend(*calls, std::move(call), ContenderForLock(request));
                                          });
-  door->AddUnary<v3lockpb::UnlockRequest>(server, "/v3lockpb.Lock/Unlock", Unlock);
+  door->AddUnary<v3lockpb::UnlockRequest>(server, "/v3lockpb.Lock/Unlock", Rule::kByRequest, Unlock);
 }
 
 }  // namespace cairn::server

@@ -110,11 +110,14 @@ void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {
 }  // namespace
 
 void RegisterMaintenanceService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<StatusRequest>(server, "/etcdserverpb.Maintenance/Status", Status, OnLearner::kServed);
-  door->AddUnary<HashKVRequest>(server, "/etcdserverpb.Maintenance/HashKV", HashKv);
-  door->AddUnary<MoveLeaderRequest>(server, "/etcdserverpb.Maintenance/MoveLeader", MoveLeader);
-  door->AddUnary<AlarmRequest>(server, "/etcdserverpb.Maintenance/Alarm", Alarm);
-  door->AddUnary<DefragmentRequest>(server, "/etcdserverpb.Maintenance/Defragment", Defragment);
+  door->AddUnary<StatusRequest>(server, "/etcdserverpb.Maintenance/Status", Rule::kLogin, Status,
+                                OnLearner::kServed);
+  door->AddUnary<HashKVRequest>(server, "/etcdserverpb.Maintenance/HashKV", Rule::kClusterOperate, HashKv);
+  door->AddUnary<MoveLeaderRequest>(server, "/etcdserverpb.Maintenance/MoveLeader", Rule::kClusterOperate,
+                                    MoveLeader);
+  door->AddUnary<AlarmRequest>(server, "/etcdserverpb.Maintenance/Alarm", Rule::kLogin, Alarm);
+  door->AddUnary<DefragmentRequest>(server, "/etcdserverpb.Maintenance/Defragment", Rule::kClusterOperate,
+                                    Defragment);
   RegisterSnapshotStream(server, door);
 }
 

@@ -170,7 +170,7 @@ class SnapshotStream final : public rpc::StreamHandler {
 
 void RegisterSnapshotStream(rpc::Server& server, const DoorContextPtr& door) {
   server.AddStream(
-      "/etcdserverpb.Maintenance/Snapshot",
+      "/etcdserverpb.Maintenance/Snapshot", Rule::kClusterBackup,
       [door, limits = std::make_shared<Limits>()](rpc::CallPtr call) -> std::unique_ptr<rpc::StreamHandler> {
         if (door->Refused(*call, OnLearner::kServed)) return nullptr;
         if (limits->under_way >= door->options().max_snapshot_streams) {

@@ -140,7 +140,8 @@ void WatchStreams::End() {
 
 WatchService::WatchService(rpc::Server& server, const DoorContextPtr& door)
     : streams_(std::make_shared<WatchStreams>(door)) {
-  server.AddStream(kWatchPath,
+  // etcd keeps a watch stream open and refuses each watch, and its clients then log in again.
+  server.AddStream(kWatchPath, {Rule::kByRequest, kGuardsOwnReads | kOutlivesBadToken},
                    [streams = streams_](rpc::CallPtr call) { return streams->Open(std::move(call)); });
 }
 

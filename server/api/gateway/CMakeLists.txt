@@ -1,4 +1,4 @@
 # gRPC methods as JSON over HTTP: etcd's /v3/… and /cairn.v1.SERVICE/METHOD.
-cairn_library(cairn_gateway COLD
-  SOURCES etcd_json.cc gateway.cc json_call.cc
-  LINK cairn_api_shared)
+cairn_protocol(cairn_gateway COLD
+  SOURCES protocol.cc etcd_json.cc gateway.cc json_call.cc
+  LINK cairn_etcd)

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/api/etcd/etcd_error.h"
 #include "server/api/gateway/json_call.h"
 
 namespace cairn::server {
@@ -94,13 +95,17 @@ void RegisterGateway(HttpRouter& router, const rpc::Server& server, Loop& loop,
     const size_t max_body_bytes =
         HttpRouter::kDefaultMaxBodyBytes +
         (BelongsTo(*method, kServicesWithLargeBodies) ? max_message_bytes / 3 * 4 : 0);
+    const Route& route = method->route;
+    // etcd's methods word their own refusals, and a watch's stream outlives a refused watch.
+    const RouteRule rule(route.rule, route.traits | (route.dialect == &kEtcdDialect ? kGuardsOwnReads : 0));
+    router.UseDialect(*route.dialect);
     if (method->unary && BelongsTo(*method, kCairnServices))
-      router.AddForMethod(method->path, method->path, serve, max_body_bytes);
+      router.Add("POST", method->path, rule, serve, max_body_bytes);
     if (!options.serves_etcd) continue;
     for (const EtcdPath& etcd : kEtcdPaths) {
       if (etcd.method != method->path) continue;
       for (const char* prefix : {"/v3/", "/v3beta/"})
-        router.AddForMethod(method->path, std::string(prefix).append(etcd.path), serve, max_body_bytes);
+        router.Add("POST", std::string(prefix).append(etcd.path), rule, serve, max_body_bytes);
     }
   }
 }

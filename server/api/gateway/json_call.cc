@@ -16,8 +16,8 @@
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/message.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/api/etcd/etcd_error.h"
 #include "server/api/gateway/etcd_json.h"
-#include "server/wire/http/etcd_error.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/message_json.h"
 #include "server/wire/rpc/status.h"
@@ -42,7 +42,7 @@ using Requests = std::deque<std::string>;
 class JsonCodec {
  public:
   JsonCodec(const rpc::Method& method, size_t max_message_bytes)
-      : is_etcd_(method.route.api == Api::kEtcd), max_message_bytes_(max_message_bytes) {
+      : is_etcd_(method.route.dialect == &kEtcdDialect), max_message_bytes_(max_message_bytes) {
     std::string name = method.path.substr(1);
     std::ranges::replace(name, '/', '.');
     method_ = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);

@@ -119,7 +119,7 @@ void KvDoor::Read(KvRead read, HttpReply reply) {
 
 void KvDoor::AddTo(HttpRouter& router) {
   const auto add = [&router](const char* method, HttpHandler handler, size_t max_body) {
-    router.Add(method, "/kv/*", std::move(handler), max_body);
+    router.Add(method, "/kv/*", Rule::kKeys, std::move(handler), max_body);
   };
   const auto self = shared_from_this();
   add(

@@ -131,15 +131,16 @@ void RegisterChecks(HttpRouter& router, Kernel& kernel, const std::string& path,
       std::make_shared<Round>(kernel, std::move(wanted), verbose, std::move(reply))->RunNext();
     };
   };
-  router.Add("GET", path, serve(checks));
-  for (const Check& check : checks) router.Add("GET", path + "/" + std::string(check.name), serve({check}));
+  router.Add("GET", path, Rule::kOpen, serve(checks));
+  for (const Check& check : checks)
+    router.Add("GET", path + "/" + std::string(check.name), Rule::kOpen, serve({check}));
 }
 
 }  // namespace
 
 std::shared_ptr<const HealthStats> RegisterHealth(HttpRouter& router, Kernel& kernel) {
   auto stats = std::make_shared<HealthStats>();
-  router.Add("GET", "/health", [&kernel, stats](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/health", Rule::kOpen, [&kernel, stats](const HttpRequest& request, HttpReply reply) {
     Health(kernel, stats, request, std::move(reply));
   });
   RegisterChecks(router, kernel, "/livez", {kSerializableRead});
@@ -149,7 +150,7 @@ std::shared_ptr<const HealthStats> RegisterHealth(HttpRouter& router, Kernel& ke
 }
 
 void RegisterVersion(HttpRouter& router) {
-  router.Add("GET", "/version", [](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/version", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
     reply(JsonResponse(200, {{"etcdserver", kEtcdApiVersion},
                              {"etcdcluster", kEtcdApiVersion},
                              {"storage", kEtcdApiVersion},

@@ -247,7 +247,7 @@ MetricFamilies CollectMetrics(const MetricsSources& sources, const std::optional
   AddState(kernel, status, stats, &out);
   AddWatches(kernel.watches().stats(), &out);
   AddRpc(*sources.rpc, &out);
-  AddHttp(sources.http, *sources.health, &out);
+  AddHttp(sources.http ? sources.http() : HttpServers(), *sources.health, &out);
   for (const auto& add : sources.more) add(&out);
   if (disk) {
     out.Gauge("cairn_disk_free_bytes", "Free space on the data directory's file system.", disk->free_bytes);
@@ -262,7 +262,7 @@ void RegisterMetrics(HttpRouter& router, std::shared_ptr<const MetricsSources> s
     std::optional<ProcessStats> process;
     std::optional<DiskSpace> disk;
   };
-  router.Add("GET", "/metrics", [sources](const HttpRequest&, HttpReply reply) {
+  router.Add("GET", "/metrics", Rule::kOpen, [sources](const HttpRequest&, HttpReply reply) {
     const auto read = std::make_shared<OffLoop>();
     sources->kernel->loop().Offload(
         [read, data_dir = sources->data_dir] {

@@ -33,9 +33,8 @@ struct MetricsSources {
   const SyncStats* syncs = nullptr;
   std::shared_ptr<const HealthStats> health;
   std::string data_dir;
-  // What speaks HTTP/1.1, each by the name of its ports. Set once the one that is made with the router is
-  // there.
-  std::vector<std::pair<std::string, const HttpServer*>> http = {};
+  // Returns the HTTP/1.1 servers, each with the name of its port.
+  std::function<std::vector<std::pair<std::string, const HttpServer*>>()> http = {};
   // What other parts add.
   std::vector<std::function<void(MetricFamilies*)>> more = {};
 };

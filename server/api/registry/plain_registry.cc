@@ -245,26 +245,28 @@ std::string AddressOfInstance(const Instance& instance) {
 
 void RegisterPlainRegistry(HttpRouter& router, Registry& registry, std::function<bool()> has_leader,
                            std::function<bool()> leader_is_lost) {
-  router.Add("POST", "/register", [&registry](const HttpRequest& request, HttpReply reply) {
-    ServeRegister(registry, request, std::move(reply));
-  });
-  router.Add("GET", "/discover/*",
+  router.Add("POST", "/register", Rule::kServiceWrite,
+             [&registry](const HttpRequest& request, HttpReply reply) {
+               ServeRegister(registry, request, std::move(reply));
+             });
+  router.Add("GET", "/discover/*", Rule::kServiceRead,
              [&registry, has_leader = std::move(has_leader), leader_is_lost = std::move(leader_is_lost)](
                  const HttpRequest& request, HttpReply reply) {
                if (leader_is_lost()) return ServeStale(registry, request.below, std::move(reply));
                ServeDiscover(registry, has_leader, request.below, std::move(reply));
              });
-  router.Add("DELETE", "/unregister/*", [&registry](const HttpRequest& request, HttpReply reply) {
-    const std::string* address = request.Query("address");
-    // A script's variable that is not set must not take all of them away.
-    if (address != nullptr && address->empty()) {
-      return reply(JsonError(absl::InvalidArgumentError("?address= names no address"),
-                             "leave it out to take all addresses away"));
-    }
-    std::make_shared<Unregistering>(registry, request.below, address == nullptr ? "" : *address,
-                                    std::move(reply))
-        ->Start();
-  });
+  router.Add("DELETE", "/unregister/*", Rule::kServiceWrite,
+             [&registry](const HttpRequest& request, HttpReply reply) {
+               const std::string* address = request.Query("address");
+               // A script's variable that is not set must not take all of them away.
+               if (address != nullptr && address->empty()) {
+                 return reply(JsonError(absl::InvalidArgumentError("?address= names no address"),
+                                        "leave it out to take all addresses away"));
+               }
+               std::make_shared<Unregistering>(registry, request.below, address == nullptr ? "" : *address,
+                                               std::move(reply))
+                   ->Start();
+             });
 }
 
 }  // namespace cairn::server

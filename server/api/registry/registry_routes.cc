@@ -35,16 +35,17 @@ std::string HeadOfRegistryEvent(const cairn::v1::WatchResponse& response) {
 void RegisterRegistryRoutes(HttpRouter& router, Registry& registry) {
   MessageRoutes<Registry> routes(router, registry, "/v1/registry/",
                                  "docs/openapi/registry.yaml describes what is wanted");
-  routes.Change("register", &Registry::Register, kMaxRegistryBodyBytes);
-  routes.Change("heartbeat", &Registry::Heartbeat, kMaxRegistryBodyBytes);
-  routes.Change("deregister", &Registry::Deregister, kMaxRegistryBodyBytes);
-  routes.Change("drain", &Registry::Drain);
-  routes.Change("set-status", &Registry::SetStatus);
-  routes.Read("discover", &Registry::Discover);
-  routes.Read("pick", &Registry::Pick);
-  routes.Read("services", &Registry::ListServices);
-  routes.Read("subscribers", &Registry::Subscribers);
-  router.Add("GET", "/v1/registry/watch", WatchEvents(registry, ResumeRegistryWatch, HeadOfRegistryEvent));
+  routes.Change("register", Rule::kServiceWrite, &Registry::Register, kMaxRegistryBodyBytes);
+  routes.Change("heartbeat", Rule::kServiceWrite, &Registry::Heartbeat, kMaxRegistryBodyBytes);
+  routes.Change("deregister", Rule::kServiceWrite, &Registry::Deregister, kMaxRegistryBodyBytes);
+  routes.Change("drain", Rule::kServiceWrite, &Registry::Drain);
+  routes.Change("set-status", Rule::kServiceWrite, &Registry::SetStatus);
+  routes.Read("discover", Rule::kServiceRead, &Registry::Discover);
+  routes.Read("pick", Rule::kServiceRead, &Registry::Pick);
+  routes.Read("services", Rule::kServiceList, &Registry::ListServices);
+  routes.Read("subscribers", Rule::kServiceWrite, &Registry::Subscribers);
+  router.Add("GET", "/v1/registry/watch", Rule::kServiceRead,
+             WatchEvents(registry, ResumeRegistryWatch, HeadOfRegistryEvent));
 }
 
 }  // namespace cairn::server

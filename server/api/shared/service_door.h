@@ -41,9 +41,9 @@ using ServiceMethod = void (Service::*)(const Caller& caller, Request request,
 
 // `Response` is a message, or std::string: one that stands encoded. `service` outlives the server.
 template <typename Service, typename Request, typename Response>
-void AddMethod(rpc::Server& server, Service& service, std::string_view path,
+void AddMethod(rpc::Server& server, Service& service, std::string_view path, Rule rule,
                ServiceMethod<Service, Request, Response> method) {
-  server.AddUnary<Request>(path, [&service, method](rpc::CallPtr call, Request& request) {
+  server.AddUnary<Request>(path, rule, [&service, method](rpc::CallPtr call, Request& request) {
     Request taken;
     taken.Swap(&request);
     const Caller caller = call->caller();
@@ -126,9 +126,9 @@ class ServiceWatch final : public rpc::StreamHandler, public TableWatchSink {
 // `service` outlives the server. A call that needs a leader is refused without one, and ended when there has
 // been none for a while.
 template <typename Request, typename Service>
-void AddWatch(rpc::Server& server, Service& service, std::string_view path,
+void AddWatch(rpc::Server& server, Service& service, std::string_view path, Rule rule,
               const std::shared_ptr<LeaderNeeds>& needs) {
-  server.AddStream(path, [&service, needs](rpc::CallPtr call) -> std::unique_ptr<rpc::StreamHandler> {
+  server.AddStream(path, rule, [&service, needs](rpc::CallPtr call) -> std::unique_ptr<rpc::StreamHandler> {
     if (NeedsLeader(*call) && !needs->has_leader()) {
       Fail(*call, StatusOf(ClientError::kNoLeader));
       return nullptr;

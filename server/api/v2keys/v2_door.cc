@@ -123,11 +123,11 @@ void V2Door::AddTo(HttpRouter& router) {
     Serve(request, std::move(reply));
   };
   for (const char* path : {"/v2/keys", "/v2/keys/*"}) {
-    router.Add("GET", path, serve);
-    router.Add("DELETE", path, serve);
+    router.Add("GET", path, Rule::kKeys, serve);
+    router.Add("DELETE", path, Rule::kKeys, serve);
     // Escapes may treble a value.
-    router.Add("PUT", path, serve, 3 * options_.max_request_bytes);
-    router.Add("POST", path, serve, 3 * options_.max_request_bytes);
+    router.Add("PUT", path, Rule::kKeys, serve, 3 * options_.max_request_bytes);
+    router.Add("POST", path, Rule::kKeys, serve, 3 * options_.max_request_bytes);
   }
   AddMembers(router);
 }

@@ -83,7 +83,7 @@ HttpResponse V2Door::StatsOfStore() const {
 
 void V2Door::AddMembers(HttpRouter& router) {
   const auto add = [this, &router](const char* path, HttpResponse (V2Door::*answer)() const) {
-    router.Add("GET", path,
+    router.Add("GET", path, Rule::kLogin,
                [this, answer](const HttpRequest&, HttpReply reply) { reply((this->*answer)()); });
   };
   add("/v2/members", &V2Door::Members);

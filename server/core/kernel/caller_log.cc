@@ -14,8 +14,8 @@ void CallerLog::Add(const Caller& caller, std::string_view user, bool tried_logi
     return;
   }
   if (rows_.size() == kMaxRows) DropOldest();
-  rows_.push_front(
-      {std::string(caller.address()), std::string(user), route->api, route->name, tried_login, now, key_});
+  rows_.push_front({std::string(caller.address()), std::string(user), route->dialect->name, route->name,
+                    tried_login, now, key_});
   index_.emplace(key_, rows_.begin());
 }
 

@@ -26,7 +26,7 @@ class CallerLog {
   struct Row {
     std::string address;
     std::string user;
-    Api api;
+    std::string_view api;
     std::string call;
     bool tried_login;  // The caller sent `user` and a password while authentication was off.
     absl::Duration last_seen;

@@ -45,7 +45,6 @@ storage::Need NeedOfRule(Rule rule) {
     case Rule::kOpen:
     case Rule::kByRequest:
     case Rule::kRoot:
-    case Rule::kMissing:
       break;
   }
   return {kRoot};
@@ -66,7 +65,7 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
     if (error != ClientError::kOk) {
       if (!prepared) return error;
       *caller = CallerWith({.address = origin.address, .kind = LoginKind::kBadToken}, route);
-      if (route.outlives_bad_token) return ClientError::kOk;
+      if (route.Has(kOutlivesBadToken)) return ClientError::kOk;
       rights_.Refuse(*caller, {error}, "a login");
       return error;
     }

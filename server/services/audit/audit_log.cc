@@ -75,7 +75,7 @@ v1::AuditEvent AuditLog::EventOf(const AuditEntry& entry) const {
   event.set_user(ShownName(caller.user()));
   event.set_login(std::string(NameOfLogin(caller)));
   event.set_address(std::string(caller.address()));
-  event.set_api(std::string(NameOf(caller.route() == nullptr ? Api::kCairn : caller.route()->api)));
+  event.set_api(std::string(caller.route() == nullptr ? kCairnDialect.name : caller.route()->dialect->name));
   if (caller.route() != nullptr) event.set_call(caller.route()->name);
   event.set_target(std::string(entry.target));
   event.set_result(entry.result == ClientError::kOk ? "ok" : std::string(InfoOf(entry.result).text));

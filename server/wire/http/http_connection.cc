@@ -15,7 +15,6 @@
 #include "boost/beast/http/read.hpp"
 #include "boost/beast/http/write.hpp"
 #include "server/access/refusal.h"
-#include "server/wire/http/etcd_error.h"
 #include "server/wire/http/http_error.h"
 
 namespace cairn::server {
@@ -43,8 +42,9 @@ std::string_view View(boost::beast::string_view text) { return {text.data(), tex
 std::string_view TokenOf(const HttpRequest& request, const Route& route) {
   constexpr size_t kMaxLoginBytes = 8 << 10;
   const auto given = [](const std::string* text) { return text != nullptr && !text->empty(); };
-  const std::string* token = route.api == Api::kConsul ? request.Query("token") : nullptr;
-  if (!given(token)) token = request.Header("x-consul-token");
+  const std::string_view parameter = route.dialect->token_parameter;
+  const std::string* token = parameter.empty() ? nullptr : request.Query(parameter);
+  if (!given(token)) token = request.Header("x-consul-token");  // All routes accept both headers.
   if (!given(token)) token = request.Header("authorization");
   return given(token) ? std::string_view(*token).substr(0, kMaxLoginBytes) : std::string_view();
 }
@@ -177,8 +177,7 @@ void HttpServer::Connection::Stop() {
 void HttpServer::Connection::Recheck() {
   if (closed_ || !caller_.has_value()) return;
   const Route& route = *caller_->route();
-  // A change of users can end its own caller's login. Accounts checks those calls when it answers.
-  if (route.rule == Rule::kRoot) return;
+  if (route.Has(kChangesLogins) && !streaming_) return;
   const ClientError error = core_->gate->Recheck(origin_, *caller_);
   if (error == ClientError::kOk) return;
   // A write may already be in the log, so its outcome is unknown.
@@ -187,9 +186,13 @@ void HttpServer::Connection::Recheck() {
 }
 
 void HttpServer::Connection::EndWaiting(const std::string& why) {
-  if (caller_.has_value() && caller_->route()->api == Api::kEtcd)
-    return EndWaiting(EtcdError(*caller_->route(), GrpcCode::kUnavailable, why));
-  EndWaiting(JsonError(absl::UnavailableError(why), "ask another member"));
+  HttpResponse response = JsonError(absl::UnavailableError(why), "ask another member");
+  if (caller_.has_value()) {
+    const Route& route = *caller_->route();
+    if (route.dialect->reword_unavailable != nullptr)
+      route.dialect->reword_unavailable(route, why, &response);
+  }
+  EndWaiting(std::move(response));
 }
 
 void HttpServer::Connection::EndWaiting(HttpResponse answer) {

@@ -2,7 +2,6 @@
 
 #include "nlohmann/json.hpp"
 #include "server/access/refusal.h"
-#include "server/wire/http/etcd_error.h"
 
 namespace cairn::server {
 namespace {
@@ -89,25 +88,12 @@ HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool fr
   const bool lacks_right = described.code == GrpcCode::kPermissionDenied;
   const bool lacks_login = described.code == GrpcCode::kUnauthenticated;
   const int code = refusal.error == ClientError::kAuthRequired ? 403 : HttpStatusOf(status.code());
-  HttpResponse response;
-  if (route.api == Api::kConsul) {
-    const bool has_bad_token = lacks_login && refusal.error != ClientError::kUserEmpty;
-    response = lacks_right || lacks_login
-                   ? HttpResponse::Text(403, has_bad_token ? "ACL not found" : "Permission denied")
-                   : HttpResponse::Text(code, described.text);
-  } else if (route.api == Api::kEtcd) {
-    response = EtcdError(route, described.code, described.text);
-    if (refusal.error == ClientError::kAuthRequired) response.status = code;
-  } else if (route.api == Api::kV2 && (lacks_right || lacks_login)) {
-    response = HttpResponse::Text(401, R"({"message":"Insufficient credentials"})");
-    response.content_type = "application/json";
-  } else {
-    response = JsonError(code, status,
-                         lacks_right ? "an operator can give the right with cairn role grant"
-                         : lacks_login
-                             ? "log in with curl --user NAME, or with the header Authorization: Bearer TOKEN"
-                             : "");
-  }
+  HttpResponse response =
+      JsonError(code, status,
+                lacks_right   ? "an operator can give the right with cairn role grant"
+                : lacks_login ? "log in with curl --user NAME, or with the header Authorization: Bearer TOKEN"
+                              : "");
+  if (route.dialect->reword_refusal != nullptr) route.dialect->reword_refusal(route, described, &response);
   if (response.status == 401) {
     response.headers.emplace_back("www-authenticate", from_script
                                                           ? R"(Bearer realm="cairn")"

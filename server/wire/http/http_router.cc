@@ -8,19 +8,10 @@
 
 namespace cairn::server {
 
-void HttpRouter::Add(std::string method, std::string path, HttpHandler handler, size_t max_body_bytes) {
-  cairn::Route access = RouteOfHttp(method, path);
-  Insert(method, std::move(path), {std::move(handler), max_body_bytes, std::move(access)});
-}
-
-void HttpRouter::AddForMethod(std::string_view method_path, std::string path, HttpHandler handler,
-                              size_t max_body_bytes) {
-  cairn::Route access = RouteOfHttp("POST", method_path);
-  access.name = "POST " + path;
-  Insert("POST", std::move(path), {std::move(handler), max_body_bytes, std::move(access)});
-}
-
-void HttpRouter::Insert(const std::string& method, std::string path, Route route) {
+void HttpRouter::Add(const std::string& method, std::string path, RouteRule rule, HttpHandler handler,
+                     size_t max_body_bytes) {
+  Route route{
+      std::move(handler), max_body_bytes, {method + " " + path, cairn::Route::Kind::kHttp, rule, *dialect_}};
   max_body_bytes_ = std::max(max_body_bytes_, route.max_body_bytes);
   auto* paths = &exact_;
   if (path.ends_with("/*")) {

@@ -29,14 +29,14 @@ class HttpRouter {
   enum class Errors { kText, kJson };
   explicit HttpRouter(Errors errors = Errors::kText) : errors_(errors) {}
 
+  // The routes that are added from now on have this dialect.
+  void UseDialect(const Dialect& dialect) { dialect_ = &dialect; }
+
   // `path` is exact, or ends with "/*" and then serves every path below it that nothing more exact serves:
   // HttpRequest::below is the rest. A handler of GET serves HEAD too: the body is left out for it. Each pair
   // of method and path once.
-  void Add(std::string method, std::string path, HttpHandler handler,
+  void Add(const std::string& method, std::string path, RouteRule rule, HttpHandler handler,
            size_t max_body_bytes = kDefaultMaxBodyBytes);
-  // Adds a POST route that has the rule of the gRPC method `method_path`.
-  void AddForMethod(std::string_view method_path, std::string path, HttpHandler handler,
-                    size_t max_body_bytes);
 
   // Calls the handler, or answers 404, or 405 with the methods that there are. Fills in `below`.
   void Serve(HttpRequest& request, HttpReply reply) const;
@@ -64,11 +64,11 @@ class HttpRouter {
     const Methods* methods = nullptr;
     size_t below = 0;  // where the rest of the path begins
   };
-  void Insert(const std::string& method, std::string path, Route route);
   Found Find(std::string_view path) const;
   static const Route* RouteOf(const Methods& methods, std::string_view method);
 
   Errors errors_;
+  const Dialect* dialect_ = &kCairnDialect;
   size_t max_body_bytes_ = kDefaultMaxBodyBytes;
   std::map<std::string, Methods, std::less<>> exact_;
   std::map<std::string, Methods, std::less<>> below_;  // by prefix, its last slash included

@@ -44,26 +44,27 @@ class MessageRoutes {
 
   // Asked by POST with the message, or by GET with its fields as a query.
   template <typename Request, typename Response>
-  void Read(const std::string& name, Call<Request, Response> call) {
-    AddRead<Request>(name, Calling(call));
+  void Read(const std::string& name, Rule rule, Call<Request, Response> call) {
+    AddRead<Request>(name, rule, Calling(call));
   }
   // By POST alone.
   template <typename Request, typename Response>
-  void Change(const std::string& name, Call<Request, Response> call,
+  void Change(const std::string& name, Rule rule, Call<Request, Response> call,
               size_t max_body_bytes = HttpRouter::kDefaultMaxBodyBytes) {
-    AddPost<Request>(name, max_body_bytes, Calling(call));
+    AddPost<Request>(name, rule, max_body_bytes, Calling(call));
   }
   // As Read, of a call that needs more than its message: serve(message, request, reply).
   template <typename Request, typename Serve>
-  void AddRead(const std::string& name, Serve serve) {
-    AddPost<Request>(name, HttpRouter::kDefaultMaxBodyBytes, serve);
-    router_.Add("GET", prefix_ + name, [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
-      Request message;
-      if (absl::Status status = FromQuery(request, &message); !status.ok()) {
-        return reply(JsonError(status, hint));
-      }
-      serve(std::move(message), request, std::move(reply));
-    });
+  void AddRead(const std::string& name, Rule rule, Serve serve) {
+    AddPost<Request>(name, rule, HttpRouter::kDefaultMaxBodyBytes, serve);
+    router_.Add("GET", prefix_ + name, rule,
+                [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
+                  Request message;
+                  if (absl::Status status = FromQuery(request, &message); !status.ok()) {
+                    return reply(JsonError(status, hint));
+                  }
+                  serve(std::move(message), request, std::move(reply));
+                });
   }
 
  private:
@@ -75,9 +76,9 @@ class MessageRoutes {
   }
 
   template <typename Request, typename Serve>
-  void AddPost(const std::string& name, size_t max_body_bytes, Serve serve) {
+  void AddPost(const std::string& name, Rule rule, size_t max_body_bytes, Serve serve) {
     router_.Add(
-        "POST", prefix_ + name,
+        "POST", prefix_ + name, rule,
         [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
           Request message;
           absl::Status status = FromJson(request.body, &message);

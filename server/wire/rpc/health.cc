@@ -78,16 +78,17 @@ class HealthService::WatchHandler final : public StreamHandler {
 
 HealthService::HealthService(Server& server) : state_(std::make_shared<State>()) {
   state_->statuses[""] = HealthCheckResponse::SERVING;
-  server.AddUnary<HealthCheckRequest>(
-      "/grpc.health.v1.Health/Check", [state = state_](const CallPtr& call, HealthCheckRequest& request) {
-        const HealthCheckResponse::ServingStatus status = state->Of(request.service());
-        if (status == HealthCheckResponse::SERVICE_UNKNOWN)
-          return call->Finish(GrpcCode::kNotFound, "unknown service");
-        HealthCheckResponse response;
-        response.set_status(status);
-        call->Respond(response);
-      });
-  server.AddStream("/grpc.health.v1.Health/Watch", [state = state_](CallPtr call) {
+  server.AddUnary<HealthCheckRequest>("/grpc.health.v1.Health/Check", Rule::kOpen,
+                                      [state = state_](const CallPtr& call, HealthCheckRequest& request) {
+                                        const HealthCheckResponse::ServingStatus status =
+                                            state->Of(request.service());
+                                        if (status == HealthCheckResponse::SERVICE_UNKNOWN)
+                                          return call->Finish(GrpcCode::kNotFound, "unknown service");
+                                        HealthCheckResponse response;
+                                        response.set_status(status);
+                                        call->Respond(response);
+                                      });
+  server.AddStream("/grpc.health.v1.Health/Watch", Rule::kOpen, [state = state_](CallPtr call) {
     return std::make_unique<WatchHandler>(std::move(call), state);
   });
 }

@@ -129,9 +129,9 @@ void AddReflection(Server& server) {
   for (const std::string& package : {v1, v1alpha}) names.push_back(package + ".ServerReflection");
   const auto services = std::make_shared<const std::vector<std::string>>(std::move(names));
   for (const std::string& package : {v1, v1alpha}) {
-    server.AddStream("/" + package + ".ServerReflection/ServerReflectionInfo", [services](CallPtr call) {
-      return std::make_unique<ReflectionHandler>(std::move(call), services);
-    });
+    server.AddStream(
+        "/" + package + ".ServerReflection/ServerReflectionInfo", Rule::kOpen,
+        [services](CallPtr call) { return std::make_unique<ReflectionHandler>(std::move(call), services); });
   }
 }
 

@@ -29,8 +29,8 @@ struct Method {
   std::string path;
   UnaryHandler unary;  // exactly one of the two is set
   StreamFactory factory;
+  Route route;
   MethodStats stats{};
-  Route route = RouteOfMethod(path);
 };
 
 class Router {

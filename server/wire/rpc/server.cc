@@ -13,12 +13,14 @@ Server::Server(boost::asio::io_context& loop, const ServerOptions& options)
 
 Server::~Server() { core_->Close(); }
 
-void Server::AddUnary(std::string_view path, UnaryHandler handler) {
-  core_->router.Add({std::string(path), std::move(handler), nullptr});
+void Server::AddUnary(std::string_view path, RouteRule rule, UnaryHandler handler) {
+  core_->router.Add({std::string(path), std::move(handler), nullptr,
+                     Route(std::string(path), Route::Kind::kUnary, rule, *dialect_)});
 }
 
-void Server::AddStream(std::string_view path, StreamFactory factory) {
-  core_->router.Add({std::string(path), nullptr, std::move(factory)});
+void Server::AddStream(std::string_view path, RouteRule rule, StreamFactory factory) {
+  core_->router.Add({std::string(path), nullptr, std::move(factory),
+                     Route(std::string(path), Route::Kind::kStream, rule, *dialect_)});
 }
 
 void Server::SetHttp1Handler(Http1Handler handler) { core_->http1_handler = std::move(handler); }

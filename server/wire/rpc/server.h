@@ -104,13 +104,16 @@ class Server {
   ~Server();
 
   // --- Set up, before Listen. A path is "/package.Service/Method"; it is registered once. ---
-  void AddUnary(std::string_view path, UnaryHandler handler);
+  // The methods that are added from now on have this dialect.
+  void UseDialect(const Dialect& dialect) { dialect_ = &dialect; }
+  void AddUnary(std::string_view path, RouteRule rule, UnaryHandler handler);
   // Parses into one message, used again for the next call (take what you keep by move or Swap). What does not
   // parse is answered with INTERNAL, as grpc-go does. The path must name a unary method that takes a Request
   // in the linked-in descriptors.
   template <typename Request>
-  void AddUnary(std::string_view path, std::function<void(CallPtr call, Request& request)> handler);
-  void AddStream(std::string_view path, StreamFactory factory);
+  void AddUnary(std::string_view path, RouteRule rule,
+                std::function<void(CallPtr call, Request& request)> handler);
+  void AddStream(std::string_view path, RouteRule rule, StreamFactory factory);
   void SetHttp1Handler(Http1Handler handler);
 
   // The gate must outlive the server. Without a gate, every call is served as anonymous.
@@ -137,22 +140,25 @@ class Server {
   static void CheckUnaryMethod(std::string_view path, const google::protobuf::Descriptor* request);
   static void RefuseUnparsable(Call& call, const google::protobuf::Descriptor* request);
 
+  const Dialect* dialect_ = &kCairnDialect;
   std::shared_ptr<ServerCore> core_;  // shared with the handlers that Asio still holds
 };
 
 template <typename Request>
-void Server::AddUnary(std::string_view path, std::function<void(CallPtr call, Request& request)> handler) {
+void Server::AddUnary(std::string_view path, RouteRule rule,
+                      std::function<void(CallPtr call, Request& request)> handler) {
   CheckUnaryMethod(path, Request::descriptor());
   // A message that was large once keeps its memory; above this it is replaced.
   constexpr size_t kKeepBelowBytes = 64 << 10;
-  AddUnary(path, [handler = std::move(handler), message = std::make_shared<Request>()](
-                     CallPtr call, std::string_view bytes) mutable {
-    if (!ParseRequest(bytes, message.get())) {
-      return RefuseUnparsable(*call, Request::descriptor());
-    }
-    handler(std::move(call), *message);
-    if (bytes.size() > kKeepBelowBytes) message = std::make_shared<Request>();
-  });
+  AddUnary(path, rule,
+           [handler = std::move(handler), message = std::make_shared<Request>()](
+               CallPtr call, std::string_view bytes) mutable {
+             if (!ParseRequest(bytes, message.get())) {
+               return RefuseUnparsable(*call, Request::descriptor());
+             }
+             handler(std::move(call), *message);
+             if (bytes.size() > kKeepBelowBytes) message = std::make_shared<Request>();
+           });
 }
 
 }  // namespace cairn::rpc

@@ -289,8 +289,7 @@ void Stream::AdmitAgain(ClientError refusal) {
 
 // A member that is behind can admit a call under old rights, and then catch up before it answers.
 void Stream::Recheck() {
-  // A change of users can end its own caller's login. Accounts checks those calls when it answers.
-  if (!started_ || finished_ || method_->route.rule == Rule::kRoot) return;
+  if (!started_ || finished_ || method_->route.Has(kChangesLogins)) return;
   Gate& gate = *connection_->core().gate;
   const ClientError error = gate.Recheck(connection_->origin(), caller_);
   if (error == ClientError::kOk) return;

@@ -22,6 +22,7 @@
 namespace {
 
 using cairn::GrpcCode;
+using cairn::Rule;
 using cairn::rpc::CallPtr;
 using cairn::rpc::CancelReason;
 using cairn::rpc::Server;
@@ -149,19 +150,19 @@ class ServerStreamHandler final : public StreamHandler {
 
 void AddEcho(Server& server, boost::asio::io_context& loop, Seen& seen) {
   server.AddUnary<EchoRequest>(
-      "/cairn.test.Echo/Unary",
+      "/cairn.test.Echo/Unary", Rule::kOpen,
       [&loop, &seen](const CallPtr& call, EchoRequest& request) { Unary(loop, seen, call, request); });
-  server.AddStream("/cairn.test.Echo/ServerStream", [&seen](CallPtr call) {
+  server.AddStream("/cairn.test.Echo/ServerStream", Rule::kOpen, [&seen](CallPtr call) {
     return std::make_unique<ServerStreamHandler>(std::move(call), seen);
   });
-  server.AddStream("/cairn.test.Echo/ClientStream", [&seen](CallPtr call) {
+  server.AddStream("/cairn.test.Echo/ClientStream", Rule::kOpen, [&seen](CallPtr call) {
     return std::make_unique<EchoHandler>(std::move(call), seen, /*collect=*/true);
   });
-  server.AddStream("/cairn.test.Echo/Bidi", [&seen](CallPtr call) {
+  server.AddStream("/cairn.test.Echo/Bidi", Rule::kOpen, [&seen](CallPtr call) {
     return std::make_unique<EchoHandler>(std::move(call), seen, /*collect=*/false);
   });
   server.AddUnary<ObserveRequest>(
-      "/cairn.test.Echo/Observe", [&server, &seen](const CallPtr& call, ObserveRequest&) {
+      "/cairn.test.Echo/Observe", Rule::kOpen, [&server, &seen](const CallPtr& call, ObserveRequest&) {
         const cairn::rpc::ServerStats stats = server.stats();
         Observation observation;
         observation.set_cancelled_calls(seen.cancelled);

@@ -9,6 +9,7 @@ cairn_test(server_base_test
     loop/loop_test.cc
     loop/memory_trimmer_test.cc
     loop/name_lookups_test.cc
-  LINK cairn_options
+    ${CMAKE_SOURCE_DIR}/server/protocols.cc
+  LINK cairn_options cairn_protocols
   LABELS unit sanitized threads)
 cairn_test(joining_test SOURCES joining_test.cc LINK cairn_joining LABELS unit)

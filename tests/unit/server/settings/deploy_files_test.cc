@@ -7,6 +7,7 @@
 #include <sstream>
 #include <string>
 
+#include "server/protocols.h"
 #include "server/settings/options.h"
 #include "server/settings/settings.h"
 #include "server/wire/transport/identity.h"
@@ -20,6 +21,7 @@ const std::filesystem::path kDeploy = test_paths::InSource("deploy");
 Options MustTake(const std::filesystem::path& path) {
   OptionSources sources;
   sources.arguments = {"--config-file", path.string()};
+  sources.protocol_settings = ProtocolSettings();
   sources.environment = [](const std::string&) { return std::nullopt; };
   sources.read_file = [](const std::string& name) -> absl::StatusOr<std::string> {
     std::ostringstream text;
@@ -64,7 +66,7 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "log-outputs",
                                             "max-concurrent-streams",
                                             "warning-unary-request-duration"};
-  for (const SettingInfo& setting : Settings()) {
+  for (const Setting& setting : AllSettings(ProtocolSettings())) {
     if (setting.name == "config-file") continue;
     // An older build refuses settings that it does not know, so later settings are commented out.
     const bool is_later = later.contains(setting.name) ||

@@ -26,8 +26,8 @@ TEST(OptionsTest, StartsOneMemberOnLoopbackWithoutAnySetting) {
   EXPECT_EQ(options.name, "default");
   EXPECT_EQ(options.data_dir, "default.cairn");
   EXPECT_EQ(JoinUrls(options.listen_client_urls), "http://127.0.0.1:2379");
-  EXPECT_TRUE(options.listen_registry_urls.empty());
-  EXPECT_TRUE(options.listen_consul_urls.empty());
+  EXPECT_TRUE(options.UrlsOf("listen-registry-urls").empty());
+  EXPECT_TRUE(options.UrlsOf("listen-consul-urls").empty());
   EXPECT_EQ(JoinUrls(options.advertise_client_urls), "http://127.0.0.1:2379");
   EXPECT_EQ(JoinUrls(options.listen_peer_urls), "http://127.0.0.1:2380");
   ASSERT_EQ(options.initial_cluster.size(), 1u);
@@ -239,10 +239,21 @@ TEST(OptionsTest, TakesItsPeerAddressFromTheInitialCluster) {
   EXPECT_EQ(JoinUrls(options.initial_advertise_peer_urls), "http://n1.example:2380");
 }
 
+TEST(OptionsTest, EveryListenSettingButThatOfDnsNeedsTlsBeyondLoopback) {
+  for (const Setting& setting : AllSettings(ProtocolSettings())) {
+    if (!setting.name.starts_with("listen-") || setting.name == "listen-dns-urls") continue;
+    const std::string flag = "--" + std::string(setting.name);
+    const std::string scheme(setting.scheme.empty() ? "http" : setting.scheme);
+    EXPECT_THAT((World{{flag, scheme + "://10.0.0.1:7000"}}.Refusal()),
+                StartsWith(flag + ": 10.0.0.1:7000: other machines could reach"));
+  }
+  EXPECT_THAT((World{{"--listen-dns-urls=dnss://127.0.0.1:53"}}.Refusal()), HasSubstr("no TLS: use dns://"));
+}
+
 TEST(OptionsTest, HelpShowsEverySettingAndNoRefusedOne) {
   const absl::StatusOr<StartRequest> request = World{{"--help"}}.Parse();
   ASSERT_TRUE(request.ok() && request->print.has_value());
-  for (const SettingInfo& setting : Settings()) {
+  for (const Setting& setting : AllSettings(ProtocolSettings())) {
     EXPECT_THAT(*request->print, HasSubstr("--" + std::string(setting.name)));
   }
   EXPECT_THAT(*request->print, Not(HasSubstr("--wal-dir")));

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "server/protocols.h"
 #include "server/settings/options.h"
 
 namespace cairn::server {
@@ -21,6 +22,7 @@ struct World {
   absl::StatusOr<StartRequest> Parse() const {
     OptionSources sources;
     sources.arguments = arguments;
+    sources.protocol_settings = ProtocolSettings();
     sources.environment = [this](const std::string& name) -> std::optional<std::string> {
       const auto found = environment.find(name);
       return found == environment.end() ? std::nullopt : std::optional<std::string>(found->second);

@@ -12,6 +12,7 @@
 #include "boost/asio/read.hpp"
 #include "boost/asio/write.hpp"
 #include "gmock/gmock.h"
+#include "server/wire/rpc/tcp_listener.h"
 #include "tests/unit/server/api/dns/dns_messages.h"
 #include "tests/unit/server/api/dns/fixed_registry.h"
 
@@ -26,15 +27,25 @@ class DnsServerTest : public ::testing::Test {
  protected:
   DnsServerTest() { registry_.Set(MakeInstance("web", "a", "10.0.0.7", 8080)); }
   ~DnsServerTest() override {
+    listener_.reset();
     server_.reset();
     loop_.run();  // nothing may be left to wait for
   }
 
   uint16_t Listen(const DnsServerOptions& options = {}, const std::string& address = "127.0.0.1") {
     server_ = std::make_unique<DnsServer>(loop_, options, responder_);
-    const absl::StatusOr<uint16_t> port = server_->Listen(address, 0);
-    EXPECT_TRUE(port.ok()) << port.status();
-    return port.value_or(0);
+    // Another program may hold the UDP port that has the number of a free TCP port.
+    for (boost::system::error_code error;;) {
+      listener_ =
+          rpc::TcpListener::Open(loop_, address, 0, std::bind_front(&DnsServer::ServeTcp, server_.get()))
+              .value();
+      const udp::endpoint endpoint(boost::asio::ip::make_address(address), listener_->port());
+      udp::socket socket(loop_, endpoint.protocol());
+      if (socket.bind(endpoint, error) == boost::asio::error::address_in_use) continue;
+      EXPECT_FALSE(error) << error.message();
+      EXPECT_TRUE(server_->ServeUdp(std::move(socket)).ok());
+      return listener_->port();
+    }
   }
 
   // Runs the loop until `done` holds; a turn that never comes is a failure of the test's time limit.
@@ -82,6 +93,7 @@ class DnsServerTest : public ::testing::Test {
   SeededRandom random_{3};
   DnsResponder responder_{Options(), registry_, random_};
   std::unique_ptr<DnsServer> server_;
+  std::unique_ptr<rpc::TcpListener> listener_;
 };
 
 TEST_F(DnsServerTest, AnswersOverUdp) {
@@ -168,14 +180,6 @@ TEST_F(DnsServerTest, OneConnectionTooManyClosesTheQuietest) {
   EXPECT_EQ(server_->stats().tcp_connections, 2u);
   EXPECT_THAT(ReadDnsAnswer(AskTcp(clients[2], MakeQuery("web.service.cairn", DnsType::kA))).answers,
               SizeIs(1));
-}
-
-TEST_F(DnsServerTest, AnAddressInUseIsNamed) {
-  const uint16_t port = Listen();
-  const absl::StatusOr<uint16_t> again = server_->Listen("127.0.0.1", port);
-  EXPECT_EQ(again.status().code(), absl::StatusCode::kUnavailable);
-  EXPECT_NE(std::string(again.status().message()).find("127.0.0.1:" + std::to_string(port)),
-            std::string::npos);
 }
 
 }  // namespace

@@ -18,10 +18,10 @@ HttpHandler Says(const std::string& text) {
 
 TEST(HttpRouterTest, TheMostExactPathServes) {
   HttpRouter router;
-  router.Add("GET", "/a", Says("a"));
-  router.Add("GET", "/a/*", Says("below a"));
-  router.Add("GET", "/a/b/*", Says("below b"));
-  router.Add("GET", "/a/b/c", Says("c"));
+  router.Add("GET", "/a", Rule::kOpen, Says("a"));
+  router.Add("GET", "/a/*", Rule::kOpen, Says("below a"));
+  router.Add("GET", "/a/b/*", Rule::kOpen, Says("below b"));
+  router.Add("GET", "/a/b/c", Rule::kOpen, Says("c"));
   EXPECT_EQ(Ask(router, "GET", "/a").body, "a");
   EXPECT_EQ(Ask(router, "GET", "/a/").body, "below a");
   EXPECT_EQ(Ask(router, "GET", "/a/x/y").body, "below a");
@@ -32,7 +32,7 @@ TEST(HttpRouterTest, TheMostExactPathServes) {
 
 TEST(HttpRouterTest, AnUnknownPathIsNotFound) {
   HttpRouter router;
-  router.Add("GET", "/a/*", Says("a"));
+  router.Add("GET", "/a/*", Rule::kOpen, Says("a"));
   EXPECT_EQ(Ask(router, "GET", "/").status, 404);
   EXPECT_EQ(Ask(router, "GET", "/ab").status, 404);
   EXPECT_EQ(Ask(router, "GET", "").status, 400);
@@ -40,8 +40,8 @@ TEST(HttpRouterTest, AnUnknownPathIsNotFound) {
 
 TEST(HttpRouterTest, AnotherMethodIsToldWhichThereAre) {
   HttpRouter router;
-  router.Add("GET", "/a", Says("get"));
-  router.Add("PUT", "/a", Says("put"));
+  router.Add("GET", "/a", Rule::kOpen, Says("get"));
+  router.Add("PUT", "/a", Rule::kOpen, Says("put"));
   EXPECT_EQ(Ask(router, "PUT", "/a").body, "put");
   EXPECT_EQ(Ask(router, "HEAD", "/a").body, "get");
   const HttpResponse refused = Ask(router, "DELETE", "/a");
@@ -51,7 +51,7 @@ TEST(HttpRouterTest, AnotherMethodIsToldWhichThereAre) {
 
 TEST(HttpRouterTest, AHandlerSeesWhatIsBelowItsPath) {
   HttpRouter router;
-  router.Add("GET", "/a/*", [](const HttpRequest& request, HttpReply reply) {
+  router.Add("GET", "/a/*", Rule::kOpen, [](const HttpRequest& request, HttpReply reply) {
     reply(HttpResponse::Text(200, request.below));
   });
   EXPECT_EQ(Ask(router, "GET", "/a/b/c%2Fd").body, "b/c/d");
@@ -60,7 +60,7 @@ TEST(HttpRouterTest, AHandlerSeesWhatIsBelowItsPath) {
 
 TEST(HttpRouterTest, ErrorsAreJsonWhereTheDoorSpeaksJson) {
   HttpRouter router(HttpRouter::Errors::kJson);
-  router.Add("GET", "/a", Says("a"));
+  router.Add("GET", "/a", Rule::kOpen, Says("a"));
   EXPECT_EQ(Ask(router, "GET", "/b").body,
             "{\"code\":\"NOT_FOUND\",\"message\":\"there is nothing at /b\",\"hint\":\"see docs/http.md for "
             "the paths that there are\"}\n");
@@ -70,8 +70,8 @@ TEST(HttpRouterTest, ErrorsAreJsonWhereTheDoorSpeaksJson) {
 
 TEST(HttpRouterTest, EachRouteHasItsOwnLimitOfABody) {
   HttpRouter router;
-  router.Add("GET", "/a", Says("a"));
-  router.Add("PUT", "/a", Says("a"), 1 << 20);
+  router.Add("GET", "/a", Rule::kOpen, Says("a"));
+  router.Add("PUT", "/a", Rule::kOpen, Says("a"), 1 << 20);
   EXPECT_EQ(router.MaxBodyBytes("GET", "/a"), HttpRouter::kDefaultMaxBodyBytes);
   EXPECT_EQ(router.MaxBodyBytes("PUT", "/a"), size_t{1} << 20);
   EXPECT_EQ(router.MaxBodyBytes("PUT", "/b"), HttpRouter::kDefaultMaxBodyBytes);
@@ -80,7 +80,7 @@ TEST(HttpRouterTest, EachRouteHasItsOwnLimitOfABody) {
 
 TEST(HttpRouterTest, AReplyThatIsDroppedIsAnInternalError) {
   HttpRouter router;
-  router.Add("GET", "/a", [](const HttpRequest&, HttpReply) {});
+  router.Add("GET", "/a", Rule::kOpen, [](const HttpRequest&, HttpReply) {});
   EXPECT_EQ(Ask(router, "GET", "/a").status, 500);
 }
 

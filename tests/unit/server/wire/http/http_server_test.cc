@@ -38,29 +38,29 @@ class HttpServerTest : public ::testing::Test {
   // With the options as the test has set them.
   void Start() {
     HttpRouter router;
-    router.Add("GET", "/hello",
+    router.Add("GET", "/hello", Rule::kOpen,
                [](const HttpRequest&, HttpReply reply) { reply(HttpResponse::Text(200, "hello\n")); });
     const auto echo = [](const HttpRequest& request, HttpReply reply) {
       reply(HttpResponse::Text(200, request.body));
     };
-    router.Add("POST", "/echo", echo, 1000);
-    router.Add("PUT", "/echo", echo, 1 << 20);
-    router.Add("GET", "/waits", [this](const HttpRequest&, HttpReply reply) {
+    router.Add("POST", "/echo", Rule::kOpen, echo, 1000);
+    router.Add("PUT", "/echo", Rule::kOpen, echo, 1 << 20);
+    router.Add("GET", "/waits", Rule::kOpen, [this](const HttpRequest&, HttpReply reply) {
       reply.WhenGone([this] { gone_.set_value(); });
       held_.emplace(std::move(reply));
       holding_.set_value();
     });
-    router.Add("GET", "/stream", [this](const HttpRequest&, HttpReply reply) {
+    router.Add("GET", "/stream", Rule::kOpen, [this](const HttpRequest&, HttpReply reply) {
       reply.WhenGone([this] { gone_.set_value(); });
       HttpResponse head;
       head.content_type = "text/event-stream";
       stream_ = reply.Stream(std::move(head));
       holding_.set_value();
     });
-    router.Add("GET", "/large", [](const HttpRequest&, HttpReply reply) {
+    router.Add("GET", "/large", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
       reply(HttpResponse::Text(200, std::string(32 << 20, 'x')));
     });
-    router.Add("GET", "/held", [this](const HttpRequest&, HttpReply reply) {
+    router.Add("GET", "/held", Rule::kOpen, [this](const HttpRequest&, HttpReply reply) {
       held_.emplace(std::move(reply));
       holding_.set_value();
     });

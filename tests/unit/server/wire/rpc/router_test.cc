@@ -11,7 +11,22 @@ using ::testing::IsNull;
 using ::testing::NotNull;
 
 Method Unary(const char* path) {
-  return {path, [](const CallPtr&, std::string_view) {}, nullptr};
+  return {path, [](const CallPtr&, std::string_view) {}, nullptr,
+          Route(path, Route::Kind::kUnary, Rule::kOpen, kCairnDialect)};
+}
+
+TEST(RouteTest, AStreamKeepsItsRightsUnlessItGuardsThemItself) {
+  using enum Route::Kind;
+  EXPECT_TRUE(Route("/a.B/Watch", kStream, Rule::kRoot, kCairnDialect).keeps_rights);
+  EXPECT_TRUE(Route("GET /poll", kHttp, Rule::kLogin, kCairnDialect).keeps_rights);
+  EXPECT_FALSE(Route("/a.B/Watch", kStream, {Rule::kLogin, kGuardsOwnReads}, kCairnDialect).keeps_rights);
+  EXPECT_FALSE(Route("/a.B/Get", kUnary, Rule::kLogin, kCairnDialect).keeps_rights);
+}
+
+TEST(RouteTest, AStreamCannotAvoidNewChecksOfItsRule) {
+  const RouteRule unchecked(Rule::kRoot, kChangesLogins);
+  EXPECT_DEATH(Route("/a.B/Watch", Route::Kind::kStream, unchecked, kCairnDialect), "check it again");
+  EXPECT_DEATH(Route("GET /poll", Route::Kind::kHttp, unchecked, kCairnDialect), "check it again");
 }
 
 TEST(RouterTest, FindsThePathItWasGivenAndNoOther) {

@@ -54,10 +54,12 @@ class ServerTest : public testing::Test {
  protected:
   void Start(const ServerOptions& options = {}) {
     server_ = std::make_unique<Server>(loop_, options);
-    server_->AddUnary(
-        kUnary, [](const CallPtr& call, std::string_view request) { call->Respond(std::string(request)); });
-    server_->AddStream(
-        kStream, [this](CallPtr call) { return std::make_unique<NotingStream>(std::move(call), &ends_); });
+    server_->AddUnary(kUnary, Rule::kOpen, [](const CallPtr& call, std::string_view request) {
+      call->Respond(std::string(request));
+    });
+    server_->AddStream(kStream, Rule::kOpen, [this](CallPtr call) {
+      return std::make_unique<NotingStream>(std::move(call), &ends_);
+    });
     port_ = server_->Listen("127.0.0.1", 0).value();
   }
 
@@ -268,7 +270,7 @@ TEST_F(ServerTest, TrailersThatDoNotEndTheRequestCancelTheCall) {
 TEST_F(ServerTest, APauseRightAfterAResumeHolds) {
   Start();
   CallPtr call;
-  server_->AddStream("/test.Test/Paused", [&](const CallPtr& begun) {
+  server_->AddStream("/test.Test/Paused", Rule::kOpen, [&](const CallPtr& begun) {
     call = begun;
     return std::make_unique<NotingStream>(begun, &ends_);
   });
@@ -290,7 +292,7 @@ TEST_F(ServerTest, APauseRightAfterAResumeHolds) {
 
 TEST_F(ServerTest, ASmallAnswerOvertakesALargeOne) {
   Start();
-  server_->AddUnary(kLarge,
+  server_->AddUnary(kLarge, Rule::kOpen,
                     [](const CallPtr& call, std::string_view) { call->Respond(std::string(4 << 20, 'x')); });
   tcp::socket client = Connect();
   const std::string wide = Frame(NGHTTP2_SETTINGS, 0, 0, {"\0\4\x7f\xff\xff\xff", 6}) +
@@ -339,9 +341,9 @@ TEST_F(ServerTest, ACallThatTheClientNeglectsHoldsUpNoOtherOfItsCalls) {
   ServerOptions options;
   options.connection_high_water_bytes = 10'000;
   Start(options);
-  server_->AddStream("/test.Test/Flooding",
+  server_->AddStream("/test.Test/Flooding", Rule::kOpen,
                      [](CallPtr call) { return std::make_unique<FloodingStream>(std::move(call)); });
-  server_->AddStream("/test.Test/Steady",
+  server_->AddStream("/test.Test/Steady", Rule::kOpen,
                      [](CallPtr call) { return std::make_unique<SteadyStream>(std::move(call)); });
   tcp::socket client = Connect();
   // The window of the connection is wide, that of each call is not.
@@ -364,9 +366,10 @@ TEST_F(ServerTest, ALargeAnswerThatTheClientReadsHoldsUpNoStream) {
   options.connection_high_water_bytes = 10'000;
   Start(options);
   constexpr size_t kAnswerBytes = 1 << 20;
-  server_->AddUnary(
-      kLarge, [](const CallPtr& call, std::string_view) { call->Respond(std::string(kAnswerBytes, 'x')); });
-  server_->AddStream("/test.Test/Steady",
+  server_->AddUnary(kLarge, Rule::kOpen, [](const CallPtr& call, std::string_view) {
+    call->Respond(std::string(kAnswerBytes, 'x'));
+  });
+  server_->AddStream("/test.Test/Steady", Rule::kOpen,
                      [](CallPtr call) { return std::make_unique<SteadyStream>(std::move(call)); });
   tcp::socket client = Connect();
   // The windows of its calls are wide. That of the connection is used up whenever there is some.
@@ -412,7 +415,7 @@ TEST_F(ServerTest, ManyCallsThatAskBeforeTheySendAreNotCutOff) {
   options.connection_high_water_bytes = 10'000;
   options.max_connection_queued_bytes = 100'000;
   Start(options);
-  server_->AddStream("/test.Test/Polite", [this](CallPtr call) {
+  server_->AddStream("/test.Test/Polite", Rule::kOpen, [this](CallPtr call) {
     return std::make_unique<PoliteStream>(std::move(call), &ends_);
   });
   tcp::socket client = Connect();
@@ -433,7 +436,7 @@ TEST_F(ServerTest, AStreamCutWithinAMessageEndsAsBrokenNotAsCancelled) {
   ServerOptions options;
   options.max_stream_queued_bytes = 100'000;
   Start(options);
-  server_->AddStream("/test.Test/Flooding",
+  server_->AddStream("/test.Test/Flooding", Rule::kOpen,
                      [](CallPtr call) { return std::make_unique<FloodingStream>(std::move(call)); });
   tcp::socket client = Connect();
   const std::string headers = RequestHeaders("/test.Test/Flooding");
@@ -447,7 +450,7 @@ TEST_F(ServerTest, AStreamCutWithinAMessageEndsAsBrokenNotAsCancelled) {
 
 TEST_F(ServerTest, AStreamThatAShutdownCutsWithinAMessageEndsAsBroken) {
   Start();
-  server_->AddStream("/test.Test/Flooding",
+  server_->AddStream("/test.Test/Flooding", Rule::kOpen,
                      [](CallPtr call) { return std::make_unique<FloodingStream>(std::move(call)); });
   tcp::socket client = Connect();
   Write(client, Opening() + CallTo("/test.Test/Flooding", 1, "more"));
@@ -519,7 +522,7 @@ TEST_F(ServerTest, ACallBeyondTheLimitOfItsConnectionFailsAtOnce) {
 // The loop would stand still meanwhile.
 TEST_F(ServerTest, LargeAnswersAreNotCompressed) {
   Start();
-  server_->AddUnary(kLarge,
+  server_->AddUnary(kLarge, Rule::kOpen,
                     [](const CallPtr& call, std::string_view) { call->Respond(std::string(1 << 20, 'x')); });
   tcp::socket client = Connect();
   const auto call = [](uint32_t stream, std::string_view path) {

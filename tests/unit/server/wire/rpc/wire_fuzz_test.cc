@@ -41,10 +41,10 @@ class EchoStream final : public StreamHandler {
 class WireFuzzTest : public testing::Test {
  protected:
   WireFuzzTest() : server_(loop_, Options()) {
-    server_.AddUnary("/fuzz.Fuzz/Unary", [](const CallPtr& call, std::string_view request) {
+    server_.AddUnary("/fuzz.Fuzz/Unary", Rule::kOpen, [](const CallPtr& call, std::string_view request) {
       call->Respond(std::string(request));
     });
-    server_.AddStream("/fuzz.Fuzz/Bidi",
+    server_.AddStream("/fuzz.Fuzz/Bidi", Rule::kOpen,
                       [](CallPtr call) { return std::make_unique<EchoStream>(std::move(call)); });
     port_ = server_.Listen("127.0.0.1", 0).value();
   }

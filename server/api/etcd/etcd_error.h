@@ -1,8 +1,8 @@
 // Errors as etcd's JSON gateway shows them: {"code":5,"message":"what happened"}.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_SERVER_WIRE_HTTP_ETCD_ERROR_H_
-#define CAIRN_SERVER_WIRE_HTTP_ETCD_ERROR_H_
+#ifndef CAIRN_SERVER_API_ETCD_ETCD_ERROR_H_
+#define CAIRN_SERVER_API_ETCD_ETCD_ERROR_H_
 
 #include <string_view>
 
@@ -12,9 +12,11 @@
 
 namespace cairn::server {
 
+extern const Dialect kEtcdDialect;
+
 // If the route answers with a stream, the body is a line of that stream: {"error":{…}}.
 HttpResponse EtcdError(const Route& route, GrpcCode code, std::string_view text);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_WIRE_HTTP_ETCD_ERROR_H_
+#endif  // CAIRN_SERVER_API_ETCD_ETCD_ERROR_H_

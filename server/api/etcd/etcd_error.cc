@@ -1,4 +1,4 @@
-#include "server/wire/http/etcd_error.h"
+#include "server/api/etcd/etcd_error.h"
 
 #include <algorithm>
 #include <string>
@@ -17,7 +17,22 @@ int EtcdHttpStatusOf(GrpcCode code) {
   return HttpStatusOf(static_cast<absl::StatusCode>(code));
 }
 
+void RewordEtcdRefusal(const Route& route, const RefusalText& refusal, HttpResponse* response) {
+  const int status = response->status;
+  *response = EtcdError(route, refusal.code, refusal.text);
+  if (refusal.error == ClientError::kAuthRequired) response->status = status;
+}
+
+void RewordEtcdUnavailable(const Route& route, std::string_view why, HttpResponse* response) {
+  *response = EtcdError(route, GrpcCode::kUnavailable, why);
+}
+
 }  // namespace
+
+constexpr Dialect kEtcdDialect{.name = "etcd",
+                               .has_fixed_texts = true,
+                               .reword_refusal = RewordEtcdRefusal,
+                               .reword_unavailable = RewordEtcdUnavailable};
 
 HttpResponse EtcdError(const Route& route, GrpcCode code, std::string_view text) {
   using Json = nlohmann::ordered_json;

@@ -1,0 +1,31 @@
+// cairn.v1.Admin and cairn.v1.Overview.
+#include "server/api/shared/protocol.h"
+
+#include "server/api/admin/admin_service.h"
+#include "server/api/admin/overview_service.h"
+#include "server/api/admin/upgrade_service.h"
+
+namespace cairn::server {
+namespace {
+
+std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners) {
+  const AdminOptions admin{.kernel = &context.kernel,
+                           .random = &context.random,
+                           .syncs = &context.syncs,
+                           .name = context.options.name,
+                           .data_dir = context.options.data_dir,
+                           .election_timeout = context.options.election_timeout,
+                           .security = context.security};
+  rpc::Server& server = listeners.grpc();
+  RegisterAdminService(server, admin);
+  RegisterOverviewService(server, admin, context.queries,
+                          RegisterUpgradeService(server, context.kernel, context.queries, context.upgrades),
+                          [&listeners] { return listeners.Requests(); });
+  return nullptr;
+}
+
+}  // namespace
+
+extern const Protocol kAdminProtocol{.start = StartAdmin};
+
+}  // namespace cairn::server

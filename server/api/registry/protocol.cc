@@ -1,0 +1,38 @@
+// The registry as cairn.v1.Registry and over HTTP. A learner serves its stale reads and watches.
+#include "server/api/shared/protocol.h"
+
+#include "server/api/registry/plain_registry.h"
+#include "server/api/registry/registry_routes.h"
+#include "server/api/shared/service_door.h"
+
+namespace cairn::server {
+namespace {
+
+std::unique_ptr<Api> StartRegistry(const ApiContext& context, Listeners& listeners) {
+  rpc::Server& server = listeners.grpc();
+  Registry& registry = context.registry;
+  AddMethod(server, registry, "/cairn.v1.Registry/Register", Rule::kServiceWrite, &Registry::Register);
+  AddMethod(server, registry, "/cairn.v1.Registry/Heartbeat", Rule::kServiceWrite, &Registry::Heartbeat);
+  AddMethod(server, registry, "/cairn.v1.Registry/Deregister", Rule::kServiceWrite, &Registry::Deregister);
+  AddMethod(server, registry, "/cairn.v1.Registry/Drain", Rule::kServiceWrite, &Registry::Drain);
+  AddMethod(server, registry, "/cairn.v1.Registry/SetStatus", Rule::kServiceWrite, &Registry::SetStatus);
+  AddMethod(server, registry, "/cairn.v1.Registry/Discover", Rule::kServiceRead, &Registry::DiscoverEncoded);
+  AddMethod(server, registry, "/cairn.v1.Registry/Pick", Rule::kServiceRead, &Registry::Pick);
+  AddMethod(server, registry, "/cairn.v1.Registry/ListServices", Rule::kServiceList, &Registry::ListServices);
+  AddMethod(server, registry, "/cairn.v1.Registry/Subscribers", Rule::kServiceWrite, &Registry::Subscribers);
+  AddWatch<cairn::v1::WatchRequest>(server, registry, "/cairn.v1.Registry/Watch", Rule::kServiceRead,
+                                    context.leader_needs);
+  for (HttpRouter* router : listeners.cairn_http()) {
+    RegisterPlainRegistry(
+        *router, registry, [&context] { return static_cast<bool>(context.kernel.leader()); },
+        context.LeaderIsLostCheck());
+    RegisterRegistryRoutes(*router, registry);
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+extern const Protocol kRegistryProtocol{.start = StartRegistry};
+
+}  // namespace cairn::server

@@ -1,0 +1,59 @@
+// The part of a member that faces clients: the services, the gate, the protocols and their listeners.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      the dependencies outlive it.
+#ifndef CAIRN_SERVER_FRONTEND_H_
+#define CAIRN_SERVER_FRONTEND_H_
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "server/access_control.h"
+#include "server/api/shared/protocol.h"
+#include "server/services/config/config_service.h"
+#include "server/services/health/asio_prober.h"
+#include "server/services/health/health_service.h"
+#include "server/services/registry/registry_service.h"
+
+namespace cairn::server {
+
+class Frontend {
+ public:
+  struct Dependencies {
+    AsioLoop& loop;
+    Random& random;
+    MemberKernel& kernel;
+    MemberQueries& queries;
+    Upgrades& upgrades;
+    const MemberTls& tls;
+    const SyncStats& syncs;
+    Logger& log;
+    std::function<void(MetricFamilies*)> add_metrics;  // of the member's other parts
+  };
+
+  Frontend(const Options& options, const Dependencies& member);
+
+  absl::Status Open();
+  // Calls `done` when all connections have closed, at the latest after `grace`.
+  void Close(absl::Duration grace, absl::AnyInvocable<void()> done);
+
+ private:
+  void AddMetrics(MetricFamilies* out) const;
+
+  // The listeners come last, so their handlers end before the protocols and services that they call.
+  const std::function<void(MetricFamilies*)> add_metrics_;
+  CheckTargets check_targets_;
+  RegistryService registry_;
+  ConfigService config_;
+  AsioProber prober_;
+  HealthService health_checks_;
+  AccessControl access_;
+  const ApiContext context_;
+  std::vector<std::unique_ptr<Api>> apis_;
+  Listeners listeners_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_FRONTEND_H_

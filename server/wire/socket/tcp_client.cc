@@ -1,0 +1,81 @@
+#include "server/wire/socket/tcp_client.h"
+
+#include <chrono>
+
+namespace cairn::wire {
+namespace {
+
+constexpr std::chrono::seconds kLoginDeadline(10);
+
+absl::Status StatusOfRefusal(const Route& route, ClientError error) {
+  const RefusalText refusal = DescribeRefusal(&route, {error});
+  return {static_cast<absl::StatusCode>(refusal.code), refusal.text};
+}
+
+}  // namespace
+
+TcpClient::TcpClient(TcpClients& clients, Socket socket)
+    : clients_(&clients),
+      place_(clients.open_.insert(clients.open_.end(), this)),
+      socket_(std::move(socket)),
+      origin_(socket_.MakeOrigin()),
+      login_deadline_(socket_.get_executor(), kLoginDeadline) {}
+
+void TcpClient::Admit(std::string token, Admitted done) {
+  AskGate(std::move(token), /*prepared=*/false, std::move(done));
+}
+
+void TcpClient::AskGate(std::string token, bool prepared, Admitted done) {
+  if (clients_ == nullptr) return;
+  // The member checks only one caller again, so a second caller could outlive its rights.
+  if (caller_.has_value()) return done(absl::FailedPreconditionError("the connection has already logged in"));
+  Caller caller = Caller::Anonymous();
+  const ClientError error = clients_->gate_.Admit(origin_, clients_->route_, token, prepared, &caller);
+  if (error == ClientError::kOk) return done(caller_.emplace(caller));
+  if (prepared) return done(StatusOfRefusal(clients_->route_, error));
+  clients_->gate_.Prepare(
+      origin_, clients_->route_, token,
+      [self = shared_from_this(), token, done = std::move(done)](ClientError refusal) mutable {
+        if (self->clients_ == nullptr) return;
+        if (refusal != ClientError::kOk) return done(StatusOfRefusal(self->clients_->route_, refusal));
+        self->AskGate(std::move(token), /*prepared=*/true, std::move(done));
+      });
+}
+
+void TcpClient::Close() {
+  if (clients_ == nullptr) return;
+  std::exchange(clients_, nullptr)->open_.erase(place_);
+  socket_.close();
+  login_deadline_.cancel();
+}
+
+std::shared_ptr<TcpClient> TcpClients::Add(Socket socket) {
+  auto client = std::make_shared<TcpClient>(*this, std::move(socket));
+  // A port without client certificates serves no other machine while authentication is off.
+  const auto is_shut_out = [&](bool is_final) {
+    Caller caller = Caller::Anonymous();
+    return gate_.Admit(client->origin_, route_, "", is_final, &caller) == ClientError::kAuthRequired;
+  };
+  if (client->origin_.needs_login && is_shut_out(false) && is_shut_out(true))
+    return nullptr;  // The final refusal is audited.
+  client->login_deadline_.async_wait(
+      [weak = std::weak_ptr(client)](const boost::system::error_code& /*cancelled*/) {
+        const std::shared_ptr<TcpClient> late = weak.lock();
+        if (late != nullptr && !late->caller_.has_value()) late->Close();
+      });
+  return client;
+}
+
+void TcpClients::Recheck() {
+  for (auto next = open_.begin(); next != open_.end();) {
+    TcpClient& client = **next++;
+    if (client.caller_.has_value() && gate_.Recheck(client.origin_, *client.caller_) != ClientError::kOk)
+      client.Close();
+  }
+}
+
+void TcpClients::CloseAll() {
+  while (!open_.empty()) open_.front()->Close();
+}
+
+}  // namespace cairn::wire
