@@ -6,7 +6,7 @@ import subprocess
 
 import grpc
 import pytest
-from harness import Api, Client, wait_until
+from harness import Api, Client, find_build_directory, wait_until
 from harness.namespaces import NamespacedCluster
 from harness.tls import (
     LOOPBACK,
@@ -17,6 +17,8 @@ from harness.tls import (
     channel_credentials,
     client_context,
     exchange,
+    open_tls,
+    read_until_closed,
 )
 
 
@@ -54,6 +56,17 @@ def start_without_client_certificates(machine, **flags):
     context = client_context(authority.cert)
     wait_until(lambda: https_get(member, context, "/readyz")[0] == 200, PATIENCE, "a probe from another machine")
     return authority
+
+
+def test_a_tcp_protocol_never_sees_other_machines_while_authentication_is_off(machine):
+    member = machine.members[0]
+    toy = str(find_build_directory() / "tests" / "cairnd_with_toy")
+    member.command = [toy if word.endswith("/cairnd") else word for word in member.command]
+    authority = start_without_client_certificates(machine, listen_toy_urls="toys://0.0.0.0:7000")
+    with open_tls(7000, client_context(authority.cert), member.address) as connection:
+        with contextlib.suppress(OSError):
+            connection.sendall(b"\n")  # The toy would answer this login, also with a refusal.
+        assert not read_until_closed(connection)
 
 
 def test_https_without_client_certificates_serves_other_machines_only_after_a_login(machine):
