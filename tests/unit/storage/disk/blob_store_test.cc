@@ -128,9 +128,7 @@ TEST_F(FileBlobStoreTest, OfABlobWhoseCommitFailedNothingIsSeen) {
   ASSERT_TRUE(writer->Append("content").ok());
   rlimit before{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
-  const int lowest_free = dup(0);
-  close(lowest_free);
-  const rlimit none{static_cast<rlim_t>(lowest_free), before.rlim_max};
+  const rlimit none{0, before.rlim_max};
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &none), 0);
   const absl::Status status = writer->Commit();  // cannot open the directory to sync it
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
