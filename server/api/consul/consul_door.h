@@ -1,5 +1,5 @@
-// Consul's HTTP API over the registry: agent, catalog, health, status, events (docs/consul.md lists the paths).
-// Every member is the agent of everybody: a node is a caller's address (consul_instance.h).
+// Consul's HTTP API over the registry: agent, catalog, health, status, events (docs/consul.md lists the
+// paths). Every member is the agent of everybody: a node is a caller's address (consul_instance.h).
 //
 // Reads are linearizable; while there is no quorum they answer with what this member has and say so
 // (X-Consul-KnownLeader: false, X-Consul-LastContact), unless ?consistent is asked for. ?stale answers so

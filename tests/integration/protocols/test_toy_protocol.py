@@ -176,10 +176,10 @@ def test_tls_serves_the_port_and_a_stop_ends_its_connections(tmp_path):
     identity = authority.issue("member", ["127.0.0.1"])
     port = free_port()
     flags = [f"--listen-toy-urls=toys://127.0.0.1:{port}", f"--cert-file={identity.cert}", f"--key-file={identity.key}"]
-    with AuthCluster(TOY, flags=flags) as cluster:
-        with contextlib.closing(Session(open_tls(port, client_context(authority.cert)))) as toy:
-            assert [toy.ask(""), toy.ask("web")] == ["welcome", "count 0"]
-            member = cluster.members[0]
-            member.process.send_signal(signal.SIGTERM)
-            assert toy.has_ended()
-            assert member.process.wait(PATIENCE_SECONDS) == 0
+    context = client_context(authority.cert)
+    with AuthCluster(TOY, flags=flags) as cluster, contextlib.closing(Session(open_tls(port, context))) as toy:
+        assert [toy.ask(""), toy.ask("web")] == ["welcome", "count 0"]
+        member = cluster.members[0]
+        member.process.send_signal(signal.SIGTERM)
+        assert toy.has_ended()
+        assert member.process.wait(PATIENCE_SECONDS) == 0
