@@ -21,8 +21,16 @@ if(CAIRN_SANITIZE)
     add_dependencies(sanitized_tests cairnd)
     add_test(NAME tsan_cluster COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/integration/faults.py
                                        --seconds 30 --server $<TARGET_FILE:cairnd>)
-    set_tests_properties(tsan_cluster PROPERTIES
-      LABELS threads FIXTURES_REQUIRED tsan_programs RESOURCE_LOCK load TIMEOUT 300
+    # These files use the threads of handshakes, TLS reloads, password hashes and the audit file.
+    set(member_tests tsan_cluster)
+    foreach(file tls/test_tls_reload.py access/test_fixed_tokens.py access/test_audit.py)
+      string(REGEX REPLACE ".*/test_(.*)\\.py" "tsan_\\1" name ${file})
+      add_test(NAME ${name} COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider
+                                    ${CMAKE_CURRENT_SOURCE_DIR}/integration/${file} --server $<TARGET_FILE:cairnd>)
+      list(APPEND member_tests ${name})
+    endforeach()
+    set_tests_properties(${member_tests} PROPERTIES
+      LABELS threads FIXTURES_REQUIRED tsan_programs RESOURCE_LOCK load TIMEOUT 600
       ENVIRONMENT "TSAN_OPTIONS=halt_on_error=1 suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan_suppressions.txt")
   endif()
   return()
