@@ -8,18 +8,18 @@ if(CAIRN_TESTS)
                                    --dir ${CMAKE_BINARY_DIR}/load_smoke)
   add_test(NAME secure_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compare --smoke --tls --auth --only put-64
            --only login --only reconnect --dir ${CMAKE_BINARY_DIR}/secure_load_smoke)
-  set_tests_properties(load_smoke secure_load_smoke PROPERTIES TIMEOUT 180 RESOURCE_LOCK load COST 100 LABELS "benchmarks")
+  set_tests_properties(load_smoke secure_load_smoke PROPERTIES TIMEOUT 180 RESOURCE_LOCK load LABELS "benchmarks")
   add_test(NAME registry_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/registry --smoke)
   add_test(NAME config_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config --smoke)
-  set_tests_properties(registry_load_smoke config_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load COST 100 LABELS "benchmarks"
+  set_tests_properties(registry_load_smoke config_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME capacity_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/capacity --smoke)
   add_test(NAME capacity_model COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider
                                        ${CMAKE_CURRENT_SOURCE_DIR}/capacity_model/test_fit.py)
-  set_tests_properties(capacity_smoke PROPERTIES RESOURCE_LOCK load COST 100)
+  set_tests_properties(capacity_smoke PROPERTIES RESOURCE_LOCK load)
   set_tests_properties(capacity_smoke capacity_model PROPERTIES TIMEOUT 120 LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
   add_test(NAME dns_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dns --smoke)
-  set_tests_properties(dns_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load COST 100 LABELS "benchmarks"
+  set_tests_properties(dns_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
 endif()

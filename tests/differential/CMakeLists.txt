@@ -35,6 +35,6 @@ set_property(TEST differential_sequential differential_concurrent differential_e
              APPEND PROPERTY LABELS long)
 
 add_test(NAME differential_short COMMAND ${run} --mode=sequential --seed=5 --ops=20000)
-set_tests_properties(differential_short PROPERTIES TIMEOUT 300 COST 100 LABELS differential)
+set_tests_properties(differential_short PROPERTIES TIMEOUT 300 LABELS differential)
 set_tests_properties(differential_sequential differential_concurrent differential_etcd_agrees_with_itself
   differential_finds_a_planted_difference differential_short PROPERTIES FIXTURES_REQUIRED reference)

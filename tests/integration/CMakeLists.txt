@@ -91,6 +91,7 @@ integration_test(service registry/test_service.py)
 integration_test(operations manual/test_operations.py TIMEOUT 300)
 integration_test(upgrade cluster/test_upgrade.py TIMEOUT 600)
 set_property(TEST integration_upgrade APPEND PROPERTY LABELS levels)
+set_tests_properties(integration_upgrade PROPERTIES COST 100) # It waits for over a minute, so it starts early.
 integration_test(paused_leader cluster/test_paused_leader.py)
 integration_test(tutorial manual/test_tutorial.py TIMEOUT 300)
 integration_test(registry_page manual/test_registry_page.py)
@@ -110,15 +111,12 @@ integration_test(tls_other_machines tls/test_tls_other_machines.py TIMEOUT 300)
 integration_test(tls_reload tls/test_tls_reload.py TIMEOUT 300)
 integration_test(tls_settings tls/test_tls_settings.py TIMEOUT 300)
 integration_test(silent_clients hostile/test_silent_clients.py)
+# These tests wait for about a minute each, so they start early.
+set_tests_properties(integration_silent_clients integration_health_checks integration_hostile_peer_port
+                     PROPERTIES COST 100)
 integration_test(cut_off cluster/test_cut_off.py)
 add_library(real_timers MODULE cluster/real_timers.cc) # preloaded by test_clocks.py
 set_target_properties(real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(clocks cluster/test_clocks.py)
 cairn_test(integration_balancer SOURCES registry/balancer_test.cc LINK cairn_client cairn_test_cluster
   LABELS integration)
-
-# These tests take about a minute each, so they start early.
-foreach(name cli config_cli full_disk grant_commands health_checks hostile_client_port hostile_peer_port http operations
-             quorum registry security_commands silent_clients snapshots upgrade)
-  set_tests_properties(integration_${name} PROPERTIES COST 100)
-endforeach()

@@ -43,4 +43,4 @@ cairn_program(simulate_mutated
   LINK cairn_simulation CLI11::CLI11)
 
 add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
-set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS simulation COST 50)
+set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS simulation)

@@ -12,7 +12,7 @@ set(pytest -m pytest -q -rs -p no:cacheprovider)
 released_test(released_checksums LABELS released tree COMMAND checksums.py)
 released_test(released_data LABELS released COMMAND open_data.py)
 # The stored members have fixed ports. The script uses its own network namespace where the system allows it.
-set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports COST 200)
+set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports)
 released_test(released_interface LABELS released COMMAND interface.py)
 released_test(released_command_line LABELS released COMMAND ${pytest} test_command_line.py)
 # This matches pytest's summary only if every case was skipped.
@@ -38,7 +38,6 @@ set_target_properties(random_log PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BIN
 released_test(levels_replay LABELS levels released COMMAND replay_logs.py stored)
 released_test(levels_random LABELS levels COMMAND replay_logs.py random --seed 101 --seeds 100)
 released_test(levels_random_500 LABELS levels long COMMAND replay_logs.py random --seed 201 --seeds 500)
-set_tests_properties(levels_random levels_random_500 PROPERTIES COST 100)
 released_test(levels_fields LABELS levels unit COMMAND level_fields.py)
 cairn_test(levels_hashes SOURCES hashes_test.cc LINK cairn_config cairn_health cairn_transport cairn_consul_rules
   LABELS levels unit)

@@ -59,8 +59,6 @@ cairn_test(registry_history_test SOURCES registry_history_test.cc LINK cairn_sim
 if(CAIRN_SANITIZE)
   return()
 endif()
-set_tests_properties(simulation_seeds_1 simulation_seeds_2 PROPERTIES COST 300)
-set_tests_properties(simulation_levels simulation_wrong_states PROPERTIES COST 50)
 add_test(NAME simulation_scenarios_are_covered
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/check_scenarios.py ${CMAKE_SOURCE_DIR})
 set_tests_properties(simulation_scenarios_are_covered PROPERTIES TIMEOUT 60 LABELS simulation)
