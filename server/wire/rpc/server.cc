@@ -59,4 +59,11 @@ void Server::RefuseUnparsable(Call& call, const google::protobuf::Descriptor* re
               "grpc: error unmarshalling request: the bytes are no valid " + request->full_name());
 }
 
+void Server::ServeLarge(ServerCore& /*core*/, CallPtr call, std::string_view bytes,
+                        std::unique_ptr<google::protobuf::Message> request,
+                        absl::AnyInvocable<void(CallPtr, google::protobuf::Message&)> serve) {
+  if (!ParseRequest(bytes, request.get())) return RefuseUnparsable(*call, request->GetDescriptor());
+  serve(std::move(call), *request);
+}
+
 }  // namespace cairn::rpc

@@ -35,11 +35,16 @@
 
 namespace cairn::rpc {
 
+class RequestWorker;
 class ServerCore;
+
+// The loop parses a request of this size in a few milliseconds, whatever it contains.
+inline constexpr size_t kSmallRequestBytes = 64 << 10;
 
 struct ServerOptions {
   // --- Messages ---
   size_t max_receive_message_bytes = 2 << 20;  // etcd's: 1.5 MiB of request and 512 KiB of overhead
+  size_t max_list_entries = 50'000;            // of one object in a request; see request_shape.h
   size_t max_header_list_bytes = 32 << 10;     // names + values + 32 a field, as HTTP/2 counts
 
   // --- Connections and streams ---
@@ -109,7 +114,7 @@ class Server {
   void AddUnary(std::string_view path, RouteRule rule, UnaryHandler handler);
   // Parses into one message, used again for the next call (take what you keep by move or Swap). What does not
   // parse is answered with INTERNAL, as grpc-go does. The path must name a unary method that takes a Request
-  // in the linked-in descriptors.
+  // in the linked-in descriptors. A worker thread parses a request that has many fields.
   template <typename Request>
   void AddUnary(std::string_view path, RouteRule rule,
                 std::function<void(CallPtr call, Request& request)> handler);
@@ -132,6 +137,9 @@ class Server {
   // Ends the calls that the gate no longer allows.
   void RecheckCalls();
 
+  // Reads the requests that would hold the loop for too long. HTTP routes use it too.
+  RequestWorker& request_worker();
+
   ServerStats stats() const;
   std::vector<const Method*> methods() const;  // by path; valid while the server lives
 
@@ -139,6 +147,10 @@ class Server {
   // CHECKs that the descriptors know `path` as a unary method taking `request`.
   static void CheckUnaryMethod(std::string_view path, const google::protobuf::Descriptor* request);
   static void RefuseUnparsable(Call& call, const google::protobuf::Descriptor* request);
+  // Parses `bytes` into `request` and calls `serve`, at once or later, or refuses the call.
+  static void ServeLarge(ServerCore& core, CallPtr call, std::string_view bytes,
+                         std::unique_ptr<google::protobuf::Message> request,
+                         absl::AnyInvocable<void(CallPtr, google::protobuf::Message&)> serve);
 
   const Dialect* dialect_ = &kCairnDialect;
   std::shared_ptr<ServerCore> core_;  // shared with the handlers that Asio still holds
@@ -148,16 +160,20 @@ template <typename Request>
 void Server::AddUnary(std::string_view path, RouteRule rule,
                       std::function<void(CallPtr call, Request& request)> handler) {
   CheckUnaryMethod(path, Request::descriptor());
-  // A message that was large once keeps its memory; above this it is replaced.
-  constexpr size_t kKeepBelowBytes = 64 << 10;
   AddUnary(path, rule,
-           [handler = std::move(handler), message = std::make_shared<Request>()](
-               CallPtr call, std::string_view bytes) mutable {
+           [core = core_.get(), handler = std::move(handler), message = std::make_shared<Request>()](
+               CallPtr call, std::string_view bytes) {
+             // A large request gets a message of its own, because a reused message keeps its memory.
+             if (bytes.size() > kSmallRequestBytes) {
+               return ServeLarge(*core, std::move(call), bytes, std::make_unique<Request>(),
+                                 [&handler](CallPtr parsed_call, google::protobuf::Message& request) {
+                                   handler(std::move(parsed_call), static_cast<Request&>(request));
+                                 });
+             }
              if (!ParseRequest(bytes, message.get())) {
                return RefuseUnparsable(*call, Request::descriptor());
              }
              handler(std::move(call), *message);
-             if (bytes.size() > kKeepBelowBytes) message = std::make_shared<Request>();
            });
 }
 
