@@ -65,6 +65,7 @@ struct Options {
 
   std::vector<Cidr> check_allow_cidr;
   uint32_t health_floor_percent = 0;  // 0 = there is no floor
+  bool health_floor_is_explicit = false;
 
   std::vector<InitialMember> initial_cluster;
   std::string initial_cluster_token;

@@ -13,6 +13,7 @@
 #ifndef CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
 #define CAIRN_SERVER_SERVICES_REGISTRY_REGISTRY_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -94,6 +95,8 @@ class Registry {
   // How often the catalog has been read anew. What was made of an earlier one is not to be shown any more,
   // also where ChangedAt is the same: a state is replaced because it was damaged, too.
   virtual uint64_t rebuilds() const = 0;
+  // The number of services that have a held instance.
+  virtual size_t degraded_services() const = 0;
   // The instances that the catalog has, by namespace, service and id, until `visit` answers false: for
   // answers that are put together of many services (Consul's nodes, agents and checks). Unlike in responses,
   // their checks have headers and bodies, so that they can be registered again. Never show those to a client.

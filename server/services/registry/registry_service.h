@@ -92,6 +92,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   // --- Registry ---
   bool ready() const override { return feed_.ready(); }
   uint64_t rebuilds() const override { return rebuilds_; }
+  size_t degraded_services() const override { return catalog_.degraded_services(); }
   void Register(const Caller& caller, v1::RegisterRequest request, Done<v1::RegisterResponse> done) override;
   void Heartbeat(const Caller& caller, v1::HeartbeatRequest request,
                  Done<v1::HeartbeatResponse> done) override;

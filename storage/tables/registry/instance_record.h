@@ -21,6 +21,7 @@ inline constexpr char kQuietTable = 'Q';
 inline constexpr char kFlapTable = 'F';
 inline constexpr char kCriticalTable = 'X';
 inline constexpr char kTtlCheckTable = 'T';
+inline constexpr char kLastResortTable = 'L';
 
 // The parts of a key. None of them is empty or holds a zero byte.
 struct InstanceName {

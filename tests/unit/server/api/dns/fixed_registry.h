@@ -45,6 +45,7 @@ class FixedRegistry final : public Registry {
 
   bool ready() const override { return whole; }
   uint64_t rebuilds() const override { return rebuilt; }
+  size_t degraded_services() const override { return 0; }
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
     ++visits;
