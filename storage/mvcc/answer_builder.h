@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/check.h"
+#include "storage/mvcc/txn_range_bytes.h"
 #include "storage/mvcc/value_fetcher.h"
 
 namespace cairn::storage {
@@ -17,6 +18,7 @@ class AnswerBuilder {
 
   void Reset() {
     bytes_ = 0;
+    ranges_ = TxnRangeBytes();
     error_ = ClientError::kOk;
   }
   ClientError error() const { return error_; }
@@ -29,6 +31,14 @@ class AnswerBuilder {
     return ok();
   }
   void Count(size_t bytes) { bytes_ += HasRoom(bytes) ? bytes : 0; }
+  // The same for the range of a transaction that has `bytes` so far.
+  bool HasRoomForRange(size_t bytes) {
+    if (ok() && !ranges_.Fits(bytes)) error_ = ClientError::kTxnAnswerTooLarge;
+    return ok();
+  }
+  void CountRange(size_t bytes) {
+    if (HasRoomForRange(bytes)) ranges_.Add(bytes);
+  }
   bool Fetch(std::span<Item> items) {
     if (!values_.FetchAll(items).ok()) SetDamaged();
     return ok();
@@ -50,6 +60,7 @@ class AnswerBuilder {
   ValueFetcher& values_;
   const size_t max_bytes_;
   size_t bytes_ = 0;  // of the finished operations of a transaction
+  TxnRangeBytes ranges_;
   ClientError error_ = ClientError::kOk;
 };
 

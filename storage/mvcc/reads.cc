@@ -4,6 +4,7 @@
 #include "common/check.h"
 #include "storage/mvcc/failed_run.h"
 #include "storage/mvcc/store_impl.h"
+#include "storage/mvcc/txn_range_bytes.h"
 #include "storage/mvcc/wire.h"
 
 namespace cairn::storage {
@@ -128,8 +129,14 @@ class TxnRun : public ReadRun {
       range_ = std::make_unique<RangeRead>(&range, revision, store_->Source(), &op_body_);
     }
     const Step step = range_->Run(store_->Source(), turn, &status_);
-    if (step != Step::kDone || !status_.ok()) return step;
+    if (step == Step::kWait || !status_.ok()) return step;
+    if (!range_bytes_.Fits(op_body_.size())) {
+      error_ = ClientError::kTxnAnswerTooLarge;
+      return Step::kDone;
+    }
+    if (step != Step::kDone) return step;
     range_.reset();
+    range_bytes_.Add(op_body_.size());
     AppendOp(frame, 1, op_body_);
     return Step::kDone;
   }
@@ -159,6 +166,7 @@ class TxnRun : public ReadRun {
   std::unique_ptr<CompareRead> compare_;
   std::unique_ptr<RangeRead> range_;
   std::string op_body_;
+  TxnRangeBytes range_bytes_;
   bool finished_ = false;
   ClientError error_ = ClientError::kOk;
   absl::Status status_;

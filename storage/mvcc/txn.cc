@@ -210,10 +210,12 @@ void StoreImpl::RunRange(const etcdserverpb::RangeRequest& request, std::string*
   RangeRead read(&request, revision, source, body);
   absl::Status status;
   ReadRun::Step step = ReadRun::Step::kYield;
-  while (step != ReadRun::Step::kDone && answer_.HasRoom(body->size() + read.held_bytes())) {
+  while (step != ReadRun::Step::kDone && answer_.HasRoom(body->size() + read.held_bytes()) &&
+         answer_.HasRoomForRange(body->size())) {
     ReadTurn turn{ReadMode::kAtOnce, WorkBudget(kAnswerSlice), nullptr};
     step = read.Run(source, &turn, &status);
   }
+  answer_.CountRange(body->size());
   if (!status.ok()) answer_.SetDamaged();
 }
 
