@@ -30,9 +30,10 @@ class Decision {
         return CoversLease(&MergedRights::read, need.lease);
       case Need::Kind::kWriteLeaseKeys:
         return CoversLease(&MergedRights::write, need.lease);
-      case Need::Kind::kWriteSessionKeys:
-        return facts_.AllKeysOfSession(
-            need.key, [this](std::string_view key) { return Covers(&MergedRights::write, key, {}); });
+      case Need::Kind::kEndSession:
+      case Need::Kind::kLockWithSession:
+      case Need::Kind::kRenewSession:
+        return AllowsSession(need.kind, need.key);
       case Need::Kind::kAnyKey:
         return Has([](const MergedRights& rights) { return !rights.read.empty() || !rights.write.empty(); });
       case Need::Kind::kGrant:
@@ -77,6 +78,25 @@ class Decision {
     if (user_ == nullptr && table_.is_open()) return ByAnonymous(true);
     if (user_ != nullptr && (table_.OwnRights(*user_).*kind).Covers(kNoRangeEnd, kNoRangeEnd)) return true;
     return facts_.AllKeysOfLease(lease, [&](std::string_view key) { return Covers(kind, key, {}); });
+  }
+
+  bool AllowsSession(Need::Kind use, std::string_view session) {
+    // Only sessions from feature level kOwners on have a creator, so older logs keep their effect.
+    const std::string_view creator = facts_.CreatorOfSession(session);
+    if (creator.empty() ? use != Need::Kind::kEndSession : creator == actor_.user) return true;
+    bool holds_keys = false;
+    const bool writes_keys = facts_.AllKeysOfSession(session, [&](std::string_view key) {
+      holds_keys = true;
+      return Covers(&MergedRights::write, key, {});
+    });
+    if (holds_keys || creator.empty() || use == Need::Kind::kRenewSession) return writes_keys;
+    // A session that waits for a lock holds no key yet. It may wait for any key that its creator may write.
+    const AuthTable::User* owner = table_.FindUser(creator);
+    if (owner == nullptr) return true;
+    return Has([&](const MergedRights& rights) {
+      return owner->is_root() ? rights.write.CoversPrefix("")
+                              : rights.write.Includes(table_.OwnRights(*owner).write);
+    });
   }
 
   bool ByAnonymous(bool allowed) {

@@ -39,6 +39,9 @@ class StoreFacts {
   // The same for the keys that a session of Consul's API holds.
   virtual bool AllKeysOfSession(std::string_view session,
                                 absl::FunctionRef<bool(std::string_view key)> test) const = 0;
+  // The user who created that session. Empty if the session is from below feature level kOwners, was created
+  // without a login, or does not exist. Valid until the store changes.
+  virtual std::string_view CreatorOfSession(std::string_view session) const = 0;
 };
 
 struct Verdict {

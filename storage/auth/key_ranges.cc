@@ -44,6 +44,12 @@ bool KeyRanges::CoversPrefix(std::string_view prefix) const {
   return Covers(prefix.empty() ? kNoRangeEnd : prefix, end.empty() ? kNoRangeEnd : end);
 }
 
+bool KeyRanges::Includes(const KeyRanges& other) const {
+  return std::ranges::all_of(other.ranges_, [this](const Range& range) {
+    return Covers(range.begin, range.end.empty() ? kNoRangeEnd : std::string_view(range.end));
+  });
+}
+
 bool KeyRanges::Overlaps(std::string_view key, std::string_view range_end) const {
   return Covers(key, {}) || std::ranges::any_of(ranges_, [&](const Range& range) {
            return key < range.begin && (range_end == kNoRangeEnd || range.begin < range_end);

@@ -21,6 +21,7 @@ class KeyRanges {
   // True if the set has every key of the range. A range that ends before its key counts as that key.
   bool Covers(std::string_view key, std::string_view range_end) const;
   bool CoversPrefix(std::string_view prefix) const;
+  bool Includes(const KeyRanges& other) const;
   // True if the set has any key of the range.
   bool Overlaps(std::string_view key, std::string_view range_end) const;
   bool empty() const { return ranges_.empty(); }

@@ -50,7 +50,9 @@ std::string DescribeNeed(const Need& need) {
       return absl::StrCat("read on the keys of lease ", absl::Hex(need.lease));
     case kWriteLeaseKeys:
       return absl::StrCat("write on the keys of lease ", absl::Hex(need.lease));
-    case kWriteSessionKeys:
+    case kEndSession:
+    case kLockWithSession:
+    case kRenewSession:
       return "write on the keys of a session";  // The session's id is a secret.
     case kAnyKey:
       return "read or write on the keys";

@@ -79,4 +79,13 @@ bool StoreImpl::AllKeysOfSession(std::string_view session,
   return true;
 }
 
+std::string_view StoreImpl::CreatorOfSession(std::string_view session) const {
+  const std::string prefix = ConsulCreatorKey(session, "");
+  auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
+  for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
+    if (cursor.record()->newest.live()) return cursor.record()->key().substr(prefix.size());
+  }
+  return {};
+}
+
 }  // namespace cairn::storage

@@ -107,6 +107,7 @@ class StoreImpl : public Store {
   bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const override;
   bool AllKeysOfSession(std::string_view session,
                         absl::FunctionRef<bool(std::string_view key)> test) const override;
+  std::string_view CreatorOfSession(std::string_view session) const override;
   bool knows_grants() const override { return level() >= Level::kGrants; }
 
   BackgroundWork DoBackgroundWork(absl::Duration budget) override;

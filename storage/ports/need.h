@@ -13,16 +13,18 @@ namespace cairn::storage {
 // The views point into the request.
 struct Need {
   enum class Kind : uint8_t {
-    kRead,              // `key` and `range_end`, as in etcd's API
-    kWrite,             // the same
-    kReadPrefix,        // all keys that begin with `key`
-    kWritePrefix,       // the same
-    kReadLeaseKeys,     // each key of `lease`
-    kWriteLeaseKeys,    // the same
-    kWriteSessionKeys,  // each key that Consul's session `key` holds
-    kAnyKey,            // a permission on any key
-    kGrant,             // `right` on the namespace `key`, and for a service on the name `range_end`
-    kAnyGrant,          // `right` on anything
+    kRead,             // `key` and `range_end`, as in etcd's API
+    kWrite,            // the same
+    kReadPrefix,       // all keys that begin with `key`
+    kWritePrefix,      // the same
+    kReadLeaseKeys,    // each key of `lease`
+    kWriteLeaseKeys,   // the same
+    kEndSession,       // `key` is the id of a Consul session; see authorize.cc
+    kLockWithSession,  // the same
+    kRenewSession,     // the same
+    kAnyKey,           // a permission on any key
+    kGrant,            // `right` on the namespace `key`, and for a service on the name `range_end`
+    kAnyGrant,         // `right` on anything
     kLoginOrAnyGrant,
     kLogin,
     kEverything,              // role `root`, or the grant `everything`

@@ -136,6 +136,9 @@ class DifferingStore final : public storage::Store {
                         absl::FunctionRef<bool(std::string_view)> test) const override {
     return real_.AllKeysOfSession(session, test);
   }
+  std::string_view CreatorOfSession(std::string_view session) const override {
+    return real_.CreatorOfSession(session);
+  }
   bool knows_grants() const override { return real_.knows_grants(); }
   const storage::AuthTable& auth() const override { return real_.auth(); }
   std::vector<internal::MemberRecord> Members() const override { return real_.Members(); }

@@ -28,6 +28,9 @@ enum class QueryKind : uint32_t {
   kCallers = 7,              // nothing; a cairn.v1.ListCallersResponse of that member alone
   kAuditEvents = 8,          // a cairn.v1.ListAuditEventsRequest; the response of that member alone
   kOverview = 9,             // a cairn.v1.GetOverviewRequest; the response of that member alone
+  // From feature level kOwners on, these two replace kConfigReport and kConfigTakeBack for a known caller.
+  kConfigReportOfUser = 10,    // an internal.UserReport; a cairn.v1.ReportConfigResponse
+  kConfigTakeBackOfUser = 11,  // an internal.UserReport; nothing
 };
 
 class MemberQueries {

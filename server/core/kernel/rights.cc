@@ -1,5 +1,7 @@
 #include "server/core/kernel/rights.h"
 
+#include <memory>
+
 #include "storage/auth/need_text.h"
 
 namespace cairn::server {
@@ -15,14 +17,26 @@ bool IsReadNeed(const storage::Need& need) {
           (need.right == internal::SERVICE_READ || need.right == internal::CONFIG_READ));
 }
 
+std::shared_ptr<const storage::GrantSet> NoGrants() {
+  static const auto none = std::make_shared<const storage::GrantSet>();
+  return none;
+}
+
 }  // namespace
 
 ClientError Rights::DecideWhileOn(const storage::Store& store, const storage::AuthTable& table,
                                   const Caller& caller, storage::NeedSource needs) {
-  if (caller.login_kind() == LoginKind::kBadToken) return ClientError::kInvalidAuthToken;
+  if (caller.login_kind() == LoginKind::kBadToken || HasEndedToken(table, caller))
+    return ClientError::kInvalidAuthToken;
   const storage::Verdict verdict = storage::AuthorizeNeeds(table, store, ActorOf(caller), needs);
   if (verdict.by_anonymous && verdict.error == ClientError::kOk) callers_.AddAnonymous(caller, loop_.Now());
   return verdict.error;
+}
+
+bool Rights::HasEndedToken(const storage::AuthTable& table, const Caller& caller) const {
+  if (caller.fixed_token().empty()) return false;
+  const internal::TokenRecord* token = table.FindToken(caller.fixed_token());
+  return token != nullptr && HasEnded(*token);
 }
 
 absl::Status Rights::CheckAndExplain(const Caller& caller, storage::NeedSource needs) {
@@ -42,7 +56,20 @@ Visible Rights::VisibleTo(const Caller& caller, internal::Right right) {
     audit_.Record({caller, "list by " + storage::DescribeNeed(
                                             {.kind = storage::Need::Kind::kAnyGrant, .right = right})});
   }
+  TrackAnonymous(caller, &visible);
   return visible;
+}
+
+// The rule of the route has already noted a caller without a login.
+void Rights::TrackAnonymous(const Caller& caller, Visible* visible) {
+  const storage::AuthTable& auth = table();
+  if (!auth.enabled() || caller.user().empty() || auth.FindRole(storage::kAnonymousRole) == nullptr) return;
+  const storage::AuthTable::User* user = auth.FindUser(caller.user());
+  if (user != nullptr && user->is_root()) return;
+  visible->TrackAnonymous(user == nullptr ? NoGrants() : auth.OwnRights(*user).grants,
+                          [this, caller, is_noted = false]() mutable {
+                            if (!std::exchange(is_noted, true)) callers_.AddAnonymous(caller, loop_.Now());
+                          });
 }
 
 Visible Rights::CurrentlyVisible(const Caller& caller) const {

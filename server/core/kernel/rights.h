@@ -71,6 +71,12 @@ class Rights {
   // Counts and audits a final refusal, and lets the call remember it.
   void Refuse(const Caller& caller, const Refusal& refusal, std::string_view target);
 
+  // Fixed tokens whose end is before this time count as removed. This class reads no wall clock itself.
+  void SetWallClock(int64_t unix_s) { unix_s_ = unix_s; }
+  bool HasEnded(const internal::TokenRecord& token) const {
+    return token.expires_unix_s() != 0 && token.expires_unix_s() < unix_s_;
+  }
+
   // Rises with each change of a user, a role or a token.
   uint64_t version() const { return version_; }
   uint64_t refusals() const { return refusals_; }
@@ -101,6 +107,8 @@ class Rights {
   Refusal Refuse(const Caller& caller, ClientError error, storage::NeedSource needs);
   void NoteReads(const Caller& caller, storage::NeedSource needs);
   Visible CurrentlyVisible(const Caller& caller) const;
+  void TrackAnonymous(const Caller& caller, Visible* visible);
+  bool HasEndedToken(const storage::AuthTable& table, const Caller& caller) const;
 
   Loop& loop_;
   const std::function<const storage::Store&()> store_;
@@ -108,6 +116,7 @@ class Rights {
   Audit audit_;
   uint64_t version_ = 1;
   uint64_t refusals_ = 0;
+  int64_t unix_s_ = 0;
   std::function<void()> on_narrowed_;
 };
 

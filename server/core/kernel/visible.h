@@ -1,10 +1,11 @@
 // The services or configurations that a list may show to one caller.
 //
-// Thread safety: a value type.
+// Thread safety: a value type, for the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_KERNEL_VISIBLE_H_
 #define CAIRN_SERVER_CORE_KERNEL_VISIBLE_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -20,7 +21,9 @@ class Visible {
 
   bool everything() const { return grants_ == nullptr; }
   bool Allows(internal::Right right, std::string_view name_space, std::string_view name = {}) const {
-    return everything() || grants_->Allows(right, name_space, name);
+    if (!everything() && !grants_->Allows(right, name_space, name)) return false;
+    if (UsesAnonymous() && !own_->Allows(right, name_space, name)) NoteAnonymous();
+    return true;
   }
   bool Service(std::string_view name_space, std::string_view name) const {
     return Allows(internal::SERVICE_READ, name_space, name);
@@ -35,8 +38,23 @@ class Visible {
     return everything() || (!other.everything() && grants_->Includes(*other.grants_, right));
   }
 
+  // --- For `cairn auth callers`, which must name a user whose list is longer because of role `anonymous` ---
+
+  // Allows() then calls `note` for each entry that the user's `own` grants do not allow.
+  void TrackAnonymous(std::shared_ptr<const storage::GrantSet> own, std::function<void()> note) {
+    own_ = std::move(own);
+    note_ = std::move(note);
+  }
+  bool UsesAnonymous() const { return own_ != nullptr; }
+  Visible Untracked() const { return Visible(grants_); }
+  // These two calls need UsesAnonymous(). They serve a list that does not ask Allows() for each entry.
+  Visible WithoutAnonymous() const { return Visible(own_); }
+  void NoteAnonymous() const { note_(); }
+
  private:
   std::shared_ptr<const storage::GrantSet> grants_;
+  std::shared_ptr<const storage::GrantSet> own_;
+  std::function<void()> note_;
 };
 
 }  // namespace cairn::server

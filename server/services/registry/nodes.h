@@ -14,8 +14,6 @@
 
 namespace cairn::server {
 
-// The namespace of node records. A record's service is the node's name, and its id is that name plus "/".
-inline constexpr char kConsulNodes[] = "consul-nodes";
 // Metadata key for the address of an instance's node. It is absent if the node is named after its address.
 inline constexpr char kNodeAddressKey[] = "consul-node-address";
 

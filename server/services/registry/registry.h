@@ -36,9 +36,14 @@ struct RegistryScope {
   std::string service;     // empty = all services of it
 };
 
+// The namespace of node records. A record's service is the node's name, and its id is that name plus "/".
+inline constexpr char kConsulNodes[] = "consul-nodes";
+
 // The node that an instance is on: what stands before the first "/" of its id, else its address. So Consul's
 // clients know nodes (server/api/consul/consul_instance.h).
 inline std::string_view NodeNameOf(const cairn::v1::Instance& instance) {
+  // A right covers a record's service and not its id, so the id must not name the node.
+  if (instance.namespace_() == kConsulNodes) return instance.service();
   const std::string_view id = instance.id();
   const size_t slash = id.find('/');
   const bool names_node = slash != std::string_view::npos && slash != 0;

@@ -39,7 +39,7 @@ ClientError ApplyToConfig(const Command& command, TableTxn* txn, std::string* bo
 }
 
 ClientError ApplyToConsul(const Command& command, TableTxn* txn, std::string* body) {
-  const internal::ConsulResult result = ApplyConsulCommand(command.consul(), txn);
+  const internal::ConsulResult result = ApplyConsulCommand(command.consul(), txn, command.actor().user());
   if (body != nullptr) result.AppendToString(body);
   return ClientError::kOk;
 }

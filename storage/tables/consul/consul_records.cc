@@ -16,6 +16,7 @@ constexpr char kSessions = 's';
 constexpr char kNodes = 'n';
 constexpr char kInstances = 'i';
 constexpr char kHeld = 'h';
+constexpr char kCreators = 'c';
 constexpr char kDelays = 'd';
 constexpr char kSeparator = '\0';  // neither names of nodes nor ids of sessions hold one
 
@@ -74,6 +75,9 @@ std::string ConsulInstanceKey(std::string_view instance_key, std::string_view id
 }
 std::string ConsulHeldKey(std::string_view session, std::string_view key) {
   return KeyIn(kHeld, session, key);
+}
+std::string ConsulCreatorKey(std::string_view session, std::string_view user) {
+  return KeyIn(kCreators, session, user);
 }
 std::string ConsulDelayKey(std::string_view key) { return KeyIn(kDelays, key); }
 

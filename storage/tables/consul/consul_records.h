@@ -25,6 +25,9 @@ std::string ConsulNodeKey(std::string_view node, std::string_view id);
 std::string ConsulInstanceKey(std::string_view instance_key, std::string_view id);
 // … and which keys a session holds (with an empty key: the prefix).
 std::string ConsulHeldKey(std::string_view session, std::string_view key);
+// An empty record, from feature level kOwners on. The user is a part of the key, so a check of rights never
+// reads the disk. An empty user gives the prefix.
+std::string ConsulCreatorKey(std::string_view session, std::string_view user);
 // An empty record: the key may not be locked until the lease that it is attached to ends.
 std::string ConsulDelayKey(std::string_view key);
 

@@ -32,12 +32,12 @@ Need NeedOfConsulOp(const internal::ConsulOp& op) {
 
 }  // namespace
 
-ConsulResult ApplyConsulCommand(const ConsulCommand& command, TableTxn* txn) {
+ConsulResult ApplyConsulCommand(const ConsulCommand& command, TableTxn* txn, std::string_view user) {
   switch (command.change_case()) {
     case ConsulCommand::kTxn:
       return ApplyConsulTxn(command.txn(), txn);
     case ConsulCommand::kCreateSession:
-      return CreateConsulSession(command.create_session(), txn);
+      return CreateConsulSession(command.create_session(), user, txn);
     case ConsulCommand::kEndSession:
       EndConsulSession(command.end_session().id(), txn);
       return {};
@@ -58,9 +58,12 @@ bool TakesSpace(const ConsulCommand& command) {
 
 void NeedsOf(const internal::ConsulCommand& command, NeedVisitor visit) {
   visit({Need::Kind::kEverythingBeforeGrants});
-  for (const internal::ConsulOp& op : command.txn().ops()) visit(NeedOfConsulOp(op));
+  for (const internal::ConsulOp& op : command.txn().ops()) {
+    visit(NeedOfConsulOp(op));
+    if (op.verb() == internal::CONSUL_VERB_LOCK) visit({Need::Kind::kLockWithSession, op.session()});
+  }
   if (command.txn().ops().empty()) visit({Need::Kind::kLogin});
-  if (command.has_end_session()) visit({Need::Kind::kWriteSessionKeys, command.end_session().id()});
+  if (command.has_end_session()) visit({Need::Kind::kEndSession, command.end_session().id()});
 }
 
 uint64_t SpaceCost(const internal::ConsulCommand& command) {

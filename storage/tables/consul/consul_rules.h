@@ -7,14 +7,17 @@
 #ifndef CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_
 #define CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RULES_H_
 
+#include <string_view>
+
 #include "proto/internal/consul.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
 namespace cairn::storage {
 
-cairn::internal::ConsulResult ApplyConsulCommand(const cairn::internal::ConsulCommand& command,
-                                                 TableTxn* txn);
+// `user` is the command's actor, and empty without a login.
+cairn::internal::ConsulResult ApplyConsulCommand(const cairn::internal::ConsulCommand& command, TableTxn* txn,
+                                                 std::string_view user = {});
 
 // Whether it takes space: what only reads, ends or deletes has to go through on a full disk, too.
 bool TakesSpace(const cairn::internal::ConsulCommand& command);

@@ -117,13 +117,16 @@ void Remove(std::string_view id, const ConsulSession& session, TableTxn* txn) {
   for (const ConsulSessionInstance& instance : session.instances()) {
     txn->Delete(Space::kSystem, ConsulInstanceKey(KeyOf(instance), id));
   }
+  for (const std::string& creator : Below(ConsulCreatorKey(id, ""), txn))
+    txn->Delete(Space::kSystem, ConsulCreatorKey(id, creator));
   txn->Delete(Space::kSystem, ConsulNodeKey(session.node(), id));
   txn->Delete(Space::kSystem, ConsulSessionKey(id));
 }
 
 }  // namespace
 
-ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& request, TableTxn* txn) {
+ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& request,
+                                 std::string_view creator, TableTxn* txn) {
   ConsulResult result;
   ConsulSession session = request.session();
   const std::string key = ConsulSessionKey(request.id());
@@ -145,6 +148,8 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
   const std::string bytes = session.SerializeAsString();
   txn->Put(Space::kSystem, key, bytes, session.lease());
   txn->Put(Space::kSystem, ConsulNodeKey(session.node(), request.id()), bytes, 0);
+  if (txn->level() >= Level::kOwners && !creator.empty())
+    txn->Put(Space::kSystem, ConsulCreatorKey(request.id(), creator), "", 0);
   for (const ConsulSessionInstance& instance : session.instances()) {
     txn->Put(Space::kSystem, ConsulInstanceKey(KeyOf(instance), request.id()), "", 0);
   }

@@ -22,7 +22,7 @@ namespace cairn::storage {
 
 // An error in the result: one of its checks is not there, or critical.
 cairn::internal::ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& request,
-                                                  TableTxn* txn);
+                                                  std::string_view creator, TableTxn* txn);
 
 // Does nothing where there is none.
 void EndConsulSession(std::string_view id, TableTxn* txn);

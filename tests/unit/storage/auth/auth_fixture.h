@@ -53,11 +53,13 @@ class AuthFixture : public testing::Test, public AuthTxn, public StoreFacts {
   }
   bool AllKeysOfSession(std::string_view session,
                         absl::FunctionRef<bool(std::string_view)> test) const override {
-    return test(session == "hers" ? "a1" : "z");
+    return session == "empty" || test(session == "hers" ? "a1" : "z");
   }
+  std::string_view CreatorOfSession(std::string_view /*session*/) const override { return creator_; }
   bool knows_grants() const override { return knows_grants_; }
 
   bool knows_grants_ = true;
+  std::string creator_;  // of all sessions
   const Actor ann_{.user = "ann"};
   AuthTable table_;
   int64_t last_lease_ = 0;

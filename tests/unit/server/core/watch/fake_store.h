@@ -152,6 +152,7 @@ class FakeStore : public storage::Store {
   bool AllKeysOfSession(std::string_view, absl::FunctionRef<bool(std::string_view)>) const override {
     return true;
   }
+  std::string_view CreatorOfSession(std::string_view /*session*/) const override { return {}; }
   bool knows_grants() const override { return true; }
   const storage::AuthTable& auth() const override {
     static const storage::AuthTable kEmpty;
