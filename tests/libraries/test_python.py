@@ -557,14 +557,14 @@ def program_of_the_page(number, python, folder, **variables):
     source = re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)[number]
     output = folder / "output"
     with output.open("w") as file:
+        # A shell makes its background jobs ignore SIGINT. `preexec_fn` cannot undo that, because it forks Python, and
+        # the child can hang in gRPC's fork handlers.
         process = subprocess.Popen(
-            [python, "-I", "-u", "-c", source],
+            ["env", "--default-signal=INT", python, "-I", "-u", "-c", source],
             cwd=folder,
             env={**os.environ, **{f"CAIRN_{name.upper()}": str(value) for name, value in variables.items()}},
             stdout=file,
             stderr=file,
-            # A shell makes its background jobs ignore SIGINT.
-            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),  # noqa: PLW1509
         )
     try:
         yield lambda line: wait_until(lambda: line in output.read_text().splitlines(), WAIT, f"the line {line!r}")
