@@ -23,6 +23,7 @@ constexpr std::chrono::milliseconds kHelloPatience(100);
 constexpr std::chrono::milliseconds kAnswerPatience(2000);
 // Steps that the threads hold at one time. A step of a new source waits for all of them.
 constexpr size_t kMaxWorking = 16;
+constexpr size_t kMaxDiscardedInStep = size_t{1} << 20;
 
 constexpr const char* kOtherSideClosed = "the other side closed the connection";
 constexpr std::string_view kUseHttps =
@@ -51,12 +52,16 @@ bool HasLeftAfterHello(int fd) {
   return poll(&state, 1, 0) == 1 && recv(fd, &first, 1, MSG_PEEK) == 1 && first == SSL3_RT_HANDSHAKE;
 }
 
+// Returns false once the other side has closed the connection.
+bool DiscardInput(int fd) {
+  const ssize_t size = recv(fd, nullptr, kMaxDiscardedInStep, MSG_TRUNC);
+  return size > 0 || (size < 0 && errno == EAGAIN);
+}
+
 std::string WhyHandshakeFailed(SSL* ssl) {
   const auto verification = SSL_get_verify_result(ssl);
   const int reason = ERR_GET_REASON(ERR_peek_error());
   std::string text = ERR_peek_error() == 0 ? kOtherSideClosed : TakeOpenSslError();
-  if (reason == SSL_R_HTTP_REQUEST)
-    (void)send(SSL_get_fd(ssl), kUseHttps.data(), kUseHttps.size(), MSG_NOSIGNAL);
   if (reason == SSL_R_HTTP_REQUEST || reason == SSL_R_WRONG_VERSION_NUMBER)
     return "the other side does not speak TLS";
   if (reason != SSL_R_CERTIFICATE_VERIFY_FAILED) return text;
@@ -109,6 +114,9 @@ struct Handshaker::Handshake {
   std::string host;                         // empty for an accepted connection
   SslPtr ssl;
   int result = SSL_ERROR_WANT_READ;
+  // A plain request has its answer. Closing with unread bytes would send a reset, which can destroy that
+  // answer.
+  bool awaits_close = false;
   std::string problem;
 };
 
@@ -238,6 +246,10 @@ void Handshaker::Work(const HandshakePtr& handshake) {
 }
 
 void Handshaker::Step(Handshake& handshake) {
+  if (handshake.awaits_close) {
+    if (!DiscardInput(handshake.fd)) handshake.result = SSL_ERROR_SSL;
+    return;
+  }
   if (handshake.newer != nullptr) {
     handshake.context = std::exchange(handshake.newer, nullptr);
     handshake.problem = handshake.context->WhyRefused(ChainOf(handshake.ssl.get()));
@@ -266,7 +278,12 @@ void Handshaker::Step(Handshake& handshake) {
     return;
   // Load balancers and probes open a connection and close it without a byte.
   const bool is_probe = handshake.host.empty() && BIO_number_read(SSL_get_rbio(ssl)) == 0;
+  handshake.awaits_close = ERR_GET_REASON(ERR_peek_error()) == SSL_R_HTTP_REQUEST;
   if (!is_probe) handshake.problem = WhyHandshakeFailed(ssl);
+  if (!handshake.awaits_close) return;
+  (void)send(handshake.fd, kUseHttps.data(), kUseHttps.size(), MSG_NOSIGNAL);
+  (void)shutdown(handshake.fd, SHUT_WR);
+  handshake.result = SSL_ERROR_WANT_READ;
 }
 
 void Handshaker::OnStep(const HandshakePtr& handshake) {
@@ -317,7 +334,8 @@ void Handshaker::End(HandshakePtr handshake, const std::string& problem) {
   }
   if (handshake->result != SSL_ERROR_NONE) handshake->ssl.reset();
   std::exchange(handshake->done, nullptr)({std::move(handshake->socket), std::move(handshake->address),
-                                           std::move(handshake->ssl), handshake->is_plain, problem});
+                                           std::move(handshake->ssl), handshake->is_plain,
+                                           handshake->awaits_close ? handshake->problem : problem});
 }
 
 void Handshaker::Sweep() {

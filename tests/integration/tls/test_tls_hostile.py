@@ -111,6 +111,15 @@ def test_plain_callers_of_a_tls_port_are_told_and_closed(cluster):
     wait_for_log(member, "the other side does not speak TLS")
 
 
+def test_a_plain_caller_of_a_tls_port_can_finish_its_body_and_read_the_answer(cluster):
+    body = bytes(16 << 20)  # The sockets' buffers hold less.
+    request = b"PUT /kv/a HTTP/1.1\r\nhost: a\r\ncontent-length: %d\r\n\r\n" % len(body)
+    with socket.create_connection(("127.0.0.1", cluster.members[1].ports[HTTPS_PORTS[0]]), PATIENCE) as connection:
+        connection.sendall(request + body)
+        with connection.makefile("rb") as answer:
+            assert answer.read().endswith(b"use https://\n")
+
+
 def test_tls_callers_of_a_plain_port_are_closed(cluster, server):
     with Cluster(server, members=1, api=cluster.api) as plain:
         ports = [int(plain.members[0].flag(f"listen-{name}-urls").rpartition(":")[2]) for name in ("client", "peer")]
