@@ -29,6 +29,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   if(CAIRN_SANITIZE)
     add_compile_options(-Wno-maybe-uninitialized)
   endif()
+  if(CAIRN_SANITIZE MATCHES thread)
+    # Asio uses fences, which ThreadSanitizer ignores. That can cause false reports, but it hides no race.
+    add_compile_options(-Wno-tsan)
+  endif()
 endif()
 
 # The flags of COLD libraries (CairnTargets.cmake). On x86, -O2 implies two machine flags in GCC 13 and later. GCC
