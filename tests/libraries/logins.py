@@ -32,11 +32,11 @@ def few_failed_logins(cluster):
 
 
 def check_limited_login(cluster, log_in):
-    """Uses up this address's failed logins. `log_in` must succeed nevertheless, with at most one attempt a second."""
+    """Uses up the failed logins of user `limited`. `log_in` must still succeed, with at most one attempt a second."""
     metric = "cairn_auth_logins_limited_total"
 
     def is_limited():
-        return outcome(cluster.root.Auth.Authenticate, name="root", password="wrong")[0] == "RESOURCE_EXHAUSTED"
+        return outcome(cluster.root.Auth.Authenticate, name="limited", password="wrong")[0] == "RESOURCE_EXHAUSTED"
 
     # On a busy machine, the limit can end before the client's first attempt.
     for _ in range(20):

@@ -114,7 +114,9 @@ ClientError Gatekeeper::ReadPassword(const BasicLogin& basic, const Route& route
   login->credentials = logins_.Recognize(login->address, basic.user, basic.password);
   login->user = basic.user;
   login->kind = LoginKind::kPassword;
-  return login->credentials == 0 ? ClientError::kAuthFailed : ClientError::kOk;
+  if (login->credentials != 0) return ClientError::kOk;
+  return logins_.IsBlocked(login->address, basic.user) ? ClientError::kTooManyRequests
+                                                       : ClientError::kAuthFailed;
 }
 
 ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bool prepared, Login* login) {

@@ -8,30 +8,27 @@ HashQueue::HashQueue(Loop& loop, size_t threads)
     : loop_(loop), threads_(threads), pool_(threads, /*niceness=*/10) {}
 
 void HashQueue::Add(Job job) {
-  if (waiting_.size() >= kMaxWaiting) return job.done(ClientError::kTooManyRequests);
-  if (!job.network.empty()) {
-    std::map<std::string, size_t>& inputs = inputs_[job.network];
-    if (inputs.size() >= kMaxOfNetwork && !inputs.contains(job.input))
-      return job.done(ClientError::kTooManyRequests);
-    ++inputs[job.input];
-  }
-  waiting_.push_back(std::move(job));
+  if (waiting_ >= kMaxWaiting) return job.done(ClientError::kTooManyRequests);
+  std::deque<Job>& queue = queues_[job.network];
+  if (queue.size() >= kMaxOfNetwork) return job.done(ClientError::kTooManyRequests);
+  if (queue.empty()) turns_.push_back(job.network);
+  queue.push_back(std::move(job));
+  ++waiting_;
   StartNext();
 }
 
 void HashQueue::StartNext() {
-  while (!waiting_.empty() && running_.size() < threads_) {
-    Job next = std::move(waiting_.front());
-    waiting_.pop_front();
+  while (waiting_ > 0 && running_.size() < threads_) {
+    Job next = TakeNext();
     if (!next.is_needed()) {
-      Finish(std::move(next));
+      next.done(ClientError::kOk);
       continue;
     }
     const auto job = running_.insert(running_.end(), std::move(next));
     auto back = lifetime_.Guard([this, job] {
       Job finished = std::move(*job);
       running_.erase(job);
-      Finish(std::move(finished));
+      finished.done(ClientError::kOk);
       StartNext();
     });
     pool_.Post([&loop = loop_, &work = job->work, back = std::move(back)]() mutable {
@@ -41,12 +38,18 @@ void HashQueue::StartNext() {
   }
 }
 
-void HashQueue::Finish(Job job) {
-  if (const auto inputs = inputs_.find(job.network); inputs != inputs_.end()) {
-    if (--inputs->second[job.input] == 0) inputs->second.erase(job.input);
-    if (inputs->second.empty()) inputs_.erase(inputs);
+HashQueue::Job HashQueue::TakeNext() {
+  const auto queue = queues_.find(turns_.front());
+  turns_.pop_front();
+  Job next = std::move(queue->second.front());
+  queue->second.pop_front();
+  --waiting_;
+  if (queue->second.empty()) {
+    queues_.erase(queue);
+  } else {
+    turns_.push_back(queue->first);
   }
-  job.done(ClientError::kOk);
+  return next;
 }
 
 }  // namespace cairn::server

@@ -1,4 +1,5 @@
-// Runs password hashes on threads of low priority, and bounds the number that wait.
+// Runs password hashes on threads of low priority, and bounds the number that wait. Networks take turns, so
+// a crowd in one network delays another network's login by one hash.
 //
 // Thread safety: the core loop's thread. Only Job::work runs on another thread.
 // Lifetime:      the destructor waits for the running hashes, and calls no callback.
@@ -21,14 +22,12 @@ namespace cairn::server {
 
 class HashQueue {
  public:
-  static constexpr size_t kMaxWaiting = 256;
-  static constexpr size_t kMaxOfNetwork = 4;
+  static constexpr size_t kMaxWaiting = 1024;
+  static constexpr size_t kMaxOfNetwork = 256;
 
   struct Job {
-    // A network can have kMaxOfNetwork different `input`s waiting or running. An empty network has no such
-    // limit.
+    // Jobs that are not logins share the empty network.
     std::string network = {};
-    std::string input = {};
     // Asked just before the work starts. False skips the work, for example because the client has left.
     absl::AnyInvocable<bool()> is_needed;
     absl::AnyInvocable<void()> work;
@@ -39,17 +38,18 @@ class HashQueue {
   HashQueue(Loop& loop, size_t threads);
 
   void Add(Job job);
-  size_t waiting() const { return waiting_.size(); }
+  size_t waiting() const { return waiting_; }
 
  private:
   void StartNext();
-  void Finish(Job job);
+  Job TakeNext();
 
   Loop& loop_;
   const size_t threads_;
-  std::deque<Job> waiting_;
+  std::map<std::string, std::deque<Job>> queues_;  // by network; none is empty
+  std::deque<std::string> turns_;                  // the keys of queues_, with the next network first
+  size_t waiting_ = 0;
   std::list<Job> running_;
-  std::map<std::string, std::map<std::string, size_t>> inputs_;  // the number of jobs, by network and input
   Lifetime lifetime_;
   WorkerPool pool_;  // Its work points into running_, so it must end first.
 };

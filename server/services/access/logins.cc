@@ -30,7 +30,8 @@ struct Logins::Attempt {
   std::string proof = {};
   bool matches = false;
   bool was_hashed = false;
-  bool was_blocked = false;  // The hash was skipped, because the network had too many failures meanwhile.
+  bool was_blocked = false;  // The hash was skipped, because too many logins have failed meanwhile.
+  bool is_counted = false;   // as FailedLogins::AddGuess() says
 };
 
 void Logins::Authenticate(Request request) {
@@ -49,19 +50,28 @@ void Logins::Authenticate(Request request) {
   }));
 }
 
-// A blocked network gets no answer here either, or it could try passwords at full speed.
+// A blocked user gets no answer here either, or it could try passwords at full speed.
 uint64_t Logins::Recognize(std::string_view address, const std::string& user, const Secret& password) {
   const storage::AuthTable::User* found = kernel_.rights().table().FindUser(user);
-  if (found == nullptr || failures_.IsBlocked(NetworkOf(address), kernel_.loop().Now())) return 0;
+  if (found == nullptr || IsBlocked(address, user)) return 0;
   return IsRemembered(user, ProofOf(password, found->record().hash())) ? found->record().credentials() : 0;
 }
 
+bool Logins::IsBlocked(std::string_view address, const std::string& user) const {
+  return failures_.IsBlocked(NetworkOf(address), user, kernel_.loop().Now());
+}
+
+// A counted attempt has passed the limit of its user.
 bool Logins::IsBlocked(const Attempt& attempt) const {
-  return failures_.IsBlocked(attempt.network, kernel_.loop().Now());
+  const absl::Duration now = kernel_.loop().Now();
+  return attempt.is_counted ? failures_.IsNetworkBlocked(attempt.network, now)
+                            : failures_.IsBlocked(attempt.network, attempt.request.user, now);
 }
 
 void Logins::AwaitCurrentUsers(const AttemptPtr& attempt) {
   if (IsBlocked(*attempt)) return Finish(*attempt, ClientError::kTooManyRequests);
+  attempt->is_counted = failures_.AddGuess(attempt->network, attempt->request.user,
+                                           ProofOf(attempt->request.password, ""), kernel_.loop().Now());
   kernel_.LinearizableBarrier(MemberKernel::own(), lifetime_.Guard([this, attempt](ClientError error) {
     error == ClientError::kOk ? CheckPassword(attempt) : Finish(*attempt, error);
   }));
@@ -85,7 +95,6 @@ void Logins::CheckPassword(const AttemptPtr& attempt) {
   if (IsRemembered(*attempt)) return OnPasswordChecked(attempt);
   hashes_.Add({
       .network = attempt->network,
-      .input = attempt->proof + request.user,
       // When a crowd logs in as one user, the first hash serves all the others.
       .is_needed =
           [this, attempt] {
@@ -143,6 +152,8 @@ void Logins::OnPasswordChecked(const AttemptPtr& attempt) {
   if (!is_current || !(attempt->matches || IsRemembered(*attempt)))
     return Finish(*attempt, ClientError::kAuthFailed);
 
+  if (std::exchange(attempt->is_counted, false))
+    failures_.RemoveGuess(attempt->network, attempt->request.user);
   if (remembered_.size() >= kMaxRememberedUsers) remembered_.clear();
   Remembered& remembered = remembered_[attempt->request.user];
   remembered.proof = attempt->proof;
@@ -182,7 +193,8 @@ void Logins::Finish(Attempt& attempt, ClientError error, const Secret& token) {
   stats_.succeeded += error == ClientError::kOk ? 1 : 0;
   stats_.failed += has_failed ? 1 : 0;
   stats_.limited += is_limited ? 1 : 0;
-  if (has_failed) failures_.Add(attempt.network, kernel_.loop().Now());
+  if (has_failed)
+    failures_.AddFailure(attempt.network, attempt.request.user, attempt.is_counted, kernel_.loop().Now());
   const Audit& audit = kernel_.rights().audit();
   if (has_failed || is_limited || (error == ClientError::kOk && audit.Covers(AuditScope::kWrites))) {
     const Caller& caller = attempt.request.caller;

@@ -1,4 +1,4 @@
-// Checks a name and a password, and limits the failed logins of each address. A login by Authenticate gets a
+// Checks a name and a password, and limits failed logins. A login by Authenticate gets a
 // session token, and a login by HTTP Basic gets none.
 //
 // The member remembers an HMAC of each user's last good password, so only the first login costs a hash.
@@ -54,6 +54,8 @@ class Logins {
 
   // Checks a password at once, if this member remembers it. Returns the user's `credentials`, or else 0.
   uint64_t Recognize(std::string_view address, const std::string& user, const Secret& password);
+  // True while failed logins keep this user at this address from logging in.
+  bool IsBlocked(std::string_view address, const std::string& user) const;
 
   const LoginStats& stats() const { return stats_; }
 

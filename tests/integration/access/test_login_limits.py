@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import resource
 import time
 
 import pytest
@@ -9,12 +10,14 @@ from harness import wait_until
 from harness.auth import (
     OK,
     READ,
+    add_user,
     ask_http,
     basic,
     cap_memory,
     grant_of,
     metric_total,
     outcome,
+    password_of,
     secured,
     send_http,
 )
@@ -44,7 +47,7 @@ def call_all(method, requests):
             call.result()
 
 
-def test_failed_logins_block_their_address_and_never_the_user(cluster):
+def test_failed_logins_block_a_user_only_at_their_address(cluster):
     assert status_of_login(cluster, 2, "root") == 200
     began, failures = time.monotonic(), 0
     while (status := status_of_login(cluster, 2, "root", f"guess {failures}")) == 401:
@@ -53,7 +56,7 @@ def test_failed_logins_block_their_address_and_never_the_user(cluster):
     assert status == 429 and failures >= 10
     assert status_of_login(cluster, 3, "root") == 200
 
-    # A blocked address learns nothing from a right guess either.
+    # A blocked client learns nothing from a right guess either.
     def right_password_is_blocked():
         status_of_login(cluster, 2, "root", "another guess")
         return status_of_login(cluster, 2, "root") == 429
@@ -63,7 +66,58 @@ def test_failed_logins_block_their_address_and_never_the_user(cluster):
     assert metric_total(cluster.members[0], "cairn_auth_logins_limited_total") >= 2
 
 
-def test_four_hashes_of_an_address_and_256_in_all_can_wait(cluster):
+def logins_by_api(cluster):
+    """Returns a function for each API that takes a password. The function returns a login's HTTP status."""
+    ports, caller = cluster.members[0].ports, cluster.caller()
+    statuses = {"OK": 200, "RESOURCE_EXHAUSTED": 429, "INVALID_ARGUMENT": 400, "UNAUTHENTICATED": 401}
+
+    def over_http(port, target):
+        return lambda user, password: ask_http(ports[port], "GET", target, headers=basic(user, password))[0]
+
+    def by_grpc_header(user, password):
+        caller.token = basic(user, password)["Authorization"]
+        return statuses[outcome(caller.Access.WhoAmI)[0]]
+
+    def by_gateway(user, password):
+        return ask_http(ports["client"], "POST", "/v3/auth/authenticate", {"name": user, "password": password})[0]
+
+    return {
+        "grpc": lambda user, password: statuses[outcome(caller.Auth.Authenticate, name=user, password=password)[0]],
+        "grpc-header": by_grpc_header,
+        "gateway": by_gateway,
+        "v2": over_http("client", "/v2/members"),
+        "registry": over_http("registry", "/v1/registry/services"),
+        "consul": over_http("consul", "/v1/catalog/datacenters"),
+    }
+
+
+def test_a_client_with_an_outdated_password_locks_out_no_other_user_on_any_api(cluster):
+    for api, log_in in logins_by_api(cluster).items():
+        for user in (f"forgotten-{api}", f"other-{api}"):
+            add_user(cluster.root, user)
+        for user in (f"other-{api}", "root"):
+            wait_until(lambda: log_in(f"forgotten-{api}", "outdated") == 429, 60, f"the limit of {api}", every=0)  # noqa: B023
+            assert log_in(user, password_of(user)) == 200, api
+
+
+def test_an_address_that_tries_many_names_is_slowed_down(cluster):
+    began, failures = time.monotonic(), 0
+    while (status := status_of_login(cluster, 2, f"name-{failures}")) == 401:
+        failures += 1
+        assert failures <= 100 + 10 * (time.monotonic() - began)
+    assert status == 429 and failures >= 100
+    assert status_of_login(cluster, 3, "root") == 200
+
+
+def test_200_users_of_one_address_log_in_together(cluster):
+    logins = [{"name": f"user-{number}", "password": f"password-{number}"} for number in range(200)]
+    call_all(cluster.root.Auth.UserAdd, logins)
+    call_all(cluster.caller().Auth.Authenticate, logins)
+    assert metric_total(cluster.members[0], "cairn_auth_logins_total") == 1 + len(logins)
+
+
+def test_only_the_overflow_of_256_hashes_of_an_address_and_1024_in_all_is_refused(cluster):
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     # At this cost, the hash for an unknown user takes days.
     member = cluster.members[0]
     member.kill()
@@ -74,26 +128,32 @@ def test_four_hashes_of_an_address_and_256_in_all_can_wait(cluster):
 
     with contextlib.ExitStack() as stack:
 
-        def start_logins(source, names):
-            for name in names:
-                login = send_http(member.endpoint, "GET", "/v2/members", headers=basic(name), source=source)
+        def start_logins(source, count):
+            for number in range(count):
+                login = send_http(member.endpoint, "GET", "/v2/members", headers=basic(f"u{number}"), source=source)
                 stack.callback(login.close)
 
         def wait_for_hashes(count):
             wait_until(lambda: metric_total(member, "cairn_auth_hashes_waiting") == count, 60, f"{count} hashes")
 
-        start_logins(1, "abcd")
-        wait_for_hashes(4 - HASHING_THREADS)
+        start_logins(1, 256 + HASHING_THREADS)
+        wait_for_hashes(256)
+        assert metric_total(member, "cairn_auth_logins_limited_total") == 0
         assert status_of_login(cluster, 1, "e") == 429
         assert outcome(cluster.caller().Auth.Authenticate, name="e", password="any") == TOO_MANY
-        # Equal logins count once for their address, so that many instances of one program can start together.
-        start_logins(1, "a" * HASHING_THREADS)
-        wait_for_hashes(4)
-        for source in range(2, 65):
-            start_logins(source, "abcd")
-        wait_for_hashes(256)
+        for source in (2, 3, 4):
+            start_logins(source, 256)
+        wait_for_hashes(1024)
         assert status_of_login(cluster, 100, "a") == 429
-        assert status_of_login(cluster, 100, "root") == 200, "a remembered password needs no hash"
+        assert status_of_login(cluster, 1, "root") == 200, "a remembered password needs no hash"
+
+        # A full queue must not let a client compare guesses with the remembered password at full speed.
+        def right_password_is_blocked():
+            for guess in range(10):
+                assert status_of_login(cluster, 1, "root", f"guess {guess}") == 429
+            return status_of_login(cluster, 1, "root") == 429
+
+        wait_until(right_password_is_blocked, 60, "the right password to be blocked")
 
 
 def test_a_user_has_at_most_1000_fixed_tokens(cluster):

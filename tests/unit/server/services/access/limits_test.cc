@@ -52,26 +52,54 @@ TEST_F(AccessLimitsTest, TheClusterHasAtMost100000SessionTokens) {
   EXPECT_EQ(log_in(100'000), ClientError::kOk);
 }
 
-TEST_F(AccessLimitsTest, ANetworkMayFailTenTimesAtOnceAndThenOnceASecond) {
+TEST_F(AccessLimitsTest, AUserInANetworkMayFailTenTimesAtOnceAndThenOnceASecond) {
   FailedLogins failures;
   const absl::Duration start = absl::Hours(1);
   for (int count = 0; count < 10; ++count) {
-    ASSERT_FALSE(failures.IsBlocked("a", start));
-    failures.Add("a", start);
+    ASSERT_FALSE(failures.IsBlocked("a", "ann", start));
+    failures.AddFailure("a", "ann", failures.AddGuess("a", "ann", "old", start), start);
   }
-  EXPECT_TRUE(failures.IsBlocked("a", start + absl::Milliseconds(999)));
-  EXPECT_FALSE(failures.IsBlocked("b", start));
-  EXPECT_FALSE(failures.IsBlocked("a", start + absl::Seconds(1)));
-  failures.Add("a", start + absl::Seconds(1));
-  EXPECT_TRUE(failures.IsBlocked("a", start + absl::Seconds(1)));
+  EXPECT_TRUE(failures.IsBlocked("a", "ann", start + absl::Milliseconds(999)));
+  EXPECT_FALSE(failures.IsBlocked("a", "bob", start));
+  EXPECT_FALSE(failures.IsBlocked("b", "ann", start));
+  EXPECT_FALSE(failures.IsBlocked("a", "ann", start + absl::Seconds(1)));
+  failures.AddFailure("a", "ann", false, start + absl::Seconds(1));
+  EXPECT_TRUE(failures.IsBlocked("a", "ann", start + absl::Seconds(1)));
 }
 
-TEST_F(AccessLimitsTest, AMillionNetworksDoNotFreeABlockedOne) {
+TEST_F(AccessLimitsTest, ANetworkMayFailAHundredTimesAtOnceAndThenTenTimesASecond) {
   FailedLogins failures;
-  for (int count = 0; count < 10; ++count) failures.Add("blocked", absl::Hours(1));
-  for (int network = 0; network < 1'000'000; ++network) failures.Add(std::to_string(network), absl::Hours(1));
-  EXPECT_LE(failures.networks(), FailedLogins::kMaxNetworks);
-  EXPECT_TRUE(failures.IsBlocked("blocked", absl::Hours(1)));
+  const absl::Duration start = absl::Hours(1);
+  for (int count = 0; count < 100; ++count) {
+    ASSERT_FALSE(failures.IsBlocked("a", "root", start));
+    failures.AddFailure("a", std::to_string(count), false, start);
+  }
+  EXPECT_TRUE(failures.IsBlocked("a", "root", start + absl::Milliseconds(99)));
+  EXPECT_FALSE(failures.IsBlocked("a", "root", start + absl::Milliseconds(100)));
+  EXPECT_FALSE(failures.IsBlocked("b", "root", start));
+}
+
+TEST_F(AccessLimitsTest, DifferentPasswordsCountBeforeTheyAreCheckedAndEqualOnesCountOnce) {
+  FailedLogins failures;
+  const absl::Duration now = absl::Hours(1);
+  for (int count = 0; count < 100; ++count) EXPECT_EQ(failures.AddGuess("a", "ann", "same", now), count == 0);
+  for (int count = 0; count < 9; ++count) {
+    ASSERT_FALSE(failures.IsBlocked("a", "ann", now));
+    failures.AddGuess("a", "ann", std::to_string(count), now);
+  }
+  EXPECT_TRUE(failures.IsBlocked("a", "ann", now));
+  failures.RemoveGuess("a", "ann");
+  EXPECT_FALSE(failures.IsBlocked("a", "ann", now));
+}
+
+TEST_F(AccessLimitsTest, AMillionNetworksDoNotFreeABlockedUser) {
+  FailedLogins failures;
+  const absl::Duration now = absl::Hours(1);
+  for (int count = 0; count < 10; ++count) failures.AddFailure("blocked", "ann", false, now);
+  for (int network = 0; network < 1'000'000; ++network)
+    failures.AddFailure(std::to_string(network), "ann", false, now);
+  EXPECT_LE(failures.counters(), 2 * FailedLogins::kMaxCounters);
+  EXPECT_TRUE(failures.IsBlocked("blocked", "ann", now));
 }
 
 TEST_F(AccessLimitsTest, AnIpv6NetworkHas64Bits) {
