@@ -1,24 +1,18 @@
 #include "server/api/gateway/etcd_json.h"
 
-#include <algorithm>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "common/escapes.h"
 #include "google/protobuf/descriptor.h"
-#include "google/protobuf/util/json_util.h"
 
 namespace cairn::server {
 namespace {
 
 using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
-
-// Protobuf's parser does not limit the depth of lists. One nested transaction takes three levels.
-constexpr int kMaxJsonDepth = 100;
 
 // `index` counts only for a repeated field.
 void AppendValue(const Message& message, const FieldDescriptor* field, int index, std::string* out) {
@@ -60,34 +54,6 @@ void AppendValue(const Message& message, const FieldDescriptor* field, int index
   }
 }
 
-// Returns the length of the object at the start of `text`. If the object is cut off, the parser reports that.
-absl::StatusOr<size_t> LengthOfObject(std::string_view text) {
-  if (!text.starts_with('{')) return absl::InvalidArgumentError("the body must be a JSON object");
-  int depth = 0;
-  bool in_string = false;
-  for (size_t at = 0; at < text.size(); ++at) {
-    const char c = text[at];
-    if (in_string) {
-      if (c == '\\') ++at;
-      in_string = c != '"';
-    } else if (c == '"') {
-      in_string = true;
-    } else if (c == '\'') {  // Protobuf's parser would begin a string here.
-      return absl::InvalidArgumentError("strings in JSON need double quotes");
-    } else if (c == '{' || c == '[') {
-      if (++depth > kMaxJsonDepth)
-        return absl::InvalidArgumentError(absl::StrCat("the body nests more than ", kMaxJsonDepth, " deep"));
-    } else if (c == '}' || c == ']') {
-      if (--depth == 0) return at + 1;
-    }
-  }
-  return text.size();
-}
-
-void SkipJsonSpace(std::string_view* text) {
-  text->remove_prefix(std::min(text->find_first_not_of(" \t\r\n"), text->size()));
-}
-
 }  // namespace
 
 // Protobuf's own printer resolves the types again for each message, which every event of every watch would
@@ -110,21 +76,6 @@ void AppendEtcdJson(const Message& message, std::string* out) {
     out->push_back(']');
   }
   out->push_back('}');
-}
-
-absl::Status TakeEtcdJson(std::string_view* text, Message* message) {
-  SkipJsonSpace(text);
-  const absl::StatusOr<size_t> length = LengthOfObject(*text);
-  if (!length.ok()) return length.status();
-  google::protobuf::util::JsonParseOptions options;
-  options.ignore_unknown_fields = true;
-  const auto status =
-      google::protobuf::util::JsonStringToMessage(std::string(text->substr(0, *length)), message, options);
-  text->remove_prefix(*length);
-  SkipJsonSpace(text);
-  if (status.ok()) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("the body is not a valid ", message->GetDescriptor()->name(),
-                                                 ": ", std::string(status.message())));
 }
 
 }  // namespace cairn::server

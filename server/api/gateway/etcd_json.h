@@ -1,24 +1,18 @@
-// The JSON form of etcd's gateway. Fields have their names from the proto files, and fields with the default
-// value are left out. Bytes are base64, and 64-bit numbers are strings.
+// Writes the JSON form of etcd's gateway. Fields have their names from the proto files, and fields with the
+// default value are left out. Bytes are base64, and 64-bit numbers are strings.
 //
-// Thread safety: free functions.
+// Thread safety: a free function.
 #ifndef CAIRN_SERVER_API_GATEWAY_ETCD_JSON_H_
 #define CAIRN_SERVER_API_GATEWAY_ETCD_JSON_H_
 
 #include <string>
-#include <string_view>
 
-#include "absl/status/status.h"
 #include "google/protobuf/message.h"
 
 namespace cairn::server {
 
 // Handles the field types of etcd's messages, which have no maps and no floating-point numbers.
 void AppendEtcdJson(const google::protobuf::Message& message, std::string* out);
-
-// Reads the first JSON object of `*text`, and removes it and the white space after it. Unknown fields are
-// ignored.
-absl::Status TakeEtcdJson(std::string_view* text, google::protobuf::Message* message);
 
 }  // namespace cairn::server
 

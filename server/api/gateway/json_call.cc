@@ -18,6 +18,7 @@
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/etcd/etcd_error.h"
 #include "server/api/gateway/etcd_json.h"
+#include "server/api/gateway/etcd_json_reader.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/message_json.h"
 #include "server/wire/rpc/status.h"
@@ -28,15 +29,25 @@ namespace {
 using google::protobuf::MethodDescriptor;
 
 // A larger request or unary answer is converted on a worker thread.
-constexpr size_t kMaxBytesOnLoop = 64 << 10;
+constexpr size_t kMaxRequestBytesOnLoop = 16 << 10;
+constexpr size_t kMaxAnswerBytesOnLoop = 64 << 10;
+// Of the serialized message. In base64, a larger answer exceeds HttpServerOptions::max_buffered_bytes.
+constexpr size_t kMaxJsonAnswerMib = 192;
+constexpr size_t kMaxRequestsInBody = 100'000;
 constexpr int kRequestsPerIteration = 64;
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
-constexpr std::string_view kWatchMethod = "/etcdserverpb.Watch/Watch";
 // No key, value or text can contain this, because bytes are base64 and quotes are escaped.
 constexpr char kWatchCanceled[] = R"("canceled":true)";
 
-// Serialized messages.
-using Requests = std::deque<std::string>;
+struct Requests {
+  std::deque<std::string> messages;  // serialized
+  ptrdiff_t watches = 0;             // that the messages create
+};
+
+bool CreatesWatch(const google::protobuf::Message& message) {
+  const auto* request = dynamic_cast<const etcdserverpb::WatchRequest*>(&message);
+  return request != nullptr && request->has_create_request();
+}
 
 // Converts between JSON and the serialized messages of one method, on any thread.
 class JsonCodec {
@@ -56,25 +67,32 @@ class JsonCodec {
     Requests requests;
     std::string_view rest = absl::StripAsciiWhitespace(body).empty() ? std::string_view() : body;
     while (!rest.empty()) {
+      if (requests.messages.size() == kMaxRequestsInBody) {
+        return absl::InvalidArgumentError(absl::StrCat("the body has more than ", kMaxRequestsInBody,
+                                                       " requests: send them in several calls"));
+      }
       const auto message = New(method_->input_type());
       absl::Status status = is_etcd_ ? TakeEtcdJson(&rest, message.get()) : FromJson(body, message.get());
       if (!status.ok()) return status;
-      const size_t bytes = requests.emplace_back(message->SerializeAsString()).size();
+      if (CreatesWatch(*message)) ++requests.watches;
+      const size_t bytes = requests.messages.emplace_back(message->SerializeAsString()).size();
       if (bytes > max_message_bytes_) {
         return absl::ResourceExhaustedError(absl::StrCat("grpc: received message larger than max (", bytes,
                                                          " vs. ", max_message_bytes_, ")"));
       }
       if (!method_->client_streaming()) break;
     }
-    if (requests.empty() && !method_->client_streaming()) requests.emplace_back();
+    if (requests.messages.empty() && !method_->client_streaming()) requests.messages.emplace_back();
     return requests;
   }
 
-  absl::StatusOr<std::string> Write(const std::string& bytes) const {
+  absl::StatusOr<std::string> Write(std::string bytes) const {
     const auto message = New(method_->output_type());
     if (!message->ParseFromString(bytes)) return absl::InternalError("the answer has no JSON form");
+    const size_t size = std::exchange(bytes, {}).size();  // A large answer must not exist three times.
     if (!is_etcd_) return ToJson(*message) + "\n";
     std::string json = method_->server_streaming() ? "{\"result\":" : "";
+    json.reserve(size / 2 * 3);
     AppendEtcdJson(*message, &json);
     if (method_->server_streaming()) json += "}\n";
     return json;
@@ -90,11 +108,6 @@ class JsonCodec {
   size_t max_message_bytes_;
   const MethodDescriptor* method_ = nullptr;
 };
-
-bool CreatesWatch(const std::string& bytes) {
-  etcdserverpb::WatchRequest request;
-  return request.ParseFromString(bytes) && request.has_create_request();
-}
 
 HttpResponse JsonAnswer(std::string body) {
   return {.content_type = "application/json", .body = std::move(body), .headers = {}};
@@ -116,7 +129,9 @@ class JsonCall final : public rpc::Call {
     }
     if (const std::string* timeout = request.Header("grpc-timeout")) SetDeadline(*timeout);
     if (method_.factory) WatchClient();
-    Convert(request.body, &JsonCodec::Read, &JsonCall::CallHandler);
+    Convert(
+        request.body.size() > kMaxRequestBytesOnLoop,
+        [codec = codec_, body = request.body] { return codec.Read(body); }, &JsonCall::CallHandler);
   }
 
   std::string_view path() const override { return method_.path; }
@@ -139,8 +154,18 @@ class JsonCall final : public rpc::Call {
     if (finished_) return;
     const Ptr self(this);
     Conclude();
-    body.insert(0, prefix);
-    Convert(std::move(body), &JsonCodec::Write, &JsonCall::Answer);
+    if (body.size() > kMaxJsonAnswerMib << 20) {
+      return End(GrpcCode::kResourceExhausted, absl::StrCat("the answer has more than ", kMaxJsonAnswerMib,
+                                                            " MiB: ask for fewer keys at once, or use gRPC"));
+    }
+    const bool is_large = body.size() > kMaxAnswerBytesOnLoop;
+    Convert(
+        is_large,
+        [codec = codec_, head = std::string(prefix), body = std::move(body)]() mutable {
+          body.insert(0, head);
+          return codec.Write(std::move(body));
+        },
+        &JsonCall::Answer);
   }
 
   void Send(std::string_view prefix, absl::Span<const rpc::SharedBytes> parts) override {
@@ -152,7 +177,7 @@ class JsonCall final : public rpc::Call {
   // The stream begins with its first message, so that an earlier error decides the HTTP status.
   void Send(std::string message) override {
     if (finished_) return;
-    absl::StatusOr<std::string> line = codec_.Write(message);
+    absl::StatusOr<std::string> line = codec_.Write(std::move(message));
     if (!line.ok()) return FinishWithinSend(GrpcCode::kInternal, std::string(line.status().message()));
     if (reply_.has_value()) {
       stream_ = reply_->Stream(JsonAnswer(""));
@@ -186,15 +211,13 @@ class JsonCall final : public rpc::Call {
  private:
   void Release() override { delete this; }
 
-  // Passes the result of `convert` to `next`, at once if the input is small.
-  template <typename Result>
-  void Convert(std::string input, Result (JsonCodec::*convert)(const std::string&) const,
-               void (JsonCall::*next)(Result)) {
-    if (input.size() <= kMaxBytesOnLoop) return (this->*next)((codec_.*convert)(input));
+  // Passes the result of `convert` to `next`, at once unless `is_large`.
+  template <typename Converter, typename Result>
+  void Convert(bool is_large, Converter convert, void (JsonCall::*next)(Result)) {
+    if (!is_large) return (this->*next)(convert());
     const auto result = std::make_shared<Result>();
-    loop_.Offload(
-        [result, convert, codec = codec_, input = std::move(input)] { *result = (codec.*convert)(input); },
-        [result, next, self = Ptr(this)] { ((*self).*next)(std::move(*result)); });
+    loop_.Offload([result, convert = std::move(convert)]() mutable { *result = convert(); },
+                  [result, next, self = Ptr(this)] { ((*self).*next)(std::move(*result)); });
   }
 
   void SetDeadline(const std::string& header) {
@@ -218,9 +241,9 @@ class JsonCall final : public rpc::Call {
     if (!requests.ok())
       return Finish(static_cast<GrpcCode>(requests.status().code()),
                     std::string(requests.status().message()));
-    if (method_.unary) return method_.unary(rpc::CallPtr(this), requests->front());
-    requests_ = *std::move(requests);
-    if (method_.path == kWatchMethod) watches_ = std::ranges::count_if(requests_, CreatesWatch);
+    if (method_.unary) return method_.unary(rpc::CallPtr(this), requests->messages.front());
+    requests_ = std::move(requests->messages);
+    watches_ = requests->watches;
     std::unique_ptr<rpc::StreamHandler> handler = method_.factory(rpc::CallPtr(this));
     if (finished_) return;
     handler_ = std::move(handler);
@@ -310,7 +333,7 @@ class JsonCall final : public rpc::Call {
   absl::Duration deadline_ = absl::InfiniteDuration();
   std::unique_ptr<Timer> timer_;
 
-  Requests requests_;  // that the stream's handler has not seen yet
+  std::deque<std::string> requests_;  // that the stream's handler has not seen yet
   std::unique_ptr<rpc::StreamHandler> handler_;
   absl::AnyInvocable<void(rpc::CancelReason)> on_cancel_;
   ptrdiff_t watches_ = 0;  // that the requests create and that are not cancelled

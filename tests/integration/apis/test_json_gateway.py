@@ -15,9 +15,11 @@ from harness.auth import (
     AuthCluster,
     ask_http,
     basic,
+    cap_memory,
     change,
     grant,
     metric_total,
+    outcome,
     password_of,
     secured,
     send_http,
@@ -191,6 +193,84 @@ def test_a_bad_body_gets_status_400(plain):
         assert (status, error["code"]) == (400, 3), body
     status, line = post(plain, "/v3/watch", '{"create_request":{}} x')
     assert (status, line["error"]["code"]) == (400, 3)
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "names"),
+    [
+        ("/v3/kv/txn", {"compare": [{"key": A, "result": "not_equal"}]}, "EQUAL, GREATER, LESS, NOT_EQUAL"),
+        ("/v3/kv/txn", {"success": [{"request_range": {"key": A, "sortOrder": ""}}]}, "NONE, ASCEND, DESCEND"),
+        ("/v3/auth/role/grant", {"name": "r", "perm": {"permType": "write", "key": A}}, "READ, WRITE, READWRITE"),
+        ("/v3/watch", {"create_request": {"key": A, "filters": ["NOPUT", "nodelete"]}}, "NOPUT, NODELETE"),
+        ("/cairn.v1.Access/AddGrant", {"role": "r", "grant": {"kind": "kind_everything"}}, "kind_everything"),
+        ("/v1/registry/pick", {"selector": {"service": "web"}, "policy": "fastest"}, "fastest"),
+    ],
+)
+def test_an_unknown_enum_name_is_refused(plain, path, body, names):
+    status, _, text = ask_http(plain.endpoints[0], "POST", path, body)
+    assert status == 400 and names in text, text
+
+
+def test_base64_may_have_line_breaks_and_either_alphabet(plain):
+    value = bytes(range(256))
+    wrapped = base64.encodebytes(value).decode()
+    for text in (wrapped, wrapped.replace("\n", "\r\n"), base64.urlsafe_b64encode(value).decode().rstrip("=")):
+        call(plain, "/v3/kv/put", {"key": b64("wrapped"), "value": text})
+        assert plain.root.KV.Range(key=b"wrapped").kvs[0].value == value
+    assert post(plain, "/v3/kv/put", {"key": A, "value": "YW Jj"})[0] == 400
+
+
+def test_a_comparison_with_several_operands_uses_the_one_of_its_target(plain):
+    key = b64("operands")
+    revision = call(plain, "/v3/kv/put", {"key": key, "value": B})["header"]["revision"]
+    right = {"VERSION": {"version": 1}, "MOD": {"modRevision": revision}, "VALUE": {"value": B}}
+    wrong = {"version": 0, "create_revision": 0, "modRevision": 0, "value": A, "lease": 9}
+    for target, operand in right.items():
+        compares = [{"key": key, **fields, "target": target} for fields in ({**wrong, **operand}, wrong)]
+        assert call(plain, "/v3/kv/txn", {"compare": compares[:1] * 2})["succeeded"]
+        assert "succeeded" not in call(plain, "/v3/kv/txn", {"compare": compares})
+
+
+def test_a_number_must_be_whole_and_within_its_type(plain):
+    for limit in ("1", '"1"', "1.0", "1e3", "9223372036854775807", "null"):
+        assert post(plain, "/v3/kv/range", f'{{"key":"{A}","limit":{limit}}}')[0] == 200, limit
+    for limit in ("1.5", '""', "true", "[1]", "1e30", "9223372036854775808", "-9223372036854775809"):
+        assert post(plain, "/v3/kv/range", f'{{"key":"{A}","limit":{limit}}}')[0] == 400, limit
+
+
+def test_a_refusal_for_depth_or_count_names_its_limit(plain):
+    for path, body, limit in (
+        ("/v3/kv/txn", '{"success":[{"request_txn":' * 26 + "{}" + "}]}" * 26, "more than 50 deep"),
+        ("/v3/kv/txn", '{"unknown":' + "[" * 100, "more than 100 deep"),
+        ("/v3/lease/keepalive", "{}" * 100_001, "more than 100000 requests"),
+    ):
+        status, _, text = ask_http(plain.endpoints[0], "POST", path, body)
+        assert status == 400 and limit in text, text
+
+
+def test_a_small_transaction_cannot_ask_for_a_huge_answer(server):
+    with AuthCluster(server) as cluster:
+        keys = cluster.root.KV
+        keys.Put(key=b"a", value=bytes(1_500_000))
+        cap_memory(cluster.members[0], 256 << 20)
+        reads = [{"request_range": {"key": A}}] * 127
+        for operations in (reads, [*reads, {"request_put": {"key": B}}]):
+            status, error = post(cluster, "/v3/kv/txn", {"success": operations})
+            assert status == 429 and "32 MiB" in error["message"]
+        assert keys.Range(key=b"b").count == 1
+        code, text = outcome(keys.Txn, success=[{"request_range": {"key": b"a"}}] * 128)
+        assert code == "RESOURCE_EXHAUSTED" and "32 MiB" in text
+
+
+def test_the_largest_range_of_a_transaction_does_not_count(server):
+    with AuthCluster(server) as cluster:
+        for number in range(24):
+            cluster.root.KV.Put(key=b"a%d" % number, value=bytes(1_500_000))
+        small, large = {"request_range": {"key": b64("a0")}}, {"request_range": {"key": A, "range_end": B}}
+        for more in ([], [{"request_put": {"key": B}}]):
+            answer = call(cluster, "/v3/kv/txn", {"success": [small, large, small, *more]})
+            assert len(answer["responses"][1]["response_range"]["kvs"]) == 24
+            assert post(cluster, "/v3/kv/txn", {"success": [large, large, *more]})[0] == 429
 
 
 def test_a_message_above_the_limit_gets_status_429(plain):
