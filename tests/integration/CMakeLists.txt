@@ -41,6 +41,7 @@ set_property(TEST integration_faults_five_members integration_faults_one_member 
 integration_test(hostile_client_port hostile/test_hostile_client_port.py TIMEOUT 400)
 integration_test(hostile_messages hostile/test_hostile_messages.py TIMEOUT 300)
 integration_test(http apis/test_http.py TIMEOUT 300)
+integration_test(large_bodies apis/test_large_bodies.py)
 integration_test(kv_http apis/test_kv_http.py)
 integration_test(v2_keys apis/test_v2_keys.py)
 integration_test(http_rights access/test_http_rights.py TIMEOUT 300)

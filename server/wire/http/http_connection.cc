@@ -4,9 +4,11 @@
 #include <charconv>
 #include <chrono>
 #include <ctime>
+#include <limits>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "boost/asio/buffer.hpp"
 #include "boost/asio/post.hpp"
@@ -25,9 +27,11 @@ using boost::asio::ip::tcp;
 
 // What is read ahead of the parser at once. Only large headers grow the buffer beyond it.
 constexpr size_t kReadBufferBytes = 16 << 10;
-// After the last answer the client may still be sending; closing at once would cost it the answer.
-constexpr absl::Duration kLinger = absl::Seconds(1);
-constexpr size_t kLingerBytes = 1 << 20;
+// After the last answer, the client may still be sending. Closing would reset the connection, and many
+// clients read the answer only after they have sent everything. The server therefore drops up to kLingerBytes
+// within the request's timeout, and closes kLinger after its last read.
+constexpr absl::Duration kLinger = absl::Seconds(2);
+constexpr size_t kLingerBytes = 64 << 20;
 // For the log.
 constexpr std::string_view kTooManyWaiting =
     "a request over HTTP that waits for a change was refused, or a stream ended, there were too many: spread "
@@ -54,12 +58,12 @@ struct ParseFailure {
   std::string what;
 };
 
-ParseFailure FailureOf(const boost::system::error_code& error) {
+ParseFailure FailureOf(const boost::system::error_code& error, size_t max_header_bytes) {
   if (error == http::error::end_of_stream || error == http::error::partial_message) return {};
   if (error == http::error::header_limit || error == http::error::buffer_overflow) {
-    return {431, "the request's headers are too large"};
+    return {431,
+            absl::StrCat("the request's headers are too large: send at most ", max_header_bytes, " bytes")};
   }
-  if (error == http::error::body_limit) return {413, "the request's body is too large"};
   if (error == http::error::bad_version) return {505, "this port speaks HTTP/1.1, and gRPC over HTTP/2"};
   if (error.category() == http::make_error_code(http::error::bad_method).category()) {
     return {400, "malformed request: " + error.message()};
@@ -238,7 +242,7 @@ void HttpServer::Connection::OnTimer() {
 void HttpServer::Connection::WaitForRequest() {
   parser_.emplace();
   parser_->header_limit(static_cast<uint32_t>(core_->options.max_header_bytes));
-  parser_->body_limit(core_->router.max_body_bytes());
+  parser_->body_limit(std::numeric_limits<uint64_t>::max());  // OnHeader() sets the limit of the route.
   if (buffer_.size() > 0) return ReadHeader();
   SetLimit(core_->options.idle_timeout);
   socket_.async_wait(tcp::socket::wait_read, [self = shared_from_this()](const ErrorCode& error) {
@@ -272,7 +276,7 @@ void HttpServer::Connection::OnHeader() {
   if (!parser_->is_done()) {
     const size_t limit = core_->router.MaxBodyBytes(pending_.method, pending_.path);
     const auto length = parser_->content_length();
-    if (length && *length > limit) return Refuse(413, "the request's body is too large");
+    if (length && *length > limit) return RefuseLargeBody();
     parser_->body_limit(limit);
     if (!Reserve(length ? static_cast<size_t>(*length) : limit)) {
       return Refuse(503, "too many large requests and answers are under way: try again shortly");
@@ -362,9 +366,16 @@ bool HttpServer::Connection::EndIfRefused() {
 }
 
 void HttpServer::Connection::Refuse(const ErrorCode& error) {
-  const ParseFailure refusal = FailureOf(error);
+  if (error == http::error::body_limit) return RefuseLargeBody();
+  const ParseFailure refusal = FailureOf(error, core_->options.max_header_bytes);
   if (refusal.status == 0) return Close();
   Refuse(refusal.status, refusal.what);
+}
+
+// Terraform looks for the words "too large", and then splits its state.
+void HttpServer::Connection::RefuseLargeBody() {
+  Refuse(413, absl::StrCat("the request's body is too large: send at most ",
+                           core_->router.MaxBodyBytes(pending_.method, pending_.path), " bytes"));
 }
 
 void HttpServer::Connection::Refuse(int status, const std::string& what) {
@@ -489,16 +500,19 @@ void HttpServer::Connection::OnAnswered() {
 void HttpServer::Connection::ReadNext() {
   if (keep_alive_ && !core_->stopping) return WaitForRequest();
   socket_.shutdown_send();
-  SetLimit(kLinger);
+  parser_.reset();  // It may hold the beginning of a refused body.
+  drain_until_ = std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(core_->options.request_timeout);
   Drain();
 }
 
 void HttpServer::Connection::Drain() {
+  SetLimit(kLinger);
+  if (drained_ > kLingerBytes || std::chrono::steady_clock::now() > drain_until_) return;
   socket_.async_read_some(boost::asio::buffer(core_->scratch),
                           [self = shared_from_this()](const ErrorCode& error, size_t bytes) {
                             if (self->closed_) return;
                             self->drained_ += bytes;
-                            if (error || self->drained_ > kLingerBytes) return self->Close();
+                            if (error) return self->Close();
                             self->Drain();
                           });
 }

@@ -6,6 +6,7 @@
 #define CAIRN_SERVER_WIRE_HTTP_HTTP_CONNECTION_H_
 
 #include <array>
+#include <chrono>
 #include <ctime>
 #include <list>
 #include <memory>
@@ -61,7 +62,7 @@ class HttpServer::Core {
     Core& core;
   };
   GraceTimer grace_timer{*this};
-  std::array<char, 4096> scratch;  // for bytes that nobody wants
+  std::array<char, 64 << 10> scratch;  // for bytes that nobody wants
 
  private:
   std::time_t date_second_ = 0;
@@ -106,6 +107,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   // Answers with the refusal that the request has met below its handler, if there is one.
   bool EndIfRefused();
   void Refuse(const ErrorCode& error);
+  void RefuseLargeBody();
   void Refuse(int status, const std::string& what);
   // While a reply is held or a stream runs: a client that goes is noticed.
   void WatchClient();
@@ -168,6 +170,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   size_t written_ = 0;  // of writing_
 
   size_t drained_ = 0;
+  std::chrono::steady_clock::time_point drain_until_;
   bool closed_ = false;
 };
 
