@@ -3,7 +3,10 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "common/absl_view.h"
+#include "common/message_text.h"
+#include "common/shown_text.h"
 
 namespace cairn {
 namespace {
@@ -24,8 +27,8 @@ void AppendText(std::string_view value, std::string* line) {
     line->append(value);
     return;
   }
-  line->append(
-      nlohmann::json(value).dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace));
+  line->append(ShownJson(
+      nlohmann::json(value).dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace)));
 }
 
 struct AppendValue {
@@ -57,11 +60,11 @@ std::string FormatLogLine(LogFormat format, absl::Time time, LogLevel level, std
     line["level"] = level_name;
     line["msg"] = message;
     for (const LogField& field : fields) line[std::string(field.key)] = std::visit(ToJson{}, field.value);
-    return line.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
+    return ShownJson(line.dump(-1, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace));
   }
   std::string line =
       absl::StrCat(UtcTime(time), " ", ToAbsl(level_name), level_name.size() == 4 ? "  " : " ");
-  for (char c : message) line.push_back(c == '\n' || c == '\r' ? ' ' : c);
+  line += MessageText(absl::StrReplaceAll(ToAbsl(message), {{"\n", " "}, {"\r", " "}}));
   for (const LogField& field : fields) {
     line.push_back(' ');
     line.append(field.key);

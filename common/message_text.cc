@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "common/shown_text.h"
 #include "common/utf8.h"
 
 namespace cairn {
@@ -21,7 +22,7 @@ std::string MessageText(std::string_view bytes) {
   while (!bytes.empty()) {
     const size_t length = Utf8Length(bytes);
     const std::string_view character = bytes.substr(0, std::max<size_t>(length, 1));
-    if (length == 0 || IsControlCharacter(character)) {
+    if (length == 0 || NeedsEscape(character)) {
       text += absl::CHexEscape(ToAbsl(character));
     } else {
       text += character;

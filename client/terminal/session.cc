@@ -13,6 +13,19 @@
 #include "common/message_text.h"
 
 namespace cairn::client {
+namespace {
+
+// Escapes control characters, and keeps the line feeds.
+std::string ShownLines(std::string_view text) {
+  std::string shown;
+  for (size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    shown += MessageText(text.substr(0, end)) + '\n';
+    text.remove_prefix(end + 1);
+  }
+  return shown + MessageText(text);
+}
+
+}  // namespace
 
 Format FormatOf(const GlobalOptions& options) {
   return options.output == "json" ? Format::kJson : Format::kTable;
@@ -61,7 +74,7 @@ void Session::Note(std::string_view text) {
   if (json()) {
     streams_.err << Json{{"note", BytesToJson(text)}}.dump() << '\n';
   } else {
-    streams_.err << "cairn: " << text << '\n';
+    streams_.err << "cairn: " << ShownLines(text) << '\n';
   }
 }
 
@@ -72,7 +85,7 @@ absl::Status Session::Confirm(std::string_view what, bool yes) {
         absl::StrCat("not without confirmation: ", std::string(what),
                      "; there is no terminal to ask at, so say --yes if it is meant"));
   }
-  streams_.err << what << "\nType yes to go on: " << std::flush;
+  streams_.err << ShownLines(what) << "\nType yes to go on: " << std::flush;
   std::string answer;
   std::getline(streams_.in, answer);
   if (answer == "yes" || answer == "y") return absl::OkStatus();

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "common/message_text.h"
+
 namespace cairn::client {
 namespace {
 
@@ -24,7 +26,10 @@ Table::Table(std::initializer_list<std::string> headers) {
   rows_.push_back(std::move(row));
 }
 
-void Table::Add(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+void Table::Add(std::vector<std::string> cells) {
+  for (std::string& cell : cells) cell = MessageText(cell);
+  rows_.push_back(std::move(cells));
+}
 
 void Table::Print(std::ostream& out) const {
   std::vector<size_t> widths(right_.size(), 0);

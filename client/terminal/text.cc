@@ -6,15 +6,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/shown_text.h"
 #include "common/utf8.h"
 
 namespace cairn::client {
 namespace {
-
-// C1 control characters, U+0080 to U+009F: terminals obey them too.
-bool IsC1Control(std::string_view character) {
-  return character.size() == 2 && character[0] == '\xc2' && static_cast<unsigned char>(character[1]) < 0xa0;
-}
 
 void AppendEscaped(std::string* out, char c) {
   switch (c) {
@@ -45,10 +41,7 @@ std::string Escape(std::string_view bytes, bool quotes_too) {
     const size_t length = Utf8Length(bytes);
     const std::string_view character = bytes.substr(0, length == 0 ? 1 : length);
     const char c = character[0];
-    const bool control = length == 1 && (static_cast<unsigned char>(c) < 0x20 || c == 0x7f);
-    if (length == 0 || control || c == '\\' || (c == '"' && quotes_too)) {
-      AppendEscaped(&out, c);
-    } else if (IsC1Control(character)) {
+    if (length == 0 || NeedsEscape(character) || c == '\\' || (c == '"' && quotes_too)) {
       for (const char part : character) AppendEscaped(&out, part);
     } else {
       out.append(character);

@@ -79,6 +79,19 @@ def test_binary_keys_and_values_survive_an_edit_and_its_command(console, calls, 
     assert calls.get(key) == b"by 'the' \"command\" \xff"
 
 
+def test_control_characters_are_escaped_in_pages_and_commands(console, calls, cluster):
+    prefix = "controls/'\t\n\u202e\u2028/"
+    calls.put(f"{prefix}key", "left\u202eright")
+    console.open("keys", prefix=prefix)
+    console.expect("left\\u202eright")
+    command = console.command()
+    assert command.isascii() and command.isprintable()
+    assert "right" in console.run_command(command, cluster.endpoints[0], "--timeout", "60s").stdout
+
+    console.open("keys", prefix="controls/\0/")
+    console.expect("cannot hold the NUL byte", within=".cli code")
+
+
 def test_live_changes_show_html_as_text(console, calls):
     console.open("keys", prefix="live/")
     console.click("Watch live")

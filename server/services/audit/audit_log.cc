@@ -7,6 +7,7 @@
 #include "absl/time/clock.h"
 #include "common/absl_view.h"
 #include "common/escapes.h"
+#include "common/shown_text.h"
 #include "common/utf8.h"
 
 namespace cairn::server {
@@ -110,7 +111,7 @@ void AuditLog::WriteToFile(const v1::AuditEvent& event) {
   AppendAuditField("target", event.target(), &line);
   AppendAuditField("result", event.result(), &line);
   line.push_back('}');
-  file_->Append(line);
+  file_->Append(ShownJson(line));
 
   const uint64_t dropped = file_->dropped();
   if (dropped == drops_warned_of_ || kernel_.loop().Now() - warned_at_ < absl::Minutes(1)) return;

@@ -1,6 +1,8 @@
 """The audit log says who did what, and what was refused."""
 
 import json
+import os
+import re
 import stat
 import subprocess
 import time
@@ -187,3 +189,23 @@ def test_a_member_does_not_start_without_its_audit_log(server, flag, words):
         member = cluster.members[0]
         member.start()
         assert member.process.wait(60) != 0 and words in member.log()
+
+
+@pytest.mark.parametrize("place", ["text", "json", "file"])
+def test_control_characters_in_a_name_are_escaped_in_logs_and_tables(server, cli, tmp_path, place):
+    controls = "\x1b\x7f\x9b\u061c\u200b\u2028\u202e\u2066"
+    name, path = f"stranger-ä{controls}", tmp_path / "audit.jsonl"
+    flags = [f"--audit-log={path}" if place == "file" else f"--log-format={place}"]
+    with secured(server, flags=flags) as cluster:
+        assert outcome(cluster.caller().Auth.Authenticate, name=name, password="x") == WRONG_PASSWORD
+        read = path.read_text if place == "file" else cluster.members[0].log
+        wait_until(lambda: "stranger-ä" in read(), 60, "the failed login")
+        assert not set(controls) & set(read())
+        assert json.loads(re.search(r'"stranger[^"]*"', read())[0]) == name
+
+        cluster.root.KV.Put(key=name.encode(), value=name.encode())
+        login = [cli, "--endpoints", cluster.endpoints[0], "--timeout=60s", "--user", "root"]
+        environment = {**os.environ, "CAIRN_PASSWORD": password_of("root")}
+        for command in (["auth", "audit"], ["get", "stranger", "--prefix"]):
+            table = subprocess.check_output(login + command, env=environment, text=True)
+            assert "stranger-ä\\x1b\\x7f\\xc2\\x9b" in table and not set(controls) & set(table)

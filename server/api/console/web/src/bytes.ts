@@ -16,6 +16,8 @@ export function toText(bytes: Bytes): string | undefined {
   return /[^\P{Cc}\n\t]|\ufffd/u.test(text) ? undefined : text;
 }
 
+export const NOT_PRINTABLE = /[\p{C}\p{Zl}\p{Zp}\ufffd]/u;
+
 const hexByte = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`;
 
 /** Writes bytes on one line, with \\ for a backslash and \xHH for each byte that is not printable. */
@@ -23,7 +25,7 @@ export function escaped(bytes: Bytes): string {
   return bytes.replaceAll("\\", "\\\\").replace(/[\xc2-\xf4][\x80-\xbf]+|[^ -~]/g, (part) => {
     if (part.length === 1) return hexByte(part);
     const text = decode(part);
-    return /[\p{C}\ufffd]/u.test(text) ? Array.from(part, hexByte).join("") : text;
+    return NOT_PRINTABLE.test(text) ? Array.from(part, hexByte).join("") : text;
   });
 }
 

@@ -24,6 +24,7 @@ import { Finder } from "./ui/finder";
 import { FindButton, LostMember, Navigation } from "./ui/navigation";
 import { Head } from "./ui/parts";
 import { addShortcuts } from "./ui/shortcuts";
+import { escapeDrawnText } from "./ui/shown_text";
 import { Toasts } from "./ui/toast";
 
 const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
@@ -77,6 +78,7 @@ function Console() {
   return current.state === "login" ? <LoginPage ended={current.ended} /> : <Frame user={current.user} />;
 }
 
+escapeDrawnText();
 restoreTheme();
 document.addEventListener("DOMContentLoaded", () => {
   render(<Console />, document.body.appendChild(document.createElement("div")));

@@ -98,7 +98,7 @@ export function Input({ field, value, set }: { field: Field; value: string; set:
       {Array.isArray(type) ? (
         <select {...shared} onChange={shared.onInput}>
           {type.map((choice) => (
-            <option key={choice}>{choice}</option>
+            <option key={choice} value={choice}>{choice}</option>
           ))}
         </select>
       ) : type === "lines" ? (
