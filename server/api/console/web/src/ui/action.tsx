@@ -98,7 +98,9 @@ export function Input({ field, value, set }: { field: Field; value: string; set:
       {Array.isArray(type) ? (
         <select {...shared} onChange={shared.onInput}>
           {type.map((choice) => (
-            <option key={choice} value={choice}>{choice}</option>
+            <option key={choice} value={choice}>
+              {choice}
+            </option>
           ))}
         </select>
       ) : type === "lines" ? (
