@@ -1,6 +1,5 @@
 #include "server/wire/http/http_router.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/check.h"
@@ -12,7 +11,6 @@ void HttpRouter::Add(const std::string& method, std::string path, RouteRule rule
                      size_t max_body_bytes) {
   Route route{
       std::move(handler), max_body_bytes, {method + " " + path, cairn::Route::Kind::kHttp, rule, *dialect_}};
-  max_body_bytes_ = std::max(max_body_bytes_, route.max_body_bytes);
   auto* paths = &exact_;
   if (path.ends_with("/*")) {
     path.pop_back();

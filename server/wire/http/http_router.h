@@ -46,8 +46,6 @@ class HttpRouter {
 
   // What a request's body may have.
   size_t MaxBodyBytes(std::string_view method, std::string_view path) const;
-  // The largest of all routes.
-  size_t max_body_bytes() const { return max_body_bytes_; }
   Errors errors() const { return errors_; }
 
   // All pairs of method and path, as added.
@@ -69,7 +67,6 @@ class HttpRouter {
 
   Errors errors_;
   const Dialect* dialect_ = &kCairnDialect;
-  size_t max_body_bytes_ = kDefaultMaxBodyBytes;
   std::map<std::string, Methods, std::less<>> exact_;
   std::map<std::string, Methods, std::less<>> below_;  // by prefix, its last slash included
 };

@@ -75,7 +75,6 @@ TEST(HttpRouterTest, EachRouteHasItsOwnLimitOfABody) {
   EXPECT_EQ(router.MaxBodyBytes("GET", "/a"), HttpRouter::kDefaultMaxBodyBytes);
   EXPECT_EQ(router.MaxBodyBytes("PUT", "/a"), size_t{1} << 20);
   EXPECT_EQ(router.MaxBodyBytes("PUT", "/b"), HttpRouter::kDefaultMaxBodyBytes);
-  EXPECT_EQ(router.max_body_bytes(), size_t{1} << 20);
 }
 
 TEST(HttpRouterTest, AReplyThatIsDroppedIsAnInternalError) {
