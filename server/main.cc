@@ -5,8 +5,11 @@
 // use.
 #include <signal.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <cerrno>
 #include <chrono>
@@ -77,12 +80,24 @@ void WaitForSignal(boost::asio::signal_set& signals, Server& server) {
   });
 }
 
-void ReloadOnSignal(boost::asio::signal_set& signals, Server& server) {
-  signals.async_wait([&](const boost::system::error_code& error, int) {
-    if (error) return;
-    server.ReloadTls();
-    ReloadOnSignal(signals, server);
-  });
+// systemd does not restart a member that SIGHUP has ended. All threads therefore block the signal from the
+// start to the exit, and the loop reads it from a descriptor.
+sigset_t HangupSignal() {
+  sigset_t hangup;
+  sigemptyset(&hangup);
+  sigaddset(&hangup, SIGHUP);
+  return hangup;
+}
+
+void ReloadOnHangup(boost::asio::posix::stream_descriptor& hangups, Server& server) {
+  hangups.async_wait(boost::asio::posix::stream_descriptor::wait_read,
+                     [&](const boost::system::error_code& error) {
+                       if (error) return;
+                       signalfd_siginfo received;
+                       while (read(hangups.native_handle(), &received, sizeof received) > 0)
+                         server.ReloadTls();
+                       ReloadOnHangup(hangups, server);
+                     });
 }
 
 // Returns the code when the log is written out. If its reader stands still the process ends here.
@@ -102,8 +117,13 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
   AsioLoop loop;
   // From here on a signal waits for the loop: one that comes while the data is loaded ends in order, too.
   boost::asio::signal_set signals(loop.io(), SIGTERM, SIGINT);
-  boost::asio::signal_set hangups(loop.io());
-  if (options.security.client_tls.is_set() || options.security.peer_tls.is_set()) hangups.add(SIGHUP);
+  const sigset_t hangup = HangupSignal();
+  const int hangup_descriptor = signalfd(-1, &hangup, SFD_NONBLOCK | SFD_CLOEXEC);
+  if (hangup_descriptor < 0) {
+    log->Error("cannot start", {{"reason", std::string("signalfd: ") + std::strerror(errno)}});
+    return kExitFailed;
+  }
+  boost::asio::posix::stream_descriptor hangups(loop.io(), hangup_descriptor);
   auto server = std::make_unique<Server>(options, Server::Dependencies{loop, random, *log});
 
   absl::Status ended;
@@ -117,7 +137,7 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
     return absl::IsUnauthenticated(started) ? kExitRemoved : kExitFailed;
   }
   WaitForSignal(signals, *server);
-  ReloadOnSignal(hangups, *server);
+  ReloadOnHangup(hangups, *server);
   loop.Run();
   boost::system::error_code ignored;
   signals.clear(ignored);  // nobody answers them any more: from here on one ends the process
@@ -130,6 +150,8 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
 
 int Main(int argc, char** argv) {
   signal(SIGPIPE, SIG_IGN);
+  const sigset_t hangup = HangupSignal();
+  pthread_sigmask(SIG_BLOCK, &hangup, nullptr);
   umask(S_IRWXG | S_IRWXO);  // nobody else reads the data, whoever owns the volume
   RaiseFileLimit();
   OptionSources sources;

@@ -48,17 +48,18 @@ void Reload(const std::string& file, Agent& agent, AgentLog& log) {
 }
 
 int RunAgent(Session& session, const AgentArguments& arguments) {
+  boost::asio::io_context io(1);
+  // A SIGHUP during the start waits until the agent runs, and does not end the process.
+  boost::asio::signal_set reload(io, SIGHUP);
   const absl::StatusOr<AgentConfig> config = ReadAgentConfig(arguments.file);
   if (!config.ok()) return session.FailUsage(config.status());
   if (arguments.check) return Check(session, *config);
 
   AgentLog log(session.out());
-  boost::asio::io_context io(1);
   const absl::StatusOr<std::unique_ptr<Agent>> agent = Agent::Start(io, session.client(), log, *config);
   if (!agent.ok()) return session.Fail(agent.status());
   log.Info("agent started", {{"file", arguments.file}, {"services", config->services.size()}});
 
-  boost::asio::signal_set reload(io, SIGHUP);
   std::function<void()> await_reload = [&] {
     reload.async_wait([&](const boost::system::error_code& error, int) {
       if (error) return;
