@@ -35,7 +35,8 @@ class Examination {
   std::vector<Finding> Run() {
     const bool one_cluster = IsOneCluster();
     if (NobodyAnswers()) {
-      Unreached();
+      const auto runs = [](const MemberFacts& member) { return member.sign_of_life.has_value(); };
+      std::ranges::any_of(facts_.members, runs) ? WithoutLogin() : Unreached();
     } else if (HasBegun()) {
       Silent();
       // Who is missing in one cluster may run in the other: neither is to be mended before they are apart.
@@ -128,10 +129,11 @@ class Examination {
 
   // Also when it does so at another's address.
   bool Runs(const MemberFacts& member) const {
-    return member.answers() || std::any_of(facts_.members.begin(), facts_.members.end(),
-                                           [id = member.member.id()](const MemberFacts& other) {
-                                             return id != 0 && InPlaceOf(other) == id;
-                                           });
+    return member.answers() || member.refuses_login() ||
+           std::any_of(facts_.members.begin(), facts_.members.end(),
+                       [id = member.member.id()](const MemberFacts& other) {
+                         return id != 0 && InPlaceOf(other) == id;
+                       });
   }
 
   void Unreached() {
@@ -139,6 +141,49 @@ class Examination {
         "see that --endpoints or CAIRN_ENDPOINTS names members that run");
     for (const MemberFacts& member : facts_.members) {
       Add(Finding::WARNING, "peer", 0, std::string(member.answer.message()), "");
+    }
+  }
+
+  // Members run, but none has accepted a login. Only their signs of life are known.
+  void WithoutLogin() {
+    std::vector<std::string> leaderless;
+    const MemberFacts* following = nullptr;
+    const MemberFacts* refusing = nullptr;
+    for (const MemberFacts& member : facts_.members) {
+      if (!member.sign_of_life.has_value()) {
+        Add(Finding::WARNING, "peer", 0,
+            absl::StrCat(member.endpoint, " does not answer: ", std::string(member.answer.message())),
+            "look at its machine and its log");
+        continue;
+      }
+      if (member.refuses_login()) refusing = &member;
+      if (member.sign_of_life->knows_leader) {
+        following = &member;
+      } else {
+        leaderless.push_back(member.endpoint);
+      }
+    }
+    const std::string cut_off =
+        absl::StrCat(absl::StrJoin(leaderless, ", "),
+                     leaderless.size() == 1 ? " runs, but knows" : " run, but know", " of no leader");
+    if (following == nullptr) {
+      Add(Finding::CRITICAL, "quorum", 0,
+          absl::StrCat("there is no quorum at the endpoints given: ", cut_off),
+          "bring members back with their data, and check the network between them; a login by password needs "
+          "a quorum, so use --token-file or a client certificate for a full report");
+    } else if (!leaderless.empty()) {
+      Add(Finding::WARNING, "quorum", 0, cut_off, "if it lasts, check the network between the members");
+    }
+    if (refusing != nullptr) {
+      Add(Finding::CRITICAL, "access", 0,
+          absl::StrCat("the login is refused, so the cluster was not examined: ",
+                       std::string(refusing->answer.message())),
+          "give a valid login with --user, --token-file or a client certificate");
+    } else if (following != nullptr) {
+      Add(Finding::CRITICAL, "access", 0,
+          absl::StrCat("the login gets no answer, although ", following->endpoint,
+                       " knows a leader: ", std::string(following->answer.message())),
+          "ask again with a longer --timeout, or use --token-file, which needs no write");
     }
   }
 
@@ -156,6 +201,10 @@ class Examination {
             absl::StrCat(name, " does not answer at ", member.endpoint, ": ", NameOfId(other), " does"),
             "the data directory there may be another member's: give each its own; if both have said this "
             "address, correct --advertise-client-urls");
+      } else if (member.refuses_login()) {
+        Add(Finding::WARNING, "access", member.member.id(),
+            absl::StrCat(name, " runs, but refuses the login: ", std::string(member.answer.message())),
+            "ask again, because the member may be behind the others; if it lasts, read its log");
       } else if (!member.answers()) {
         Add(Finding::WARNING, "peer", member.member.id(),
             absl::StrCat(name, " does not answer at ", member.endpoint.empty() ? "any URL" : member.endpoint,

@@ -16,6 +16,11 @@
 
 namespace cairn::doctor {
 
+// What a member tells a caller without a login.
+struct SignOfLife {
+  bool knows_leader = false;
+};
+
 // What one member answered, or why it did not.
 struct MemberFacts {
   v1::ClusterMember member;
@@ -30,8 +35,13 @@ struct MemberFacts {
   absl::Duration clock_error;
   std::optional<v1::GetIntegrityResponse> integrity;
   std::optional<etcdserverpb::HashKVResponse> hash;  // when it was asked for; all at one revision
+  std::optional<SignOfLife> sign_of_life;            // The member runs, although `answer` is not OK.
 
   bool answers() const { return answer.ok(); }
+  // True if the member runs and has refused the caller. A login that waits for a quorum is not refused.
+  bool refuses_login() const {
+    return sign_of_life.has_value() && !absl::IsUnavailable(answer) && !absl::IsDeadlineExceeded(answer);
+  }
   // Of the program. The status has etcd's, whose API this is: the same from every cairnd.
   const std::string& version() const {
     return diagnosis.has_value() ? diagnosis->version() : status.version();

@@ -149,3 +149,15 @@ def test_a_user_with_html_in_the_name_is_added_changed_and_audited(as_root, clus
     console.expect("1 event,")
     console.click(console.text("tbody th a"))
     console.expect(HTML, "127.0.0.1", "invalid user ID or password", within="aside")
+
+
+def test_a_login_without_a_quorum_says_so(console, cluster):
+    console.open("keys")
+    console.expect("Log in to cairn")
+    for member in cluster.members[1:]:
+        member.kill()
+    try:
+        console.log_in("root", password_of("root"))
+        console.expect("A login by password needs a quorum", within="[role=alert]")
+    finally:
+        cluster.start()

@@ -14,7 +14,9 @@
 #include "absl/time/clock.h"
 #include "client/cli/commands.h"
 #include "client/cli/doctor/doctor.h"
+#include "client/cli/doctor/knock.h"
 #include "client/cli/upgrade/upgrade_view.h"
+#include "client/error.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -41,7 +43,11 @@ MemberFacts AskMember(const Session& session, const ClusterView& view, const v1:
   const auto status = client->Status();
   facts.answer_took = absl::Now() - asked;
   facts.answer = status.status();
-  if (!status.ok()) return facts;
+  if (!status.ok()) {
+    if (IsNoConnection(status.status())) return facts;
+    if (const auto sign = Knock(*client); sign.ok()) facts.sign_of_life = *sign;
+    return facts;
+  }
   facts.status = *status;
   const etcdserverpb::ResponseHeader& from = facts.status.header();
   const uint64_t cluster = view.header.cluster_id();
@@ -143,10 +149,37 @@ std::optional<v1::GetUpgradeResponse> AskAboutUpgrade(const Session& session, co
   return std::move(view->upgrade);
 }
 
+// A second login would wait as long as the first, or count as another wrong password.
+ClusterFacts GatherWithoutLogin(Session& session, const absl::Status& login) {
+  const auto knock = [&](const Targets::value_type& target) {
+    MemberFacts member;
+    member.member = target.first;
+    member.endpoint = target.second;
+    member.answer = login;
+    const std::unique_ptr<Client> client = session.ClientOf(member.endpoint, Session::Absent::kTell);
+    if (client == nullptr) return member;
+    if (const auto sign = Knock(*client); sign.ok()) {
+      member.sign_of_life = *sign;
+    } else {
+      member.answer = sign.status();
+    }
+    return member;
+  };
+  std::vector<std::future<MemberFacts>> asked;
+  for (const auto& target : EndpointsGiven(session))
+    asked.push_back(std::async(std::launch::async, knock, target));
+  ClusterFacts facts;
+  facts.view.linearizable = false;
+  for (auto& answer : asked) facts.members.push_back(answer.get());
+  return facts;
+}
+
 ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
   ClusterFacts facts;
   Progress progress(session.progress());
   progress.Text("asking the cluster who its members are");
+  if (const auto token = session.client().Token(); !token.ok())
+    return GatherWithoutLogin(session, token.status());
   // Meanwhile the endpoints given, for when nobody says: asked only then, they would be waited for twice.
   const ClusterView unknown = {};
   std::future<std::vector<MemberFacts>> given =
@@ -192,7 +225,8 @@ void PrintMembers(Session& session, const ClusterFacts& facts) {
     std::vector<std::string> cells = {NameOf(member.member), facts.view.StateOf(member.member),
                                       member.endpoint.empty() ? "-" : member.endpoint};
     if (!member.answers()) {
-      cells.insert(cells.end(), {"no answer", "-", "-", "-", "-", "-", "-", "-"});
+      cells.insert(cells.end(), {member.sign_of_life.has_value() ? "no login" : "no answer", "-", "-", "-",
+                                 "-", "-", "-", "-"});
     } else {
       cells.insert(cells.end(), {FormatElapsed(member.answer_took), absl::StrCat(member.status.raftterm()),
                                  absl::StrCat(member.status.raftappliedindex())});
@@ -241,6 +275,7 @@ Json MemberFactsToJson(const MemberFacts& member) {
                {"answers", member.answers()}};
   if (!member.answers()) {
     json["error"] = std::string(member.answer.message());
+    if (member.sign_of_life.has_value()) json["knows_leader"] = member.sign_of_life->knows_leader;
     return json;
   }
   json["version"] = member.version();

@@ -50,11 +50,21 @@ export async function startSession(): Promise<void> {
   }
 }
 
+async function tokenOf(name: string, password: string): Promise<string> {
+  try {
+    return (await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token;
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 503) throw error;
+    const advice = "A login by password needs a quorum. Start the members that are down, or use a fixed token.";
+    throw new ApiError(503, `The member runs, but cannot check the password (${error.message}). ${advice}`);
+  }
+}
+
 /** Without a name, the password is a fixed token. */
 export async function logIn(name: string, password: string): Promise<void> {
   token.set("");
   if (!name && !/^[!-~]+$/.test(password)) throw new ApiError(401, "A token has only printable ASCII characters.");
-  token.set(name ? (await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token : password);
+  token.set(name ? await tokenOf(name, password) : password);
   const { user, enabled } = await whoAmI();
   openSession(user, enabled);
 }
