@@ -2,7 +2,7 @@
 #   cairnd --config-file=deploy/cairnd.yaml
 # The names are those of the flags (cairnd --help) and of etcd's own file. An environment variable (CAIRN_NAME or
 # ETCD_NAME for "name") or a flag wins over what stands here.
-# The first release refuses the settings that are commented out. Enable them only when you will not go back to it.
+# The first release refuses most settings that are commented out. Enable them only when you will not go back to it.
 
 # --- Member ---
 name: default
@@ -73,8 +73,9 @@ dns-rate-limit: 1000
 # --- Health checks ---
 # Loopback and link-local networks that checks may go to all the same, like 127.0.0.0/8,::1.
 check-allow-cidr:
-# When fewer of a service's instances than this are healthy, failures are held back. 0: never.
-health-floor-percent: 50
+# Without this setting, failed instances stay healthy only while their service has no healthy instance, for up to 15
+# minutes. With it, they stay for up to a day while a smaller part of the service is healthy. 0: never.
+# health-floor-percent: 50
 
 # --- Logging ---
 # debug, info, warn or error

@@ -145,6 +145,7 @@ absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::Discove
   v1::DiscoverResponse response;
   response.mutable_header()->set_revision(state->revision);
   response.mutable_header()->set_age_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(age)));
+  response.set_degraded(std::ranges::any_of(state->instances, &v1::Instance::held));
   for (const v1::Instance& instance : state->instances) {
     if (!Matches(instance, request.selector())) continue;
     if (request.limit() != 0 && response.instances_size() == static_cast<int>(request.limit())) {

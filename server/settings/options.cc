@@ -195,6 +195,7 @@ void ReadHealth(Converter* in, Options* options) {
     in->Fail(kAllow, std::string(allowed.status().message()));
   }
   options->health_floor_percent = static_cast<uint32_t>(in->Integer("health-floor-percent", 0, 100));
+  options->health_floor_is_explicit = in->IsSet("health-floor-percent");
 }
 
 void ReadLimits(Converter* in, Options* options) {

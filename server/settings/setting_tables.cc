@@ -86,8 +86,10 @@ constexpr Setting kSettings[] = {
     {"check-allow-cidr", kHealth, "NETWORKS", "",
      "Networks that health checks may go to although they are loopback or link-local, like 127.0.0.0/8,::1"},
     {"health-floor-percent", kHealth, "PERCENT", "50",
-     "When fewer of a service's instances than this are healthy, failures are held back and the service is "
-     "shown as degraded; 0: never. The leader's value counts"},
+     "If set, failed instances stay healthy for up to a day while a smaller part of their service is "
+     "healthy; 0: never. If not set, they stay only while none is healthy, and the default applies only "
+     "below "
+     "feature level 6. The leader's setting counts"},
     {"log-level", kLogging, "LEVEL", "info", "debug, info, warn or error"},
     {"log-format", kLogging, "FORMAT", "text", "text or json, one event a line"},
     {"log-outputs", kLogging, "OUTPUT", "stderr", "stderr or stdout"},

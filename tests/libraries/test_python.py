@@ -156,6 +156,18 @@ def test_pick_follows_weight_priority_and_health(client):
         service.pick(avoid=["light", "spare", "zero"])
 
 
+def test_held_instances_are_marked_and_give_way_to_a_healthy_one(client, operator):
+    service = client.watch("held")
+    # All three instances exist before the first TTL can run out.
+    for ttl in ("10m", "3s"):
+        for name in "abc":
+            operator.change("service", "register", "held", "10.0.0.7:80", "--id", name, "--ttl", ttl)
+    wait_until(lambda: [each.held for each in service.instances] == [True] * 3, WAIT, "the hold")
+    with client.register(instance("held", "live")):
+        wait_for_ids(service, "live")
+        assert not service.pick().held
+
+
 def test_a_lost_instance_is_registered_again_and_a_successor_is_left_alone(client, operator):
     client.register(instance("lost", "one", ttl_s=2))
     everything = cairn.Selector(only_healthy=False)

@@ -26,7 +26,7 @@ Health HealthOf(cairn::v1::InstanceState state) {
 }
 
 CheckState CheckedStateOf(const google::protobuf::RepeatedPtrField<internal::CheckRecord>& checks) {
-  return {HealthOf(checks[0].state()), checks[0].note()};
+  return {HealthOf(checks[0].state()), checks[0].note(), checks[0].port_closed()};
 }
 
 CheckedInstance CheckedStateOf(const internal::InstanceRecord& record) {
@@ -49,9 +49,10 @@ class HealthClients::SimProber final : public server::Prober {
     const bool good = asked.good && clients_.blind_ != member_.id();
     server::ProbeResult result;
     result.state = good ? cairn::v1::INSTANCE_STATE_PASSING : cairn::v1::INSTANCE_STATE_CRITICAL;
+    result.port_closed = !asked.good && asked.refuses;
     result.note = absl::StrCat("answer ", ++clients_.answers_);
     clients_.history_.Answers(result.note, target->host, asked.asked_by, good ? Health::kGood : Health::kBad,
-                              asked.asked_at);
+                              asked.asked_at, result.port_closed);
     member_.loop().Schedule(clients_.dice_.Spread(absl::Milliseconds(1), kLongestAnswer),
                             [alive = alive_, result, done = std::move(done)]() mutable {
                               if (*alive) done(std::move(result));
@@ -79,7 +80,8 @@ struct HealthClients::Served {
         prober(clients, member),
         registry(member.node(), member.node().queries(),
                  server::RegistryOptions{clients.options_.election_timeout}),
-        health({kFloorPercent}, {member.node(), registry, random, targets, prober}) {}
+        health({.floor_percent = kFloorPercent, .floor_is_explicit = clients.dice_.Chance(0.3)},
+               {member.node(), registry, random, targets, prober}) {}
 
   SeededRandom random;
   server::CheckTargets targets{server::CheckTargets::Options()};
@@ -133,6 +135,7 @@ void HealthClients::OnApplied(const storage::RevisionEvents& revision) {
     if (event.key == std::string(1, storage::kHealthPlanTable)) {
       const auto plan = TableListener::RecordOf<internal::HealthPlan>(event);
       changes.plan.emplace().epoch = plan.epoch();
+      changes.plan->last_resort = plan.last_resort();
       for (const auto& [id, target] : targets_) {
         changes.plan->owners[id] =
             server::OwnerOf(plan, storage::InstanceKeyOf({kNamespace, kCheckedService, id})).value();
@@ -154,7 +157,7 @@ void HealthClients::OnApplied(const storage::RevisionEvents& revision) {
       if (event.is_delete) continue;
       const auto flaps = TableListener::RecordOf<internal::FlapRecord>(event);
       if (flaps.held_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED)
-        check = CheckState{HealthOf(flaps.held_state()), flaps.held_note()};
+        check = CheckState{HealthOf(flaps.held_state()), flaps.held_note(), flaps.held_port_closed()};
     }
   }
   if (highest_level() >= storage::Level::kClientHabits) history_.OnFlapsAreCounted(scheduler_.now());
@@ -207,6 +210,7 @@ void HealthClients::Deregister(const std::string& id) {
 void HealthClients::ChangeTargets() {
   if (finished_) return;
   scheduler_.After(dice_.Spread(absl::Milliseconds(300), absl::Seconds(5)), [this] { ChangeTargets(); });
+  for (auto& [id, target] : targets_) target.refuses = dice_.Chance(0.15);
   const uint64_t die = dice_.Below(10);
   if (die < 6) {
     // The first ones flap more than others.
@@ -250,6 +254,8 @@ std::string HealthClients::CheckEnd(const std::vector<Member*>& members, absl::D
       return absl::StrCat("instance ", id, " is ", target.good ? "good" : "bad", " since ",
                           absl::FormatDuration(healed), ", and nobody has noticed");
     }
+    if (!target.good && target.refuses && history_.IsHeldUndamped(id))
+      return absl::StrCat("instance ", id, " is still held, and its port is closed");
   }
   return "";
 }

@@ -1,6 +1,6 @@
 // Health checks on the simulated members: a service whose instances turn bad and good, alone and all
 // together, are registered anew and leave; and members that ask them, some of which see nothing but failures
-// for a while.
+// for a while. Some members run with an explicit floor, so a new leader can change the floor's rule.
 //
 // Each member runs the production registry and health service on its kernel; the targets are simulated.
 //
@@ -55,6 +55,7 @@ class HealthClients final : public ServiceClients {
  private:
   struct Target {
     bool good = true;
+    bool refuses = false;   // While it is bad, its port is closed.
     uint64_t asked_by = 0;  // the last time
     absl::Duration asked_at;
   };

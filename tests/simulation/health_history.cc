@@ -8,6 +8,8 @@ namespace cairn::sim {
 namespace {
 
 constexpr absl::Duration kQuietTime = absl::Minutes(1);
+constexpr absl::Duration kMassFailure = absl::Minutes(1);
+constexpr absl::Duration kLongestHold = absl::Minutes(15);
 constexpr size_t kShownInAWindow = 4;
 // Of one or two instances any failure would be a mass failure.
 constexpr size_t kFewestInstances = 3;
@@ -45,6 +47,11 @@ void HealthHistory::OnApplied(int64_t revision, const HealthChanges& changes, ab
     OnResult(id, *check);
     OnKeptBack(id, *check);
   }
+  plan_.last_resort ? JudgeLastResort(before, revision, now) : JudgeFloor(before, revision);
+}
+
+void HealthHistory::JudgeFloor(const Instances& before, int64_t revision) {
+  failures_.clear();
   for (const auto& [id, instance] : instances_) {
     const auto former = before.find(id);
     const bool fails = former != before.end() && IsShownAsGood(former->second) && !IsShownAsGood(instance) &&
@@ -54,6 +61,62 @@ void HealthHistory::OnApplied(int64_t revision, const HealthChanges& changes, ab
                            ", and too few of its service are left"));
     }
   }
+}
+
+bool HealthHistory::TrackFailures(const Instances& before, absl::Duration now) {
+  std::erase_if(failures_, [this](const auto& failure) {
+    const auto instance = instances_.find(failure.first);
+    return instance == instances_.end() || instance->second.check.health != Health::kBad ||
+           instance->second.check.port_closed;
+  });
+  bool has_failed = false;
+  for (const auto& [id, instance] : instances_) {
+    const auto former = before.find(id);
+    if (former == before.end()) continue;
+    const bool fails = former->second.check.health == Health::kGood && instance.check.health == Health::kBad;
+    has_failed = has_failed || fails;
+    const bool has_floor = CountOf(Health::kGood) + CountOf(Health::kBad) >= kFewestInstances;
+    // A hold that an earlier plan has begun counts as a failure of this moment.
+    const bool is_taken_over = former->second.held && instance.held;
+    if ((fails && has_floor && !instance.check.port_closed) || is_taken_over)
+      failures_.try_emplace(id, Failure{now, std::nullopt});
+  }
+  return has_failed;
+}
+
+bool HealthHistory::MustBeRemembered(const Failure& failure, absl::Duration now) const {
+  const absl::Duration lease = failure.first_held_at.has_value() ? kLongestHold : kMassFailure;
+  return now - failure.first_held_at.value_or(failure.failed_at) < lease / (1 + terms_.clock_error);
+}
+
+void HealthHistory::JudgeLastResort(const Instances& before, int64_t revision, absl::Duration now) {
+  const bool has_failed = TrackFailures(before, now);
+  const bool is_needed = CountOf(Health::kGood) == 0 && CountOf(Health::kBad) >= kFewestInstances;
+  for (const auto& [id, instance] : instances_) {
+    const auto violate = [&, name = id](const char* what) {
+      Violate(absl::StrCat("at revision ", revision, ", instance ", name, what));
+    };
+    const auto former = before.find(id);
+    const bool was_held = former != before.end() && former->second.held;
+    const auto failure = failures_.find(id);
+    if (!instance.held) {
+      const bool is_due = is_needed && (has_failed || was_held) && failure != failures_.end();
+      if (is_due && MustBeRemembered(failure->second, now)) violate(" is not held as the last resort");
+    } else if (!is_needed) {
+      violate(" is held beside a good one, or in a service of fewer than three");
+    } else if (instance.check.port_closed) {
+      violate(" is held, and its port is closed");
+    } else if (failure == failures_.end() || !(was_held || has_failed)) {
+      violate(" is held without a mass failure");
+    } else if (!failure->second.first_held_at.has_value()) {
+      failure->second.first_held_at = now;
+    }
+  }
+}
+
+size_t HealthHistory::CountOf(Health health) const {
+  return static_cast<size_t>(std::ranges::count_if(
+      instances_, [health](const auto& instance) { return instance.second.check.health == health; }));
 }
 
 void HealthHistory::OnPlan(const HealthPlanState& plan, absl::Duration now) {
@@ -113,8 +176,8 @@ void HealthHistory::OnKeptBack(const std::string& id, const CheckState& check) {
 }
 
 void HealthHistory::Answers(const std::string& note, const std::string& instance, uint64_t member,
-                            Health health, absl::Duration asked) {
-  answers_[note] = {instance, member, health, asked};
+                            Health health, absl::Duration asked, bool port_closed) {
+  answers_[note] = {instance, member, health, asked, port_closed};
 }
 
 void HealthHistory::OnResult(const std::string& id, const CheckState& result) {
@@ -122,7 +185,8 @@ void HealthHistory::OnResult(const std::string& id, const CheckState& result) {
   ++results_;
   const std::string which = absl::StrCat("\"", result.note, "\", which is recorded of instance ", id, ",");
   const auto found = answers_.find(result.note);
-  if (found == answers_.end() || found->second.instance != id || found->second.health != result.health) {
+  if (found == answers_.end() || found->second.instance != id || found->second.health != result.health ||
+      (result.port_closed && !found->second.port_closed)) {
     return Violate(which + " is not what the target answered");
   }
   const Answer& answer = found->second;
@@ -136,12 +200,8 @@ void HealthHistory::OnResult(const std::string& id, const CheckState& result) {
 }
 
 bool HealthHistory::IsBelowTheFloor() const {
-  size_t counted = 0;
-  size_t healthy = 0;
-  for (const auto& [id, instance] : instances_) {
-    counted += instance.check.health == Health::kStarting ? 0 : 1;
-    healthy += instance.check.health == Health::kGood ? 1 : 0;
-  }
+  const size_t healthy = CountOf(Health::kGood);
+  const size_t counted = healthy + CountOf(Health::kBad);
   return plan_.epoch != 0 && counted >= kFewestInstances && 100 * healthy < terms_.floor_percent * counted;
 }
 
@@ -149,6 +209,12 @@ Health HealthHistory::Known(const std::string& instance) const {
   if (const auto kept = kept_back_.find(instance); kept != kept_back_.end()) return kept->second.health;
   const auto found = instances_.find(instance);
   return found == instances_.end() ? Health::kStarting : found->second.check.health;
+}
+
+bool HealthHistory::IsHeldUndamped(const std::string& instance) const {
+  const auto found = instances_.find(instance);
+  return plan_.last_resort && found != instances_.end() && found->second.held &&
+         !kept_back_.contains(instance);
 }
 
 absl::Duration HealthHistory::OwnedSince(const std::string& instance) const {

@@ -9,7 +9,13 @@
 //   - below feature level 3, a check is shown to change at most once a minute, apart from its first result;
 //   - from level 3 on, it is shown to change at most four times in each of a series of minutes, and its
 //     first four changes are never held;
-//   - no instance comes to be shown as failed while too few of the service would be left;
+//   - under a plan without `last_resort`, no instance comes to be shown as failed while too few of the
+//   service
+//     would be left;
+//   - under a plan with `last_resort`, an instance is held only while none of at least three is good, and
+//   never
+//     with a closed port. The failure of the last good instance holds all that failed within the last minute.
+//     Nothing else begins a hold, and a hold does not end before its time without a reason;
 //   - once all faults have stopped, each target is asked by its owner, and what is known of it is right.
 //
 // Thread safety: none.
@@ -34,6 +40,7 @@ enum class Health : uint8_t { kStarting, kGood, kBad };
 struct CheckState {
   Health health = Health::kStarting;
   std::string note;
+  bool port_closed = false;
   bool operator==(const CheckState&) const = default;
 };
 
@@ -48,6 +55,7 @@ struct CheckedInstance {
 struct HealthPlanState {
   uint64_t epoch = 0;                      // 0: there is none
   std::map<std::string, uint64_t> owners;  // member, by instance
+  bool last_resort = false;
   bool operator==(const HealthPlanState&) const = default;
 };
 
@@ -77,7 +85,7 @@ class HealthHistory {
   void OnFlapsAreCounted(absl::Duration now) { counted_since_ = std::min(counted_since_, now); }
   // A target answers; the note is unique.
   void Answers(const std::string& note, const std::string& instance, uint64_t member, Health health,
-               absl::Duration asked);
+               absl::Duration asked, bool port_closed = false);
 
   void Violate(std::string what) {
     if (violation_.empty() && !incomplete_) violation_ = std::move(what);
@@ -88,6 +96,8 @@ class HealthHistory {
   const std::map<std::string, CheckedInstance>& instances() const { return instances_; }
   // What the check has come to, whether it is shown or not.
   Health Known(const std::string& instance) const;
+  // True if the instance is a last resort, and no flap damping or quiet time can delay its results.
+  bool IsHeldUndamped(const std::string& instance) const;
   // Since when the instance has had its owner.
   absl::Duration OwnedSince(const std::string& instance) const;
   uint64_t results() const { return results_; }
@@ -99,7 +109,14 @@ class HealthHistory {
     uint64_t member = 0;
     Health health = Health::kStarting;
     absl::Duration asked;
+    bool port_closed = false;
   };
+  // An instance that has turned from good to bad, and is still bad.
+  struct Failure {
+    absl::Duration failed_at;
+    std::optional<absl::Duration> first_held_at;
+  };
+  using Instances = std::map<std::string, CheckedInstance>;
   void OnPlan(const HealthPlanState& plan, absl::Duration now);
   void OnResult(const std::string& id, const CheckState& result);
   void OnInstance(const std::string& id, const std::optional<CheckedInstance>& instance, absl::Duration now);
@@ -107,6 +124,13 @@ class HealthHistory {
   void OnKeptBack(const std::string& id, const CheckState& check);
   // Healthy instances would be too few if those that are held were shown as they are.
   bool IsBelowTheFloor() const;
+  void JudgeFloor(const Instances& before, int64_t revision);
+  // Returns true if an instance has turned from good to bad.
+  bool TrackFailures(const Instances& before, absl::Duration now);
+  void JudgeLastResort(const Instances& before, int64_t revision, absl::Duration now);
+  // True if a failure's lease cannot have expired yet.
+  bool MustBeRemembered(const Failure& failure, absl::Duration now) const;
+  size_t CountOf(Health health) const;
 
   const Terms terms_;
   std::string violation_;
@@ -120,6 +144,7 @@ class HealthHistory {
   std::map<std::string, Answer> answers_;                          // by note
   std::set<std::string> recorded_;                                 // notes
   std::map<std::string, std::vector<absl::Duration>> changed_at_;  // as shown, after the first result
+  std::map<std::string, Failure> failures_;                        // under the plans with `last_resort`
   absl::Duration counted_since_ = absl::InfiniteDuration();
   uint64_t results_ = 0;
   uint64_t held_ = 0;

@@ -157,6 +157,69 @@ TEST_F(HealthHistoryTest, FailuresAreHeldBackWhenTooFewWouldBeLeft) {
   EXPECT_THAT(history_.violation(), HasSubstr("instance i3 is shown as failed"));
 }
 
+class LastResortHistoryTest : public HealthHistoryTest {
+ protected:
+  // Instances i0 to i2 have failed, and i3 is good.
+  LastResortHistoryTest() {
+    HealthChanges changes;
+    changes.plan = history_.plan();
+    ++changes.plan->epoch;
+    changes.plan->last_resort = true;
+    Apply(changes, absl::Seconds(3));
+    for (int i = 0; i < 3; ++i)
+      Record(Id(i), Answer(Id(i), 1, Health::kBad, absl::Seconds(4)), absl::Seconds(4));
+  }
+  // Fails i3, and holds the instances from `first_held` on.
+  HealthChanges LastFailure(int first_held) {
+    HealthChanges changes;
+    for (int i = first_held; i < 3; ++i) changes.instances[Id(i)] = CheckedInstance{1, Shown(Id(i)), true};
+    changes.instances["i3"] = CheckedInstance{1, Answer("i3", 1, Health::kBad, absl::Seconds(5)), true};
+    return changes;
+  }
+  CheckState Shown(const std::string& id) const { return history_.instances().at(id).check; }
+};
+
+TEST_F(LastResortHistoryTest, TheLastFailureHoldsAllRecentFailures) {
+  Apply(LastFailure(0), absl::Seconds(5));
+  EXPECT_EQ(history_.violation(), "");
+}
+
+TEST_F(LastResortHistoryTest, ARecentFailureMustNotBeLeftOut) {
+  Apply(LastFailure(1), absl::Seconds(5));
+  EXPECT_THAT(history_.violation(), HasSubstr("instance i0 is not held"));
+}
+
+TEST_F(LastResortHistoryTest, AnOldFailureMayBeLeftOut) {
+  Apply(LastFailure(3), absl::Seconds(65));
+  EXPECT_EQ(history_.violation(), "");
+}
+
+TEST_F(LastResortHistoryTest, NoInstanceIsHeldBesideAGoodOne) {
+  Record("i2", Shown("i2"), absl::Seconds(5), /*held=*/true);
+  EXPECT_THAT(history_.violation(), HasSubstr("instance i2 is held beside a good one"));
+}
+
+TEST_F(LastResortHistoryTest, AClosedPortIsNotHeld) {
+  Apply(LastFailure(0), absl::Seconds(5));
+  CheckState closed = Shown("i0");
+  closed.port_closed = true;
+  Record("i0", closed, absl::Seconds(6), /*held=*/true);
+  EXPECT_THAT(history_.violation(), HasSubstr("its port is closed"));
+}
+
+TEST_F(LastResortHistoryTest, ADeregistrationBeginsNoHold) {
+  HealthChanges changes = LastFailure(0);
+  changes.instances["i3"].reset();
+  Apply(changes, absl::Seconds(5));
+  EXPECT_THAT(history_.violation(), HasSubstr("is held without a mass failure"));
+}
+
+TEST_F(LastResortHistoryTest, AHoldDoesNotEndEarly) {
+  Apply(LastFailure(0), absl::Seconds(5));
+  Record("i0", Shown("i0"), absl::Minutes(14));
+  EXPECT_THAT(history_.violation(), HasSubstr("instance i0 is not held"));
+}
+
 TEST_F(HealthHistoryTest, WhereSomethingWasAppliedThatNobodyToldOfNothingIsJudged) {
   history_.OnMemberStart(revision_ + 1);
   EXPECT_TRUE(history_.incomplete());

@@ -154,6 +154,8 @@ int Pick(Session& session, const PickArguments& arguments) {
     session.PrintJson({{"header", ToJson(response->header())}, {"instance", ToJson(response->instance())}});
   } else {
     session.out() << Printable(*TargetOf(response->instance())) << '\n';
+    if (response->instance().held())
+      session.Note("degraded: this instance has failed, and is offered because too few others are healthy");
     session.NoteAge(response->header().age_ms());
   }
   return kExitOk;

@@ -68,6 +68,8 @@ export interface Instance {
   readonly state: State;
   /** True if the state is "passing" or "warning". */
   readonly healthy: boolean;
+  /** True if the instance has failed, and is offered only because too few others are healthy. */
+  readonly held?: boolean;
   readonly note: string;
 }
 
@@ -100,6 +102,7 @@ export function queryOf(service: string, { namespace, tags, version, zone, metad
 export function instanceOf(wire: WireInstance): Instance {
   const { namespace, service, id, address, ports, zone, version, weight = 1, priority, tags, metadata, note } = wire;
   const state = String(wire.state).replace(STATE_PREFIX, "").toLowerCase() as State;
-  const derived = { target: targetOf(address, ports[0]), state, healthy: state === "passing" || state === "warning" };
+  const healthy = state === "passing" || state === "warning";
+  const derived = { target: targetOf(address, ports[0]), state, healthy, held: wire.held };
   return { namespace, service, id, address, ports, zone, version, weight, priority, tags, metadata, note, ...derived };
 }

@@ -27,6 +27,7 @@ export interface WireInstance {
   metadata: Record<string, string>;
   state: string;
   note: string;
+  held: boolean;
 }
 
 export interface WatchResponse {

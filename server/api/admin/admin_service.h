@@ -16,6 +16,7 @@
 #include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
+#include "server/services/registry/registry.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/rpc/server.h"
 
@@ -30,6 +31,7 @@ struct AdminOptions {
   std::string data_dir;
   absl::Duration election_timeout = absl::Seconds(1);
   std::function<SecurityState()> security;  // may be unset
+  const Registry* registry = nullptr;       // may be null
 };
 
 // The message lacks what only the leader knows.

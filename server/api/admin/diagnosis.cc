@@ -62,6 +62,7 @@ class Findings {
   void JudgeQuota();
   void JudgeAlarms();
   void JudgeIntegrity();
+  void JudgeServices();
 
  private:
   // Before that this member knows the others from its settings alone.
@@ -306,6 +307,16 @@ void Findings::JudgeIntegrity() {
   Add(Finding::OK, "integrity", {}, text);
 }
 
+// The finding names no service, because the caller may lack the right to see it.
+void Findings::JudgeServices() {
+  const size_t count = measured_.degraded_services;
+  if (count == 0) return;
+  Add(Finding::WARNING, "services", {},
+      absl::StrCat(count, count == 1 ? " service is" : " services are",
+                   " degraded: failed instances are offered as healthy, because too few others are left"),
+      "run cairn service list --all-namespaces to find them, and repair their instances or checks");
+}
+
 }  // namespace
 
 std::vector<Finding> Diagnose(const Measurements& measured) {
@@ -318,6 +329,7 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeQuota();
   findings.JudgeAlarms();
   findings.JudgeIntegrity();
+  findings.JudgeServices();
   for (const Finding& one : measured.security) {
     findings.Add(one.severity(), one.check(), raft::NodeId(one.member_id()), one.text(), one.next_step());
   }

@@ -31,6 +31,7 @@ struct Measurements {
 
   std::optional<DiskSpace> disk;  // of the data directory
   bool engine_refuses = false;
+  size_t degraded_services = 0;
   std::vector<v1::Finding> security;  // from JudgeSecurity() and JudgeMoveToTls()
 };
 

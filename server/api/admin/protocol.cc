@@ -15,7 +15,8 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .name = context.options.name,
                            .data_dir = context.options.data_dir,
                            .election_timeout = context.options.election_timeout,
-                           .security = context.security};
+                           .security = context.security,
+                           .registry = &context.registry};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(server, admin, context.queries,

@@ -20,7 +20,7 @@ raft::NodeId OwnerOf(const internal::HealthPlan& plan, std::string_view key) {
 
 std::optional<internal::HealthPlan> PlanKeeper::Next(absl::Duration now, const internal::HealthPlan& current,
                                                      const std::vector<Member>& members,
-                                                     uint32_t floor_percent) {
+                                                     uint32_t floor_percent, bool last_resort) {
   const auto takes_part = [&current](raft::NodeId id) {
     const auto& ids = current.member_ids();
     return std::find(ids.begin(), ids.end(), id.value()) != ids.end();
@@ -48,9 +48,11 @@ std::optional<internal::HealthPlan> PlanKeeper::Next(absl::Duration now, const i
   auto* ids = next.mutable_member_ids();
   std::sort(ids->begin(), ids->end());
   next.set_floor_percent(floor_percent);
+  next.set_last_resort(last_resort);
   const bool same =
       std::equal(ids->begin(), ids->end(), current.member_ids().begin(), current.member_ids().end());
-  if (current.epoch() != 0 && same && current.floor_percent() == floor_percent) return std::nullopt;
+  const bool same_floor = current.floor_percent() == floor_percent && current.last_resort() == last_resort;
+  if (current.epoch() != 0 && same && same_floor) return std::nullopt;
   if (ids->empty()) return std::nullopt;
   next.set_epoch(current.epoch() + 1);
   return next;

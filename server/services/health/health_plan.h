@@ -38,7 +38,8 @@ class PlanKeeper {
   // `members`: all that could take part, this one among them. The plan to propose in place of `current`
   // (epoch 0: there is none); nothing: it may stay as it is.
   std::optional<internal::HealthPlan> Next(absl::Duration now, const internal::HealthPlan& current,
-                                           const std::vector<Member>& members, uint32_t floor_percent);
+                                           const std::vector<Member>& members, uint32_t floor_percent,
+                                           bool last_resort = false);
   // This member does not lead: what it has heard is of no use.
   void Forget() { seen_.clear(); }
 

@@ -5,11 +5,10 @@
 
 #include "common/check.h"
 #include "common/names/checks.h"
+#include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
-
-using cairn::v1::InstanceState;
 
 namespace {
 
@@ -120,7 +119,9 @@ void HealthService::KeepPlan() {
          }));
     members.push_back({member.id, heard});
   }
-  auto next = keeper_.Next(kernel_.loop().Now(), plan_, members, options_.floor_percent);
+  const bool last_resort =
+      !options_.floor_is_explicit && kernel_.store().level() >= storage::Level::kLastResort;
+  auto next = keeper_.Next(kernel_.loop().Now(), plan_, members, options_.floor_percent, last_resort);
   if (next.has_value() && !proposing_plan_) ProposePlan(*std::move(next));
 }
 
@@ -263,38 +264,52 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
   if (!decided.has_value()) return;
   running->decided = *decided;
   running->note = std::move(result.note);
+  running->port_closed = result.port_closed;
   const auto watched = watched_.find(key);
   if (watched != watched_.end()) Report(watched->second, running);
 }
 
-InstanceState HealthService::RecordedState(const Watched& watched, const std::string& check) {
+HealthService::Recorded HealthService::RecordedResult(const Watched& watched, const std::string& check,
+                                                      bool needs_port) {
   const std::string key = KeyOf({watched.name_space, watched.service}, watched.id);
   const auto window = kernel_.store().FindSystem(storage::FlapKeyOf(key, check));
   internal::FlapRecord flaps;
   if (window.ok() && window->has_value() && flaps.ParseFromString(*(*window)->bytes) &&
       flaps.held_state() != cairn::v1::INSTANCE_STATE_UNSPECIFIED) {
-    return flaps.held_state();
+    return {flaps.held_state(), flaps.held_port_closed()};
   }
   const auto quiet =
       kernel_.store().FindSystem(storage::QuietKeyOf({watched.name_space, watched.service, watched.id}));
   internal::QuietRecord record;
   if (quiet.ok() && quiet->has_value() && record.ParseFromString(*(*quiet)->bytes)) {
     for (const internal::CheckRecord& each : record.pending()) {
-      if (each.id() == check) return each.state();
+      if (each.id() == check) return {each.state()};
+    }
+  }
+  if (needs_port) {
+    const auto stored = kernel_.store().FindSystem(key);
+    if (!stored.ok() || !stored->has_value()) return {};
+    const internal::InstanceRecord instance = storage::ParseInstanceRecord(**stored);
+    for (const internal::CheckRecord& each : instance.checks()) {
+      if (each.id() == check) return {each.state(), each.port_closed()};
     }
   }
   const CatalogInstance* instance =
       registry_.catalog().FindInstance(watched.name_space, watched.service, watched.id);
-  if (instance == nullptr) return cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  if (instance == nullptr) return {};
   for (const cairn::v1::CheckStatus& each : instance->shown.check_status()) {
-    if (each.id() == check) return each.state();
+    if (each.id() == check) return {each.state()};
   }
-  return cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+  return {};
 }
 
 void HealthService::Report(const Watched& watched, const std::shared_ptr<Running>& running) {
   const std::string& check = running->target->check.id();
-  if (running->proposing || RecordedState(watched, check) == running->decided) return;
+  if (running->proposing) return;
+  // Only the last resort needs to know of a closed port, and older builds do not know the field.
+  const bool port_closed = running->port_closed && plan_.last_resort();
+  const Recorded recorded = RecordedResult(watched, check, port_closed);
+  if (recorded.state == running->decided && (recorded.port_closed || !port_closed)) return;
   running->proposing = true;
   ++counted_.reports;
   internal::Command command;
@@ -306,6 +321,7 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   result->set_check(check);
   result->set_state(running->decided);
   result->set_note(running->note);
+  result->set_port_closed(port_closed);
   result->set_epoch(plan_.epoch());
   kernel_.Propose(kernel_.own(), std::move(command),
                   lifetime_.Guard([this, weak = std::weak_ptr(running)](storage::Result&& done) {

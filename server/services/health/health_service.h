@@ -36,6 +36,8 @@ namespace cairn::server {
 
 struct HealthOptions {
   uint32_t floor_percent = 50;
+  // From feature level 6 on, the last resort replaces `floor_percent`, unless the operator has set that.
+  bool floor_is_explicit = false;
 };
 
 struct HealthCheckStats {
@@ -85,7 +87,8 @@ class HealthService final : private RegistryService::Observer, private SystemLis
     Streak streak;
     cairn::v1::InstanceState decided = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
     std::string note;
-    absl::Duration due;  // when the next run is meant to begin
+    bool port_closed = false;  // in the run that `decided` comes from
+    absl::Duration due;        // when the next run is meant to begin
     bool under_way = false;
     bool proposing = false;
     std::unique_ptr<Timer> timer;
@@ -126,7 +129,13 @@ class HealthService final : private RegistryService::Observer, private SystemLis
   void OnResult(const std::string& key, const std::shared_ptr<Running>& running, absl::Duration began,
                 ProbeResult result);
   void Report(const Watched& watched, const std::shared_ptr<Running>& running);
-  cairn::v1::InstanceState RecordedState(const Watched& watched, const std::string& check);
+  // A check's latest result in the store, whether it is shown or not.
+  struct Recorded {
+    cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_UNSPECIFIED;
+    bool port_closed = false;
+  };
+  // `port_closed` costs another read of the store, so it is filled in only with `needs_port`.
+  Recorded RecordedResult(const Watched& watched, const std::string& check, bool needs_port);
   absl::Duration Chance(absl::Duration below);
 
   const HealthOptions options_;

@@ -202,7 +202,11 @@ awaitable<ProbeResult> RunHop(const ProbeContext& context, const ProbeTarget& ta
   // For all that follows: each operation looks at the same moment.
   stream.expires_at(hop.deadline);
   const auto [not_connected, endpoint] = co_await stream.async_connect(resolved.endpoints, kAsync);
-  if (not_connected) co_return BadFor("connecting", not_connected, target);
+  if (not_connected) {
+    ProbeResult result = BadFor("connecting", not_connected, target);
+    result.port_closed = not_connected == asio::error::connection_refused;
+    co_return result;
+  }
   if (hop.url.tls) co_return co_await AskTls(context, std::move(stream), target, hop);
   co_return co_await Ask(stream, target, hop);
 }

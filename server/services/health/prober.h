@@ -27,6 +27,7 @@ struct ProbeResult {
   cairn::v1::InstanceState state = cairn::v1::INSTANCE_STATE_CRITICAL;  // PASSING, WARNING, CRITICAL
   std::string note;                                                     // what was answered, in one line
   bool timed_out = false;                                               // there was no answer in time
+  bool port_closed = false;                                             // the target refused the connection
   bool ran = true;        // false: this member could not ask, which says nothing of the instance
   absl::Duration waited;  // until it began, because too many others were under way
   absl::Duration took;    // from then on

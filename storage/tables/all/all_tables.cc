@@ -67,7 +67,8 @@ const TableRules kAllTables[] = {
      .apply = ApplyToRegistry,
      .needs = NeedsOfPart<&Command::registry>,
      .space_cost = SpaceCostOfPart<&Command::registry>,
-     .leased_tables = {kInstanceTable, kQuietTable, kFlapTable, kCriticalTable, kTtlCheckTable},
+     .leased_tables = {kInstanceTable, kQuietTable, kFlapTable, kCriticalTable, kTtlCheckTable,
+                       kLastResortTable},
      .expire = ExpireInstances,
      .followed_table = kInstanceTable,
      .on_changed = OnInstanceChanged},  // ends Consul's sessions

@@ -60,9 +60,25 @@ bool ShowHeldChange(const FlapWindow& window, cairn::internal::InstanceRecord* i
     if (LatestIn(window.record, check) == check.state()) return false;
     check.set_state(window.record.held_state());
     check.set_note(window.record.held_note());
+    check.set_port_closed(window.record.held_port_closed());
     return true;
   }
   return false;
+}
+
+// A check that is critical already has found its port closed. That is no change of state, so it is no flap.
+void NoteClosedPort(const std::string& note, FlapWindow window, CheckRecord* check, InstanceChange* change,
+                    TableTxn* txn) {
+  constexpr auto kFailed = cairn::v1::INSTANCE_STATE_CRITICAL;
+  if (window.record.held_state() == kFailed && !window.record.held_port_closed()) {
+    window.record.set_held_port_closed(true);
+    window.record.set_held_note(note);
+    WriteWindow(window, txn);
+  }
+  if (check->state() != kFailed || check->port_closed()) return;
+  check->set_port_closed(true);
+  check->set_note(note);
+  change->Put();
 }
 
 }  // namespace
@@ -87,19 +103,24 @@ void CountInstanceTtlChange(InstanceChange* change, TableTxn* txn) {
 void ShowOrHoldResult(const cairn::internal::CheckResult& result, CheckRecord* check, InstanceChange* change,
                       TableTxn* txn) {
   FlapWindow window = ReadWindow(FlapKeyOf(change->key(), check->id()), txn);
-  if (LatestIn(window.record, *check) == result.state()) return;
+  if (LatestIn(window.record, *check) == result.state()) {
+    if (result.port_closed()) NoteClosedPort(result.note(), std::move(window), check, change, txn);
+    return;
+  }
   change->CountCriticalTime(*check, result.state());
   if (check->state() != cairn::v1::INSTANCE_STATE_STARTING) {
     const bool is_held = CountFlap(&window.record);
     if (is_held) {
       window.record.set_held_state(result.state());
       window.record.set_held_note(result.note());
+      window.record.set_held_port_closed(result.port_closed());
     }
     WriteWindow(window, txn);
     if (is_held) return;
   }
   check->set_state(result.state());
   check->set_note(result.note());
+  check->set_port_closed(result.port_closed());
   change->Put();
 }
 

@@ -69,7 +69,10 @@ ClientError ApplyHealthPlan(const HealthPlan& plan, TableTxn* txn) {
     return ClientError::kHealthPlanOutdated;
   }
   txn->Put(Space::kSystem, std::string(1, kHealthPlanTable), plan.SerializeAsString(), 0);
-  if (current.has_value() && current->floor_percent() != plan.floor_percent()) ServiceFloor::ApplyNew(txn);
+  if (current.has_value() &&
+      (current->floor_percent() != plan.floor_percent() || current->last_resort() != plan.last_resort())) {
+    ServiceFloor::ApplyNew(plan, txn);
+  }
   return ClientError::kOk;
 }
 
@@ -129,6 +132,7 @@ bool ReplaceChecks(const cairn::internal::InstanceRegistration& registration, In
     } else if (goes_on) {
       check.set_state(former->state());
       check.set_note(former->note());
+      check.set_port_closed(former->port_closed());
     } else {
       same = false;
       if (!IsResult(check.state())) check.set_state(cairn::v1::INSTANCE_STATE_STARTING);

@@ -10,6 +10,7 @@
 #include "storage/tables/registry/health_rules.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/last_resort.h"
 #include "storage/tables/registry/service_floor.h"
 #include "storage/tables/registry/ttl_checks.h"
 
@@ -260,6 +261,10 @@ void ExpireInstances(std::span<const std::string> keys, TableTxn* txn) {
     }
     if (key[0] == kFlapTable) {
       EndFlapWindow(key, txn);
+      continue;
+    }
+    if (key[0] == kLastResortTable) {
+      ExpireFailure(key, txn);
       continue;
     }
     if (key[0] == kCriticalTable) {

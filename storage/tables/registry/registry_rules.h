@@ -13,7 +13,7 @@
 // A permanent one (ttl_s 0) has no lease. A check may have a time of its own, after which its instance is
 // removed while it is critical, and one that its owner reports has a TTL of its own (ttl_checks.h). While
 // failures of a service are held back (service_floor.h), none of its instances is removed by expiry, for a
-// day at most.
+// day at most. A hold as the last resort ends after 15 minutes.
 //
 // Thread safety: none; the store's thread, while it applies.
 #ifndef CAIRN_STORAGE_TABLES_REGISTRY_REGISTRY_RULES_H_

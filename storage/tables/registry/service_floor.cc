@@ -1,5 +1,6 @@
 #include "storage/tables/registry/service_floor.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -7,6 +8,7 @@
 #include "storage/tables/registry/health_rules.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/last_resort.h"
 
 namespace cairn::storage {
 
@@ -31,6 +33,37 @@ bool IsTrulyHealthy(const InstanceRecord& record) {
   return record.set_state() == kNone ? IsHealthy(TrueState(record)) : IsHealthy(record.set_state());
 }
 
+// True if a TTL or a check has failed, and neither the owner nor an operator has taken the instance out.
+bool HasFailed(const InstanceRecord& record) {
+  return IsCounted(record) && !IsTrulyHealthy(record) && IsHealthy(OwnState(record));
+}
+
+bool MayBeLastResort(const InstanceRecord& record) {
+  return HasFailed(record) &&
+         std::ranges::none_of(record.checks(), &cairn::internal::CheckRecord::port_closed);
+}
+
+bool IsDecidedByHand(const InstanceRecord& record) {
+  return record.draining() || record.set_state() != kNone;
+}
+
+using KeyedInstances = std::vector<std::pair<std::string, InstanceRecord>>;
+
+KeyedInstances HeldInstances(const std::string& prefix, TableTxn* txn) {
+  KeyedInstances held;
+  txn->Visit(Space::kSystem, prefix, [&held](std::string_view key, const TableValue& value) {
+    InstanceRecord record = ParseInstanceRecord(value);
+    if (record.held() != kNone) held.emplace_back(key, std::move(record));
+    return true;
+  });
+  return held;
+}
+
+void WriteHold(std::string_view key, InstanceRecord record, cairn::v1::InstanceState held, TableTxn* txn) {
+  record.set_held(held);
+  txn->Put(Space::kSystem, key, record.SerializeAsString(), record.lease());
+}
+
 void Add(const InstanceRecord& record, uint32_t by, ServiceCount* count) {
   if (IsCounted(record)) {
     count->set_instances(count->instances() + by);
@@ -53,7 +86,11 @@ bool ServiceFloor::Concerns(const InstanceRecord* before, const InstanceRecord& 
   return !Equal(was, is) || was.held() > 0;
 }
 
-void ServiceFloor::ApplyNew(TableTxn* txn) {
+void ServiceFloor::ApplyNew(const cairn::internal::HealthPlan& plan, TableTxn* txn) {
+  if (!plan.last_resort()) {
+    for (const std::string& key : InstancesWithFailure(std::string(1, kInstanceTable), txn))
+      ForgetFailure(key, txn);
+  }
   std::vector<std::string> services;  // by key of an instance, as the constructor wants it
   txn->Visit(Space::kSystem, std::string(1, kServiceCountTable),
              [&services](std::string_view key, const TableValue& value) {
@@ -62,13 +99,19 @@ void ServiceFloor::ApplyNew(TableTxn* txn) {
                if (count.held() > 0) services.push_back(InstanceKeyOfCount(key));
                return true;
              });
-  for (const std::string& service : services) ServiceFloor(service, txn).Finish();
+  for (const std::string& service : services) {
+    ServiceFloor floor(service, txn);
+    if (plan.last_resort()) floor.LimitHolds();
+    floor.Finish();
+  }
 }
 
-ServiceFloor::ServiceFloor(std::string_view instance_key, TableTxn* txn) : txn_(txn) {
+ServiceFloor::ServiceFloor(std::string_view instance_key, TableTxn* txn)
+    : txn_(txn), instance_key_(instance_key) {
   const std::optional<cairn::internal::HealthPlan> plan = CurrentHealthPlan(txn);
   if (!plan.has_value()) return;
   counts_ = true;
+  last_resort_ = plan->last_resort();
   floor_percent_ = plan->floor_percent();
   InstanceName name;
   CAIRN_CHECK(ParseInstanceKey(instance_key, &name)) << "no key of an instance";
@@ -101,12 +144,14 @@ bool ServiceFloor::HasInstances() const {
 }
 
 bool ServiceFloor::Below() const {
-  return count_.instances() >= kFewestInstances &&
-         uint64_t{100} * count_.healthy() < uint64_t{floor_percent_} * count_.instances();
+  if (count_.instances() < kFewestInstances) return false;
+  if (last_resort_) return count_.healthy() == 0;
+  return uint64_t{100} * count_.healthy() < uint64_t{floor_percent_} * count_.instances();
 }
 
 void ServiceFloor::Replace(const InstanceRecord* before, InstanceRecord* after) {
   if (!counts_) return;
+  if (last_resort_ && after == nullptr) ForgetFailure(instance_key_, txn_);
   ServiceCount was;
   if (before != nullptr) Add(*before, 1, &was);
   // Who never counted goes without being counted.
@@ -118,32 +163,66 @@ void ServiceFloor::Replace(const InstanceRecord* before, InstanceRecord* after) 
   if (after == nullptr) return;
   after->set_held(kNone);
   Add(*after, 1, &count_);
-  const bool has_failed = IsCounted(*after) && !IsTrulyHealthy(*after) && IsHealthy(OwnState(*after));
+  if (last_resort_) return DecideLastResort(before, after);
   // What a person has set is no failure that goes, nor what it was before.
-  const bool by_hand = before != nullptr && (before->draining() || before->set_state() != kNone);
-  if (!has_failed || by_hand || !IsHealthy(shown) || !Below()) return;
+  const bool by_hand = before != nullptr && IsDecidedByHand(*before);
+  if (!HasFailed(*after) || by_hand || !IsHealthy(shown) || !Below()) return;
   after->set_held(shown);
   count_.set_held(count_.held() + 1);
 }
 
-void ServiceFloor::Release() {
-  std::vector<std::pair<std::string, TableValue>> held;
-  txn_->Visit(Space::kSystem, InstancePrefix(name_space_, service_),
-              [&held](std::string_view key, const TableValue& value) {
-                if (ParseInstanceRecord(value).held() != kNone) held.emplace_back(key, value);
-                return true;
-              });
-  for (const auto& [key, value] : held) {
-    InstanceRecord record = ParseInstanceRecord(value);
-    record.set_held(kNone);
-    txn_->Put(Space::kSystem, key, record.SerializeAsString(), record.lease());
+void ServiceFloor::DecideLastResort(const InstanceRecord* before, InstanceRecord* after) {
+  if (before == nullptr) return;
+  const bool fails_now = !IsDecidedByHand(*before) && IsTrulyHealthy(*before) && HasFailed(*after);
+  // A drain or a deregistration of the last healthy instance must not bring dead instances back.
+  lost_last_healthy_ = fails_now && Below();
+  if (!MayBeLastResort(*after)) return ForgetFailure(instance_key_, txn_);
+  if (fails_now && count_.instances() >= kFewestInstances)
+    RememberFailure(instance_key_, ShownState(*before), /*is_held=*/Below(), txn_);
+  const bool stays_held = before->held() != kNone && FindFailure(instance_key_, txn_).has_value();
+  if (!Below() || !(fails_now || stays_held)) return;
+  after->set_held(ShownState(*before));
+  count_.set_held(count_.held() + 1);
+}
+
+void ServiceFloor::HoldRecentFailures() {
+  for (const std::string& key : InstancesWithFailure(InstancePrefix(name_space_, service_), txn_)) {
+    const std::optional<cairn::internal::LastResortRecord> failure = FindFailure(key, txn_);
+    const std::optional<TableValue> value = txn_->Get(Space::kSystem, key);
+    if (!failure.has_value() || !value.has_value()) continue;
+    InstanceRecord record = ParseInstanceRecord(*value);
+    if (record.held() != kNone || !MayBeLastResort(record)) continue;
+    if (!failure->was_held()) RememberFailure(key, failure->state(), /*is_held=*/true, txn_);
+    WriteHold(key, std::move(record), failure->state(), txn_);
+    count_.set_held(count_.held() + 1);
   }
+}
+
+// Puts the holds that `floor_percent` has begun under the rules of the last resort.
+void ServiceFloor::LimitHolds() {
+  count_ = stored_.value_or(ServiceCount());
+  is_counted_ = true;
+  if (!Below()) return;
+  for (auto& [key, record] : HeldInstances(InstancePrefix(name_space_, service_), txn_)) {
+    if (!MayBeLastResort(record)) {
+      WriteHold(key, std::move(record), kNone, txn_);
+      count_.set_held(count_.held() - 1);
+    } else if (!FindFailure(key, txn_).has_value()) {
+      RememberFailure(key, record.held(), /*is_held=*/true, txn_);
+    }
+  }
+}
+
+void ServiceFloor::Release() {
+  for (auto& [key, record] : HeldInstances(InstancePrefix(name_space_, service_), txn_))
+    WriteHold(key, std::move(record), kNone, txn_);
   count_.set_held(0);
 }
 
 void ServiceFloor::Finish() {
   if (!counts_ || (!is_counted_ && !stored_.has_value())) return;
   if (!is_counted_) count_ = *stored_;
+  if (lost_last_healthy_) HoldRecentFailures();
   if (count_.held() > 0 && !Below()) Release();
   const std::string key = ServiceCountKeyOf(name_space_, service_);
   if (Equal(count_, {}) && !HasInstances()) {

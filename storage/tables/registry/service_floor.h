@@ -1,13 +1,17 @@
-// The floor against mass failure: when so much of a service fails that less than a part of it would be left
-// (the plan's floor_percent; services of three instances or more), it is more likely that those who look are
-// wrong than that all is lost. What fails beyond the floor is *held*: shown as it was, and marked. Who falls
-// first is not held, so what is shown is the last list above the floor.
+// The floor against mass failure. If most of a service fails at once, faulty checks are more likely than a
+// dead service. The floor then *holds* failed instances: they keep their healthy state and are marked. It
+// needs three instances. A starting instance neither counts nor fails. The health plan selects one of two
+// rules:
 //
-// Only failures are held: TTLs that ran out, and checks. What an owner or a person says (deregistration,
-// draining, a state set or reported) counts at once. When the floor is reached again, by recoveries, new
-// instances or removals, all that is held is shown as it is. Until then no expiry removes an instance of the
-// service, or the removal of those that fell first would bring it back. One that is starting neither counts
-// nor fails.
+//   last_resort    The service is below the floor while it has no healthy instance. When its last healthy
+//                  instance fails, all instances that have just failed are held (last_resort.h). An instance
+//                  whose check has found its port closed is not held.
+//   floor_percent  The service is below the floor while a smaller part of it is healthy. Each instance that
+//                  fails below the floor is held. Those that failed earlier are not.
+//
+// Only expired TTLs and failed checks are held. Deregistration, draining and states that are set or reported
+// count at once. When the service reaches the floor again, every hold ends. Until then no expiry removes an
+// instance, because removals could leave too few instances for a floor.
 //
 // How many instances of a service there are and are truly healthy stands in a record of its own
 // (ServiceCount), so that a change costs the same however many there are. Before there is a plan nothing is
@@ -34,9 +38,8 @@ class ServiceFloor {
   static bool Concerns(const cairn::internal::InstanceRecord* before,
                        const cairn::internal::InstanceRecord& after);
 
-  // The plan has another floor now: shows what is held by the former one alone. What was shown as failed
-  // stays so.
-  static void ApplyNew(TableTxn* txn);
+  // The plan has another floor now. Ends the holds that the new floor does not allow, and begins none.
+  static void ApplyNew(const cairn::internal::HealthPlan& plan, TableTxn* txn);
 
   // One change of one instance; `instance_key` is borrowed.
   ServiceFloor(std::string_view instance_key, TableTxn* txn);
@@ -44,7 +47,7 @@ class ServiceFloor {
   // Before the record is written: counts it and decides whether it is held. nullptr: there was none, or is
   // none any more.
   void Replace(const cairn::internal::InstanceRecord* before, cairn::internal::InstanceRecord* after);
-  // After it has been written: shows what need not be held any longer.
+  // After it has been written: begins or ends the holds of the other instances.
   void Finish();
   // Whether failures of the service are held back.
   bool Holds() const { return stored_.has_value() && stored_->held() > 0; }
@@ -53,10 +56,17 @@ class ServiceFloor {
   cairn::internal::ServiceCount Count() const;
   bool Below() const;
   bool HasInstances() const;
+  void DecideLastResort(const cairn::internal::InstanceRecord* before,
+                        cairn::internal::InstanceRecord* after);
+  void HoldRecentFailures();
+  void LimitHolds();
   void Release();
 
   TableTxn* const txn_;
+  const std::string_view instance_key_;
   bool counts_ = false;  // there is a plan
+  bool last_resort_ = false;
+  bool lost_last_healthy_ = false;  // by this change, and through a failure
   uint32_t floor_percent_ = 0;
   std::string name_space_;
   std::string service_;

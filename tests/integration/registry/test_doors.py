@@ -16,6 +16,8 @@ import grpc
 import pytest
 
 from harness import Api, Client, Cluster, despite_elections, wait_until
+from harness.agent import Agent
+from harness.auth import metric_total
 from harness.cluster import free_port
 
 PROTO = "proto/cairn/v1/registry.proto"
@@ -134,6 +136,72 @@ def by_picks(registry, member, service, revision):
 
 
 DOORS = [by_grpc, by_watch, by_json, by_consul, by_dns, by_picks]
+
+
+def test_every_door_offers_dead_instances_only_as_the_last_resort(doors, registry, cli):
+    member, service, live = doors.members[0], "shrinks", {"10.2.0.1"}
+    everybody = {f"10.2.0.{number}" for number in range(1, 5)}
+    agent = Agent(cli, doors.endpoints)
+    agent.write(f"watch: [{service}]\n")
+    consul = f"/v1/health/service/{service}?passing=true"
+
+    def cairn(*arguments):
+        command = [cli, "--endpoints", member.endpoint, "--timeout", "20s", *arguments]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=120)
+        return done.stdout + done.stderr
+
+    def expect(addresses, expired):
+        def settled():
+            found = calls.Discover(registry.DiscoverRequest(service=service), timeout=20)
+            return sum(one.expired for one in found.instances) == expired and found
+
+        found = wait_until(settled, 60, f"{expired} expired instances")
+        degraded = expired == len(everybody)
+        assert found.degraded == degraded
+        for door in DOORS:
+            assert door(registry, member, service, found.header.revision)[1] == addresses, door.__name__
+        query = f"/v1/registry/discover?service={service}&only_healthy=true&min_revision={found.header.revision}"
+        local = wait_until(lambda: agent.get(query), 60, "the agent's answer")
+        assert ({one["address"] for one in local["instances"]}, local["degraded"]) == (addresses, degraded)
+        assert ("X-Cairn-Degraded" in ask(member.ports["consul"], "GET", consul)[1]) == degraded
+        assert metric_total(member, "cairn_registry_degraded_services") == degraded
+        assert ("services: 1 service is degraded" in cairn("doctor")) == degraded
+        assert ("degraded" in cairn("service", "pick", service)) == degraded
+
+    def put(address, ttl_s):
+        instance = registry.Instance(service=service, id=address, address=address, ttl_s=ttl_s, remove_after_s=600)
+        instance.ports.add(number=80)
+        assert not calls.Register(registry.RegisterRequest(instances=[instance]), timeout=20).results[0].error
+
+    with contextlib.closing(agent), Client(registry, member.endpoint) as client:
+        calls = client.Registry
+        agent.start()
+        for address in everybody:
+            put(address, ttl_s=600)
+        wait_until(lambda: metric_total(member, "cairn_health_plan_epoch"), 60, "the health plan")
+        for address in everybody - live:
+            put(address, ttl_s=2)
+        expect(live, expired=3)
+
+        put(*live, ttl_s=2)
+        expect(everybody, expired=4)
+
+        # A watch and a blocking query that have begun during the hold hear of its end.
+        healthy = registry.WatchRequest(service=service, selector=registry.Selector(only_healthy=True))
+        watch = calls.Watch(healthy, timeout=60)
+        assert next(watch).degraded
+        index = ask(member.ports["consul"], "GET", consul)[1]["X-Consul-Index"]
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", member.ports["consul"], timeout=60)) as blocked:
+            blocked.request("GET", f"{consul}&index={index}")
+            put(*live, ttl_s=600)
+            assert {one["Service"]["Address"] for one in json.load(blocked.getresponse())} == live
+        update = next(response for response in watch if response.changes)
+        watch.cancel()
+        assert not update.degraded
+        assert {change.instance.id for change in update.changes if change.removed} == everybody - live
+        expect(live, expired=3)
+        names = [registry.InstanceId(service=service, id=address) for address in everybody]
+        calls.Deregister(registry.DeregisterRequest(instances=names), timeout=20)
 
 
 def test_every_door_shows_the_same_at_a_revision(doors, registry):

@@ -360,16 +360,47 @@ def test_when_members_die_or_stand_still_others_take_over(server, registry):
                 return found if all(each.check_status[0].state == CRITICAL for each in found.instances) else None
 
             found = wait_until(all_failed, 60, "the failures to be seen by those who are left")
-            # Half of them is believed; of the rest the last good list is kept, and it says so.
+            # All have failed at once, so all are served as the last resort.
             assert found.degraded
-            states = [each.state for each in found.instances]
-            assert states.count(CRITICAL) == count // 2 and states.count(PASSING) == count // 2
-            assert sum(each.held for each in found.instances) == count // 2
+            assert [(each.state, each.held) for each in found.instances] == [(PASSING, True)] * count
             # Who leaves in good order is never hidden.
             held = next(each for each in found.instances if each.held)
             names = [registry.InstanceId(service="many", id=held.id)]
             calls.Deregister(registry.DeregisterRequest(instances=names), timeout=10)
             assert held.id not in [each.id for each in discover(registry, calls, "many").instances]
+
+
+def held_ids(registry, calls, service):
+    return [each.id for each in discover(registry, calls, service).instances if each.held]
+
+
+def test_an_instance_with_a_closed_port_is_not_held(shared_cluster, registry):
+    member = shared_cluster.members[0]
+    with HttpBackend() as stays, connect(registry, member) as calls:
+        check = http_check(registry)
+        with HttpBackend() as closes_later:
+            with HttpBackend() as closes_first:
+                ports = {"first": closes_first.port, "later": closes_later.port, "stays": stays.port}
+                register(registry, calls, *(an_instance(registry, "ports", *one, check) for one in ports.items()))
+                wait_for_state(registry, calls, "ports", PASSING)
+            stays.default_status = closes_later.default_status = 500
+            wait_until(lambda: held_ids(registry, calls, "ports") == ["later", "stays"], 60, "the open ports' hold")
+        wait_until(lambda: held_ids(registry, calls, "ports") == ["stays"], 60, "the second closed port")
+        assert [each.state for each in discover(registry, calls, "ports").instances] == [CRITICAL, CRITICAL, PASSING]
+
+
+def test_an_explicit_floor_holds_a_closed_port_beside_a_healthy_instance(server, registry):
+    with (
+        Cluster(server, members=1, flags=["--health-floor-percent=50"]) as cluster,
+        connect(registry, cluster.members[0]) as calls,
+    ):
+        with HttpBackend() as web:
+            dying = [an_instance(registry, "floor", name, web.port, http_check(registry)) for name in "abc"]
+            register(registry, calls, an_instance(registry, "floor", "live", web.port), *dying)
+            wait_for_state(registry, calls, "floor", PASSING)
+        assert len(wait_until(lambda: held_ids(registry, calls, "floor"), 60, "the hold")) == 1
+        states = [each.state for each in discover(registry, calls, "floor").instances]
+        assert sorted(states) == [PASSING, PASSING, CRITICAL, CRITICAL]
 
 
 def test_recovery_is_shown_at_once_and_only_flapping_is_damped(shared_cluster, registry):

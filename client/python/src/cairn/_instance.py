@@ -28,7 +28,11 @@ class Port:
 
 @dataclasses.dataclass(frozen=True)
 class Instance:
-    """One instance of a service. The registry sets `generation`, and raises it with every registration of the id."""
+    """One instance of a service.
+
+    The registry sets `generation`, and raises it with every registration of the id. It sets `held` if the instance has
+    failed, and is offered only because too few others are healthy.
+    """
 
     service: str
     id: str
@@ -45,6 +49,7 @@ class Instance:
     ttl_s: int = 10
     state: State = State.PASSING
     generation: int = 0
+    held: bool = False
 
     @property
     def healthy(self) -> bool:
@@ -92,4 +97,5 @@ def instance_of(message: Any) -> Instance:
         ttl_s=message.ttl_s,
         state=State(message.state),
         generation=message.generation,
+        held=message.held,
     )

@@ -50,6 +50,7 @@ TEST(DeployFilesTest, SingleMemberFileSaysWhatTheDefaultsAre) {
   EXPECT_EQ(from_file.max_txn_ops, defaults.max_txn_ops);
   EXPECT_EQ(from_file.max_request_bytes, defaults.max_request_bytes);
   EXPECT_EQ(from_file.watch_progress_notify_interval, defaults.watch_progress_notify_interval);
+  EXPECT_FALSE(from_file.health_floor_is_explicit);
 }
 
 TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
@@ -71,7 +72,9 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
     // An older build refuses settings that it does not know, so later settings are commented out.
     const bool is_later = later.contains(setting.name) ||
                           (setting.group == kSecurityGroup && setting.name != "insecure-listen");
-    std::string line = (is_later ? "\n# " : "\n") + std::string(setting.name) + ":";
+    // An explicit health floor selects another rule, even with the default value.
+    const bool is_comment = is_later || setting.name == "health-floor-percent";
+    std::string line = (is_comment ? "\n# " : "\n") + std::string(setting.name) + ":";
     if (!setting.default_value.empty()) line += " " + std::string(setting.default_value) + "\n";
     EXPECT_THAT(text.str(), ::testing::HasSubstr(line));
   }

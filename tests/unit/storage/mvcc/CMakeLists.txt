@@ -9,6 +9,7 @@ cairn_test(mvcc_test
     counted_tree_test.cc
     failure_scenarios_test.cc
     key_table_test.cc
+    ${unit}/storage/tables/registry/last_resort_test.cc
     member_table_test.cc
     ${unit}/storage/tables/registry/health_rules_test.cc
     ${unit}/storage/tables/registry/registry_rules_test.cc

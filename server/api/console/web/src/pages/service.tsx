@@ -43,7 +43,7 @@ function reasons(instance: Instance): string[] {
   for (const check of checkStatus.filter((each) => toneOf(each.state) !== "passing")) {
     found.push(noted(`Check ${check.id} is ${lastWord(check.state)}`, check.note));
   }
-  if (held) found.push("Failed, but keeps its state because too many instances failed at once");
+  if (held) found.push("Failed, but still offered because too few other instances are healthy");
   if (!found.length && toneOf(state) !== "passing") found.push(noted(`Reports itself as ${lastWord(state)}`, note));
   return found;
 }
