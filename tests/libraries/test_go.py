@@ -9,6 +9,7 @@ import subprocess
 
 import logins
 import pytest
+import syncs
 from google.protobuf import descriptor_pb2
 from harness import Cluster, build_go, wait_until
 from harness.api import SOURCE_ROOT
@@ -65,9 +66,9 @@ class Refused(Exception):
 class Driver:
     """One process of go/driver. `variables` are its CAIRN_* variables, and `options` override cairn.Options."""
 
-    def __init__(self, project, variables, options):
+    def __init__(self, project, variables, options, wrapper=()):
         self.process = subprocess.Popen(
-            [project / "bin" / "driver", json.dumps(options)],
+            [*wrapper, project / "bin" / "driver", json.dumps(options)],
             env=ENVIRONMENT | variables,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -349,6 +350,16 @@ def test_local_copies_serve_while_the_cluster_is_away(server, operate, start, tm
         operate(cluster, "config", "remove", "acme/prod/shop", "reject", "--yes")
         go.wait_for_values("acme/prod/shop", {"color": "blue"})
         wait_until(lambda: not go("seen", name="web")["Value"]["Cached"], PATIENCE, "the cluster's list")
+
+
+def test_a_local_copy_is_replaced_durably(project, plain, tmp_path):
+    trace = tmp_path / "trace"
+    go = Driver(project, variables_of(plain), {"CacheDir": str(tmp_path)}, syncs.traced(trace))
+    try:
+        go("watch", query={"service": "durable"})
+        wait_until(lambda: syncs.is_replaced_durably(trace, tmp_path), PATIENCE, "the sync of the directory")
+    finally:
+        go.kill()
 
 
 # --- Failures and logins ---

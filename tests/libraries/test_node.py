@@ -10,6 +10,7 @@ import types
 
 import logins
 import pytest
+import syncs
 from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import password_of
@@ -104,6 +105,17 @@ def test_registrations_picks_configurations_and_bad_input(scenario, single):
 
 def test_cache_files_bridge_an_outage(scenario, single):
     scenario("outage", single)
+
+
+def test_a_cache_file_is_replaced_durably(project, single, tmp_path):
+    code = """
+        import { Cairn } from "cairn-client";
+        const cairn = new Cairn({ timeoutMs: 60_000 });
+        await cairn.watch("durable", { cacheFile: process.env.COPY });
+        await cairn.close();"""
+    command = [*syncs.traced(tmp_path / "trace"), "node", "--input-type=module", "-e", code]
+    node.run(command, project.directory, env=environment(single, COPY=tmp_path / "copy"))
+    wait_until(lambda: syncs.is_replaced_durably(tmp_path / "trace", tmp_path), 60, "the sync of the directory")
 
 
 def test_the_grpc_resolver_follows_a_service_while_a_member_is_killed(scenario, server):

@@ -18,6 +18,7 @@ import threading
 import etcd3
 import logins
 import pytest
+import syncs
 from google.protobuf import descriptor_pb2, descriptor_pool
 from harness import Cluster, wait_until
 from harness.api import SOURCE_ROOT
@@ -279,6 +280,15 @@ def test_a_member_that_hangs_is_left(cluster):
             wait_until(lambda: client.discover("hang") and registration.error is None, WAIT, "the registration")
     finally:
         cluster.members[0].resume()
+
+
+def test_a_local_copy_is_replaced_durably(shared_cluster, tmp_path):
+    code = f"""import cairn
+with cairn.Client({shared_cluster.endpoints}, timeout={WAIT}) as client:
+    client.watch("durable", cache_file="{tmp_path}/copy").close()"""
+    command = [*syncs.traced(tmp_path / "trace"), sys.executable, "-B", "-c", code]
+    subprocess.run(command, cwd=PACKAGE / "src", check=True, timeout=2 * WAIT)
+    wait_until(lambda: syncs.is_replaced_durably(tmp_path / "trace", tmp_path), WAIT, "the sync of the directory")
 
 
 def test_a_program_starts_from_its_local_copies_and_catches_up(server, cli, tmp_path):

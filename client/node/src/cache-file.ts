@@ -1,10 +1,25 @@
 import { randomUUID } from "node:crypto";
 import { open, readFile, rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { CairnError, messageOf } from "./errors.js";
 import { Queue } from "./waiting.js";
 
 const FORMAT = "cairn-node-1";
+
+/** Makes a rename durable. Accepts a system or a directory that does not allow this. */
+async function syncDirectory(path: string): Promise<void> {
+  try {
+    const directory = await open(path, "r");
+    try {
+      await directory.sync();
+    } finally {
+      await directory.close();
+    }
+  } catch (error) {
+    if (!["EACCES", "EPERM", "EINVAL"].includes(Object(error).code)) throw error;
+  }
+}
 
 /** The local copy of a watch's state, as JSON. A crash leaves the old or the new copy, never a mixture. */
 export class CacheFile<T> {
@@ -53,6 +68,7 @@ export class CacheFile<T> {
         await file.close();
       }
       await rename(temporary, this.path);
+      await syncDirectory(dirname(this.path));
     } catch (error) {
       this.#report("written", error);
       await rm(temporary).catch(() => {});

@@ -1,5 +1,6 @@
 """A file that keeps one protobuf message for the time when the cluster is away."""
 
+import errno
 import hashlib
 import os
 import pathlib
@@ -10,6 +11,19 @@ from ._connection import log
 from ._settings import Path
 
 _DIGEST_BYTES = 32
+
+
+def _sync_directory(path: pathlib.Path) -> None:
+    """Makes a rename durable. Accepts a system or a directory that does not allow this."""
+    try:
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
+    except OSError as error:
+        if error.errno not in (errno.EACCES, errno.EPERM, errno.EINVAL):
+            raise
 
 
 class LocalCopy:
@@ -48,6 +62,7 @@ class LocalCopy:
                 os.replace(name, self._path)
             finally:
                 pathlib.Path(name).unlink(missing_ok=True)
+            _sync_directory(self._path.parent)
         except OSError as error:
             log.warning("cannot write the local copy %s: %s", self._path, error)
 
