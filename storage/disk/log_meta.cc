@@ -68,7 +68,8 @@ absl::Status LostData(absl::string_view what) {
   return absl::DataLossError(absl::StrCat(
       what,
       ". The disk lost data that was synced, so this member must not go on under its identity: replace "
-      "it from a healthy member (cairn member replace) and give the new one an empty directory"));
+      "it from a healthy member (cairn member replace) and give the new one an empty directory; if it is the "
+      "only one, restore a backup"));
 }
 
 }  // namespace cairn::storage

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "rocksdb/memtablerep.h"
@@ -13,6 +14,7 @@
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/torn_wal.h"
+#include "storage/disk/wal_check.h"
 #include "storage/ports/coding.h"
 
 namespace cairn::storage {
@@ -28,7 +30,8 @@ rocksdb::Options LogDatabaseOptions(const RocksDbLogStoreOptions& options) {
   rocksdb::Options db(CommonDbOptions(options.env), rocksdb::ColumnFamilyOptions());
   db.create_if_missing = options.create;
   db.create_missing_column_families = options.create;
-  // The default would open with a synced part of the log missing, silently. Only a torn end may be cut off.
+  // The default would open with a synced part of the log missing, silently. CheckWals finds the damage that
+  // this mode also overlooks.
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   // The rarely written meta family must not hold the write-ahead log back. No atomic flush for that: when the
   // next log file cannot be made it leaks references, and closing the database then aborts (tried).
@@ -67,18 +70,12 @@ rocksdb::ColumnFamilyOptions LogFamilyOptions() {
 
 // What a power cut left of a write that was never acknowledged goes; the number of its bytes. DATA_LOSS: it
 // is something else that `found` is about. FAILED_PRECONDITION: it would go, but for `read_only`.
-absl::StatusOr<uint64_t> CutTornEnd(const RocksDbLogStoreOptions& options, const rocksdb::Status& found) {
-  rocksdb::Env* env = options.env != nullptr ? options.env : DefaultEnv();
+absl::StatusOr<uint64_t> CutTornEnd(const RocksDbLogStoreOptions& options, rocksdb::Env* env,
+                                    const rocksdb::Status& found) {
   absl::StatusOr<std::optional<TornFile>> torn = FindTornWal(env, options.path);
   if (torn.ok() && !torn->has_value()) torn = FindTornManifest(env, options.path);
   if (!torn.ok() && !absl::IsDataLoss(torn.status())) return torn.status();
-  if (!torn.ok() || !torn->has_value()) {
-    return absl::DataLossError(absl::StrCat(
-        found.ToString(),
-        ". Votes or entries that this member acknowledged may be missing, so it must not go on under its "
-        "identity: replace it from a healthy member (cairn member replace) and give the new one an empty "
-        "directory; if it is the only one, restore a backup"));
-  }
+  if (!torn.ok() || !torn->has_value()) return absl::DataLossError(found.ToString());
   if (options.read_only) {
     return absl::FailedPreconditionError(
         absl::StrCat((*torn)->path, " ends with ", (*torn)->torn_bytes,
@@ -89,6 +86,14 @@ absl::StatusOr<uint64_t> CutTornEnd(const RocksDbLogStoreOptions& options, const
   return (*torn)->torn_bytes;
 }
 
+// Names the log, and gives damage a next step unless it has one.
+absl::Status LogOpeningError(const std::string& path, const absl::Status& cause) {
+  const std::string message = absl::StrCat("opening the Raft log in ", path, ": ", cause.message());
+  if (absl::IsDataLoss(cause) && !absl::StrContains(message, "cairn member replace"))
+    return LostData(message);
+  return {cause.code(), message};
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLogStoreOptions options) {
@@ -96,8 +101,12 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
       {rocksdb::kDefaultColumnFamilyName, MetaFamilyOptions()}, {"log", LogFamilyOptions()}};
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
-  const std::string doing = absl::StrCat("opening the Raft log in ", options.path);
   rocksdb::Options db_options = LogDatabaseOptions(options);
+  // RocksDB removes the WALs when it opens the database, so the check comes first. A database that is still
+  // being created has acknowledged nothing.
+  const absl::StatusOr<uint64_t> unfinished =
+      options.create ? absl::StatusOr<uint64_t>(0) : CheckWals(db_options.env, options.path);
+  if (!unfinished.ok()) return LogOpeningError(options.path, unfinished.status());
   const auto open = [&] {
     return options.read_only ? rocksdb::DB::OpenForReadOnly(db_options, options.path, families, &handles, &db)
                              : rocksdb::DB::Open(db_options, options.path, families, &handles, &db);
@@ -106,19 +115,16 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
   uint64_t torn_bytes = 0;
   // The list of files may be torn, and the write-ahead log too. What is cut once is whole.
   while (opened.IsCorruption()) {
-    absl::StatusOr<uint64_t> cut = CutTornEnd(options, opened);
-    if (!cut.ok())
-      return absl::Status(cut.status().code(), absl::StrCat(doing, ": ", cut.status().message()));
+    absl::StatusOr<uint64_t> cut = CutTornEnd(options, db_options.env, opened);
+    if (!cut.ok()) return LogOpeningError(options.path, cut.status());
     torn_bytes += *cut;
     opened = open();
   }
-  if (!opened.ok()) return FromRocksDb(opened, doing);
+  if (!opened.ok()) return LogOpeningError(options.path, FromFailedOpen(opened, "RocksDB"));
   std::unique_ptr<RocksDbLogStore> store(
       new RocksDbLogStore(std::move(options), std::unique_ptr<rocksdb::DB>(db), std::move(handles)));
-  store->stats_.torn_bytes = torn_bytes;
-  if (absl::Status status = store->Load(); !status.ok()) {
-    return absl::Status(status.code(), absl::StrCat(doing, ": ", status.message()));
-  }
+  store->stats_.torn_bytes = std::max(torn_bytes, *unfinished);
+  if (absl::Status status = store->Load(); !status.ok()) return LogOpeningError(store->options_.path, status);
   if (store->options_.read_only) return store;
   store->sync_thread_ = std::thread([raw = store.get()] { raw->RunSyncs(); });
   return store;

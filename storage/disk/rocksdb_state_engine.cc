@@ -1,8 +1,10 @@
 #include "storage/disk/rocksdb_state_engine.h"
 
 #include <algorithm>
+#include <chrono>
 #include <condition_variable>
 #include <limits>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,6 +17,7 @@
 #include "storage/disk/gradual_delete.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/steady_rate_limiter.h"
+#include "storage/disk/table_choice.h"
 #include "storage/disk/torn_wal.h"
 #include "storage/ports/coding.h"
 
@@ -27,6 +30,7 @@ constexpr uint64_t kSmallTableBytes = kTableBytes / 8;  // on average
 // Flushed tables stay on level 0 while a compaction is under way, and from 20 there on RocksDB refuses
 // writes.
 constexpr size_t kManyFlushedTables = 6;
+constexpr std::chrono::milliseconds kBusyTablesPause{10};
 constexpr size_t kManyKeys = 16;  // of one MultiGet
 constexpr std::array<const char*, kFamilyCount> kFamilyNames = {"events", "meta", "lease"};
 
@@ -40,6 +44,7 @@ rocksdb::Options DatabaseOptions(const RocksDbStateEngineOptions& options) {
   db.max_manifest_file_size = options.most_manifest_bytes;
   db.rate_limiter =
       std::make_shared<SteadyRateLimiter>(static_cast<int64_t>(options.background_bytes_per_second));
+  if (options.listener != nullptr) db.listeners.push_back(options.listener);
   return db;
 }
 
@@ -50,6 +55,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(const RocksDbStateEngineOptions& opti
   table.block_size = 8 << 10;
   rocksdb::ColumnFamilyOptions family;
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  if (options.comparator != nullptr) family.comparator = options.comparator;
   family.compression = rocksdb::kNoCompression;
   family.write_buffer_size = options.memtable_bytes;
   family.max_write_buffer_number = 3;
@@ -158,23 +164,21 @@ absl::Status ReadStatus(const rocksdb::Status& status) {
   return FromRocksDb(status, "reading the state");
 }
 
-// Whatever damages the end of the list of files is cut off, be it torn or rotten, if the state from before it
-// will do. RocksDB removes the tables that a list does not name when it opens it for writing: so it is looked
-// at first. OK: try again.
-absl::Status CutDamagedManifest(const RocksDbStateEngineOptions& options, const absl::Status& found) {
-  rocksdb::Env* env = options.env != nullptr ? options.env : DefaultEnv();
-  const absl::StatusOr<std::optional<TornFile>> damaged = FindDamagedManifest(env, options.path);
-  if (!damaged.ok() || !damaged->has_value()) return found;
-  const std::string& path = (*damaged)->path;
+// Cuts the list of files before its first torn or damaged record, if the state from before that record will
+// do. Opening for writing removes the tables that the list does not name, so that state is first opened
+// read-only.
+absl::Status CutDamagedManifest(const RocksDbStateEngineOptions& options, rocksdb::Env* env,
+                                const TornFile& damaged) {
+  const std::string& path = damaged.path;
   if (options.read_only) {
     return absl::FailedPreconditionError(
-        absl::StrCat(path, " is damaged in its last ", (*damaged)->torn_bytes,
+        absl::StrCat(path, " is damaged in its last ", damaged.torn_bytes,
                      " bytes: start the member once, it goes on from before them, also without a quorum"));
   }
   const std::string aside = path + ".damaged";
   env->DeleteFile(aside).PermitUncheckedError();  // of a start that a crash ended
   absl::Status status = FromRocksDb(env->LinkFile(path, aside), absl::StrCat("keeping ", path, " aside"));
-  if (status.ok()) status = CutTorn(env, **damaged);
+  if (status.ok()) status = CutTorn(env, damaged);
   if (!status.ok()) return status;
   RocksDbStateEngineOptions look = options;
   look.read_only = true;
@@ -187,6 +191,8 @@ absl::Status CutDamagedManifest(const RocksDbStateEngineOptions& options, const 
   } else {
     absl::Status back = FromRocksDb(env->RenameFile(aside, path), absl::StrCat("putting ", path, " back"));
     if (!back.ok()) return back;
+    return {status.code(),
+            absl::StrCat(path, " is damaged from byte ", damaged.whole_bytes, " on: ", status.message())};
   }
   return status;
 }
@@ -289,14 +295,17 @@ absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> RocksDbStateEngine::Open(
     return options.read_only ? rocksdb::DB::OpenForReadOnly(db_options, options.path, families, &handles, &db)
                              : rocksdb::DB::Open(db_options, options.path, families, &handles, &db);
   };
-  rocksdb::Status opened = open();
-  const std::string doing = absl::StrCat("opening the state in ", options.path);
-  if (opened.IsCorruption()) {
-    const absl::Status cut = CutDamagedManifest(options, FromRocksDb(opened, doing));
-    if (!cut.ok()) return cut;
+  const absl::StatusOr<std::optional<TornFile>> found = FindDamagedManifest(db_options.env, options.path);
+  if (!found.ok() && !options.create) return found.status();
+  const std::optional<TornFile> damaged = found.value_or(std::nullopt);
+  // RocksDB overlooks some damage. It would then remove tables, or skip records and use later ones.
+  const bool cut_first = damaged && !options.create && (!options.read_only || damaged->SpansBlocks());
+  rocksdb::Status opened = cut_first ? rocksdb::Status::Corruption() : open();
+  if (damaged && opened.IsCorruption()) {
+    if (absl::Status cut = CutDamagedManifest(options, db_options.env, *damaged); !cut.ok()) return cut;
     opened = open();
   }
-  if (!opened.ok()) return FromRocksDb(opened, doing);
+  if (!opened.ok()) return FromFailedOpen(opened, absl::StrCat("opening the state in ", options.path));
   std::unique_ptr<RocksDbStateEngine> engine(
       new RocksDbStateEngine(options, std::move(alive), watch, db, handles));
   if (absl::Status status = engine->Prepare(options); !status.ok()) return status;
@@ -460,23 +469,12 @@ void RocksDbStateEngine::TendTables() const {
   const bool many =
       events.file_count > most_small_tables_ && events.size / events.file_count < kSmallTableBytes;
   if (!many || merging_.exchange(true)) return;
-  std::string begin, end;
-  for (const rocksdb::LevelMetaData& level : events.levels) {
-    for (const rocksdb::SstFileMetaData& file : level.files) {
-      begin = begin.empty() ? file.smallestkey : std::min(begin, file.smallestkey);
-      end = std::max(end, file.largestkey);
-    }
-  }
-  compactor_.Post([this, begin = std::move(begin), end = std::move(end)] {
+  compactor_.Post([this] {
     // What a compaction cannot read ends all writing, and nobody needs this one. merging_ stays: it is not
     // tried again before the next start.
     if (!CanReadEvents()) return;
-    const rocksdb::CompactRangeOptions compact = ManualCompaction();
-    // Within what is on the disk: else RocksDB flushes by itself, which may begin in the middle of a write.
-    const rocksdb::Slice from(begin);
-    const rocksdb::Slice to(end);
     // An error is told to writers, and the next flush looks again.
-    db_->CompactRange(compact, handle(Family::kEvents), &from, &to).PermitUncheckedError();
+    CompactTables(Family::kEvents, {}, {}).PermitUncheckedError();
     merging_ = false;
   });
 }
@@ -490,13 +488,28 @@ bool RocksDbStateEngine::CanReadEvents() const {
   return at->status().ok();
 }
 
-rocksdb::CompactRangeOptions RocksDbStateEngine::ManualCompaction() const {
-  rocksdb::CompactRangeOptions compact;
-  compact.exclusive_manual_compaction = false;
-  // Deleted keys give their space back, and tables are merged, only when the last level is rewritten.
-  compact.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  compact.canceled = &cancel_compaction_;
-  return compact;
+// Uses CompactFiles, which never flushes. DB::CompactRange may flush, and before RocksDB 8.1 it chooses the
+// families without waiting for a running write. That flush stores half of the write.
+rocksdb::Status RocksDbStateEngine::CompactTables(Family family, std::string_view begin,
+                                                  std::string_view end) const {
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kNoCompression;
+  options.output_file_size_limit = kTableBytes;
+  rocksdb::ColumnFamilyMetaData tables;
+  db_->GetColumnFamilyMetaData(handle(family), &tables);
+  const TableRange range{begin, end, NewestTable(tables)};
+  TableChoice choice = ChooseTables(tables, range);
+  while (!choice.names.empty()) {
+    if (cancel_compaction_) return rocksdb::Status::ShutdownInProgress();
+    if (rocksdb::Status error = watch_->error(); !error.ok()) return error;
+    rocksdb::Status status = db_->CompactFiles(options, handle(family), choice.names, choice.output_level);
+    if (status.IsAborted()) std::this_thread::sleep_for(kBusyTablesPause);  // Another compaction has a table.
+    db_->GetColumnFamilyMetaData(handle(family), &tables);
+    const TableChoice tried = std::exchange(choice, ChooseTables(tables, range));
+    const bool was_outdated = status.IsInvalidArgument() && choice != tried;  // A table has moved or is gone.
+    if (!status.ok() && !status.IsAborted() && !was_outdated) return status;
+  }
+  return rocksdb::Status::OK();
 }
 
 void RocksDbStateEngine::Flush(absl::AnyInvocable<void(absl::Status)> done) {
@@ -508,32 +521,12 @@ void RocksDbStateEngine::Flush(absl::AnyInvocable<void(absl::Status)> done) {
   });
 }
 
-// RocksDB still flushes by itself if a later write falls into the range. It chooses the families without
-// waiting for a running write, and leaves out the empty ones (see TouchAllFamilies). After this call, no
-// family is empty.
-void RocksDbStateEngine::FillMemtables(const std::string& last_event) const {
-  rocksdb::WriteBatch batch;
-  batch.Delete(handle(Family::kMeta), "");
-  batch.Delete(handle(Family::kLease), "");
-  batch.Delete(handle(Family::kEvents), last_event + std::string(16, '\xff'));  // No event has so long a key.
-  rocksdb::WriteOptions write;
-  write.disableWAL = true;
-  write.no_slowdown = true;
-  // A stall means that the families hold unflushed writes. The compaction reports any other error.
-  db_->Write(write, &batch).PermitUncheckedError();
-}
-
 void RocksDbStateEngine::CompactRange(Family family, std::string_view begin, std::string_view end,
                                       absl::AnyInvocable<void(absl::Status)> done) {
   compactor_.Post([this, alive = std::weak_ptr<bool>(alive_), family, begin = std::string(begin),
-                   end = std::string(end), newest_event = newest_event_, done = std::move(done)]() mutable {
-    const rocksdb::CompactRangeOptions compact = ManualCompaction();
-    const rocksdb::Slice from(begin);
-    const rocksdb::Slice to(end);
-    // So that RocksDB need not flush by itself, which may begin in the middle of a write.
-    rocksdb::Status status = FlushAll();
-    if (status.ok()) FillMemtables(family == Family::kEvents ? std::max(newest_event, end) : newest_event);
-    if (status.ok()) status = db_->CompactRange(compact, handle(family), &from, end.empty() ? nullptr : &to);
+                   end = std::string(end), done = std::move(done)]() mutable {
+    rocksdb::Status status = FlushAll();  // Only deletions in tables give space back.
+    if (status.ok()) status = CompactTables(family, begin, end);
     post_([alive, done = std::move(done), status = FromRocksDb(status, "compacting the state")]() mutable {
       if (!alive.expired()) done(status);
     });

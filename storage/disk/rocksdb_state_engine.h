@@ -54,6 +54,10 @@ struct RocksDbStateEngineOptions {
   size_t most_manifest_bytes = 64 << 20;
   // From so many small tables on those of the events are merged.
   size_t most_small_tables = 1000;
+
+  // Tests observe flushes and pause writes through these. The comparator must order keys bytewise.
+  std::shared_ptr<rocksdb::EventListener> listener;
+  const rocksdb::Comparator* comparator = nullptr;
 };
 
 class RocksDbStateEngine : public StateEngine {
@@ -92,11 +96,10 @@ class RocksDbStateEngine : public StateEngine {
 
   absl::Status Prepare(const RocksDbStateEngineOptions& options);
   void TouchAllFamilies(StateBatch* batch) const;
-  void FillMemtables(const std::string& last_event) const;
   rocksdb::Status FlushAll() const;  // atomically; blocks
   void TendTables() const;
   bool CanReadEvents() const;  // reads all of them; blocks
-  rocksdb::CompactRangeOptions ManualCompaction() const;
+  rocksdb::Status CompactTables(Family family, std::string_view begin, std::string_view end) const;  // blocks
   rocksdb::ColumnFamilyHandle* handle(Family family) const { return families_[static_cast<size_t>(family)]; }
 
   const PostFn post_;

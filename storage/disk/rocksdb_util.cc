@@ -34,6 +34,12 @@ absl::Status FromRocksDb(const rocksdb::Status& status, std::string_view doing) 
   return absl::InternalError(message);
 }
 
+absl::Status FromFailedOpen(const rocksdb::Status& status, std::string_view doing) {
+  absl::Status error = FromRocksDb(status, doing);
+  if (status.IsPathNotFound() || status.IsInvalidArgument()) return absl::DataLossError(error.message());
+  return error;
+}
+
 rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env) {
   rocksdb::DBOptions options;
   options.env = env != nullptr ? env : DefaultEnv();

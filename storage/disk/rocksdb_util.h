@@ -28,6 +28,9 @@ inline std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.si
 // happened; RESOURCE_EXHAUSTED: the disk is full; DATA_LOSS: what is stored is damaged; INTERNAL: the rest.
 absl::Status FromRocksDb(const rocksdb::Status& status, std::string_view doing);
 
+// As FromRocksDb, for the opening of an existing database. A missing file or column family is DATA_LOSS too.
+absl::Status FromFailedOpen(const rocksdb::Status& status, std::string_view doing);
+
 // Options of both databases: no threads that wake by themselves, no log of RocksDB's own, and no second try
 // after a failed write or sync. `env` nullptr: DefaultEnv().
 rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env);

@@ -21,6 +21,8 @@ constexpr uint64_t kHeaderBytes = 7;
 constexpr uint64_t kSectorBytes = 512;
 enum Type : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
+// So many zeros in one sector prove that the sector was not written. A record rarely has as many of its own.
+constexpr uint64_t kWalZeros = 64;
 // A record of a MANIFEST is short, and holds numbers and keys of 16 bytes.
 constexpr uint64_t kManifestZeros = 16;
 
@@ -34,12 +36,22 @@ constexpr std::array<uint32_t, 256> Crc32cTable() {
   return table;
 }
 
+class Crc32c {
+ public:
+  void Add(char byte) {
+    static constexpr std::array<uint32_t, 256> kTable = Crc32cTable();
+    state_ = kTable[(state_ ^ static_cast<uint8_t>(byte)) & 0xff] ^ (state_ >> 8);
+  }
+  uint32_t Masked() const { return ((~state_ >> 15) | (~state_ << 17)) + 0xa282ead8u; }
+
+ private:
+  uint32_t state_ = ~uint32_t{0};
+};
+
 uint32_t MaskedCrc32c(std::string_view bytes) {
-  static constexpr std::array<uint32_t, 256> kTable = Crc32cTable();
-  uint32_t crc = ~uint32_t{0};
-  for (const char byte : bytes) crc = kTable[(crc ^ static_cast<uint8_t>(byte)) & 0xff] ^ (crc >> 8);
-  crc = ~crc;
-  return ((crc >> 15) | (crc << 17)) + 0xa282ead8u;
+  Crc32c crc;
+  for (const char byte : bytes) crc.Add(byte);
+  return crc.Masked();
 }
 
 struct Fragment {
@@ -78,26 +90,56 @@ bool AllZero(std::string_view bytes) {
 }
 
 uint64_t EndOfWholeRecords(std::string_view log) {
-  uint64_t whole = 0;
-  bool inside = false;
-  for (uint64_t at = 0;;) {
-    at = SkipTrailer(at);
-    const std::optional<Fragment> fragment = FragmentAt(log, at);
-    if (!fragment) return whole;
-    const bool begins = fragment->type == kFull || fragment->type == kFirst;
-    if (begins == inside) return whole;
-    inside = fragment->type == kFirst || fragment->type == kMiddle;
-    at = fragment->end;
-    if (!inside) whole = at;
+  return VisitWholeRecords(log, [](std::string_view /*record*/) {});
+}
+
+// Returns where the first unreadable fragment of the record at `from` begins.
+uint64_t FirstBadFragment(std::string_view log, uint64_t from) {
+  for (uint8_t expected = kFirst;; expected = kMiddle) {
+    const std::optional<Fragment> fragment = FragmentAt(log, from);
+    if (!fragment || fragment->type != expected) return from;
+    from = SkipTrailer(fragment->end);
   }
+}
+
+// True if the header at `at` touches a sector in which all bytes from the header on are zeros.
+bool HeaderLacksASector(std::string_view log, uint64_t at) {
+  const uint64_t next = (at / kSectorBytes + 1) * kSectorBytes;
+  if (at < log.size() && AllZero(log.substr(at, next - at))) return true;
+  return next < std::min<uint64_t>(at + kHeaderBytes, log.size()) && AllZero(log.substr(next, kSectorBytes));
+}
+
+// True if the file ends inside the fragment at `at`, and the fragment's length is not merely damaged.
+bool EndsInside(std::string_view log, uint64_t at) {
+  if (at + kHeaderBytes > log.size()) return true;
+  const std::optional<Fragment> header = HeaderAt(log, at);
+  if (!header || header->end <= log.size()) return false;
+  const uint32_t checksum = LoadLittle32(log.data() + at);
+  Crc32c crc;
+  for (uint64_t i = at + kHeaderBytes - 1; i < log.size(); ++i) {
+    crc.Add(log[i]);
+    if (crc.Masked() == checksum) return false;  // The fragment is whole, with another length.
+    // A client's value may look like a fragment, so only one that ends the file counts.
+    const std::optional<Fragment> later = HeaderAt(log, i);
+    if (later && later->end == log.size() && FragmentAt(log, i)) return false;
+  }
+  return true;
+}
+
+// Returns where the record at `from` ends, if the header of its last fragment still says so.
+std::optional<uint64_t> EndOfRecord(std::string_view log, uint64_t from) {
+  const uint64_t bad = FirstBadFragment(log, from);
+  const std::optional<Fragment> header = HeaderAt(log, bad);
+  if (!header || header->type != (bad == from ? kFull : kLast) || HeaderLacksASector(log, bad)) {
+    return std::nullopt;
+  }
+  return header->end;
 }
 
 // Whether a record begins somewhere behind `from`, or anything stands behind the end of the one there.
 bool AnotherFollows(std::string_view log, uint64_t from) {
-  const std::optional<Fragment> header = HeaderAt(log, from);
-  if (header && header->type == kFull && header->end < log.size() && !AllZero(log.substr(header->end))) {
-    return true;
-  }
+  const std::optional<uint64_t> end = EndOfRecord(log, from);
+  if (end && *end < log.size() && !AllZero(log.substr(*end))) return true;
   for (uint64_t at = from + 1; at + kHeaderBytes <= log.size(); ++at) {
     const std::optional<Fragment> fragment = FragmentAt(log, at);
     if (!fragment) continue;
@@ -122,92 +164,125 @@ bool LacksASector(std::string_view log, uint64_t from, uint64_t min_zeros) {
   return false;
 }
 
-absl::StatusOr<std::string> Read(rocksdb::Env* env, const std::string& path) {
-  std::string content;
-  const rocksdb::Status status = rocksdb::ReadFileToString(env, path, &content);
-  if (!status.ok()) return FromRocksDb(status, absl::StrCat("reading ", path));
-  return content;
+// True if the `whole` records are followed by one record with zeroed sectors, and by nothing else.
+bool HasTornSectors(std::string_view log, uint64_t whole, uint64_t min_zeros) {
+  const uint64_t torn = SkipTrailer(whole);
+  if (torn >= log.size()) return false;
+  const bool zeros =
+      LacksASector(log, torn, min_zeros) || HeaderLacksASector(log, FirstBadFragment(log, torn));
+  return zeros && !AnotherFollows(log, torn);
 }
 
-TornFile CutAt(std::string path, uint64_t whole, uint64_t size) {
-  return {std::move(path), whole, size - whole};
-}
-
-// The one that CURRENT names.
-absl::StatusOr<std::string> ManifestPath(rocksdb::Env* env, const std::string& directory) {
-  absl::StatusOr<std::string> name = Read(env, directory + "/CURRENT");
-  if (!name.ok()) return name.status();
-  if (!name->starts_with("MANIFEST-") || !name->ends_with('\n')) {
-    return absl::DataLossError(absl::StrCat(directory, "/CURRENT names no list of files"));
-  }
-  name->pop_back();
-  return absl::StrCat(directory, "/", *name);
+TornFile CutAt(const LogFile& file, uint64_t whole) {
+  return {file.path, whole, file.content.size() - whole};
 }
 
 }  // namespace
 
-std::optional<uint64_t> TornFrom(std::string_view log, uint64_t min_zeros) {
-  const uint64_t whole = EndOfWholeRecords(log);
-  const uint64_t torn = SkipTrailer(whole);
-  if (torn >= log.size() || !LacksASector(log, torn, min_zeros) || AnotherFollows(log, torn)) {
-    return std::nullopt;
-  }
-  return whole;
+bool TornFile::SpansBlocks() const {
+  return whole_bytes / kBlockBytes != (whole_bytes + torn_bytes - 1) / kBlockBytes;
 }
 
-absl::StatusOr<std::optional<TornFile>> FindTornWal(rocksdb::Env* env, const std::string& directory) {
+absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path) {
+  LogFile file{std::move(path), {}};
+  const rocksdb::Status status = rocksdb::ReadFileToString(env, file.path, &file.content);
+  if (!status.ok()) return FromFailedOpen(status, absl::StrCat("reading ", file.path));
+  return file;
+}
+
+absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory) {
+  absl::StatusOr<LogFile> current = ReadLogFile(env, directory + "/CURRENT");
+  if (!current.ok()) return current.status();
+  std::string& name = current->content;
+  if (!name.starts_with("MANIFEST-") || !name.ends_with('\n') ||
+      name.find_first_not_of("0123456789", name.find('-') + 1) != name.size() - 1) {
+    return absl::DataLossError(absl::StrCat(directory, "/CURRENT names no list of files"));
+  }
+  name.pop_back();
+  return ReadLogFile(env, absl::StrCat(directory, "/", name));
+}
+
+absl::StatusOr<std::map<uint64_t, std::string>> ListWals(rocksdb::Env* env, const std::string& directory) {
   std::vector<std::string> names;
   if (rocksdb::Status status = env->GetChildren(directory, &names); !status.ok()) {
     return FromRocksDb(status, absl::StrCat("listing ", directory));
   }
-  std::string newest;
-  uint64_t newest_number = 0;
+  std::map<uint64_t, std::string> wals;
   for (const std::string& name : names) {
     absl::string_view digits = name;
     uint64_t number = 0;
-    if (!absl::ConsumeSuffix(&digits, ".log") || !absl::SimpleAtoi(digits, &number)) continue;
-    uint64_t bytes = 0;
-    if (number < newest_number || !env->GetFileSize(directory + "/" + name, &bytes).ok() || bytes == 0)
-      continue;
-    newest = name;
-    newest_number = number;
+    if (absl::ConsumeSuffix(&digits, ".log") && absl::SimpleAtoi(digits, &number)) {
+      wals[number] = absl::StrCat(directory, "/", name);
+    }
   }
-  if (newest.empty()) return std::nullopt;
-  std::string path = absl::StrCat(directory, "/", newest);
-  const absl::StatusOr<std::string> log = Read(env, path);
-  if (!log.ok()) return log.status();
-  const std::optional<uint64_t> whole = TornFrom(*log);
-  if (!whole) return std::nullopt;
-  return CutAt(std::move(path), *whole, log->size());
+  return wals;
+}
+
+uint64_t VisitWholeRecords(std::string_view log, absl::FunctionRef<void(std::string_view record)> visit) {
+  uint64_t whole = 0;
+  bool inside = false;
+  std::string record;
+  for (uint64_t at = 0;;) {
+    at = SkipTrailer(at);
+    const std::optional<Fragment> fragment = FragmentAt(log, at);
+    if (!fragment) return whole;
+    const bool begins = fragment->type == kFull || fragment->type == kFirst;
+    if (begins == inside) return whole;
+    inside = fragment->type == kFirst || fragment->type == kMiddle;
+    if (begins) record.clear();
+    record.append(log.substr(at + kHeaderBytes, fragment->end - at - kHeaderBytes));
+    at = fragment->end;
+    if (inside) continue;
+    visit(record);
+    whole = at;
+  }
+}
+
+bool IsWalDamaged(std::string_view wal, uint64_t whole) {
+  const uint64_t next = SkipTrailer(whole);
+  if (EndsInside(wal, FirstBadFragment(wal, next))) return false;
+  // Even zeros after the record prove that another write began, so the record had been synced.
+  const std::optional<uint64_t> end = EndOfRecord(wal, next);
+  return (end && *end < wal.size()) || !HasTornSectors(wal, whole, kWalZeros);
+}
+
+absl::StatusOr<std::optional<TornFile>> FindTornWal(rocksdb::Env* env, const std::string& directory) {
+  const absl::StatusOr<std::map<uint64_t, std::string>> wals = ListWals(env, directory);
+  if (!wals.ok()) return wals.status();
+  for (auto newest = wals->rbegin(); newest != wals->rend(); ++newest) {
+    const absl::StatusOr<LogFile> wal = ReadLogFile(env, newest->second);
+    if (!wal.ok()) return wal.status();
+    if (wal->content.empty()) continue;
+    const uint64_t whole = EndOfWholeRecords(wal->content);
+    if (!HasTornSectors(wal->content, whole, kWalZeros)) break;
+    return CutAt(*wal, whole);
+  }
+  return std::nullopt;
 }
 
 absl::StatusOr<std::optional<TornFile>> FindTornManifest(rocksdb::Env* env, const std::string& directory) {
-  absl::StatusOr<std::string> path = ManifestPath(env, directory);
-  if (!path.ok()) return path.status();
-  const absl::StatusOr<std::string> manifest = Read(env, *path);
+  const absl::StatusOr<LogFile> manifest = ReadManifest(env, directory);
   if (!manifest.ok()) return manifest.status();
-  const std::optional<uint64_t> whole = TornFrom(*manifest, kManifestZeros);
-  if (!whole || *whole == 0) return std::nullopt;
-  return CutAt(*std::move(path), *whole, manifest->size());
+  const uint64_t whole = EndOfWholeRecords(manifest->content);
+  if (whole == 0 || !HasTornSectors(manifest->content, whole, kManifestZeros)) return std::nullopt;
+  return CutAt(*manifest, whole);
 }
 
 absl::StatusOr<std::optional<TornFile>> FindDamagedManifest(rocksdb::Env* env, const std::string& directory) {
-  absl::StatusOr<std::string> path = ManifestPath(env, directory);
-  if (!path.ok()) return path.status();
-  const absl::StatusOr<std::string> manifest = Read(env, *path);
+  const absl::StatusOr<LogFile> manifest = ReadManifest(env, directory);
   if (!manifest.ok()) return manifest.status();
-  const uint64_t whole = EndOfWholeRecords(*manifest);
-  if (whole == 0 || whole == manifest->size()) return std::nullopt;
-  return CutAt(*std::move(path), whole, manifest->size());
+  const uint64_t whole = EndOfWholeRecords(manifest->content);
+  if (whole == 0 || whole == manifest->content.size()) return std::nullopt;
+  return CutAt(*manifest, whole);
 }
 
 absl::Status CutTorn(rocksdb::Env* env, const TornFile& torn) {
   // Not all file systems below RocksDB can make a file shorter.
   const std::string whole = torn.path + ".whole";
-  const absl::StatusOr<std::string> content = Read(env, torn.path);
-  if (!content.ok()) return content.status();
-  rocksdb::Status status = rocksdb::WriteStringToFile(env, rocksdb::Slice(content->data(), torn.whole_bytes),
-                                                      whole, /*should_sync=*/true);
+  const absl::StatusOr<LogFile> file = ReadLogFile(env, torn.path);
+  if (!file.ok()) return file.status();
+  rocksdb::Status status = rocksdb::WriteStringToFile(
+      env, rocksdb::Slice(file->content.data(), torn.whole_bytes), whole, /*should_sync=*/true);
   if (status.ok()) status = env->RenameFile(whole, torn.path);
   if (!status.ok()) return FromRocksDb(status, absl::StrCat("cutting the torn end off ", torn.path));
   return SyncDirectory(env, torn.path.substr(0, torn.path.rfind('/')));

@@ -1,43 +1,58 @@
-// The end of a write-ahead log of RocksDB's that a power cut has torn: found by its form, and told from a log
-// that has rotted.
+// Reads RocksDB's log format, and tells the end that a power cut tore from damage. A write-ahead log (WAL)
+// and the list of files (MANIFEST) both have this format.
 //
-// The log-sync thread writes one batch, syncs it, and only then writes the next. So whatever was never
-// synced, and hence never acknowledged, is one record at the very end of the newest file. A file system
-// brings such a record to the disk by sectors, in any order: after a power cut some of them read as zeros.
+// The log-sync thread writes one batch, syncs it, and only then writes the next. Only the last record of the
+// newest WAL can therefore be unsynced, and that record was never acknowledged. After a power cut, the file
+// may end inside the record, and any of the record's sectors may read as zeros.
 //
-//   … record, synced │ record, synced │ ####0000000000####0000 │        cut off: zeros where sectors should
-//   be … record, synced │ record, syn?ed │ record, synced         │        refused: another record follows …
-//   record, synced │ record, syn?ed │                                 refused: nothing is zero, it has rotted
+//   record | record | ####                     torn: the file ends inside the record
+//   record | record | ####0000000000####0000   torn: sectors are zeros
+//   record | rec?rd | record                   damaged: another record follows
+//   record | rec?rd                            damaged: no sector is zeros
 //
-// RocksDB itself cuts off only a record that the file is too short for, and takes all else for damage.
-//
-// Its list of files (MANIFEST) has the same form, and is torn in the same way when a table has just been
-// flushed.
+// RocksDB does not draw this line. It reports some torn ends as corruption. It also drops records without an
+// error after a zeroed header, and after a length that points beyond the file's end.
 //
 // Thread safety: free functions; they block.
 #ifndef CAIRN_STORAGE_DISK_TORN_WAL_H_
 #define CAIRN_STORAGE_DISK_TORN_WAL_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "rocksdb/env.h"
 
 namespace cairn::storage {
 
-// Where the whole records of a log file's content end, if what follows is a torn record and nothing else.
-// nullopt: nothing follows, or it cannot be told from damage. So many zeros in a row that a sector's end cuts
-// off are proof enough: more than a record has by itself.
-std::optional<uint64_t> TornFrom(std::string_view log, uint64_t min_zeros = 64);
+struct LogFile {
+  std::string path;
+  std::string content;
+};
+absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path);
+// Reads the MANIFEST that CURRENT names.
+absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory);
+// Returns the paths of the WALs by file number.
+absl::StatusOr<std::map<uint64_t, std::string>> ListWals(rocksdb::Env* env, const std::string& directory);
+
+// Visits the records before the first torn or damaged one, and returns the offset at which they end.
+uint64_t VisitWholeRecords(std::string_view log, absl::FunctionRef<void(std::string_view record)> visit);
+// True if a crash cannot explain the bytes after the `whole` bytes that VisitWholeRecords found in a WAL.
+bool IsWalDamaged(std::string_view wal, uint64_t whole);
 
 struct TornFile {
   std::string path;
   uint64_t whole_bytes = 0;
   uint64_t torn_bytes = 0;  // after them
+
+  // RocksDB skips the rest of a 32 KiB block after a zeroed header, and may then use the next block's
+  // records.
+  bool SpansBlocks() const;
 };
 
 // The newest write-ahead log of the database in `directory` that holds anything: after a write that found the

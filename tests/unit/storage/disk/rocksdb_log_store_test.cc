@@ -1,15 +1,19 @@
 #include "storage/disk/rocksdb_log_store.h"
 
+#include <algorithm>
 #include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "raft/raft.h"
+#include "storage/disk/file_util.h"
 #include "storage/disk/log_record.h"
 #include "tests/unit/storage/disk/fault_fs.h"
 #include "tests/unit/storage/disk/manual_loop.h"
@@ -338,6 +342,191 @@ TEST_F(RocksDbLogStoreTest, RefusesZerosInTheMiddle) {
   const std::string wal = NewestWal();
   Overwrite(wal, std::filesystem::file_size(wal) / 2, std::string(1024, '\0'));
   EXPECT_EQ(Open(Options(false)).code(), absl::StatusCode::kDataLoss);
+}
+
+// RocksDB alone opens most of these logs without an error, and drops entries.
+class WalDamageTest : public RocksDbLogStoreTest {
+ protected:
+  // Appends one record for each entry, and returns the offsets at which the records begin.
+  std::vector<uint64_t> AppendRecords(uint64_t count, const std::string& data) {
+    std::vector<uint64_t> offsets;
+    for (uint64_t i = 0; i < count; ++i) {
+      offsets.push_back(std::filesystem::file_size(NewestWal()));
+      const uint64_t index = store_->LastIndex().value() + 1;
+      EXPECT_TRUE(AppendAndWait(MakeWrite(index, index, 1, data)).ok());
+    }
+    return offsets;
+  }
+
+  // Leaves two WALs. The older one still holds the only copy of a vote. Returns that WAL.
+  std::string SwitchWal() {
+    LogWrite vote;
+    vote.hard_state = HardState{Term(1), NodeId(1), LogIndex(0)};
+    EXPECT_TRUE(AppendAndWait(std::move(vote)).ok());
+    std::string older = NewestWal();
+    while (NewestWal() == older) AppendRecords(1, std::string(1 << 20, 'x'));
+    AppendRecords(3, "after the switch");
+    return older;
+  }
+
+  std::string Manifest() {
+    const std::string name = ReadFile(path_ + "/CURRENT").value();
+    return path_ + "/" + name.substr(0, name.size() - 1);
+  }
+
+  void ExpectRefusal(const std::string& text) {
+    for (const absl::Status& status : {Open(ReadOnly()), Open(Options(false))}) {
+      EXPECT_TRUE(absl::IsDataLoss(status)) << status;
+      EXPECT_THAT(std::string(status.message()),
+                  testing::AllOf(HasSubstr(text), HasSubstr("cairn member replace")));
+    }
+    store_.reset();
+  }
+};
+
+TEST_F(WalDamageTest, AnyFlippedBitInAHeaderIsRefused) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  const std::vector<uint64_t> offsets = AppendRecords(10, "data");
+  Crash();
+  const std::string wal = NewestWal();
+  const std::string bytes = ReadFile(wal).value();
+  for (const uint64_t header : {offsets[4], offsets[9]}) {
+    for (uint64_t bit = 0; bit < 56; ++bit) {
+      SCOPED_TRACE(bit);
+      const uint64_t at = header + bit / 8;
+      Overwrite(wal, at, std::string(1, static_cast<char>(bytes[at] ^ (1 << bit % 8))));
+      ExpectRefusal(wal + " is damaged");
+      Overwrite(wal, 0, bytes);
+    }
+  }
+  EXPECT_EQ(Open(Options(false)), absl::OkStatus());
+}
+
+TEST_F(WalDamageTest, ZerosBeforeTheLastRecordAreRefused) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  const std::vector<uint64_t> offsets = AppendRecords(10, std::string(2000, 'x'));
+  Crash();
+  const std::string wal = NewestWal();
+  const std::string bytes = ReadFile(wal).value();
+  Overwrite(wal, offsets[4], std::string(512, '\0'));
+  ExpectRefusal(wal + " is damaged");
+  Overwrite(wal, 0, bytes);
+  Overwrite(wal, offsets[8] + 100, std::string(bytes.size() - offsets[8] - 100, '\0'));
+  ExpectRefusal(wal + " is damaged");
+}
+
+TEST_F(WalDamageTest, APowerCutMayTakeEitherSectorOfTheLastHeader) {
+  for (const uint64_t before_boundary : {1, 4, 5, 6, 7, 30}) {
+    for (const bool first_sector : {true, false}) {
+      if (!first_sector && before_boundary >= 7) continue;
+      std::filesystem::remove_all(path_);
+      ASSERT_TRUE(Open(Options(true)).ok());
+      const std::vector<uint64_t> probes = AppendRecords(2, std::string(200, 'x'));
+      const uint64_t record = probes[1] - probes[0];
+      const uint64_t header = 2048 - before_boundary;
+      AppendRecords(1, std::string(header - (probes[1] + record) - (record - 200), 'x'));
+      ASSERT_EQ(AppendRecords(1, "never acknowledged")[0], header);
+      Crash();
+      const uint64_t lost = first_sector ? before_boundary : std::filesystem::file_size(NewestWal()) - 2048;
+      Overwrite(NewestWal(), first_sector ? header : 2048, std::string(lost, '\0'));
+      ASSERT_EQ(Open(Options(false)), absl::OkStatus()) << before_boundary << ", " << first_sector;
+      EXPECT_EQ(store_->LastIndex(), LogIndex(3));
+      EXPECT_GT(store_->stats().torn_bytes, 0u);
+      store_.reset();
+    }
+  }
+}
+
+TEST_F(WalDamageTest, AShortLastRecordMayHoldTheRecordsOfAnotherWal) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  AppendRecords(5, "data");
+  AppendRecords(1, ReadFile(NewestWal()).value());
+  Crash();
+  std::filesystem::resize_file(NewestWal(), std::filesystem::file_size(NewestWal()) - 3);
+  ASSERT_EQ(Open(Options(false)), absl::OkStatus());
+  EXPECT_EQ(store_->LastIndex(), LogIndex(5));
+}
+
+TEST_F(WalDamageTest, AMissingWalIsRefused) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  AppendRecords(3, "data");
+  Crash();
+  std::filesystem::remove(NewestWal());
+  ExpectRefusal("is missing");
+}
+
+TEST_F(WalDamageTest, ACutListOfFilesIsRefusedOrLosesNothing) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  AppendRecords(3, "data");
+  store_.reset();
+  ASSERT_TRUE(Open(Options(false)).ok());
+  ASSERT_TRUE(store_->BeginStart(1).ok());
+  store_.reset();
+  const std::string manifest = Manifest();
+  for (uint64_t size = std::filesystem::file_size(manifest); size > 0; size -= std::min<uint64_t>(size, 7)) {
+    std::filesystem::resize_file(manifest, size);
+    const absl::Status status = Open(ReadOnly());
+    EXPECT_TRUE(status.ok() ? store_->LastIndex() == LogIndex(3) : absl::IsDataLoss(status))
+        << size << ": " << status;
+    store_.reset();
+  }
+}
+
+TEST_F(WalDamageTest, EachOfTwoWalsIsNeededWhole) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  store_.reset();
+  ASSERT_TRUE(Open(Options(false)).ok());
+  std::promise<void> named;
+  fs_->SetFault([&named, manifest = Manifest()](FaultFs::Operation operation, const std::string& path) {
+    if (operation == FaultFs::Operation::kSync && path == manifest) named.set_value();
+    return rocksdb::IOStatus::OK();
+  });
+  const std::string older = SwitchWal();
+  named.get_future().wait();
+  store_.reset();
+  fs_->SetFault(nullptr);
+  const std::string aside = directory_.path() + "/aside";
+  for (const std::string& wal : {older, NewestWal()}) {
+    std::filesystem::rename(wal, aside);
+    ExpectRefusal("is missing");
+    std::filesystem::rename(aside, wal);
+  }
+  ASSERT_EQ(Open(ReadOnly()), absl::OkStatus());
+  store_.reset();
+  std::filesystem::resize_file(older, 1 << 10);
+  ExpectRefusal(older + " has lost its end");
+  std::filesystem::resize_file(older, 0);
+  ExpectRefusal("was emptied");
+}
+
+// kill -9 keeps every file as it is. The copies show the moments before the new WAL's first record and flush.
+TEST_F(WalDamageTest, TheProcessMayDieDuringTheSwitchToANewWal) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  std::mutex hold_flush;
+  std::unique_lock held(hold_flush);
+  const std::string empty = directory_.path() + "/empty";
+  const std::string unflushed = directory_.path() + "/unflushed";
+  fs_->SetFault([&, older = NewestWal()](FaultFs::Operation operation, const std::string& path) {
+    if (path.ends_with(".sst")) {
+      const std::lock_guard wait(hold_flush);
+    } else if (operation == FaultFs::Operation::kAppend && path.ends_with(".log") && path != older &&
+               !std::filesystem::exists(empty)) {
+      std::filesystem::copy(path_, empty);
+    }
+    return rocksdb::IOStatus::OK();
+  });
+  SwitchWal();
+  std::filesystem::copy(path_, unflushed);
+  const uint64_t last = store_->LastIndex().value();
+  held.unlock();
+  store_.reset();
+  fs_->SetFault(nullptr);
+  for (const auto& [copy, expected] : {std::pair(empty, last - 4), std::pair(unflushed, last)}) {
+    RocksDbLogStoreOptions options = Options(false);
+    options.path = copy;
+    ASSERT_EQ(Open(std::move(options)), absl::OkStatus());
+    EXPECT_EQ(store_->LastIndex(), LogIndex(expected));
+  }
 }
 
 // What was torn may not be what others were told of.

@@ -1,11 +1,16 @@
 #include "storage/disk/rocksdb_state_engine.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <filesystem>
 #include <fstream>
+#include <functional>
+#include <future>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -13,6 +18,9 @@
 #include "absl/time/clock.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "rocksdb/comparator.h"
+#include "rocksdb/listener.h"
+#include "storage/disk/table_choice.h"
 #include "tests/unit/storage/disk/fault_fs.h"
 #include "tests/unit/storage/disk/manual_loop.h"
 #include "tests/unit/storage/disk/storage_test_util.h"
@@ -236,6 +244,190 @@ TEST_F(RocksDbStateEngineTest, FlushThatMustWaitCoversFamiliesWrittenMeanwhile) 
   engine_.reset();
 }
 
+class FlushListener : public rocksdb::EventListener {
+ public:
+  void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) override {
+    std::unique_lock lock(mutex_);
+    reasons_.insert(info.flush_reason);
+    const std::function<void()> action = std::exchange(after_flush_, nullptr);
+    lock.unlock();
+    if (action) action();
+  }
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& info) override {
+    const std::lock_guard lock(mutex_);
+    compacted_ = compacted_ || info.reason == rocksdb::TableFileCreationReason::kCompaction;
+    changed_.notify_all();
+  }
+
+  // The action runs before the engine learns that the flush is complete.
+  void AfterNextFlush(std::function<void()> action) {
+    const std::lock_guard lock(mutex_);
+    after_flush_ = std::move(action);
+  }
+  bool AwaitCompaction() {
+    std::unique_lock lock(mutex_);
+    return changed_.wait_for(lock, std::chrono::seconds(60), [this] { return compacted_; });
+  }
+  std::set<rocksdb::FlushReason> reasons() {
+    const std::lock_guard lock(mutex_);
+    return reasons_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::set<rocksdb::FlushReason> reasons_;
+  std::function<void()> after_flush_;
+  bool compacted_ = false;
+};
+
+// RocksDB 7.8 can tear the flushes that it starts for CompactRange and GetLiveFiles.
+TEST_F(RocksDbStateEngineTest, CompactionsAndCopiesLetRocksDbStartNoFlush) {
+  const auto listener = std::make_shared<FlushListener>();
+  RocksDbStateEngineOptions options = Options(true);
+  options.listener = listener;
+  options.most_small_tables = 1;  // Each flush also starts a merge.
+  ASSERT_TRUE(Open(std::move(options)).ok());
+  for (uint64_t i = 1; i <= 100; ++i) ASSERT_TRUE(WriteEvent(i, 100).ok());
+  const auto delete_inside_range = [this] {
+    const auto batch = engine_->NewBatch();
+    batch->Delete(Family::kEvents, Key(50));
+    EXPECT_TRUE(engine_->Write(*batch).ok());
+  };
+  for (uint64_t round = 1; round <= 9; ++round) {
+    ASSERT_TRUE(WriteEvent(100 + round, 100).ok());
+    listener->AfterNextFlush(delete_inside_range);
+    if (round % 3 == 0) {
+      ASSERT_EQ(engine_->CopyTo(directory_.path() + "/copy" + Key(round)), absl::OkStatus());
+    } else {
+      ASSERT_EQ(round % 3 == 1 ? FlushAndWait() : CompactAndWait(Key(1), Key(100)), absl::OkStatus());
+    }
+    ASSERT_EQ(CompactAndWait(Key(1'000), Key(1'001)), absl::OkStatus());  // of nothing, behind the merge
+  }
+  EXPECT_TRUE(listener->AwaitCompaction());
+  EXPECT_THAT(listener->reasons(), testing::ElementsAre(rocksdb::FlushReason::kManualFlush));
+}
+
+// Pauses the write that inserts `key`.
+class PausingComparator : public rocksdb::Comparator {
+ public:
+  PausingComparator(std::string key, Gate* gate) : key_(std::move(key)), gate_(gate) {}
+  const char* Name() const override { return "PausingComparator"; }
+  int Compare(const rocksdb::Slice& a, const rocksdb::Slice& b) const override {
+    if ((a == key_ || b == key_) && !paused_.exchange(true)) gate_->Pass();
+    return a.compare(b);
+  }
+  void FindShortestSeparator(std::string* /*start*/, const rocksdb::Slice& /*limit*/) const override {}
+  void FindShortSuccessor(std::string* /*key*/) const override {}
+
+ private:
+  const std::string key_;
+  Gate* const gate_;
+  mutable std::atomic<bool> paused_{false};
+};
+
+struct PausedWrite {
+  bool merge = false;              // TendTables starts the compaction instead of CompactRange.
+  bool flush_just_before = false;  // The paused write finds all memtables empty.
+};
+
+class PausedWriteTest : public RocksDbStateEngineTest, public testing::WithParamInterface<PausedWrite> {
+ protected:
+  ~PausedWriteTest() override { engine_.reset(); }
+
+  Gate gate_;
+  const PausingComparator comparator_{Key(12), &gate_};
+};
+
+TEST_P(PausedWriteTest, ACompactionDuringAWriteLeavesNoFamilyAheadAfterAPowerCut) {
+  const auto listener = std::make_shared<FlushListener>();
+  RocksDbStateEngineOptions options = Options(true);
+  options.comparator = &comparator_;
+  options.listener = listener;
+  if (GetParam().merge) options.most_small_tables = 1;
+  ASSERT_TRUE(Open(options).ok());
+  for (uint64_t i = 1; i <= 10; ++i) {
+    ASSERT_TRUE(WriteEvent(i, 100).ok());
+    if (i != 5) continue;
+    ASSERT_TRUE(FlushAndWait().ok());
+  }
+  // The write begins between the engine's own flush and the compaction. It pauses before it reaches `meta`.
+  gate_.Close();
+  std::future<absl::Status> written;
+  listener->AfterNextFlush([&] {
+    EXPECT_TRUE(GetParam().flush_just_before || WriteEvent(11, 100).ok());
+    written = std::async(std::launch::async, [this] {
+      const auto batch = engine_->NewBatch();
+      batch->Delete(Family::kEvents, Key(3));
+      batch->Put(Family::kEvents, Key(12), "x");
+      batch->Put(Family::kMeta, "applied", "12");
+      batch->Put(Family::kLease, "lease", "x");
+      return engine_->Write(*batch);
+    });
+    gate_.AwaitVisitor();
+  });
+  if (GetParam().merge) {
+    engine_->Flush([](const absl::Status&) {});
+  } else {
+    engine_->CompactRange(Family::kEvents, Key(1), Key(10), [](const absl::Status&) {});
+  }
+  EXPECT_TRUE(listener->AwaitCompaction()) << "the compaction waits for the write, as a flush would";
+  gate_.Open();
+  ASSERT_EQ(written.get(), absl::OkStatus());
+  ASSERT_TRUE(listener->AwaitCompaction());
+  fs_->CutPower();
+  engine_.reset();
+  fs_->Crash(/*seed=*/1);
+
+  options.create = false;
+  ASSERT_EQ(Open(options), absl::OkStatus());
+  const auto has = [this](Family family, const std::string& key) {
+    std::string value;
+    return engine_->Get(family, key, ReadTier::kAll, &value).ok();
+  };
+  const bool applied = Applied() == 12;
+  EXPECT_GE(Applied(), 10u);
+  EXPECT_EQ(has(Family::kEvents, Key(12)), applied);
+  EXPECT_NE(has(Family::kEvents, Key(3)), applied);
+  EXPECT_EQ(has(Family::kLease, "lease"), applied);
+}
+
+INSTANTIATE_TEST_SUITE_P(EveryCompaction, PausedWriteTest,
+                         testing::Values(PausedWrite{false, false}, PausedWrite{false, true},
+                                         PausedWrite{true, false}, PausedWrite{true, true}));
+
+// The table of new events and the table of deletions together span all tables.
+TEST_F(RocksDbStateEngineTest, CompactRangeLeavesTablesOutsideTheRangeAlone) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  for (uint64_t i = 1; i <= 1020; ++i) {
+    ASSERT_TRUE(WriteEvent(i, 1000).ok());
+    if (i != 10 && i != 1010) continue;
+    ASSERT_TRUE(CompactAndWait(Key(i), "").ok());
+  }
+  ASSERT_TRUE(FlushAndWait().ok());
+  const auto batch = engine_->NewBatch();
+  batch->Delete(Family::kEvents, Key(1));
+  ASSERT_TRUE(engine_->Write(*batch).ok());
+  const uint64_t before = fs_->bytes_appended();
+  ASSERT_TRUE(CompactAndWait(Key(1), Key(2)).ok());
+  EXPECT_LT(fs_->bytes_appended() - before, 500'000u);
+}
+
+TEST(TableChoiceTest, AStepHasALimitAndWritesToTheDeepestLevelInUse) {
+  std::vector<rocksdb::SstFileMetaData> deep(5);
+  for (size_t i = 0; i < deep.size(); ++i) {
+    deep[i].file_number = i + 1;
+    deep[i].name = deep[i].smallestkey = deep[i].largestkey = std::to_string(i + 1);
+    deep[i].size = 200 << 20;
+  }
+  rocksdb::ColumnFamilyMetaData tables;
+  tables.levels.emplace_back(0, 0, std::vector<rocksdb::SstFileMetaData>());
+  tables.levels.emplace_back(6, 0, std::move(deep));
+  EXPECT_EQ(ChooseTables(tables, {"2", "", NewestTable(tables)}), (TableChoice{{"2", "3"}, 6}));
+  EXPECT_EQ(ChooseTables(tables, {"2", "3", 5}), (TableChoice{{"2"}, 6}));
+  EXPECT_THAT(ChooseTables(tables, {"5", "", 4}).names, testing::IsEmpty());
+}
+
 TEST_F(RocksDbStateEngineTest, MemoryOnlyReadNeverTouchesTheDisk) {
   ASSERT_TRUE(Open(Options(true)).ok());
   for (uint64_t i = 1; i <= 100; ++i) ASSERT_TRUE(WriteEvent(i, 1000).ok());
@@ -423,6 +615,27 @@ TEST_F(RocksDbStateEngineTest, CleanEndKeepsEverything) {
   ASSERT_TRUE(WriteEvent(1, 10).ok());
   engine_.reset();
   ASSERT_TRUE(Open(Options(false)).ok());
+  EXPECT_EQ(Applied(), 1u);
+}
+
+// RocksDB would take the zeros for the end of the list, and remove the tables that later records name.
+TEST_F(RocksDbStateEngineTest, AZeroedHeaderInTheListOfFilesCostsNoTable) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  ASSERT_TRUE(WriteEvent(1, 10).ok() && FlushAndWait().ok());
+  const size_t header = ManifestBytes();
+  ASSERT_TRUE(WriteEvent(2, 10).ok());
+  engine_.reset();
+  std::string manifest;
+  std::ifstream(directory_.path() + "/db/CURRENT") >> manifest;
+  std::fstream file(directory_.path() + "/db/" + manifest, std::ios::binary | std::ios::in | std::ios::out);
+  file.seekp(static_cast<std::streamoff>(header));
+  file << std::string(7, '\0') << std::flush;
+  const size_t tables = CountTables();
+  RocksDbStateEngineOptions options = Options(false);
+  options.accept_earlier = [](const StateEngine&) { return absl::DataLossError("too old"); };
+  EXPECT_THAT(std::string(Open(std::move(options)).message()), HasSubstr(manifest + " is damaged"));
+  EXPECT_EQ(CountTables(), tables);
+  ASSERT_EQ(Open(Options(false)), absl::OkStatus());
   EXPECT_EQ(Applied(), 1u);
 }
 
