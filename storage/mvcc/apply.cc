@@ -57,6 +57,7 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
 void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
   if (txn->changes == 0) return;
   applied_.revision = txn->revision();
+  newest_event_ = {Revision(applied_.revision), txn->changes - 1};
   checkpointer_.CountEvents(txn->changes);
   flusher_.Count(txn->changes);
   outcome->events.push_back({Revision(applied_.revision), std::move(txn->events)});
@@ -231,9 +232,9 @@ void StoreImpl::ApplyLeaseCheckpoint(uint64_t term, const cairn::internal::Lease
                                      Outcome* outcome) {
   if (request.term() != term) return;
   for (const auto& remaining : request.leases()) {
-    Lease* lease = leases_.Find(remaining.id());
+    const Lease* lease = leases_.Find(remaining.id());
     if (lease == nullptr) continue;
-    lease->remaining_ttl_s = remaining.remaining_ttl_s();
+    leases_.SetRemaining(remaining.id(), remaining.remaining_ttl_s());
     const std::string key = EncodeLeaseKey(remaining.id());
     const std::string value = EncodeLease(*lease);
     batch_->Put(Family::kLease, key, value);

@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <array>
 
 #include "common/check.h"
 #include "storage/ports/coding.h"
@@ -14,17 +15,38 @@ constexpr char kLeaseFormat = 1;
 constexpr size_t kLeaseBytes = 1 + 8 + 8 + 4;
 // Negative ids sort before positive ones, as numbers do.
 constexpr uint64_t kSignBit = uint64_t{1} << 63;
+
+uint64_t LeaseChecksum(int64_t id, const Lease& lease) {
+  std::array<char, 24> bytes;
+  StoreLittle64(bytes.data(), static_cast<uint64_t>(id));
+  StoreLittle64(bytes.data() + 8, static_cast<uint64_t>(lease.granted_ttl_s));
+  StoreLittle64(bytes.data() + 16, static_cast<uint64_t>(lease.remaining_ttl_s));
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
 }  // namespace
 
 Lease* LeaseTable::Grant(int64_t id, int64_t ttl_s) {
   auto [it, fresh] = leases_.try_emplace(id);
   if (fresh && id > 0) ++client_leases_;
+  if (!fresh) checksum_ -= LeaseChecksum(id, it->second);
   it->second.granted_ttl_s = ttl_s;
+  checksum_ += LeaseChecksum(id, it->second);
   return &it->second;
 }
 
+void LeaseTable::SetRemaining(int64_t id, int64_t remaining_ttl_s) {
+  Lease& lease = leases_.at(id);
+  checksum_ -= LeaseChecksum(id, lease);
+  lease.remaining_ttl_s = remaining_ttl_s;
+  checksum_ += LeaseChecksum(id, lease);
+}
+
 void LeaseTable::Remove(int64_t id) {
-  if (leases_.erase(id) > 0 && id > 0) --client_leases_;
+  const auto it = leases_.find(id);
+  if (it == leases_.end()) return;
+  checksum_ -= LeaseChecksum(id, it->second);
+  leases_.erase(it);
+  if (id > 0) --client_leases_;
 }
 
 void LeaseTable::Move(const KeyRecord* record, int64_t from, int64_t to) {

@@ -34,6 +34,7 @@ class LeaseTable {
   // Whether a client may attach a key to it: 0 is none, the store's own are not there for clients.
   bool MayAttach(int64_t id) const { return id == 0 || (id > 0 && Find(id) != nullptr); }
   Lease* Grant(int64_t id, int64_t ttl_s);
+  void SetRemaining(int64_t id, int64_t remaining_ttl_s);
   void Remove(int64_t id);
 
   // The key's lease goes from `from` to `to`; 0 = none.
@@ -44,10 +45,13 @@ class LeaseTable {
     return leases_;
   }  // the store's own first: their ids are negative
   size_t client_leases() const { return client_leases_; }
+  // Covers the ids and times of all leases. It does not depend on the order of changes.
+  uint64_t checksum() const { return checksum_; }
 
  private:
   std::map<int64_t, Lease> leases_;
   size_t client_leases_ = 0;
+  uint64_t checksum_ = 0;
 };
 
 // How a lease stands in the engine's lease family.

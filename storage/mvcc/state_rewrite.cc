@@ -9,6 +9,7 @@
 #include "raft/conf_change.h"
 #include "storage/mvcc/cluster_meta.h"
 #include "storage/mvcc/state_record.h"
+#include "storage/mvcc/wire.h"
 
 namespace cairn::storage {
 
@@ -43,6 +44,13 @@ class HashedBatch {
   std::unique_ptr<StateBatch> batch_;
   uint64_t hash_;
 };
+
+// A torn flush can store events above the state's revision. The raised revision would make them live keys.
+absl::Status DeleteEventsAbove(const StateEngine& engine, int64_t revision, StateBatch* batch) {
+  auto events = engine.Scan(Family::kEvents, View(EncodeEventKey({Revision(revision + 1), 0})), {});
+  for (; events->Valid(); events->Next()) batch->Delete(Family::kEvents, events->key());
+  return events->status();
+}
 
 }  // namespace
 
@@ -79,6 +87,7 @@ absl::Status RewriteForRestore(const RestoreChanges& changes, StateEngine* engin
   HashedBatch batch(engine, record.state_hash);
   status = batch.DeleteAll(*engine, kMemberPrefix);
   if (status.ok()) status = batch.DeleteAll(*engine, kAlarmPrefix);
+  if (status.ok()) status = DeleteEventsAbove(*engine, record.revision, &batch.batch());
   // Fixed tokens stay with their users. The leases of dropped tokens expire without an effect.
   if (status.ok()) status = batch.DeleteAll(*engine, changes.keep_auth ? kTokenPrefix : kAuthPrefix);
   if (!status.ok()) return status;

@@ -47,8 +47,9 @@ struct RestoreChanges {
   // Session tokens are always removed. False also removes users and roles, and turns authentication off.
   bool keep_auth = true;
 };
-// One batch: all of it or nothing. Keys and leases, with the time they have left, stay; alarms go; applied
-// index and term stay. INVALID_ARGUMENT; else what the engine says of the write. The caller flushes.
+// One batch: all of it or nothing. Keys and leases, with the time they have left, stay; alarms and events
+// above the revision go; applied index and term stay. INVALID_ARGUMENT; else what the engine says of the
+// write. The caller flushes.
 absl::Status RewriteForRestore(const RestoreChanges& changes, StateEngine* engine);
 
 }  // namespace cairn::storage

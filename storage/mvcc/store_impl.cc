@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "storage/mvcc/family_check.h"
 
 namespace cairn::storage {
 
@@ -31,6 +32,7 @@ absl::Status StoreImpl::Load() {
   if (status.ok()) status = ReadStateRecord(state_.engine, kPhysicalKey, &physical);
   if (status.ok()) status = ReadClusterMeta(state_.engine, &state_.cluster);
   if (status.ok()) status = LoadLeases();
+  if (status.ok()) status = CheckFamilies(state_.engine, applied_, leases_.checksum(), &newest_event_);
   if (status.ok()) status = checkpointer_.LoadIndex(&dead);
   if (!status.ok()) return status;
   configuration_ = state_.cluster.configuration;
@@ -58,7 +60,8 @@ absl::Status StoreImpl::LoadLeases() {
     Lease lease;
     absl::Status status = DecodeLease(leases->key(), leases->value(), &id, &lease);
     if (!status.ok()) return status;
-    leases_.Grant(id, lease.granted_ttl_s)->remaining_ttl_s = lease.remaining_ttl_s;
+    leases_.Grant(id, lease.granted_ttl_s);
+    leases_.SetRemaining(id, lease.remaining_ttl_s);
   }
   return leases->status();
 }
@@ -94,7 +97,10 @@ std::vector<cairn::internal::MemberRecord> StoreImpl::Members() const {
 absl::Status StoreImpl::Commit() {
   if (!state_.fatal.ok()) return state_.fatal;
   if (batch_entries_ == 0) return absl::OkStatus();
-  if (!batch_sealed_) batch_->Put(Family::kMeta, kStateKey, EncodeStateRecord(applied_));
+  if (!batch_sealed_) {
+    batch_->Put(Family::kMeta, kStateKey, EncodeStateRecord(applied_));
+    PutFamilyRecord({applied_.applied_index, newest_event_, leases_.checksum()}, batch_.get());
+  }
   batch_sealed_ = true;
   absl::Status status = state_.engine.Write(*batch_);
   if (!status.ok()) return status;

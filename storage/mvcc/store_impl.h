@@ -204,6 +204,7 @@ class StoreImpl : public Store {
   raft::Configuration configuration_;  // as committed; the cluster's table is ahead of it until Commit
 
   StateRecord applied_;
+  EventPosition newest_event_;                                    // as in FamilyRecord
   std::unique_ptr<StateBatch> batch_ = state_.engine.NewBatch();  // of Apply, until Commit
   uint64_t batch_entries_ = 0;
   bool batch_sealed_ = false;               // the state record is in it

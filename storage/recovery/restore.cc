@@ -101,6 +101,10 @@ absl::StatusOr<OpenedState> OpenState(const std::string& path) {
   store_options.flush_bytes = std::numeric_limits<uint64_t>::max();
   absl::StatusOr<std::unique_ptr<Store>> store =
       Store::Open(store_options, state.engine.get(), state.blobs.get(), kOffloadInline);
+  if (absl::IsDataLoss(store.status())) {
+    return absl::DataLossError(absl::StrCat(
+        store.status().message(), ". The state is damaged: use another backup or another survivor"));
+  }
   if (!store.ok()) return store.status();
   state.store = *std::move(store);
   return state;

@@ -14,6 +14,7 @@
 #include "storage/disk/rocksdb_state_engine.h"
 #include "storage/mvcc/checkpoint.h"
 #include "storage/mvcc/cluster_meta.h"
+#include "storage/mvcc/family_check.h"
 #include "storage/mvcc/state_record.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/wire.h"
@@ -162,6 +163,20 @@ class Verifier {
       CheckPrevious(position, record, state);
     }
     AddIfError("events", rows->status());
+    if (rows->status().ok()) NewestEvent(engine, state, before ? before->main.value() : 0);
+  }
+
+  // An older build writes no record for CheckFamilies. The revision gives a hint, but no proof.
+  void NewestEvent(const StateEngine& engine, const StateRecord& state, int64_t newest) {
+    if (state.revision <= std::max({newest, state.compact_revision, int64_t{1}})) return;
+    const absl::StatusOr<std::optional<FamilyRecord>> record = ReadFamilyRecord(engine, state);
+    if (!record.ok() || (record->has_value() && (*record)->newest_event != EventPosition())) return;
+    Add("events",
+        absl::StrCat("the state is at revision ", state.revision, ", but its newest event has revision ",
+                     newest,
+                     ". That is normal after a restore with --keep-watches. Otherwise writes are missing: "
+                     "replace this member (cairn member replace)"),
+        /*fatal=*/false);
   }
 
   void Checkpoints(const std::string& path, uint64_t database_id) {
@@ -180,7 +195,7 @@ class Verifier {
     }
   }
 
-  // What a start does: leases, members, and the index from all events.
+  // What a start does: leases, members, the comparison of the families, and the index from all events.
   void Index(StateEngine* engine) {
     Count("index", 0, 0);
     NoCheckpoints blobs;
