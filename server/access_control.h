@@ -57,6 +57,7 @@ class AccessControl {
   CatchUps catch_ups_;
   HashQueue hashes_;
   Logins logins_;
+  TokenEnds token_ends_;
   Gatekeeper gate_;
   Accounts accounts_;
   CallerLists callers_;

@@ -3,7 +3,6 @@
 #include <optional>
 #include <utility>
 
-#include "absl/time/clock.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
@@ -142,10 +141,7 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
   }
   login->kind = LoginKind::kFixedToken;
   login->fixed_token = std::move(digest);
-  // The token's lease does not count the time for which the cluster was down.
-  const bool has_ended =
-      record->expires_unix_s() != 0 && absl::ToUnixSeconds(absl::Now()) > record->expires_unix_s();
-  return has_ended ? ClientError::kInvalidAuthToken : ClientError::kOk;
+  return token_ends_.Admit(login->fixed_token, *record) ? ClientError::kOk : ClientError::kInvalidAuthToken;
 }
 
 void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token,

@@ -17,16 +17,19 @@
 #include "server/services/access/catch_ups.h"
 #include "server/services/access/logins.h"
 #include "server/services/access/presented_login.h"
+#include "server/services/access/token_ends.h"
 
 namespace cairn::server {
 
 class Gatekeeper final : public Gate {
  public:
-  Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, absl::Duration token_ttl)
+  Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, TokenEnds& token_ends,
+             absl::Duration token_ttl)
       : kernel_(kernel),
         rights_(kernel.rights()),
         catch_ups_(catch_ups),
         logins_(logins),
+        token_ends_(token_ends),
         token_ttl_(token_ttl) {}
 
   ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
@@ -50,6 +53,7 @@ class Gatekeeper final : public Gate {
   Rights& rights_;
   CatchUps& catch_ups_;
   Logins& logins_;
+  TokenEnds& token_ends_;
   const absl::Duration token_ttl_;
   absl::flat_hash_set<int64_t> renewed_;  // in this round
   uint64_t renewal_rounds_ = 0;

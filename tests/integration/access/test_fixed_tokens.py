@@ -89,6 +89,33 @@ def test_the_end_of_a_fixed_token_ends_its_streams(one, ending):
     assert not one.root.Access.ListTokens(user=ending).tokens
 
 
+def test_a_fixed_token_ends_on_open_connections_while_its_lease_stands_still(server):
+    """A cluster without a quorum ends no lease, as if it were down."""
+    with secured(server, members=2) as cluster:
+        add_user(cluster.root, "app", (READWRITE, b"app"))
+        grant(cluster.root, "app", "service read", "default", "web")
+        token = fixed_token(cluster.root, "app", ttl_s=8)
+        caller, headers = cluster.caller(token=token), {"Authorization": f"Bearer {token}"}
+        keys = caller.Watch.Watch.stream(create_request={"key": b"app"})
+        services = caller.Registry.Watch.stream(service="web")
+        assert not next(keys).canceled and next(services)
+        with contextlib.closing(send_http(cluster.endpoints[0], "GET", "/kv/app?stale", headers=headers)) as kept:
+
+            def status():
+                answer = kept.getresponse()
+                answer.read()
+                kept.request("GET", "/kv/app?stale", headers=headers)
+                return answer.status
+
+            assert status() == 404
+            cluster.members[1].kill()
+            assert BAD_TOKEN[1] in outcome(next, keys)[1]
+            assert outcome(list, services)[0] == BAD_TOKEN[0]
+            status()  # This request was sent before the end.
+            assert status() == 401
+        assert outcome(caller.KV.Range, key=b"app", serializable=True) == BAD_TOKEN
+
+
 def test_bad_requests_for_tokens_and_grants_get_clear_errors(one):
     access, uuid = one.root.Access, "0a1b2c3d-0000-1111-2222-333344445555"
     assert access.AddToken(user="root", token=uuid).token == uuid
