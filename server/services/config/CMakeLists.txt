@@ -8,6 +8,6 @@ cairn_library(cairn_config_validation COLD
 
 cairn_library(cairn_config
   SOURCES catalog.cc check_queue.cc config_metrics.cc config_service.cc difference.cc names.cc publishing.cc reads.cc
-          releases.cc rights.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc shown.cc sweeper.cc
+          releases.cc report_questions.cc rights.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc shown.cc sweeper.cc
           system_reads.cc view.cc watch_steps.cc watches.cc writes.cc
   LINK cairn_names cairn_net cairn_config_validation cairn_kernel)

@@ -1,8 +1,10 @@
 #include "server/services/config/config_service.h"
 
+#include <optional>
 #include <utility>
 
 #include "server/services/config/limits.h"
+#include "server/services/config/report_questions.h"
 #include "storage/tables/config/config_keys.h"
 
 namespace cairn::server {
@@ -23,29 +25,33 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
       desk_(std::make_unique<RolloutDesk>(
           kernel, catalog_, watches_,
           [this](internal::ConfigCommand command) { ProposeUnwaited(std::move(command)); },
-          [this](raft::NodeId member, const cairn::v1::ReportConfigRequest& applied) {
-            queries_.Ask(member, QueryKind::kConfigTakeBack, applied.SerializeAsString(),
-                         config_limits::kMemberTimeLimit, [](const absl::StatusOr<std::string>&) {});
+          [this](raft::NodeId member, const ClientReport& applied) {
+            queries_.Ask(
+                member,
+                applied.user.has_value() ? QueryKind::kConfigTakeBackOfUser : QueryKind::kConfigTakeBack,
+                QuestionOf(applied), config_limits::kMemberTimeLimit,
+                [](const absl::StatusOr<std::string>&) {});
           })),
       sweeper_(std::make_unique<Sweeper>(kernel, catalog_, [this](internal::ConfigCommand command) {
         ProposeUnwaited(std::move(command));
       })) {
   queries_.SetHandler(QueryKind::kConfigClients,
                       [this](std::string_view question) { return AnswerClients(question); });
-  queries_.SetHandler(QueryKind::kConfigReport, [this](std::string_view question) {
-    cairn::v1::ReportConfigRequest report;
-    cairn::v1::ReportConfigResponse answer;
-    answer.set_counted(report.ParseFromArray(question.data(), static_cast<int>(question.size())) &&
-                       watches_.Report(report));
-    return answer.SerializeAsString();
-  });
-  queries_.SetHandler(QueryKind::kConfigTakeBack, [this](std::string_view question) {
-    cairn::v1::ReportConfigRequest applied;
-    if (applied.ParseFromArray(question.data(), static_cast<int>(question.size()))) {
-      watches_.TakeBack(applied);
-    }
-    return std::string();
-  });
+  for (const bool has_user : {false, true}) {
+    queries_.SetHandler(has_user ? QueryKind::kConfigReportOfUser : QueryKind::kConfigReport,
+                        [this, has_user](std::string_view question) {
+                          const std::optional<ClientReport> report = ReportInQuestion(question, has_user);
+                          cairn::v1::ReportConfigResponse answer;
+                          answer.set_counted(report.has_value() && watches_.Report(*report));
+                          return answer.SerializeAsString();
+                        });
+    queries_.SetHandler(has_user ? QueryKind::kConfigTakeBackOfUser : QueryKind::kConfigTakeBack,
+                        [this, has_user](std::string_view question) {
+                          if (const auto applied = ReportInQuestion(question, has_user))
+                            watches_.TakeBack(*applied);
+                          return std::string();
+                        });
+  }
   feed_.Start();
 }
 
@@ -56,9 +62,11 @@ ConfigService::~ConfigService() {
 
 void ConfigService::Stop() {
   if (feed_.stopped()) return;
-  queries_.SetHandler(QueryKind::kConfigClients, nullptr);
-  queries_.SetHandler(QueryKind::kConfigReport, nullptr);
-  queries_.SetHandler(QueryKind::kConfigTakeBack, nullptr);
+  for (const QueryKind kind :
+       {QueryKind::kConfigClients, QueryKind::kConfigReport, QueryKind::kConfigTakeBack,
+        QueryKind::kConfigReportOfUser, QueryKind::kConfigTakeBackOfUser}) {
+    queries_.SetHandler(kind, nullptr);
+  }
   desk_->SetPaused(true);
   sweeper_->SetPaused(true);
   feed_.Stop();

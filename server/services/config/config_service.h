@@ -146,6 +146,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   // False if the difference from `after_version` could reveal a release that the caller may not read.
   bool MayResume(const Caller& caller, const v1::WatchConfigRequest& request,
                  const std::string& peer_address);
+  // True if reports count by user and client id.
+  bool CountsByUser() const;
   // True if the caller's user replaces the author that the client sent.
   bool IsAuthor(const Caller& caller) const;
   std::string AuthorOf(const Caller& caller, const std::string& sent) const {
@@ -204,7 +206,7 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
                    Done<v1::GetRolloutResponse> done);
 
-  void CountReport(const v1::ReportConfigRequest& request, Done<v1::ReportConfigResponse> done);
+  void CountReport(const ClientReport& report, Done<v1::ReportConfigResponse> done);
   void CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
                       Done<v1::ListConfigClientsResponse> done);
   std::string AnswerClients(std::string_view question) const;

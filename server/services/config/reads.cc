@@ -164,7 +164,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller& c
   if (!status.ok()) return status;
   // A watch from an unknown version gets the full state with `reset`.
   if (!MayResume(caller, request, peer_address)) request.set_after_version("unknown");
-  return watches_.Add(request, std::move(peer_address), sink);
+  return watches_.Add(request, caller.user(), CountsByUser(), std::move(peer_address), sink);
 }
 
 // --- What there is ---

@@ -99,6 +99,10 @@ bool ConfigService::MayResume(const Caller& caller, const v1::WatchConfigRequest
   });
 }
 
+bool ConfigService::CountsByUser() const {
+  return IsAuthOn() && kernel_.store().level() >= storage::Level::kOwners;
+}
+
 bool ConfigService::IsAuthor(const Caller& caller) const {
   return IsAuthOn() && !caller.user().empty() && kernel_.store().level() >= storage::Level::kGrants;
 }

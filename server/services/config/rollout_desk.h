@@ -44,7 +44,7 @@ class RolloutDesk {
   using Propose = std::function<void(internal::ConfigCommand command)>;
   // Tells another member that a client is here by now, and runs on what it rejected there unless the version
   // is empty.
-  using TakeBack = std::function<void(raft::NodeId member, const cairn::v1::ReportConfigRequest& back)>;
+  using TakeBack = std::function<void(raft::NodeId member, const ClientReport& back)>;
 
   // All are borrowed.
   RolloutDesk(MemberKernel& kernel, const ConfigCatalog& catalog, const ConfigWatches& watches,

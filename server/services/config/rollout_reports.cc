@@ -4,7 +4,9 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "common/absl_view.h"
 #include "server/services/config/limits.h"
 #include "xxhash.h"
 
@@ -18,21 +20,22 @@ bool IsRollout(const ConfigNamespace& name_space, int64_t rollout) {
 
 }  // namespace
 
-std::string ConfigClientKey(std::string_view name_space, std::string_view client_id) {
+// The key is the namespace, then a space and the user in hexadecimal digits if there is one, then NUL and the
+// id.
+std::string ConfigClientKey(std::string_view name_space, std::string_view client_id, std::string_view user) {
   std::string key(name_space);
+  if (!user.empty()) key.append(" ").append(absl::BytesToHexString(ToAbsl(user)));
   key.push_back('\0');
   return key.append(client_id);
 }
 
-uint64_t ConfigClientHash(std::string_view name_space, std::string_view client_id) {
-  const std::string key = ConfigClientKey(name_space, client_id);
-  return XXH3_64bits(key.data(), key.size());
+uint64_t ConfigClientHash(std::string_view client_key) {
+  return XXH3_64bits(client_key.data(), client_key.size());
 }
 
-void RolloutReports::Take(const cairn::v1::ReportConfigRequest& request, const ConfigView& has,
-                          const std::vector<ConfigChain::Given>& given) {
-  const std::string key = ConfigClientKey(request.namespace_(), request.client_id());
-  const uint64_t client = ConfigClientHash(request.namespace_(), request.client_id());
+void RolloutReports::Take(const std::string& key, const cairn::v1::ReportConfigRequest& request,
+                          const ConfigView& has, const std::vector<ConfigChain::Given>& given) {
+  const uint64_t client = ConfigClientHash(key);
   const uint64_t version = XXH3_64bits(request.version().data(), request.version().size());
   for (const ConfigChain::Given& each : given) {
     if (!has.Has(each.target)) continue;
@@ -58,16 +61,15 @@ void RolloutReports::Take(const cairn::v1::ReportConfigRequest& request, const C
   }
 }
 
-void RolloutReports::Leave(const std::string& name_space, const std::string& client_id, const ConfigView& has,
+void RolloutReports::Leave(const std::string& key, const ConfigView& has,
                            const std::vector<ConfigChain::Given>& given, absl::Duration now) {
   for (const ConfigChain::Given& each : given) {
     const ConfigNamespace* rolling_out = catalog_.Find(each.target.name_space);
     if (!has.Has(each.target) || rolling_out == nullptr || !IsRollout(*rolling_out, each.rollout)) continue;
     Reports& reports = reports_[each.rollout];
     reports.target = each.target;
-    const uint64_t client = ConfigClientHash(name_space, client_id);
-    if (reports.applied.contains(client) ||
-        reports.rejections.contains(ConfigClientKey(name_space, client_id))) {
+    const uint64_t client = ConfigClientHash(key);
+    if (reports.applied.contains(client) || reports.rejections.contains(key)) {
       continue;
     }
     const uint32_t step = rolling_out->head.rollout().step();
@@ -76,13 +78,12 @@ void RolloutReports::Leave(const std::string& name_space, const std::string& cli
   }
 }
 
-void RolloutReports::TakeBack(const cairn::v1::ReportConfigRequest& applied) {
+void RolloutReports::TakeBack(const std::string& key, const std::string& version) {
   if (reports_.empty()) return;
-  const uint64_t client = ConfigClientHash(applied.namespace_(), applied.client_id());
+  const uint64_t client = ConfigClientHash(key);
   for (auto& [rollout, reports] : reports_) reports.left.erase(client);
-  const auto releases = ConfigChain::ParseVersion(applied.version());
+  const auto releases = ConfigChain::ParseVersion(version);
   if (!releases.has_value()) return;
-  const std::string key = ConfigClientKey(applied.namespace_(), applied.client_id());
   for (auto& [rollout, reports] : reports_) {
     if (std::find(releases->begin(), releases->end(), reports.target) == releases->end()) continue;
     reports.rejections.erase(key);
@@ -118,14 +119,14 @@ RolloutCount::RolloutCount(const RolloutReports& reports, const ConfigNamespace&
       rejections_(reports.RejectionsOf(rolling_out.head.rollout().id())),
       left_(reports.LeftOf(rolling_out.head.rollout().id(), rolling_out.head.rollout().step())) {}
 
-void RolloutCount::Add(std::string_view name_space, std::string_view client_id,
-                       cairn::v1::ConfigClientState state, const std::string& reason) {
+void RolloutCount::Add(const std::string& key, cairn::v1::ConfigClientState state,
+                       const std::string& reason) {
   if (state == cairn::v1::CONFIG_CLIENT_STATE_REJECTED) {
-    rejections_.emplace(ConfigClientKey(name_space, client_id), reason);
+    rejections_.emplace(key, reason);
     return;
   }
   // One that is back, and has not said anything else, rejects it still.
-  if (!rejections_.empty() && rejections_.contains(ConfigClientKey(name_space, client_id))) return;
+  if (!rejections_.empty() && rejections_.contains(key)) return;
   ++others_;
   if (state == cairn::v1::CONFIG_CLIENT_STATE_APPLIED) ++applied_;
 }
@@ -138,10 +139,10 @@ void RolloutCount::FillIn(absl::Duration now, internal::ConfigTotals* totals) co
   for (const auto& [client, reason] : rejections_) {
     const std::string_view key = client;
     const size_t end = key.find('\0');
-    const std::string_view from = key.substr(0, end);
+    const std::string_view from = key.substr(0, std::min(end, key.find(' ')));
     const std::string_view id = key.substr(end + 1);
     if (static_cast<size_t>(totals->rejected_by_size()) >= config_limits::kRejectionsRemembered) break;
-    totals->add_rejected_by(ConfigClientHash(from, id));
+    totals->add_rejected_by(ConfigClientHash(key));
     if (totals->rejections_size() >= 3) continue;
     totals->add_rejections(from == rolling_out_
                                ? absl::StrCat(std::string(id), ": ", reason)

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -21,10 +22,19 @@
 
 namespace cairn::server {
 
-// A client of a namespace: namespace NUL client id.
-std::string ConfigClientKey(std::string_view name_space, std::string_view client_id);
-// Names it in what members say of a rollout (ConfigTotals).
-uint64_t ConfigClientHash(std::string_view name_space, std::string_view client_id);
+// Identifies a client of a namespace. Clients of different users differ, even if they have the same id.
+// `user` is empty without a login, and below feature level kOwners.
+std::string ConfigClientKey(std::string_view name_space, std::string_view client_id,
+                            std::string_view user = {});
+// Names the client with this key in what members say of a rollout (ConfigTotals).
+uint64_t ConfigClientHash(std::string_view client_key);
+
+struct ClientReport {
+  // The caller's user, or "" without a login. nullopt if rights do not count, so that any client can be
+  // meant.
+  std::optional<std::string> user;
+  cairn::v1::ReportConfigRequest request;
+};
 
 class RolloutReports {
  public:
@@ -37,14 +47,15 @@ class RolloutReports {
   explicit RolloutReports(const ConfigCatalog& catalog) : catalog_(catalog) {}
 
   // A client said it of the configuration that it has; `given`: what of that it may have by rollouts.
-  void Take(const cairn::v1::ReportConfigRequest& request, const ConfigView& has,
+  // `key` is the client's ConfigClientKey, here and below.
+  void Take(const std::string& key, const cairn::v1::ReportConfigRequest& request, const ConfigView& has,
             const std::vector<ConfigChain::Given>& given);
   // A client that has said nothing of the configuration that it has leaves.
-  void Leave(const std::string& name_space, const std::string& client_id, const ConfigView& has,
-             const std::vector<ConfigChain::Given>& given, absl::Duration now);
+  void Leave(const std::string& key, const ConfigView& has, const std::vector<ConfigChain::Given>& given,
+             absl::Duration now);
   // A client that has gone from here is elsewhere by now. When it runs on the target there, which the version
   // tells, it takes back its rejection; the version is empty when it has said nothing.
-  void TakeBack(const cairn::v1::ReportConfigRequest& applied);
+  void TakeBack(const std::string& key, const std::string& version);
   // Of rollouts that do not run any more.
   void ForgetEnded();
 
@@ -81,8 +92,7 @@ class RolloutCount {
     if (left_ != nullptr && left_->contains(client)) back_.insert(client);
   }
   // A client that watches and is selected, and what it says of the target; once each.
-  void Add(std::string_view name_space, std::string_view client_id, cairn::v1::ConfigClientState state,
-           const std::string& reason);
+  void Add(const std::string& key, cairn::v1::ConfigClientState state, const std::string& reason);
   void FillIn(absl::Duration now, internal::ConfigTotals* totals) const;
 
  private:

@@ -23,7 +23,7 @@ bool NamesHiddenConfig(const std::string& rejection, const Visible& visible) {
   for (size_t at = rejection.find(kOf); at != std::string::npos; at = rejection.find(kOf, at + 1)) {
     const size_t begin = at + kOf.size();
     const std::string name = rejection.substr(begin, rejection.find(':', begin) - begin);
-    if (!visible.Config(name) && CheckConfigNamespace(name).ok()) return true;
+    if (CheckConfigNamespace(name).ok() && !visible.Config(name)) return true;
   }
   return false;
 }

@@ -12,7 +12,15 @@ namespace cairn::server {
 using storage::Revision;
 
 struct ConfigWatches::Client : Watcher {
+  // Any caller can report for a watch without a login, because that caller could drop its own login too.
+  bool Accepts(const ClientReport& report) const {
+    return user.empty() || report.user.value_or(user) == user;
+  }
+
+  std::string key;      // ConfigClientKey
   uint64_t client = 0;  // ConfigClientHash
+  std::string user;
+  bool counts_by_user = false;
   std::string name_space;
   ConfigIdentity identity;
   std::string after_version;
@@ -49,6 +57,7 @@ ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& v
 ConfigWatches::~ConfigWatches() { EndAll(TableFeed::Stopping()); }
 
 absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::WatchConfigRequest& request,
+                                                               std::string_view user, bool counts_by_user,
                                                                std::string peer_address,
                                                                TableWatchSink* sink) {
   if (watchers().size() >= config_limits::kWatches) {
@@ -59,7 +68,10 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
   auto watcher = std::make_shared<Client>();
   watcher->name_space = request.namespace_();
   watcher->identity = ConfigIdentity::Of(request.client(), peer_address);
-  watcher->client = ConfigClientHash(watcher->name_space, watcher->identity.id);
+  watcher->user = user;
+  watcher->counts_by_user = counts_by_user;
+  watcher->key = ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? user : "");
+  watcher->client = ConfigClientHash(watcher->key);
   watcher->sink = sink;
   watcher->client_name = request.client_name();
   watcher->peer_address = std::move(peer_address);
@@ -82,7 +94,7 @@ void ConfigWatches::OnRemoved(Watcher& removed, bool client_left) {
   auto& watcher = static_cast<Client&>(removed);
   const bool silent = watcher.state == cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
   if (client_left && ready() && silent && watcher.has != nullptr) {
-    reports_.Leave(watcher.name_space, watcher.identity.id, *watcher.has, watcher.given, ports_.loop.Now());
+    reports_.Leave(watcher.key, *watcher.has, watcher.given, ports_.loop.Now());
   }
   const auto [first, last] = by_client_.equal_range(ConfigClientKey(watcher.name_space, watcher.identity.id));
   const auto own = std::find_if(first, last, [&](const auto& entry) { return entry.second == &watcher; });
@@ -212,21 +224,20 @@ bool ConfigWatches::BeginStep(Client& watcher) {
 
 // --- What clients report ---
 
-bool ConfigWatches::Report(const cairn::v1::ReportConfigRequest& request) {
+bool ConfigWatches::Report(const ClientReport& report) {
+  const cairn::v1::ReportConfigRequest& request = report.request;
   const auto [first, last] =
       by_client_.equal_range(ConfigClientKey(request.namespace_(), request.client_id()));
-  if (first == last) {
-    if (!request.rejected()) TakeBack(request);
-    return false;
-  }
+  if (!request.rejected()) TakeBack(report);
   bool counted = false;
   for (auto client = first; client != last; ++client) {
     Client& watcher = *client->second;
+    if (!watcher.Accepts(report)) continue;
     if (watcher.has == nullptr || watcher.has->version() != request.version()) continue;
     watcher.state =
         request.rejected() ? cairn::v1::CONFIG_CLIENT_STATE_REJECTED : cairn::v1::CONFIG_CLIENT_STATE_APPLIED;
     watcher.reason = request.rejected() ? request.reason() : "";
-    reports_.Take(request, *watcher.has, watcher.given);
+    reports_.Take(watcher.key, request, *watcher.has, watcher.given);
     counted = true;
   }
   if (!counted) return false;
@@ -235,15 +246,19 @@ bool ConfigWatches::Report(const cairn::v1::ReportConfigRequest& request) {
   return true;
 }
 
-void ConfigWatches::TakeBack(const cairn::v1::ReportConfigRequest& applied) {
-  if (by_client_.contains(ConfigClientKey(applied.namespace_(), applied.client_id()))) return;
-  reports_.TakeBack(applied);
+void ConfigWatches::TakeBack(const ClientReport& applied) {
+  const cairn::v1::ReportConfigRequest& request = applied.request;
+  const auto [first, last] =
+      by_client_.equal_range(ConfigClientKey(request.namespace_(), request.client_id()));
+  const std::string key =
+      ConfigClientKey(request.namespace_(), request.client_id(), applied.user.value_or(""));
+  if (std::none_of(first, last, [&key](const auto& entry) { return entry.second->key == key; }))
+    reports_.TakeBack(key, request.version());
 }
 
-std::vector<cairn::v1::ReportConfigRequest> ConfigWatches::BackFrom(const ConfigNamespace& name_space,
-                                                                    const internal::ConfigTotals& totals,
-                                                                    size_t limit) const {
-  std::vector<cairn::v1::ReportConfigRequest> found;
+std::vector<ClientReport> ConfigWatches::BackFrom(const ConfigNamespace& name_space,
+                                                  const internal::ConfigTotals& totals, size_t limit) const {
+  std::vector<ClientReport> found;
   const std::set<uint64_t> rejected(totals.rejected_by().begin(), totals.rejected_by().end());
   std::set<uint64_t> left(totals.gone_by().begin(), totals.gone_by().end());
   left.insert(totals.leaving().begin(), totals.leaving().end());
@@ -257,10 +272,11 @@ std::vector<cairn::v1::ReportConfigRequest> ConfigWatches::BackFrom(const Config
           watcher.state == cairn::v1::CONFIG_CLIENT_STATE_APPLIED && watcher.has->Has(target);
       if (!left.contains(watcher.client) && !(applied && rejected.contains(watcher.client))) continue;
       if (found.size() >= limit) return found;
-      cairn::v1::ReportConfigRequest& back = found.emplace_back();
-      back.set_namespace_(name);
-      back.set_client_id(watcher.identity.id);
-      if (applied) back.set_version(watcher.has->version());
+      ClientReport& back = found.emplace_back();
+      if (watcher.counts_by_user) back.user = watcher.user;
+      back.request.set_namespace_(name);
+      back.request.set_client_id(watcher.identity.id);
+      if (applied) back.request.set_version(watcher.has->version());
     }
   }
   return found;
@@ -295,13 +311,13 @@ void ConfigWatches::Count(const ConfigNamespace& name_space, internal::ConfigTot
       for (const auto& [number, one] : groups_.at(name)->watchers) {
         const auto& watcher = static_cast<const Client&>(*one);
         count.NoteHere(watcher.client);
-        if (!IsSelected(watcher, name_space) || !seen.insert(watcher.identity.id).second) continue;
+        if (!IsSelected(watcher, name_space) || !seen.insert(watcher.key).second) continue;
         cairn::v1::ConfigClientState says = cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
         if (watcher.has != nullptr && watcher.has->Has(target)) {
           says = reports_.HasApplied(rollout, watcher.client) ? cairn::v1::CONFIG_CLIENT_STATE_APPLIED
                                                               : watcher.state;
         }
-        count.Add(name, watcher.identity.id, says, watcher.reason);
+        count.Add(watcher.key, says, watcher.reason);
       }
     }
   }

@@ -19,6 +19,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -44,8 +45,10 @@ class ConfigWatches final : public TableWatches {
   ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, HeaderFor header);
   ~ConfigWatches() override;
 
-  // The request has been checked. RESOURCE_EXHAUSTED.
+  // The request has been checked. RESOURCE_EXHAUSTED. `user` is empty without a login. `counts_by_user` puts
+  // the user into the client's key, which all members must compute alike.
   absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchConfigRequest& request,
+                                                  std::string_view user, bool counts_by_user,
                                                   std::string peer_address, TableWatchSink* sink);
 
   // --- From whoever keeps the catalog ---
@@ -56,16 +59,15 @@ class ConfigWatches final : public TableWatches {
 
   // True: a watch of this client is here, and the version is what it was sent last. Otherwise, that it runs
   // on it elsewhere takes back a rejection from when it was here.
-  bool Report(const cairn::v1::ReportConfigRequest& request);
+  bool Report(const ClientReport& report);
   // A client watches at another member, and runs on that version unless it is empty: what is remembered of it
   // is taken back, unless it watches here.
-  void TakeBack(const cairn::v1::ReportConfigRequest& applied);
+  void TakeBack(const ClientReport& applied);
   // What to tell another member (TakeBack) that says `totals` of the namespace's rollout, of at most `limit`
   // clients: those that watch here, of who left there without a word; and of who rejected the target there,
   // those that said here last that they run on it.
-  std::vector<cairn::v1::ReportConfigRequest> BackFrom(const ConfigNamespace& name_space,
-                                                       const internal::ConfigTotals& totals,
-                                                       size_t limit) const;
+  std::vector<ClientReport> BackFrom(const ConfigNamespace& name_space, const internal::ConfigTotals& totals,
+                                     size_t limit) const;
   // Of the clients that watch here, also children of the namespace, and have its rollout's target by its
   // selection; and of those that have gone, who rejected it here or left without a word.
   void Count(const ConfigNamespace& name_space, internal::ConfigTotals* totals) const;

@@ -10,6 +10,7 @@
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
+#include "server/services/config/report_questions.h"
 #include "server/services/config/validation.h"
 #include "storage/tables/config/config_keys.h"
 
@@ -357,24 +358,27 @@ void ConfigService::Report(const Caller& caller, v1::ReportConfigRequest request
   }
   if (!status.ok()) return done(status);
   const std::string name = request.namespace_();
-  Authorize(
-      caller, internal::CONFIG_READ, name,
-      [this, request = std::move(request), done = std::move(done)](const absl::Status& allowed) mutable {
-        if (!allowed.ok()) return done(allowed);
-        CountReport(request, std::move(done));
-      });
+  Authorize(caller, internal::CONFIG_READ, name,
+            [this, caller, request = std::move(request),
+             done = std::move(done)](const absl::Status& allowed) mutable {
+              if (!allowed.ok()) return done(allowed);
+              ClientReport report{std::nullopt, std::move(request)};
+              if (CountsByUser()) report.user = std::string(caller.user());
+              CountReport(report, std::move(done));
+            });
 }
 
-void ConfigService::CountReport(const v1::ReportConfigRequest& request, Done<v1::ReportConfigResponse> done) {
+void ConfigService::CountReport(const ClientReport& report, Done<v1::ReportConfigResponse> done) {
   cairn::v1::ReportConfigResponse response;
   *response.mutable_header() = Header(catalog_.revision());
-  if (watches_.Report(request)) {
+  if (watches_.Report(report)) {
     response.set_counted(true);
     return done(std::move(response));
   }
   // The client may watch on another member.
-  AskMembers(kernel_, queries_, QueryKind::kConfigReport, request.SerializeAsString(), /*own_answer=*/"",
-             config_limits::kMemberTimeLimit,
+  AskMembers(kernel_, queries_,
+             report.user.has_value() ? QueryKind::kConfigReportOfUser : QueryKind::kConfigReport,
+             QuestionOf(report), /*own_answer=*/"", config_limits::kMemberTimeLimit,
              [response = std::move(response), done = std::move(done)](const MemberAnswers& answers) mutable {
                for (const auto& [member, answer] : answers) {
                  cairn::v1::ReportConfigResponse part;

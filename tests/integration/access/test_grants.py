@@ -428,6 +428,41 @@ def test_answers_name_only_the_children_that_the_caller_may_read(root, user):
             assert (rollout["rejected"], rollout["rejections"]) == (2, [f"one of {shown}: no"])
 
 
+def test_reports_count_by_user_and_client_id(cluster, root, user):
+    name = "reports/prod/shop"
+    root.must("Publish", namespace=name, edit=setting("a"))
+    root.must("Publish", namespace=name, edit=setting("a", "2"), rollout=PLAN)
+    owner, other = user(("config read", name)), user(("config read", name))
+
+    def report(who, member, **fields):
+        request = {"namespace": name, "client_id": "one", "version": version, **fields}
+        return User(cluster, who.name, member).must("ReportConfig", **request).get("counted", False)
+
+    def wait_for_counts(*expected):
+        def counts():
+            rollout = root.must("GetRollout", namespace=name)["rollout"]
+            return tuple(rollout.get(field, 0) for field in ("selected", "applied", "rejected"))
+
+        wait_until(lambda: counts() == expected, SECONDS, f"the counts {expected}")
+
+    def watch(who, member):
+        return User(cluster, who.name, member).watch("grpc", "WatchConfig", namespace=name, client={"id": "one"})
+
+    with watch(owner, 0) as events:
+        version = next(events)[1]["version"]
+        assert [report(other, member, rejected=True) for member in (0, 1)] == [False, False]
+        wait_until(lambda: report(owner, 1, rejected=True), SECONDS, "the report to reach the watch")
+        wait_for_counts(1, 0, 1)
+    with watch(other, 0) as events:
+        next(events)
+        assert report(other, 0)
+        wait_for_counts(2, 1, 1)
+        with watch(owner, 2) as resumed:
+            next(resumed)
+            assert report(owner, 2)
+            wait_for_counts(2, 2, 0)
+
+
 # --- Publications ---
 
 

@@ -168,7 +168,7 @@ TEST_F(ConfigServiceTest, AClientThatWatchesElsewhereByNowIsNotGone) {
   said.mutable_config()->set_namespace_(kShop);
   said.mutable_config()->mutable_totals()->set_rollout(id);
   said.mutable_config()->mutable_totals()->set_member_id(99);
-  said.mutable_config()->mutable_totals()->add_leaving(ConfigClientHash(kShop, "comes"));
+  said.mutable_config()->mutable_totals()->add_leaving(ConfigClientHash(ConfigClientKey(kShop, "comes")));
   kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   Pass(absl::Seconds(1));
   EXPECT_THAT(queries_.asked, ElementsAre(99u));
@@ -207,7 +207,7 @@ TEST_F(ConfigServiceTest, ARejectionIsTakenBackWhereverTheClientIsByThen) {
   totals->set_member_id(99);
   totals->set_selected(1);
   totals->set_rejected(1);
-  totals->add_rejected_by(ConfigClientHash(kShop, "one"));
+  totals->add_rejected_by(ConfigClientHash(ConfigClientKey(kShop, "one")));
   kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   EXPECT_TRUE(Report("one", back.version, /*rejected=*/true));
   Pass(absl::Seconds(2));
@@ -235,7 +235,7 @@ TEST_F(ConfigServiceTest, ARejectionElsewhereIsTakenBackAsLongAsItStands) {
     totals->set_member_id(99);
     totals->set_selected(rejected);
     totals->set_rejected(rejected);
-    if (rejected > 0) totals->add_rejected_by(ConfigClientHash(kShop, "one"));
+    if (rejected > 0) totals->add_rejected_by(ConfigClientHash(ConfigClientKey(kShop, "one")));
     kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
   };
   say(1);
