@@ -19,7 +19,9 @@ namespace {
 using ConsulLevel = ConsulRule::Level;
 
 constexpr char kConsulAnonymousAccessor[] = "00000000-0000-0000-0000-000000000002";
+constexpr char kConsulNodeNamespace[] = "consul-nodes";
 constexpr size_t kMaxTokenRemarkBytes = 256;
+constexpr int64_t kMaxTokenTtlSeconds = int64_t{100} * 365 * 24 * 3600;
 
 // Consul writes null for an empty list. These two functions throw if the field has another type.
 std::string TextField(const Json& object, const char* name) {
@@ -86,10 +88,10 @@ void AddGrantOfRule(const ConsulRule& rule, v1::AccessRole* role) {
     grant.set_kind(v1::Grant::KIND_CLUSTER);
     grant.set_action(writes ? v1::Grant::ACTION_OPERATE : v1::Grant::ACTION_READ);
   } else {
-    if (rule.name.empty() && !rule.prefix) return;  // No service has an empty name.
+    if (rule.name.empty() && !rule.prefix) return;  // No service or node has an empty name.
     grant.set_kind(v1::Grant::KIND_SERVICE);
     grant.set_action(writes ? v1::Grant::ACTION_WRITE : v1::Grant::ACTION_READ);
-    grant.set_namespace_(kDefaultServiceNamespace);
+    grant.set_namespace_(rule.resource == "node" ? kConsulNodeNamespace : kDefaultServiceNamespace);
     grant.set_name(rule.name);
     grant.set_prefix(rule.prefix);
   }
@@ -112,9 +114,16 @@ class ConsulTranslation {
         return status;
       }
     }
+    absl::Status first_gap;
     for (const Json* token : tokens) {
-      if (absl::Status status = AddToken(*token); !status.ok()) return status;
+      const size_t wider = acls_.wider.size();
+      const absl::Status gap = AddToken(*token);
+      if (gap.ok()) continue;
+      acls_.wider.resize(wider);
+      acls_.left_out.push_back(absl::StrCat("left out: ", gap.message()));
+      first_gap.Update(gap);
     }
+    if (acls_.users.empty() && !first_gap.ok()) return first_gap;
     return std::move(acls_);
   }
 
@@ -140,7 +149,7 @@ class ConsulTranslation {
         acls_.left_out.push_back(what + ConsulRuleText(rule) + " has no counterpart");
       } else if (rule.resource == "key") {
         AddKeysOfRule(rule, &role);
-      } else if (rule.resource == "service" || rule.resource == "operator") {
+      } else if (rule.resource == "service" || rule.resource == "node" || rule.resource == "operator") {
         AddGrantOfRule(rule, &role);
       } else if (rule.resource == "acl") {
         acls_.left_out.push_back(what + ConsulRuleText(rule) +
@@ -169,11 +178,18 @@ class ConsulTranslation {
     return AddRole("consul-discovery", {{"service", true, "", ConsulLevel::kRead}});
   }
 
+  void AddNodeRoles(const std::string& node, std::set<std::string>* roles) {
+    roles->insert(DiscoveryRole());
+    if (!node.empty())
+      roles->insert(AddRole("consul-node-" + node, {{"node", false, node, ConsulLevel::kWrite}}));
+  }
+
   std::string ServiceRole(const std::string& service) {
     return AddRole("consul-service-" + service,
                    {{"service", false, service, ConsulLevel::kWrite},
                     {"service", false, service + "-sidecar-proxy", ConsulLevel::kWrite},
-                    {"service", true, "", ConsulLevel::kRead}});
+                    {"service", true, "", ConsulLevel::kRead},
+                    {"node", true, "", ConsulLevel::kRead}});
   }
 
   static absl::Status MissingLink(const std::string& what, const char* kind, const Json& link) {
@@ -193,13 +209,16 @@ class ConsulTranslation {
       NoteScope(what + ": a service identity", identity);
       roles->insert(ServiceRole(identity.at("ServiceName").get<std::string>()));
     }
-    if (!ListField(holder, "NodeIdentities").empty()) roles->insert(DiscoveryRole());
+    for (const Json& identity : ListField(holder, "NodeIdentities"))
+      AddNodeRoles(TextField(identity, "NodeName"), roles);
     for (const Json& templated : ListField(holder, "TemplatedPolicies")) {
       const std::string name = TextField(templated, "TemplateName");
       NoteScope(what + ": a templated policy", templated);
       if (name == "builtin/service") {
         roles->insert(ServiceRole(templated.at("TemplateVariables").at("Name").get<std::string>()));
-      } else if (name == "builtin/node" || name == "builtin/dns") {
+      } else if (name == "builtin/node") {
+        AddNodeRoles(templated.at("TemplateVariables").at("Name").get<std::string>(), roles);
+      } else if (name == "builtin/dns") {
         roles->insert(DiscoveryRole());
       } else {
         acls_.left_out.push_back(what + ": the templated policy " + Quoted(name) + " is left out");
@@ -222,6 +241,7 @@ class ConsulTranslation {
     }
   }
 
+  // Fails if the files lack something that the token needs.
   absl::Status AddToken(const Json& token) {
     const std::string accessor = TextField(token, "AccessorID");
     const std::string what = "token " + Printable(accessor);
@@ -231,19 +251,26 @@ class ConsulTranslation {
           "anonymous with cairn role grant");
       return absl::OkStatus();
     }
-    if (!IsUuid(accessor) || !IsUuid(TextField(token, "SecretID"))) {
-      return absl::InvalidArgumentError(what +
-                                        " needs UUIDs as AccessorID and SecretID: Consul shows secrets only "
-                                        "to a caller with acl = \"write\"");
+    const std::string secret = TextField(token, "SecretID");
+    if (secret.empty() || secret == "<hidden>") {
+      return absl::InvalidArgumentError(
+          what + " has no SecretID: Consul shows secrets only to a caller with acl = \"write\"");
     }
+    const auto leave_out = [&](const char* reason) {
+      acls_.left_out.push_back(absl::StrCat(what, " is left out, because ", reason));
+      return absl::OkStatus();
+    };
+    if (!IsUuid(accessor) || !IsUuid(secret))
+      return leave_out(
+          "its AccessorID or SecretID is not a UUID: give its clients a new token with cairn user token add");
     if (!TextField(token, "Rules").empty())
-      return absl::InvalidArgumentError(what + " is a legacy token: move its rules into a policy first");
+      return leave_out("it is a legacy token: move its rules into a policy, and import again");
     ConsulAcls::User user;
     if (const std::string text = TextField(token, "ExpirationTime"); !text.empty()) {
       absl::Time end;
       if (!absl::ParseTime(absl::RFC3339_full, text, &end, nullptr))
-        return absl::InvalidArgumentError(what + " has an ExpirationTime that is not a time");
-      user.token.set_ttl_s(absl::ToInt64Seconds(end - absl::Now()));
+        return leave_out("its ExpirationTime is not a time: correct the file, and import again");
+      user.token.set_ttl_s(std::min(absl::ToInt64Seconds(end - absl::Now()), kMaxTokenTtlSeconds));
       if (user.token.ttl_s() <= 0) {
         acls_.left_out.push_back(what + " has expired and is left out");
         return absl::OkStatus();
@@ -259,7 +286,7 @@ class ConsulTranslation {
     NoteNarrowingBetween(what, user.roles);
     const std::string name = "consul-" + accessor;
     user.token.set_user(name);
-    user.token.set_token(TextField(token, "SecretID"));
+    user.token.set_token(secret);
     user.token.set_remark(CutRemark(TextField(token, "Description")));
     acls_.users[name] = std::move(user);
     return absl::OkStatus();

@@ -28,7 +28,8 @@ struct ConsulAcls {
 };
 
 // Each file holds answers of Consul's /v1/acl routes, one after another. INVALID_ARGUMENT if a file has
-// something else, or if a token names a policy or role that no file has. No error text contains a secret.
+// something else. A token is left out if the files lack its secret, policy or role; that is an error if no
+// other token remains. No text contains a secret.
 absl::StatusOr<ConsulAcls> ReadConsulAcls(const std::vector<std::string>& files);
 
 }  // namespace cairn::client

@@ -140,7 +140,13 @@ int RunConsulImport(Session& session, const ImportArguments& arguments) {
 
   Json changes = Json::array();
   for (const ImportPlan::Step& step : plan.steps) {
-    if (const absl::Status status = arguments.dry_run ? absl::OkStatus() : step.run(); !status.ok()) {
+    const absl::Status status = arguments.dry_run ? absl::OkStatus() : step.run();
+    if (IsServerError(status, ClientError::kTokenExists)) {
+      session.Note("the import could not " + step.text +
+                   ", because another user has that secret: see cairn user token list");
+      continue;
+    }
+    if (!status.ok()) {
       session.Note("the import could not " + step.text + "; the next run continues here");
       return session.Fail(status);
     }

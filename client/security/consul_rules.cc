@@ -157,9 +157,10 @@ std::string ConsulRuleText(const ConsulRule& rule) {
 }
 
 std::vector<std::string> FindNarrowingRules(const std::vector<ConsulRule>& rules) {
+  const std::set<std::string> imported = {"key", "node", "operator", "service"};
   std::map<std::tuple<std::string, bool, std::string>, const ConsulRule*> in_force;
   for (const ConsulRule& rule : rules) {
-    if (rule.resource != "key" && rule.resource != "service" && rule.resource != "operator") continue;
+    if (!imported.contains(rule.resource)) continue;
     const ConsulRule*& winner = in_force[{rule.resource, rule.prefix, rule.name}];
     if (winner == nullptr || rule.level > winner->level) winner = &rule;
   }

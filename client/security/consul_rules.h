@@ -31,7 +31,7 @@ absl::StatusOr<std::vector<ConsulRule>> ParseConsulRules(std::string_view text);
 std::string ConsulRuleText(const ConsulRule& rule);
 
 // Consul follows the most specific rule, and cairn adds rights up. Returns a sentence for each rule on keys,
-// services or `operator` that takes away what another one gives.
+// services, nodes or `operator` that takes away what another one gives.
 std::vector<std::string> FindNarrowingRules(const std::vector<ConsulRule>& rules);
 
 }  // namespace cairn::client

@@ -9,6 +9,7 @@ import uuid
 import pytest
 from harness import Cluster, wait_until
 from harness.agent import Agent
+from harness.auth import ask_http
 from harness.logins import SECONDS, Cairn, as_root, client_of, own_settings, set_up
 from harness.tls import TlsCluster
 
@@ -323,6 +324,32 @@ def test_consuls_tokens_keep_their_secrets_and_rights(root, nobody, export, tmp_
     assert "consul-policy-ops keeps rights that the files do not give" in root(*command)
 
 
+def test_the_import_keeps_node_rights_and_leaves_out_tokens_that_it_cannot_take(root, cluster, export):
+    monitor = policy("monitor", 'node_prefix "ext-" { policy = "write" } service "ext" { policy = "write" }')
+    good, agent = token(monitor), token(NodeIdentities=[{"NodeName": "host-1", "Datacenter": "dc1"}])
+    left_out = [
+        token(monitor, SecretID="chosen-by-hand", Namespace="other"),
+        token(monitor, SecretID="<hidden>"),
+        token(monitor, Rules='operator = "read"'),
+        token(monitor, ExpirationTime="soon"),
+        token(policy("absent", ""), ServiceIdentities=[{"ServiceName": "x", "Datacenters": ["dc2"]}]),
+    ]
+    twin = token(AccessorID="ffffffff-ffff-4fff-8fff-ffffffffffff", SecretID=good["SecretID"])
+    output = root(*export(monitor, *left_out, good, agent, twin))
+    assert "chosen-by-hand" not in output and "another user has that secret" in output
+    users = root("user", "list")
+    assert all(one["AccessorID"] in output and one["AccessorID"] not in users for one in left_out)
+
+    def catalog(holder, verb, node):
+        body = {"Node": node, "Address": "127.0.0.9"}
+        headers = {"X-Consul-Token": holder["SecretID"]}
+        return ask_http(cluster.endpoints[0], "PUT", f"/v1/catalog/{verb}", body, headers)[0]
+
+    for holder, own, foreign in ((good, "ext-1", "host-1"), (agent, "host-1", "ext-1")):
+        for verb in ("register", "deregister"):
+            assert [catalog(holder, verb, node) for node in (own, foreign)] == [200, 403]
+
+
 ALL_KEYS = 'key_prefix "" { policy = "write" }'
 
 
@@ -332,6 +359,7 @@ ALL_KEYS = 'key_prefix "" { policy = "write" }'
         ([policy("deny", ALL_KEYS + 'key "a" { policy = "deny" }')], 'key "a" deny cannot limit key_prefix "" write'),
         ([policy("read", ALL_KEYS + 'key_prefix "a/" { policy = "read" }')], 'key_prefix "a/" read cannot limit'),
         ([policy("one", 'operator = "write"'), policy("two", 'operator = "deny"')], "operator deny cannot limit"),
+        ([policy("nodes", 'node_prefix "" { policy = "write" } node "a" { policy = "read" }')], 'node "a" read cannot'),
         ([policy("local", ALL_KEYS, Datacenters=["dc2"])], "only in some datacenters"),
     ],
 )
