@@ -1,5 +1,7 @@
 #include "tests/simulation/lock_clients.h"
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +13,8 @@ namespace {
 constexpr int kLockOwners = 4;
 constexpr int kLocks = 2;
 constexpr uint32_t kShortestSessionTtl = 2;  // seconds
+constexpr char kLockUser[] =
+    "locker";  // Authentication is off, but sessions record their creator all the same.
 
 std::string LockName(uint64_t number) { return absl::StrCat("locks/", number); }
 
@@ -48,6 +52,12 @@ void LockClients::OnApplied(const storage::RevisionEvents& revision) {
     if (!TableListener::IsSystem(event)) continue;
     if (storage::IsConsulSessionKey(event.key)) {
       (event.is_delete ? changes.ended : changes.begun).emplace(storage::ConsulIdOf(event.key));
+      const std::string creator = storage::ConsulCreatorKey(storage::ConsulIdOf(event.key), kLockUser);
+      const auto is_creator = [&](const storage::Event& other) {
+        return other.key == creator && other.is_delete == event.is_delete;
+      };
+      if (std::ranges::any_of(revision.events, is_creator))
+        changes.creators.emplace(storage::ConsulIdOf(event.key));
     }
     for (int i = 0; i < kLocks; ++i) {
       if (event.key != storage::ConsulMarkKey(LockName(i))) continue;
@@ -65,7 +75,8 @@ void LockClients::Propose(const internal::ConsulCommand& command, Answered answe
   calls_.At([command, done](server::Node& node) {
     internal::Command proposed;
     *proposed.mutable_consul() = command;
-    node.Propose(Caller::Anonymous(), std::move(proposed), [done](storage::Result&& result) {
+    const Caller user(std::make_shared<const Login>(Login{.user = kLockUser}), nullptr);
+    node.Propose(user, std::move(proposed), [done](storage::Result&& result) {
       internal::ConsulResult parsed;
       if (result.error != ClientError::kOk) return done(absl::UnavailableError("it may have been lost"));
       parsed.ParseFromString(result.body);

@@ -27,8 +27,13 @@ void LockHistory::OnApplied(int64_t revision, const LockChanges& changes, absl::
     Session& session = sessions_[id];
     if (session.lives || session.has_ended) Violate(absl::StrCat("session ", id, " begins once more"));
     session.lives = true;
+    session.has_creator = changes.creators.contains(id);
   }
-  for (const std::string& id : changes.ended) OnEnded(id, now);
+  for (const std::string& id : changes.ended) {
+    if (sessions_[id].has_creator != changes.creators.contains(id))
+      Violate(absl::StrCat("session ", id, " and the record of its creator do not end together"));
+    OnEnded(id, now);
+  }
   for (const auto& [lock, state] : changes.locks) OnLock(lock, state, now);
   for (const auto& [lock, state] : locks_) {
     if (!state.holder.empty() && !sessions_[state.holder].lives) {

@@ -7,6 +7,7 @@
 //     after the lock-delay if its holder's session had ended;
 //   - a session does not end before its TTL counted from the begin of its last acknowledged renewal, unless
 //     somebody asked for it; once nobody renews it and all faults have stopped it ends within bounds;
+//   - the record of a session's creator is removed together with the session;
 //   - no renewal is acknowledged that began after the session had ended.
 //
 // Thread safety: none.
@@ -34,6 +35,7 @@ struct LockChanges {
   std::map<std::string, LockState> locks;
   std::set<std::string> begun;  // sessions
   std::set<std::string> ended;
+  std::set<std::string> creators = {};  // sessions whose record of the creator was written or deleted
   bool empty() const { return locks.empty() && begun.empty() && ended.empty(); }
   bool operator==(const LockChanges&) const = default;
 };
@@ -80,6 +82,7 @@ class LockHistory {
     bool lives = false;
     bool has_ended = false;
     bool may_end = false;
+    bool has_creator = false;
     absl::Duration until;           // promised
     absl::Duration may_live_until;  // whatever else was asked for
     absl::Duration ended_at;

@@ -111,6 +111,16 @@ TEST_F(LockHistoryTest, NoSessionIsRenewedAfterItsEnd) {
   EXPECT_THAT(history_.violation(), HasSubstr("began after its end"));
 }
 
+TEST_F(LockHistoryTest, TheRecordOfACreatorEndsWithItsSession) {
+  LockChanges begun;
+  begun.begun = begun.creators = {"c"};
+  history_.OnApplied(100, begun, absl::Seconds(1));
+  LockChanges ended;
+  ended.ended = {"c"};
+  history_.OnApplied(101, ended, absl::Seconds(2));
+  EXPECT_THAT(history_.violation(), HasSubstr("do not end together"));
+}
+
 TEST_F(LockHistoryTest, NobodyIsToldThatHeHoldsALockThatHeNeverHad) {
   history_.Locked("lock", "b");
   EXPECT_THAT(history_.violation(), HasSubstr("session b was told that it holds lock lock"));

@@ -111,6 +111,25 @@ TEST_F(GrantsTest, ConsulAndV2CommandsNeedTheirKeysFromTheLevelOn) {
   EXPECT_EQ(Change("add_fixed_token {user: 'ann' digest: 'd'}"), ClientError::kLevelTooLow);
 }
 
+TEST_F(GrantsTest, OnlyASessionWithACreatorIsProtectedFromLocksAndRenewals) {
+  const auto uses = [this](const char* session) {
+    using enum Need::Kind;
+    return std::vector{AnnMay(Need{kLockWithSession, session}), AnnMay(Need{kRenewSession, session}),
+                       AnnMay(Need{kEndSession, session})};
+  };
+  const std::vector all = {true, true, true};
+  EXPECT_EQ(uses("his"), (std::vector{true, true, false}));
+  EXPECT_EQ(uses("empty"), all);
+  creator_ = "ann";
+  EXPECT_EQ(uses("his"), all);
+  creator_ = "root";
+  EXPECT_EQ(uses("hers"), all);
+  EXPECT_EQ(uses("his"), (std::vector{false, false, false}));
+  EXPECT_EQ(uses("empty"), (std::vector{false, true, false}));
+  creator_ = "a deleted user";
+  EXPECT_EQ(uses("empty"), all);
+}
+
 TEST_F(GrantsTest, AFixedTokenOutlivesThePasswordAndEndsWithItsLeaseItsRemovalOrItsUser) {
   for (const char* token : {"digest: 'leased' ttl_s: 5", "digest: 'removed'", "digest: 'kept'"}) {
     ASSERT_EQ(Change(absl::StrCat("add_fixed_token {user: 'ann' ", token, "}")), ClientError::kOk);

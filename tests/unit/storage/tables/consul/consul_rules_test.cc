@@ -86,6 +86,23 @@ class ConsulRulesTest : public testing::Test {
 
 // --- Keys ---
 
+TEST_F(ConsulRulesTest, FromLevelSevenASessionRecordsItsCreatorUntilItEnds) {
+  const auto has_creator = [this](const std::string& id) {
+    return tables_.Get(Space::kSystem, ConsulCreatorKey(id, "ann")).has_value();
+  };
+  for (const auto& [id, level] : {std::pair("old", Level::kLastResort), std::pair("new", Level::kOwners)}) {
+    tables_.feature_level = level;
+    tables_.Begin();
+    ASSERT_TRUE(ApplyConsulCommand(CreateSessionCommand(id, {}), &tables_, "ann").errors().empty());
+  }
+  EXPECT_FALSE(has_creator("old"));
+  EXPECT_TRUE(has_creator("new"));
+  ConsulCommand end;
+  end.mutable_end_session()->set_id("new");
+  Do(end);
+  EXPECT_FALSE(has_creator("new"));
+}
+
 TEST_F(ConsulRulesTest, AValueStandsUnderEtcdsKeyAndFlagsBesideIt) {
   const ConsulResult put = Run({SetOp("a", "1", 42)});
   EXPECT_EQ(put.entries(0).create_index(), 2);
