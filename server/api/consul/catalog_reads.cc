@@ -11,6 +11,13 @@
 #include "server/services/registry/nodes.h"
 
 namespace cairn::server {
+namespace {
+
+bool DescribesNodeBetter(const cairn::v1::Instance& instance, const cairn::v1::Instance& known) {
+  return !DescribesNode(known) && DescribesNode(instance);
+}
+
+}  // namespace
 
 void ConsulDoor::VisitSelected(const RegistryScope& scope, const View& view, const Visitor& visit) const {
   options_.registry->Visit(scope, [&](const Instance& instance) {
@@ -24,8 +31,10 @@ void ConsulDoor::VisitSelected(const RegistryScope& scope, const View& view, con
 void ConsulDoor::VisitNodes(const View& view, const Visitor& visit) const {
   std::map<std::string, const Instance*> nodes;
   for (const char* name_space : {"default", kConsulNodes}) {
-    VisitSelected({name_space, ""}, view,
-                  [&nodes](const Instance& instance) { nodes.try_emplace(NodeOf(instance), &instance); });
+    VisitSelected({name_space, ""}, view, [&nodes](const Instance& instance) {
+      const auto [known, is_new] = nodes.try_emplace(NodeOf(instance), &instance);
+      if (!is_new && DescribesNodeBetter(instance, *known->second)) known->second = &instance;
+    });
   }
   const Instance caller = InstanceOfNode(CallerOf(view.request));
   if (IsShown(*options_.registry, caller, view.visible) &&
@@ -40,8 +49,10 @@ std::optional<ConsulDoor::Instance> ConsulDoor::NodeInPath(const View& view) con
     std::optional<Instance> found;
     for (const char* name_space : {"default", kConsulNodes}) {
       options_.registry->VisitNode(name_space, node, [&](const Instance& instance) {
-        if (!found && IsShown(*options_.registry, instance, view.visible)) found = instance;
-        return !found;
+        if ((!found || DescribesNodeBetter(instance, *found)) &&
+            IsShown(*options_.registry, instance, view.visible))
+          found = instance;
+        return !found || !DescribesNode(*found);
       });
     }
     return found;

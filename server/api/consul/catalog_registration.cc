@@ -127,7 +127,7 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const Caller& ca
 
   // Each change is tried out here, so that a refused request changes nothing.
   const auto add = [&](const Place& place, const Change& change) {
-    const absl::StatusOr<Instance> changed = change(SeenBy(caller, InstancesAt(place)));
+    const absl::StatusOr<Instance> changed = change(MeantBy(caller, SharedId::kService, InstancesAt(place)));
     absl::Status status = changed.ok() ? CheckTakeover(caller, *changed) : changed.status();
     if (status.ok()) status = CheckRegistration(*changed);
     if (status.ok()) plan.changes.emplace_back(place, change);

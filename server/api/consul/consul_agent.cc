@@ -52,21 +52,19 @@ std::optional<ConsulDoor::Reported> ConsulDoor::FindReported(const Caller& calle
                                                              const std::string& check) {
   Instances found = WithCheck(node, check);
   std::erase_if(found, [&](const Instance& i) { return !ReportedCheck(check, i).has_value(); });
-  // Instances of other APIs can have checks of the same name. The newest one that the caller may write
-  // counts.
+  // Instances of other APIs can have checks of the same name. Without authentication, the newest one counts.
   std::ranges::sort(found, std::greater(), &Instance::generation);
-  auto chosen =
-      std::ranges::find_if(found, [&](const Instance& i) { return options_.allows(caller, NeedToWrite(i)); });
-  if (chosen == found.end())
-    chosen = std::ranges::find_if(found, [&](const Instance& i) { return Sees(caller, i); });
-  if (chosen == found.end()) return std::nullopt;
+  const bool has_one_meaning = found.size() == 1 || !options_.auth_table().enabled();
+  found = MeantBy(caller, SharedId::kCheck, std::move(found));
+  if (found.empty()) return std::nullopt;
+  const auto chosen = found.begin();
   Reported reported;
   reported.check = ReportedCheck(check, *chosen).value_or("");
   reported.instance.set_namespace_(chosen->namespace_());
   reported.instance.set_service(chosen->service());
   reported.instance.set_id(chosen->id());
   reported.instance.set_generation(chosen->generation());
-  if (chosen == found.begin()) {
+  if (has_one_meaning) {
     if (checks_.size() >= kMaxCheckHints) checks_.clear();
     checks_[{node, check}] = reported;
   }
@@ -213,13 +211,14 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   using Act = std::function<void(const HttpRequest&, const Instance&, HttpReply)>;
   const auto on_service = [self](const Act& act) {
     return [self, act](const HttpRequest& request, HttpReply reply) {
-      self->WhenCurrent(reply.caller(),
-                        [self, act, request, reply = std::move(reply)](absl::Status status) mutable {
-                          if (!status.ok()) return reply(ConsulError(status));
-                          const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
-                          if (found.empty()) return reply(ConsulError(UnknownConsulService(request.below)));
-                          act(request, found[0], std::move(reply));
-                        });
+      self->WhenCurrent(
+          reply.caller(), [self, act, request, reply = std::move(reply)](absl::Status status) mutable {
+            if (!status.ok()) return reply(ConsulError(status));
+            const Instances found =
+                self->MeantBy(reply.caller(), SharedId::kService, self->ServicesInPath(request));
+            if (found.empty()) return reply(ConsulError(UnknownConsulService(request.below)));
+            act(request, found[0], std::move(reply));
+          });
     };
   };
   const HttpHandler deregister =
@@ -288,7 +287,7 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
 
 ConsulJson ConsulDoor::ServicesJson(const std::string& node, const View& view) const {
   std::map<std::string, Json> services;
-  for (const Instance& instance : ServicesOf(node, view.visible)) {
+  for (const Instance& instance : OnePerId(view.visible, ServicesOf(node, view.visible))) {
     Json service = AgentServiceJson(instance, options_.datacenter);
     if (view.filter.Takes(service)) services[ServiceIdOf(instance)] = std::move(service);
   }
@@ -305,7 +304,8 @@ void ConsulDoor::AddAgentReads(HttpRouter& router) {
   const auto self = shared_from_this();
   const HttpHandler read_service =
       ReadHandler({.of_caller = true, .sample = Json::object()}, [self](const View& view) {
-        const Instances found = self->ServicesInPath(view.request, view.visible);
+        const Instances found =
+            self->OnePerId(view.visible, self->ServicesInPath(view.request, view.visible));
         if (found.empty()) return ConsulError(UnknownConsulService(view.request.below));
         Json service = AgentServiceJson(found[0], self->options_.datacenter);
         service["ContentHash"] = ContentHashOf(found[0]);
@@ -317,7 +317,8 @@ void ConsulDoor::AddAgentReads(HttpRouter& router) {
              [self, read_service](HttpRequest request, HttpReply reply) {
                // This route blocks by hash, not by index. With the current hash it waits for any service to
                // change.
-               const Instances found = self->SeenBy(reply.caller(), self->ServicesInPath(request));
+               const Instances found =
+                   self->MeantBy(reply.caller(), SharedId::kService, self->ServicesInPath(request));
                if (!found.empty() && request.QueryHas("hash", ContentHashOf(found[0]))) {
                  const storage::Revision now = self->options_.registry->ChangedAt({"default", ""});
                  request.query.emplace(request.query.begin(), "index", std::to_string(now.value()));
@@ -333,6 +334,11 @@ void ConsulDoor::AddAgentReads(HttpRouter& router) {
             std::map<std::string, Json> checks;
             Instances all = self->ServicesOf(node);
             for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) all.push_back(std::move(own));
+            // The last holder of an id is shown.
+            if (self->options_.auth_table().enabled()) {
+              all = self->SortedFor(view.visible, SharedId::kCheck, std::move(all));
+              std::ranges::reverse(all);
+            }
             for (const Instance& i : all) {
               if (!IsShown(*self->options_.registry, i, view.visible)) continue;
               for (Json& check : ShownChecks(i)) {

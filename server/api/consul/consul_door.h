@@ -132,9 +132,16 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
 
   // --- Rights (consul_rights.cc). A refusal is final, so the calls that return one need a current view. ---
   bool Sees(const Caller& caller, const Instance& instance) const;
-  Instances SeenBy(const Caller& caller, Instances instances) const;
+  // Of the instances that have one id, returns those that the caller means, in the order of SortHolders().
+  // These are the ones that it may write, or else the ones that it sees.
+  Instances MeantBy(const Caller& caller, SharedId kind, Instances holders) const;
+  // The order of SortHolders(), for an answer.
+  static Instances SortedFor(const Visible& visible, SharedId kind, Instances instances);
+  // Keeps one service for each ID while authentication is on.
+  Instances OnePerId(const Visible& visible, Instances services) const;
   absl::Status CheckWrites(const Caller& caller, const Instances& instances) const;
   // Checks the right on `wanted`, and on the instances from which it would take its id or the id of a check.
+  // Another holder never blocks an id that `wanted` already has, or that is named after its service.
   absl::Status CheckTakeover(const Caller& caller, const Instance& wanted) const;
 
   // --- Reads (consul_reads.cc) ---
@@ -153,6 +160,8 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void PostAnswers();
   void AnswerSome();
   HttpResponse Respond(const Caller& caller, const Read& read, const cairn::v1::RegistryHeader& header);
+  // The body and status for a caller who sees `visible`, from the cache if possible.
+  HttpResponse Composed(const Read& read, const Visible& visible, storage::Revision index);
   // The revision of the last change of what the answer depends on.
   storage::Revision IndexOf(const Read& read);
   storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);

@@ -248,30 +248,37 @@ bool ConsulDoor::IsDegraded(const RegistryScope& scope) const {
   return degraded;
 }
 
-HttpResponse ConsulDoor::Respond(const Caller& caller, const Read& read,
-                                 const cairn::v1::RegistryHeader& header) {
-  const absl::StatusOr<Visible> visible = VisibleIn(caller, read);
-  if (!visible.ok()) return ConsulError(visible.status());
-  storage::Revision index = IndexOf(read);
+HttpResponse ConsulDoor::Composed(const Read& read, const Visible& visible, storage::Revision index) {
   std::string node = read.of_caller || read.lists_caller ? CallerOf(read.request).node : std::string();
   // Callers whose nodes are in the catalog anyway share one answer.
   if (read.lists_caller && FindNodeAddress(*options_.registry, node)) node.clear();
   AnswerCache::Question question{.path = read.request.path,
                                  .node = std::move(node),
                                  .query = read.request.query,
-                                 .visible = visible->id(),
+                                 .visible = visible.id(),
                                  .rebuilds = options_.registry->rebuilds()};
   std::erase_if(question.query, IsBesideQuestion);
   HttpResponse response;
   if (const HttpResponse* known = answers_.Find(question, index)) {
     response = *known;
   } else {
-    response = read.compose({read.request, read.filter, *visible});
+    response = read.compose({read.request, read.filter, visible});
     if (!read.scope.service.empty() && IsDegraded(read.scope)) {
       response.headers.emplace_back("X-Cairn-Degraded", "true");
     }
     answers_.Put(std::move(question), index, response);
   }
+  return response;
+}
+
+HttpResponse ConsulDoor::Respond(const Caller& caller, const Read& read,
+                                 const cairn::v1::RegistryHeader& header) {
+  const absl::StatusOr<Visible> visible = VisibleIn(caller, read);
+  if (!visible.ok()) return ConsulError(visible.status());
+  storage::Revision index = IndexOf(read);
+  HttpResponse response = Composed(read, visible->Untracked(), index);
+  if (visible->UsesAnonymous() && Composed(read, visible->WithoutAnonymous(), index).body != response.body)
+    visible->NoteAnonymous();
   // Members remember removals for different times, so another one may have given a greater index. To the
   // client one that goes back is a cluster that has lost its state.
   if (read.after <= storage::Revision(header.revision())) index = std::max(index, read.after);

@@ -122,7 +122,7 @@ void ConsulDoor::ChangeInstance(const Caller& caller, const Place& place, const 
     if (status.ok() && place.name_space == kConsulNodes)
       status = self->options_.check(caller, NeedToWriteNode(place.node));
     if (!status.ok()) return done(status);
-    const Instances known = self->SeenBy(caller, self->InstancesAt(place));
+    const Instances known = self->MeantBy(caller, SharedId::kService, self->InstancesAt(place));
     absl::StatusOr<Instance> changed = change(known);
     status = changed.ok() ? self->CheckTakeover(caller, *changed) : changed.status();
     if (!status.ok()) return done(status);
@@ -185,11 +185,10 @@ void ConsulDoor::TakeNames(const Caller& caller, const Instance& owner, bool tak
   const auto look = [&](const Instance& one) {
     // Itself, or registered since: that takes the names from this one.
     if (one.generation() >= owner.generation()) return true;
-    if (takes_service_id && one.id() == owner.id()) {
-      moved.push_back(one);
-    } else if (TakesCheckOf(owner, one)) {
-      former.push_back(one);
-    }
+    const bool loses_id = takes_service_id && one.id() == owner.id();
+    // Another user's service keeps its ids, and both services then have them.
+    if ((loses_id || TakesCheckOf(owner, one)) && options_.allows(caller, NeedToWrite(one)))
+      (loses_id ? moved : former).push_back(one);
     return true;
   };
   for (const char* name_space : {"default", kConsulNodes}) {
@@ -268,7 +267,7 @@ void ConsulDoor::RemoveCheck(const Caller& caller, const std::string& node, cons
   WhenCurrent(caller, [caller, self = shared_from_this(), node, check,
                        done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
-    const Instances found = self->SeenBy(caller, self->WithCheck(node, check));
+    const Instances found = self->MeantBy(caller, SharedId::kCheck, self->WithCheck(node, check));
     if (found.empty()) return done(UnknownConsulCheck(check));
     const Place place{found[0].namespace_(), node, found[0].id(), found[0].service()};
     const auto change = [check](const Instances& known) -> absl::StatusOr<Instance> {
@@ -390,8 +389,8 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
     if (service_id.empty()) {
       for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
     } else {
-      std::erase_if(
-          found, [&](const Instance& i) { return ServiceIdOf(i) != service_id || !self->Sees(caller, i); });
+      std::erase_if(found, [&](const Instance& i) { return ServiceIdOf(i) != service_id; });
+      found = self->MeantBy(caller, SharedId::kService, std::move(found));
       if (found.empty()) return done(UnknownConsulService(service_id));
     }
     status = self->CheckWrites(caller, found);

@@ -1,4 +1,5 @@
 // /v1/session
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,8 +68,21 @@ absl::Status ConsulStore::FindChecks(const Caller& caller, internal::ConsulSessi
   for (const internal::ConsulServiceCheck& check : session->service_checks()) wanted.push_back(check.id());
   std::erase(wanted, kNodeHealthCheck);
   if (wanted.empty()) return absl::OkStatus();
-  const auto look = [&](const cairn::v1::Instance& instance) {
-    if (!Sees(caller, instance)) return true;
+  std::vector<cairn::v1::Instance> holders;
+  for (const char* name_space : {kConsulNodes, "default"}) {
+    options_.registry->VisitNode(name_space, session->node(), [&](const cairn::v1::Instance& instance) {
+      const auto is_wanted = [&wanted](const ConsulJson& check) {
+        return std::ranges::count(wanted, check["CheckID"].get<std::string>()) > 0;
+      };
+      if (std::ranges::any_of(ChecksJson(instance), is_wanted) && Sees(caller, instance))
+        holders.push_back(instance);
+      return true;
+    });
+  }
+  SortHolders(
+      SharedId::kCheck, [&](const storage::Need& need) { return options_.kernel->Allows(caller, need); },
+      &holders);
+  for (const cairn::v1::Instance& instance : holders) {
     for (const ConsulJson& check : ChecksJson(instance)) {
       const std::string id = check["CheckID"].get<std::string>();
       if (std::erase(wanted, id) == 0) continue;
@@ -78,10 +92,6 @@ absl::Status ConsulStore::FindChecks(const Caller& caller, internal::ConsulSessi
       found->set_id(instance.id());
       found->set_check(id);
     }
-    return !wanted.empty();
-  };
-  for (const char* name_space : {kConsulNodes, "default"}) {
-    if (!wanted.empty()) options_.registry->VisitNode(name_space, session->node(), look);
   }
   if (wanted.empty()) return absl::OkStatus();
   return absl::InternalError(absl::StrCat("Missing check '", wanted.front(), "' registration"));
@@ -127,6 +137,9 @@ void ConsulStore::RenewSession(const HttpRequest& request, HttpReply reply) {
       [self = shared_from_this(), id, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
         if (!found.ok()) return reply(ConsulError(found.status()));
         if (found->rows.empty()) return reply(UnknownSession(id));
+        const absl::Status allowed =
+            self->options_.kernel->Check(reply.caller(), {storage::Need::Kind::kRenewSession, id});
+        if (!allowed.ok()) return reply(ConsulError(allowed));
         HttpResponse shown = ShowSessions(found->rows, storage::ConsulSessionKey("").size());
         const storage::LeaseId lease(found->rows.front().value.lease);
         if (lease == storage::LeaseId()) return reply(std::move(shown));

@@ -104,7 +104,9 @@ HttpResponse ConsulDoor::AgentHealth(const View& view, bool by_id) const {
   NodeChecks nodes(*options_.registry);
   Json entries = Json::array();
   size_t worst = 0;
-  for (const Instance& service : ServicesOf(CallerOf(request).node, view.visible)) {
+  Instances services = ServicesOf(CallerOf(request).node, view.visible);
+  if (by_id) services = OnePerId(view.visible, std::move(services));
+  for (const Instance& service : services) {
     if ((by_id ? ServiceIdOf(service) : service.service()) != request.below) continue;
     std::vector<Json> checks = ChecksWithNode(service, nodes);
     const size_t verdict = WorstVerdictOf(checks);

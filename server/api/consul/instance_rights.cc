@@ -1,5 +1,9 @@
 #include "server/api/consul/instance_rights.h"
 
+#include <map>
+#include <tuple>
+#include <utility>
+
 #include "server/api/consul/consul_instance.h"
 
 namespace cairn::server {
@@ -34,6 +38,22 @@ bool IsShown(const Registry& registry, const cairn::v1::Instance& instance, cons
   return visible.everything() || IsShown(registry, instance, [&visible](const storage::Need& need) {
            return visible.Service(need.key, need.range_end);
          });
+}
+
+void SortHolders(SharedId kind, absl::FunctionRef<bool(const storage::Need&)> allows,
+                 std::vector<cairn::v1::Instance>* holders) {
+  if (holders->size() < 2) return;
+  using Rank = std::tuple<bool, bool, bool, int64_t>;
+  std::multimap<Rank, cairn::v1::Instance> ranked;
+  for (cairn::v1::Instance& holder : *holders) {
+    const bool names_node = holder.id() != ServiceIdOf(holder);
+    // A check can join an old instance, so its age is that of the last registration.
+    const Rank rank(!allows(NeedToWrite(holder)), !IsConsulNode(holder), !names_node,
+                    kind == SharedId::kCheck ? holder.generation() : holder.create_revision());
+    ranked.emplace(rank, std::move(holder));
+  }
+  holders->clear();
+  for (auto& [rank, holder] : ranked) holders->push_back(std::move(holder));
 }
 
 }  // namespace cairn::server

@@ -8,7 +8,9 @@
 #ifndef CAIRN_SERVER_API_CONSUL_INSTANCE_RIGHTS_H_
 #define CAIRN_SERVER_API_CONSUL_INSTANCE_RIGHTS_H_
 
+#include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "proto/cairn/v1/registry.pb.h"
@@ -26,6 +28,14 @@ storage::Need NeedToWriteNode(std::string_view node);
 bool IsShown(const Registry& registry, const cairn::v1::Instance& instance,
              absl::FunctionRef<bool(const storage::Need&)> allows);
 bool IsShown(const Registry& registry, const cairn::v1::Instance& instance, const Visible& visible);
+
+// Services of different users can have the same service ID or check id on one node.
+enum class SharedId : uint8_t { kService, kCheck };
+
+// Puts the instance first that a caller means by such an id. Instances that the caller may write come before
+// others, and older ones before newer ones. A later registration therefore never diverts a request.
+void SortHolders(SharedId kind, absl::FunctionRef<bool(const storage::Need&)> allows,
+                 std::vector<cairn::v1::Instance>* holders);
 
 }  // namespace cairn::server
 

@@ -7,6 +7,7 @@
 #include "common/names/first_release.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "server/services/registry/nodes.h"
 #include "server/services/registry/registry_service.h"
 #include "storage/ports/level.h"
 
@@ -54,6 +55,17 @@ absl::Status CheckLevelOf(const Instance& instance, storage::Level level) {
   if (cause.empty()) return absl::OkStatus();
   const absl::Status refused = StatusOf(ClientError::kLevelTooLow);
   return absl::Status(refused.code(), absl::StrCat(refused.message(), " (", cause, ")"));
+}
+
+absl::Status CheckNodeAddress(const Registry& registry, Kernel& kernel, const Caller& caller,
+                              const Instance& instance) {
+  for (const storage::Need& need : NeedsOfNodeAddress(registry, instance)) {
+    if (kernel.Allows(caller, need)) continue;
+    // The refusal names the node, because the caller may not be allowed to see the other service.
+    return kernel.Check(caller,
+                        storage::Need::Service(internal::SERVICE_WRITE, kConsulNodes, NodeNameOf(instance)));
+  }
+  return absl::OkStatus();
 }
 
 internal::RegistryResult ParseResult(const Result& result) {
@@ -136,6 +148,19 @@ void RegistryService::Register(const Caller& caller, v1::RegisterRequest request
     if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, instance), &RegistryService::Register, request,
                    done))
       return;
+  }
+  if (kernel_.rights().table().enabled() && std::ranges::any_of(request.instances(), GivesNodeAddress)) {
+    // The check must see the services that have just been registered at other members.
+    return Barrier(caller, {},
+                   [caller, this, request = std::move(request),
+                    done = std::move(done)](const absl::StatusOr<v1::RegistryHeader>& header) mutable {
+                     if (!header.ok()) return done(header.status());
+                     for (const Instance& instance : request.instances()) {
+                       const absl::Status allowed = CheckNodeAddress(*this, kernel_, caller, instance);
+                       if (!allowed.ok()) return done(allowed);
+                     }
+                     RegisterAtKnownLevel(caller, std::move(request), std::move(done));
+                   });
   }
   const storage::Level level = kernel_.store().level();
   const auto needs_higher_level = [level](const Instance& one) { return !CheckLevelOf(one, level).ok(); };

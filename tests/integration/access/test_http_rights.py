@@ -15,6 +15,7 @@ import consul
 import etcd
 import pytest
 from harness.auth import (
+    EVERYTHING,
     PATIENCE_SECONDS,
     READ,
     READWRITE,
@@ -271,6 +272,26 @@ def test_sessions_need_a_login_and_destroy_needs_the_held_keys(scene):
     assert owner.ok("PUT", f"/v1/session/destroy/{session}") is True
 
 
+def test_a_session_cannot_be_used_by_a_user_of_other_keys(scene):
+    right = keys(READWRITE, "bank/")
+    bank, colleague, shop = scene.user(right), scene.user(right), scene.user(keys(READWRITE, "shop/"))
+    session = bank.ok("PUT", "/v1/session/create", {"TTL": "1h"})["ID"]
+    lock = [{"KV": {"Verb": "lock", "Key": "shop/x", "Session": session}}]
+    uses = [(f"/v1/kv/shop/x?acquire={session}",), ("/v1/txn", lock), (f"/v1/session/destroy/{session}",)]
+    assert [shop.status("PUT", *use) for use in uses] == [403] * 3, "the session still waits for its lock"
+    assert colleague.ok("PUT", f"/v1/kv/bank/lock?acquire={session}") is True
+    assert [shop.status("PUT", *use) for use in [*uses, (f"/v1/session/renew/{session}",)]] == [403] * 4
+    assert session in json.dumps(shop.get("/v1/session/list"))
+    colleague.ok("PUT", f"/v1/session/renew/{session}")
+
+    assert scene.root.ok("PUT", f"/v1/kv/elsewhere?acquire={session}") is True
+    assert colleague.status("PUT", f"/v1/session/destroy/{session}") == 403
+    bank.ok("PUT", f"/v1/session/renew/{session}")
+    assert bank.ok("PUT", f"/v1/kv/bank/second?acquire={session}") is True
+    assert bank.ok("PUT", f"/v1/session/destroy/{session}") is True
+    assert bank.get(f"/v1/session/info/{session}") == []
+
+
 def test_a_session_cannot_find_hidden_checks_or_nodes(scene):
     scene.root.register("ses", Check={"TTL": "1h", "Status": "passing"})
     scene.root.ok(
@@ -365,6 +386,75 @@ def test_a_registration_cannot_take_the_ids_of_another_service(scene):
         assert user.status("PUT", "/v1/agent/check/register", {"Name": check, "ServiceID": "taker", "TTL": "1h"}) == 403
     assert (scene.root.get("/v1/agent/services"), scene.root.get("/v1/agent/checks")) == before
     assert scene.user(write=["taker", "victim"]).register("taker", ID="taken") == 200
+
+
+def register_natively(user, service, instance_id, **fields):
+    """Returns the status of a registration through cairn's own API."""
+    instance = {"service": service, "id": instance_id, "address": "10.6.6.6", **fields}
+    status, text = user.ask("POST", "/v1/registry/register", {"instances": [instance]})
+    assert status != 200 or json.loads(text)["results"][0]["code"] == 0, text
+    return status
+
+
+def test_another_service_with_the_same_ids_diverts_and_blocks_nothing(scene):
+    owner, intruder = scene.user(read=["a-twin"], write=["twin"]), scene.user(write=["a-twin", "z-twin"])
+    definition = {"ID": "id-7", "Check": {"CheckID": "beat", "TTL": "1h", "Status": "passing"}}
+    assert owner.register("twin", **definition) == 200
+    for name in ("a-twin", "z-twin"):
+        check = {"id": "beat", "ttl": {"ttl_s": 3600}}
+        assert register_natively(intruder, name, f"{scene.node}/id-7", checks=[check]) == 200
+
+    def state():
+        return scene.root.get("/v1/health/checks/twin")[0]["Status"]
+
+    for caller in (scene.root, owner):
+        assert caller.get("/v1/agent/services")["id-7"]["Service"] == "twin"
+        assert caller.get("/v1/agent/service/id-7")["Service"] == "twin"
+        assert caller.get("/v1/agent/checks")["beat"]["ServiceName"] == "twin"
+        assert caller.get("/v1/agent/health/service/id/id-7")["AggregatedStatus"] == "passing"
+        for verb, expected in (("warn", "warning"), ("pass", "passing")):
+            caller.ok("PUT", f"/v1/agent/check/{verb}/beat")
+            assert state() == expected
+    assert owner.register("twin", **definition, Tags=["again"]) == 200
+    session = owner.ok("PUT", "/v1/session/create", {"ServiceChecks": [{"ID": "beat"}]})["ID"]
+    intruder.ok("PUT", "/v1/agent/check/fail/beat")
+    assert state() == "passing" and owner.get(f"/v1/session/info/{session}")
+    owner.ok("PUT", "/v1/agent/check/register", {"Name": "more", "ServiceID": "id-7", "TTL": "1h"})
+    owner.ok("PUT", "/v1/agent/check/deregister/beat")
+    assert [check["CheckID"] for check in owner.get("/v1/health/checks/twin")] == ["more"]
+    owner.ok("PUT", "/v1/catalog/deregister", {"Node": scene.node, "ServiceID": "id-7"})
+    assert [len(scene.root.get(f"/v1/catalog/service/{name}")) for name in ("twin", "a-twin", "z-twin")] == [0, 1, 1]
+
+
+def test_nobody_can_reserve_the_ids_that_are_named_after_another_service(scene):
+    owner, squatter = scene.user(read=["early"], write=["late"]), scene.user(write=["early"])
+    assert squatter.register("early", ID="late-1", Check={"TTL": "1h"}) == 200
+    assert owner.register("late", ID="late-1", Check={"TTL": "1h"}) == 200
+    owner.ok("PUT", "/v1/agent/check/pass/service:late-1")
+    assert [len(owner.get(f"/v1/health/service/{name}?passing")) for name in ("late", "early")] == [1, 0]
+    owner.ok("PUT", "/v1/agent/service/deregister/late-1")
+    assert [len(owner.get(f"/v1/catalog/service/{name}")) for name in ("late", "early")] == [0, 1]
+
+
+def test_a_right_on_one_service_does_not_move_a_node_of_other_services(scene):
+    db, cart = scene.user(write=["moved-db"]), scene.user(write=["moved-cart"], nodes=["cart-node"])
+    service = {"Node": "n5", "Service": {"Service": "moved-db"}}
+    db.ok("PUT", "/v1/catalog/register", {**service, "Address": "10.0.0.5"})
+    here, elsewhere = ({"consul-node-address": address} for address in ("10.0.0.5", "10.6.6.6"))
+    assert register_natively(cart, "moved-cart", "n5/a", metadata=elsewhere) == 403
+    assert register_natively(cart, "moved-cart", "n5/a") == 200
+    assert register_natively(cart, "moved-cart", "n5/a", metadata={"consul-node-address": "n5"}) == 403
+    assert register_natively(cart, "cart-node", "n5/", namespace=NODES, metadata=elsewhere) == 200
+    for fields in ({"SkipNodeUpdate": True}, {"Address": "10.0.0.5"}):
+        db.ok("PUT", "/v1/catalog/register", {**service, **fields})
+        shown = db.get("/v1/catalog/service/moved-db")[0]
+        assert shown["Address"] == shown["ServiceAddress"] == "10.0.0.5"
+    assert scene.root.get("/v1/catalog/node/n5")["Node"]["Address"] == "10.0.0.5"
+    assert {node["Node"]: node["Address"] for node in scene.root.get("/v1/catalog/nodes")}["n5"] == "10.0.0.5"
+
+    assert register_natively(cart, "moved-cart", "n5/a", metadata=here) == 200
+    assert register_natively(db, "moved-db", "n5/moved-db", metadata=elsewhere) == 403, "also for the first service"
+    assert register_natively(cart, "moved-cart", "own-node/a", metadata=elsewhere) == 200
 
 
 def test_checks_of_a_node_need_service_write_on_the_node(scene):
@@ -550,6 +640,24 @@ def test_role_anonymous_opens_single_keys_and_services(server):
                 assert client.status("GET", f"{api}/public/x") == 200
                 assert client.status("GET", f"{api}/private/x") in (401, 403)
                 assert client.status("DELETE", f"{api}/public/x") in (401, 403)
+
+
+def test_callers_are_listed_if_their_list_is_longer_because_of_role_anonymous(server):
+    with secured(server) as cluster:
+        scene = Scene(cluster)
+        change(cluster.root.Auth.RoleAdd, name="anonymous")
+        change(cluster.root.Access.AddGrant, **EVERYTHING)
+        scene.root.register("web")
+        cluster.root.Config.Publish(namespace="acme/prod/shop", edit={"set": [{"key": "a", "value": "1"}]})
+        entitled, expected = scene.user(read=["web"]), set()
+        grant(cluster.root, entitled.name, "config read", "acme/prod/shop")
+        for path in ("catalog/services", "health/state/any", "agent/services", "registry/services", "config/list"):
+            dependent = scene.user()
+            # Root goes first, so that the others get its cached answer.
+            for client in (scene.root, entitled, dependent):
+                client.get(f"/v1/{path}")
+            expected.add(dependent.name)
+        assert {row.user for row in cluster.root.Access.ListCallers().callers} == expected
 
 
 def test_curl_logs_in_by_basic_and_bearer(scene):
