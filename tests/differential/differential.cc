@@ -185,6 +185,10 @@ int Main(const Options& options) {
   const std::string patience = "--election-timeout=3000";
   const std::vector<std::string> etcd_flags = {"--logger=zap", "--log-level=error", "--log-outputs=stderr",
                                                patience};
+  // Each server times its progress notifications by itself, so a run must end before the first one. etcd 3.4
+  // and 3.7 refuse each other's flag, but ignore each other's variable.
+  setenv("ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL", "240h", /*replace=*/1);
+  setenv("ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL", "240h", /*replace=*/1);
   auto etcd = Cluster::Start(ClusterOptions{options.etcd, 1, etcd_flags});
   ClusterOptions cairn_options{options.cairn, options.members, {patience}};
   if (absl::StrCat("/", options.cairn).ends_with("/etcd")) cairn_options.flags = etcd_flags;
