@@ -36,7 +36,7 @@ void EncodeKeyAtFront(std::string_view* text, std::string* out) {
 
 }  // namespace
 
-std::string EncodeQuotedKeys(std::string_view text) {
+std::string EncodeQuotedKeys(std::string_view text, absl::FunctionRef<void(std::string_view)> on_marker) {
   constexpr std::string_view kAbsent = "CAIRN_NO_";
   std::string out;
   std::string_view open = "{{";
@@ -48,6 +48,7 @@ std::string EncodeQuotedKeys(std::string_view text) {
       continue;
     }
     CopyFront(start + open.size(), &text, &out);
+    const size_t marker_begin = out.size();
     if (text.starts_with('#') || text.starts_with('/')) CopyFront(1, &text, &out);
     if (text.starts_with(kAbsent)) CopyFront(kAbsent.size(), &text, &out);
     EncodeKeyAtFront(&text, &out);
@@ -55,6 +56,7 @@ std::string EncodeQuotedKeys(std::string_view text) {
     if (end == std::string_view::npos) break;
     const std::string_view marker = text.substr(0, end);
     CopyFront(end + close.size(), &text, &out);
+    on_marker(std::string_view(out).substr(marker_begin, out.size() - close.size() - marker_begin));
     // {{=<% %>=}} changes the delimiters.
     const size_t space = marker.find(' ');
     if (marker.starts_with('=') && marker.ends_with('=') && space > 1 && space < marker.size() - 2) {

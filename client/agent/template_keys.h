@@ -9,10 +9,13 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
+
 namespace cairn::agent {
 
-// Returns the template with every quoted key replaced by a name. Text outside of markers is unchanged.
-std::string EncodeQuotedKeys(std::string_view text);
+// Returns the template with every quoted key replaced by a name. Text outside of markers is unchanged. Calls
+// `on_marker` with the result's text between each pair of delimiters, such as "#tls" or "port:json_escape".
+std::string EncodeQuotedKeys(std::string_view text, absl::FunctionRef<void(std::string_view)> on_marker);
 
 // Returns the key that `name` encodes, or nullopt for an ordinary name.
 std::optional<std::string> QuotedKeyOf(std::string_view name);

@@ -4,8 +4,10 @@
 #include <ctemplate/template_dictionary_interface.h>
 #include <ctemplate/template_emitter.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -41,20 +43,47 @@ std::string MarkerOf(const std::string& key) {
 
 TemplateString Borrow(const std::string& text) { return {text.data(), text.size()}; }
 
+// Keeps what is written, up to the limit.
+class BoundedText : public ctemplate::ExpandEmitter {
+ public:
+  void Emit(char c) override { Emit(&c, 1); }
+  void Emit(const std::string& text) override { Emit(text.data(), text.size()); }
+  void Emit(const char* text) override { Emit(std::string(text)); }
+  void Emit(const char* text, size_t bytes) override {
+    full_ = full_ || text_.size() + bytes > TemplateText::kMostBytes;
+    if (!full_) text_.append(text, bytes);
+  }
+
+  bool full() const { return full_; }
+  std::string Take() { return std::move(text_); }
+
+ private:
+  std::string text_;
+  bool full_ = false;
+};
+
 // What a template asks for while it is expanded. What it should not have asked for is noted in problem().
+// ctemplate cannot be interrupted. After a problem or at a limit, all sections therefore end and all values
+// are empty.
 class Values : public TemplateDictionaryInterface {
  public:
-  Values(const std::string& name_space, const client::Configuration& configuration)
+  Values(const std::string& name_space, const client::Configuration& configuration, const BoundedText& text)
       : configuration_(configuration),
+        text_(text),
         cairns_{{kNamespace, name_space}, {kRelease, absl::StrCat(configuration.release)}} {
     for (const auto& [key, item] : configuration.items) keys_[MarkerOf(key)].push_back(&key);
   }
 
   // The first one; empty: there was none.
   const std::string& problem() const { return problem_; }
+  bool out_of_steps() const { return steps_ > TemplateText::kMostSteps; }
 
  protected:
   TemplateString GetValue(const TemplateString& variable) const override {
+    return Step(variable.size()) ? Counted(LookUp(variable)) : TemplateString("", 0);
+  }
+
+  TemplateString LookUp(const TemplateString& variable) const {
     const std::string name(variable.data(), variable.size());
     if (const auto own = cairns_.find(name); own != cairns_.end()) return Borrow(own->second);
     if (const std::optional<std::string> key = QuotedKeyOf(name)) {
@@ -77,11 +106,13 @@ class Values : public TemplateDictionaryInterface {
   }
 
   bool IsUnhiddenSection(const TemplateString& name) const override {
+    if (!Step(name.size())) return false;
     const std::string text(name.data(), name.size());
     return absl::StartsWith(text, kNo) ? !HasItem(text.substr(sizeof kNo - 1)) : HasItem(text);
   }
   bool IsHiddenSection(const TemplateString& name) const override {
-    return name == TemplateString(kItems) ? configuration_.items.empty() : !IsUnhiddenSection(name);
+    return name == TemplateString(kItems) ? !Step(0) || configuration_.items.empty()
+                                          : !IsUnhiddenSection(name);
   }
 
   Iterator* CreateSectionIterator(const TemplateString& section) const override {
@@ -114,8 +145,8 @@ class Values : public TemplateDictionaryInterface {
 
    protected:
     TemplateString GetValue(const TemplateString& variable) const override {
-      if (variable == TemplateString(kKey)) return Borrow(*key_);
-      if (variable == TemplateString(kValue)) return Borrow(*value_);
+      if (variable == TemplateString(kKey)) return outside_.Counted(Borrow(*key_));
+      if (variable == TemplateString(kValue)) return outside_.Counted(Borrow(*value_));
       return outside_.GetValue(variable);
     }
     bool IsUnhiddenSection(const TemplateString& name) const override {
@@ -145,21 +176,38 @@ class Values : public TemplateDictionaryInterface {
   class Items : public Iterator {
    public:
     Items(const Values& values, bool any)
-        : next_(any ? values.configuration_.items.begin() : values.configuration_.items.end()),
+        : values_(values),
+          next_(any ? values.configuration_.items.begin() : values.configuration_.items.end()),
           end_(values.configuration_.items.end()),
           item_(values) {}
-    bool HasNext() const override { return next_ != end_; }
+    bool HasNext() const override { return next_ != end_ && !values_.Stopped(); }
     const TemplateDictionaryInterface& Next() override {
+      values_.Step(0);
       item_.Set(next_->first, next_->second.value());
       ++next_;
       return item_;
     }
 
    private:
+    const Values& values_;
     std::map<std::string, v1::ConfigItem>::const_iterator next_;
     const std::map<std::string, v1::ConfigItem>::const_iterator end_;
     OneItem item_;
   };
+
+  bool Stopped() const { return !problem_.empty() || text_.full() || out_of_steps(); }
+
+  // Counts a step that reads `bytes`. Returns whether rendering goes on.
+  bool Step(size_t bytes) const {
+    constexpr size_t kBytesPerStep = 64;
+    steps_ += 1 + bytes / kBytesPerStep;
+    return !Stopped();
+  }
+
+  // A modifier can turn a long value into a short text, so the text's size does not bound this work.
+  TemplateString Counted(const TemplateString& value) const {
+    return Step(value.size()) ? value : TemplateString("", 0);
+  }
 
   bool HasItem(const std::string& name) const {
     const std::optional<std::string> key = QuotedKeyOf(name);
@@ -171,28 +219,34 @@ class Values : public TemplateDictionaryInterface {
   }
 
   const client::Configuration& configuration_;
+  const BoundedText& text_;
   const std::map<std::string, std::string> cairns_;
   std::map<std::string, std::vector<const std::string*>> keys_;  // by marker
   mutable std::string problem_;                                  // ctemplate's interface is const
+  mutable size_t steps_ = 0;
 };
 
-// Keeps what is written, up to the limit.
-class BoundedText : public ctemplate::ExpandEmitter {
+// Finds the limits that a template exceeds.
+class MarkerLimits {
  public:
-  void Emit(char c) override { Emit(&c, 1); }
-  void Emit(const std::string& text) override { Emit(text.data(), text.size()); }
-  void Emit(const char* text) override { Emit(std::string(text)); }
-  void Emit(const char* text, size_t bytes) override {
-    full_ = full_ || text_.size() + bytes > TemplateText::kMostBytes;
-    if (!full_) text_.append(text, bytes);
+  void Add(std::string_view marker) {
+    if (marker.starts_with('!') || marker.starts_with('=')) return;  // a comment, or new delimiters
+    if (marker.starts_with('/') && levels_ > 0) --levels_;
+    if (marker.starts_with('#') && ++levels_ > TemplateText::kMostLevels) {
+      status_.Update(absl::InvalidArgumentError(
+          absl::StrCat("its sections nest more than ", TemplateText::kMostLevels, " deep: make it flatter")));
+    }
+    if (std::ranges::count(marker, ':') > TemplateText::kMostModifiers) {
+      status_.Update(absl::InvalidArgumentError(
+          absl::StrCat("a marker has more than ", TemplateText::kMostModifiers, " modifiers: use fewer")));
+    }
   }
 
-  bool full() const { return full_; }
-  std::string Take() { return std::move(text_); }
+  const absl::Status& status() const { return status_; }
 
  private:
-  std::string text_;
-  bool full_ = false;
+  int levels_ = 0;
+  absl::Status status_;
 };
 
 }  // namespace
@@ -209,7 +263,10 @@ TemplateText::~TemplateText() = default;
 
 absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
   auto parsed = std::make_unique<Parsed>();
-  const std::string encoded = EncodeQuotedKeys(text);
+  MarkerLimits limits;
+  const std::string encoded =
+      EncodeQuotedKeys(text, [&limits](std::string_view marker) { limits.Add(marker); });
+  if (!limits.status().ok()) return limits.status();
   if (!parsed->cache.StringToTemplateCache(kName, Borrow(encoded), ctemplate::DO_NOT_STRIP)) {
     return absl::InvalidArgumentError(
         "it is no template: each {{#NAME}} needs its {{/NAME}}, each {{ its }}; for a text that has these "
@@ -223,8 +280,8 @@ absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
 
 absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
                                                  const client::Configuration& configuration) const {
-  const Values values(name_space, configuration);
   BoundedText text;
+  const Values values(name_space, configuration, text);
   const bool expanded = parsed_->cache.ExpandNoLoad(kName, ctemplate::DO_NOT_STRIP, &values, nullptr, &text);
   if (!values.problem().empty()) {
     return absl::FailedPreconditionError(
@@ -233,6 +290,10 @@ absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
   if (text.full()) {
     return absl::ResourceExhaustedError(absl::StrCat("the text gets larger than ", kMostBytes >> 20,
                                                      " MiB: is the template as it should be?"));
+  }
+  if (values.out_of_steps()) {
+    return absl::ResourceExhaustedError(absl::StrCat("rendering takes more than ", kMostSteps,
+                                                     " steps: nest fewer {{#CAIRN_ITEMS}} sections"));
   }
   if (!expanded) return absl::InternalError("the template could not be expanded");
   return text.Take();

@@ -27,8 +27,14 @@ class TemplateText {
  public:
   // A text that is larger is refused: no service reads that, but a faulty template writes it.
   static constexpr size_t kMostBytes = 64 << 20;
+  // A step is one marker that is looked up, one round of a section, or 64 bytes of a name or a value.
+  static constexpr size_t kMostSteps = 10'000'000;
+  // ctemplate recurses for each section within a section.
+  static constexpr int kMostLevels = 100;
+  // Each modifier of a marker can double the value.
+  static constexpr int kMostModifiers = 4;
 
-  // INVALID_ARGUMENT: it is no template. What is wrong ctemplate writes to standard error.
+  // INVALID_ARGUMENT: it exceeds a limit, or is no template. ctemplate writes the details to standard error.
   static absl::StatusOr<TemplateText> Parse(const std::string& text);
 
   TemplateText(TemplateText&&) noexcept;
@@ -36,7 +42,7 @@ class TemplateText {
   ~TemplateText();
 
   // FAILED_PRECONDITION: it uses an item that there is not, or a name that two keys have; or it includes
-  // another template, which is not offered. RESOURCE_EXHAUSTED: it gets too large.
+  // another template, which is not offered. RESOURCE_EXHAUSTED: it gets too large or takes too many steps.
   absl::StatusOr<std::string> Render(const std::string& name_space,
                                      const client::Configuration& configuration) const;
 

@@ -98,5 +98,40 @@ TEST(TemplateTextTest, ATextThatGetsTooLargeIsRefused) {
             absl::StatusCode::kResourceExhausted);
 }
 
+std::string Times(const std::string& text, int count) {
+  std::string repeated;
+  for (int i = 0; i < count; ++i) repeated += text;
+  return repeated;
+}
+
+std::string Nested(const std::string& section, int levels, const std::string& inside) {
+  return Times("{{#" + section + "}}", levels) + inside + Times("{{/" + section + "}}", levels);
+}
+
+TEST(TemplateTextTest, NestedLoopsStopAtALimit) {
+  std::vector<std::pair<std::string, std::string>> items(1'000);
+  for (size_t i = 0; i < items.size(); ++i) items[i] = {"key" + std::to_string(i), "1"};
+  const client::Configuration release = Release(items);
+  EXPECT_EQ(Render(Nested("CAIRN_ITEMS", 2, "{{CAIRN_VALUE}}"), release)->size(), 1'000'000U);
+  EXPECT_THAT(Render(Nested("CAIRN_ITEMS", 4, Times("x", 1'000)), release).status().message(),
+              HasSubstr("64 MiB"));
+  EXPECT_THAT(Render(Nested("CAIRN_ITEMS", 4, "{{missing}}"), release).status().message(),
+              HasSubstr("{{missing}}"));
+  for (const char* inside : {"", "{{CAIRN_KEY}}"}) {
+    EXPECT_THAT(Render(Nested("CAIRN_ITEMS", 4, inside), release).status().message(),
+                HasSubstr("10000000 steps"));
+  }
+}
+
+TEST(TemplateTextTest, DepthAndModifiersAreLimited) {
+  const client::Configuration release = Release({{"a", "1"}, {"a:b:c:d:e:f", "2"}});
+  EXPECT_EQ(*Render(Nested("a", 100, "x") + Nested("a", 100, "y"), release), "xy");
+  for (const int levels : {101, 80'000}) {
+    EXPECT_THAT(Render(Nested("a", levels, ""), release).status().message(), HasSubstr("more than 100 deep"));
+  }
+  EXPECT_EQ(*Render("{{a:j:j:j:j}}{{\"a:b:c:d:e:f\"}}{{!::::::}}", release), "12");
+  EXPECT_THAT(Render("{{a:j:j:j:j:j}}", release).status().message(), HasSubstr("more than 4 modifiers"));
+}
+
 }  // namespace
 }  // namespace cairn::agent
