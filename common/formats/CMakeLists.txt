@@ -2,5 +2,5 @@
 set(cairn_precompiled base)
 cairn_library(cairn_formats COLD
   SOURCES document.cc env_reader.cc json_reader.cc problem.cc properties_reader.cc text.cc tree_builder.cc
-          yaml_guard.cc yaml_reader.cc yaml_scalars.cc
+          yaml_guard.cc yaml_reader.cc yaml_scalars.cc yaml_shape.cc
   LINK cairn_common PkgConfig::FYAML nlohmann_json::nlohmann_json)

@@ -28,6 +28,14 @@ Node MakeNode(Node::Kind kind, Position position, std::string text) {
   return node;
 }
 
+Problem TooDeep(Position position) {
+  return {Problem::Kind::kTooDeep, position, absl::StrCat("it is deeper than ", kMaxDepth, " levels")};
+}
+
+Problem TooManyValues(Position position) {
+  return {Problem::Kind::kTooManyValues, position, absl::StrCat("it has more than ", kMaxValues, " values")};
+}
+
 bool TreeBuilder::Add(Node scalar) {
   if (!ExpectsKey() && !CountValue(scalar.position)) return false;
   text_bytes_ += scalar.text.size();
@@ -88,14 +96,9 @@ bool TreeBuilder::ExpectsKey() const {
 }
 
 bool TreeBuilder::CountValue(Position position) {
-  if (open_.size() > kMaxDepth) {
-    return Fail(Problem::Kind::kTooDeep, position, absl::StrCat("it is deeper than ", kMaxDepth, " levels"));
-  }
-  if (++values_ > kMaxValues) {
-    return Fail(Problem::Kind::kTooManyValues, position,
-                absl::StrCat("it has more than ", kMaxValues, " values"));
-  }
-  return true;
+  if (open_.size() <= kMaxDepth && ++values_ <= kMaxValues) return true;
+  const Problem problem = open_.size() > kMaxDepth ? TooDeep(position) : TooManyValues(position);
+  return Fail(problem.kind, position, problem.cause);
 }
 
 bool TreeBuilder::Attach(Node node) {

@@ -23,6 +23,10 @@ inline constexpr std::string_view kMergeTag = "tag:yaml.org,2002:merge";
 
 Node MakeNode(Node::Kind kind, Position position, std::string text = "");
 
+// The problems of a document beyond kMaxDepth and kMaxValues.
+Problem TooDeep(Position position);
+Problem TooManyValues(Position position);
+
 // Takes nodes in the order of the file. Within a map, keys and values alternate. Add, Open, Close and Fail
 // return false at a problem, and the reader must then stop.
 class TreeBuilder {

@@ -19,6 +19,7 @@
 #include "common/formats/tree_builder.h"
 #include "common/formats/yaml_guard.h"
 #include "common/formats/yaml_scalars.h"
+#include "common/formats/yaml_shape.h"
 
 namespace cairn::formats {
 namespace {
@@ -78,12 +79,13 @@ std::string CauseOf(const std::string& message) {
 
 class YamlParser {
  public:
-  // `text` is borrowed. `sloppy` allows lines within brackets at any indentation.
-  YamlParser(const Text& text, Source source, bool sloppy)
+  // `text` and `budget` are borrowed. `sloppy` allows lines within brackets at any indentation.
+  YamlParser(const Text& text, Source source, bool sloppy, AliasBudget* budget)
       : text_(text.utf8),
         size_(text_.size()),
         source_(source),
         sloppy_(sloppy),
+        budget_(*budget),
         tree_({.source = source, .has_replacements = text.has_replacements}) {
     // The library reads out of bounds if some tokens end the input.
     if (!text_.ends_with('\n')) text_.push_back('\n');
@@ -127,6 +129,7 @@ class YamlParser {
 
  private:
   static constexpr size_t kNone = SIZE_MAX;
+  static constexpr size_t kKeptTagBytes = 100;
 
   // One call of the tree builder, or an alias. The steps of anchored nodes are recorded, and an alias replays
   // them. A copy for each anchor would multiply the memory by the depth of the document.
@@ -208,6 +211,8 @@ class YamlParser {
         return tree_.FailInValue(Problem::Kind::kContent, node.position,
                                  absl::StrCat("the value does not fit its tag ", Shown(tag)));
       }
+      // Only messages use an unknown tag, and directives and aliases can repeat a long one.
+      if (node.tag.size() > kKeptTagBytes) node.tag = node.tag.substr(0, kKeptTagBytes) + "…";
     }
     size_t anchor = kNone;
     if (fy_token* token = fy_event_get_anchor_token(event)) {
@@ -300,6 +305,7 @@ class YamlParser {
     if (step.type == Step::Type::kClose) return tree_.Close();
     const Anchor anchor = anchors_[step.anchor];
     for (size_t i = anchor.begin; i < anchor.end; ++i) {
+      if (!SpendOnAlias(recorded_[i], step.node.position)) return false;
       Step replayed = recorded_[i];
       if (i == anchor.begin) replayed.node.position = step.node.position;
       if (!Apply(std::move(replayed))) return false;
@@ -307,10 +313,20 @@ class YamlParser {
     return true;
   }
 
+  bool SpendOnAlias(const Step& replayed, Position alias) {
+    if (replayed.type == Step::Type::kScalar || replayed.type == Step::Type::kOpen) --budget_.nodes_left;
+    budget_.text_bytes_left -= static_cast<int64_t>(replayed.node.text.size());
+    return !budget_.exhausted() ||
+           tree_.Fail(Problem::Kind::kContent, alias,
+                      absl::StrCat("aliases add more than ", AliasBudget::kNodes, " keys and values or ",
+                                   AliasBudget::kTextBytes, " bytes"));
+  }
+
   std::string text_;
   const size_t size_;  // of the text without an added line end
   const Source source_;
   const bool sloppy_;
+  AliasBudget& budget_;
   TreeBuilder tree_;
 
   std::vector<Level> levels_;
@@ -327,11 +343,12 @@ class YamlParser {
 };
 
 // The first release accepted an unclosed quote, and a last line without its colon.
-std::optional<Node> ReadStoredYaml(Text text) {
+std::optional<Node> ReadStoredYaml(Text text, AliasBudget* budget) {
   const std::string start = text.utf8.substr(0, text.utf8.find_last_not_of(" \t\n") + 1);
   for (const std::string& repaired : {std::string(text.utf8), start + '"', start + '\'', start + ':'}) {
     text.utf8 = repaired;
-    absl::StatusOr<Node> document = YamlParser(text, Source::kStoredItem, /*sloppy=*/true).Run(nullptr);
+    absl::StatusOr<Node> document =
+        YamlParser(text, Source::kStoredItem, /*sloppy=*/true, budget).Run(nullptr);
     if (document.ok()) return *std::move(document);
   }
   return std::nullopt;
@@ -340,19 +357,28 @@ std::optional<Node> ReadStoredYaml(Text text) {
 }  // namespace
 
 absl::StatusOr<Node> ReadYaml(std::string_view bytes, Source source, Problem* problem) {
+  AliasBudget budget;
+  return ReadYamlWithin(&budget, bytes, source, problem);
+}
+
+absl::StatusOr<Node> ReadYamlWithin(AliasBudget* budget, std::string_view bytes, Source source,
+                                    Problem* problem) {
   // YAML's own rules allow UTF-16 and further byte order marks, so items are decoded like files.
   const Text text = DecodeText(bytes, Source::kFile);
-  if (const std::optional<Problem> unsafe = FindUnsafeYaml(text.utf8)) {
+  std::optional<Problem> unsafe = FindUnsafeYaml(text.utf8);
+  // A stored item has passed the limits already.
+  if (!unsafe.has_value() && source != Source::kStoredItem) unsafe = FindOversizedYaml(text.utf8);
+  if (unsafe.has_value()) {
     if (problem != nullptr) *problem = *unsafe;
     return unsafe->ToStatus();
   }
-  YamlParser parser(text, source, /*sloppy=*/false);
+  YamlParser parser(text, source, /*sloppy=*/false, budget);
   absl::StatusOr<Node> document = parser.Run(problem);
-  if (document.ok()) return document;
+  if (document.ok() || budget->exhausted()) return document;
   if (source == Source::kStoredItem) {
-    if (std::optional<Node> repaired = ReadStoredYaml(text)) return *std::move(repaired);
+    if (std::optional<Node> repaired = ReadStoredYaml(text, budget)) return *std::move(repaired);
   } else if (parser.failed_at_closing_bracket()) {
-    return YamlParser(text, source, /*sloppy=*/true).Run(problem);
+    return YamlParser(text, source, /*sloppy=*/true, budget).Run(problem);
   }
   return document;
 }

@@ -4,6 +4,7 @@
 #ifndef CAIRN_COMMON_FORMATS_YAML_READER_H_
 #define CAIRN_COMMON_FORMATS_YAML_READER_H_
 
+#include <cstdint>
 #include <string_view>
 
 #include "absl/status/statusor.h"
@@ -20,6 +21,22 @@ namespace cairn::formats {
 // lines that are indented too little, an unclosed quote and a last line without its colon.
 absl::StatusOr<Node> ReadYaml(std::string_view bytes, Source source = Source::kFile,
                               Problem* problem = nullptr);
+
+// Bounds what aliases add to several documents together. Within the limits of one document, aliases can make
+// 200,000 values of 200 bytes.
+struct AliasBudget {
+  static constexpr int64_t kNodes = 2'000'000;  // keys and values
+  static constexpr int64_t kTextBytes = 64 << 20;
+
+  bool exhausted() const { return nodes_left < 0 || text_bytes_left < 0; }
+
+  int64_t nodes_left = kNodes;
+  int64_t text_bytes_left = kTextBytes;
+};
+
+// Like ReadYaml, and fails at an alias that exhausts `budget`.
+absl::StatusOr<Node> ReadYamlWithin(AliasBudget* budget, std::string_view bytes, Source source,
+                                    Problem* problem = nullptr);
 
 }  // namespace cairn::formats
 

@@ -148,8 +148,11 @@ Node TypedValue(const v1::ConfigItem& item) {
   if (item.hidden()) return {};
   const bool is_json = item.format() == v1::CONFIG_FORMAT_JSON;
   if (is_json || item.format() == v1::CONFIG_FORMAT_YAML) {
+    // An item with an alias is never read back as the same item.
+    formats::AliasBudget no_aliases{.nodes_left = 0, .text_bytes_left = 0};
     absl::StatusOr<Node> value =
-        (is_json ? formats::ReadJson : formats::ReadYaml)(item.value(), formats::Source::kItem, nullptr);
+        is_json ? formats::ReadJson(item.value(), formats::Source::kItem)
+                : formats::ReadYamlWithin(&no_aliases, item.value(), formats::Source::kItem);
     if (value.ok() && (!value->IsMap() || value->children.empty())) {
       const v1::ConfigItem again = ItemOfValue(*value);
       if (again.format() == item.format() && again.value() == item.value()) return *std::move(value);

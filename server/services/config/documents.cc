@@ -233,8 +233,8 @@ absl::StatusOr<json> ParseToml(std::string_view text) {
   return document;
 }
 
-absl::StatusOr<json> ParseFrom(formats::Source source, cairn::v1::ConfigFormat format,
-                               std::string_view text) {
+absl::StatusOr<json> ParseFrom(formats::Source source, cairn::v1::ConfigFormat format, std::string_view text,
+                               formats::AliasBudget* aliases) {
   formats::Problem problem;
   absl::StatusOr<formats::Node> root;
   switch (format) {
@@ -242,7 +242,8 @@ absl::StatusOr<json> ParseFrom(formats::Source source, cairn::v1::ConfigFormat f
       root = formats::ReadJson(text, source, &problem);
       break;
     case cairn::v1::CONFIG_FORMAT_YAML:
-      root = formats::ReadYaml(text, source, &problem);
+      root = aliases == nullptr ? formats::ReadYaml(text, source, &problem)
+                                : formats::ReadYamlWithin(aliases, text, source, &problem);
       break;
     case cairn::v1::CONFIG_FORMAT_PROPERTIES:
       root = formats::ReadProperties(text, source, &problem);
@@ -258,12 +259,20 @@ absl::StatusOr<json> ParseFrom(formats::Source source, cairn::v1::ConfigFormat f
 
 }  // namespace
 
-absl::StatusOr<json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text) {
-  return ParseFrom(formats::Source::kItem, format, text);
+absl::StatusOr<json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text,
+                                   formats::AliasBudget* aliases) {
+  return ParseFrom(formats::Source::kItem, format, text, aliases);
 }
 
-absl::StatusOr<json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text) {
-  return ParseFrom(formats::Source::kStoredItem, format, text);
+absl::StatusOr<json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text,
+                                         formats::AliasBudget* aliases) {
+  return ParseFrom(formats::Source::kStoredItem, format, text, aliases);
+}
+
+std::string TooManyAliases() {
+  return absl::StrCat("the YAML aliases of all items together add more than ", formats::AliasBudget::kNodes,
+                      " keys and values or ", formats::AliasBudget::kTextBytes >> 20,
+                      " MiB of text: use fewer aliases, or several namespaces");
 }
 
 }  // namespace cairn::server

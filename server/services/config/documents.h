@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/formats/document.h"
+#include "common/formats/yaml_reader.h"
 #include "nlohmann/json.hpp"
 #include "proto/cairn/v1/config.pb.h"
 
@@ -19,12 +20,18 @@ inline constexpr size_t kMaxDocumentValues = formats::kMaxValues;
 inline constexpr size_t kMaxDocumentTextBytes = formats::kMaxTextBytes;  // of YAML, aliases written out
 
 // TEXT: a string; PROPERTIES: an object of strings; the others: what they say. TOML's dates are strings.
-// INVALID_ARGUMENT: it is not well formed (where), nests too deep or has too many values.
-absl::StatusOr<nlohmann::json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text);
+// INVALID_ARGUMENT: it is not well formed (where), nests too deep or has too many values. The items of
+// one edit or release share `aliases`. If it is null, the document has a budget of its own.
+absl::StatusOr<nlohmann::json> ParseDocument(cairn::v1::ConfigFormat format, std::string_view text,
+                                             formats::AliasBudget* aliases = nullptr);
 
 // Like ParseDocument, for an item or a schema that is already stored. It also reads what earlier builds
 // accepted by mistake, such as one key twice (formats::Source::kStoredItem).
-absl::StatusOr<nlohmann::json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text);
+absl::StatusOr<nlohmann::json> ParseStoredDocument(cairn::v1::ConfigFormat format, std::string_view text,
+                                                   formats::AliasBudget* aliases = nullptr);
+
+// The refusal of items that have exhausted their AliasBudget.
+std::string TooManyAliases();
 
 }  // namespace cairn::server
 

@@ -15,7 +15,6 @@ using nlohmann::json;
 
 namespace {
 
-constexpr int kMaxPatternInstructions = 80'000;  // of all patterns together
 constexpr size_t kMaxInPlaceDepth = 200;
 
 enum class SchemaDraft : uint8_t { kUnnamed, k4, k6Or7, kSince2019, kUnknown };
@@ -91,10 +90,11 @@ std::vector<const SchemaNode*> SchemaNode::InPlace() const {
 // Reads each schema object once. It works from a queue, so chains of references use no stack.
 class JsonSchema::Reader {
  public:
-  Reader(const json& document, JsonSchema* schema)
+  Reader(const json& document, bool is_stored, JsonSchema* schema)
       : draft_(DraftOf(document)),
         references_(document, draft_ == SchemaDraft::k4 ? "id" : "$id"),
-        schema_(schema) {
+        schema_(schema),
+        compiler_(is_stored) {
     Subschema(document);
   }
 
@@ -318,12 +318,11 @@ class JsonSchema::Reader {
     if (!status_.ok()) return nullptr;
     if (const auto known = schema_->patterns_.find(text); known != schema_->patterns_.end())
       return &known->second;
-    absl::StatusOr<SchemaPattern> pattern = SchemaPattern::Compile(text, instructions_left_);
+    absl::StatusOr<SchemaPattern> pattern = SchemaPattern::Compile(text, &compiler_);
     if (!pattern.ok()) {
       Refuse(std::string(pattern.status().message()));
       return nullptr;
     }
-    instructions_left_ -= pattern->size();
     return &schema_->patterns_.emplace(text, *std::move(pattern)).first->second;
   }
 
@@ -355,16 +354,16 @@ class JsonSchema::Reader {
   std::map<const json*, const SchemaNode*> known_;
   std::map<const SchemaNode*, size_t> depths_;  // 0 while the node is being visited
   std::string word_ = "the document";           // the keyword that is being read
-  int instructions_left_ = kMaxPatternInstructions;
+  PatternCompiler compiler_;
   absl::Status status_;
 };
 
-absl::StatusOr<std::unique_ptr<const JsonSchema>> JsonSchema::Read(const json& document) {
+absl::StatusOr<std::unique_ptr<const JsonSchema>> JsonSchema::Read(const json& document, bool is_stored) {
   if (!document.is_object()) {
     return absl::InvalidArgumentError("the schema is not taken: it must be a JSON object");
   }
   auto schema = std::make_unique<JsonSchema>();
-  if (absl::Status status = Reader(document, schema.get()).Run(); !status.ok()) return status;
+  if (absl::Status status = Reader(document, is_stored, schema.get()).Run(); !status.ok()) return status;
   return std::unique_ptr<const JsonSchema>(std::move(schema));
 }
 

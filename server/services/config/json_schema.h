@@ -95,7 +95,8 @@ class JsonSchema {
  public:
   // `document` comes from ParseWithExactNumbers. INVALID_ARGUMENT names the keyword that is malformed or
   // cannot be enforced.
-  static absl::StatusOr<std::unique_ptr<const JsonSchema>> Read(const nlohmann::json& document);
+  static absl::StatusOr<std::unique_ptr<const JsonSchema>> Read(const nlohmann::json& document,
+                                                                bool is_stored = false);
 
   const SchemaNode& root() const { return nodes_.front(); }
 

@@ -1,6 +1,7 @@
 #include "server/services/config/names.h"
 
 #include <set>
+#include <unordered_set>
 #include <vector>
 
 #include "absl/strings/ascii.h"
@@ -46,7 +47,7 @@ bool AreDotsOfKey(const cairn::v1::ConfigItem& item) {
 
 absl::Status CheckConfigNamespace(std::string_view name_space) {
   const std::vector<std::string> parts =
-      absl::StrSplit(absl::string_view(name_space.data(), name_space.size()), '/');
+      absl::StrSplit(absl::string_view(name_space.data(), name_space.size()), absl::MaxSplits('/', 3));
   if (parts.size() != 3) {
     return Invalid("namespace ", QuotedInMessage(name_space), " must be tenant/environment/application");
   }
@@ -114,8 +115,13 @@ absl::Status CheckConfigClient(const cairn::v1::ConfigClientIdentity& client) {
 }
 
 absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
+  if (static_cast<size_t>(edit.set_size()) > storage::config_limits::kDraftEdits) {
+    return Invalid("the edit sets ", edit.set_size(), " items: a release has at most ",
+                   storage::config_limits::kReleaseItems, " and a draft ",
+                   storage::config_limits::kDraftEdits, "; use several namespaces");
+  }
   absl::Status status;
-  std::set<std::string_view> keys;
+  std::unordered_set<std::string_view> keys(static_cast<size_t>(edit.set_size() + edit.remove_size()));
   const auto check_key = [&](const std::string& key) {
     if (status.ok()) status = CheckConfigKey(key);
     if (status.ok() && !keys.insert(key).second) {

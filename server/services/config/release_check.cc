@@ -28,13 +28,15 @@ namespace {
 using ItemList = std::vector<const ConfigItem*>;
 using SchemaOrStatus = absl::StatusOr<std::unique_ptr<const JsonSchema>>;
 
-absl::StatusOr<json> ReadExactly(cairn::v1::ConfigFormat format, std::string_view text, bool is_stored) {
+absl::StatusOr<json> ReadExactly(cairn::v1::ConfigFormat format, std::string_view text, bool is_stored,
+                                 formats::AliasBudget* aliases = nullptr) {
   const bool is_json = format == cairn::v1::CONFIG_FORMAT_JSON;
   // Stored JSON has passed the limits already.
   if (is_json && is_stored) {
     if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
   }
-  absl::StatusOr<json> document = is_stored ? ParseStoredDocument(format, text) : ParseDocument(format, text);
+  absl::StatusOr<json> document =
+      is_stored ? ParseStoredDocument(format, text, aliases) : ParseDocument(format, text, aliases);
   if (is_json && document.ok()) {
     if (std::optional<json> exact = ParseWithExactNumbers(text)) return *std::move(exact);
   }
@@ -47,7 +49,7 @@ SchemaOrStatus ReadSchemaText(std::string_view text, bool is_stored, bool as_dra
     return absl::InvalidArgumentError(absl::StrCat("the schema ", document.status().message()));
   }
   if (as_draft_7 && document->is_object()) (*document)["$schema"] = "http://json-schema.org/draft-07/schema#";
-  return JsonSchema::Read(*document);
+  return JsonSchema::Read(*document, is_stored);
 }
 
 // Stored items that are unreadable or `excused` get a value that satisfies every schema.
@@ -55,6 +57,7 @@ absl::StatusOr<SchemaView> ViewRelease(const JsonSchema& schema, const ItemList&
                                        const std::set<std::string>& excused = {}) {
   std::vector<ViewedItem> viewed;
   viewed.reserve(items.size());
+  formats::AliasBudget aliases;
   for (const ConfigItem* item : items) {
     ViewedItem& added = viewed.emplace_back();
     added.key = item->key();
@@ -62,7 +65,8 @@ absl::StatusOr<SchemaView> ViewRelease(const JsonSchema& schema, const ItemList&
     added.hidden = item->hidden();
     if (item->hidden()) continue;
     const bool is_stored = item->release() != 0;
-    absl::StatusOr<json> value = ReadExactly(item->format(), item->value(), is_stored);
+    absl::StatusOr<json> value = ReadExactly(item->format(), item->value(), is_stored, &aliases);
+    if (aliases.exhausted()) return absl::FailedPreconditionError(TooManyAliases());
     if (!value.ok() && !is_stored) return CheckWellFormed(*item);
     const bool counts = value.ok() && !(is_stored && excused.contains(item->key()));
     added.value = counts ? *std::move(value) : json(json::value_t::discarded);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "server/services/config/schema_pattern.h"
 
 namespace cairn::server {
@@ -21,6 +22,7 @@ class SchemaBudget {
   static constexpr uint64_t kBytesPerStep = 64;
   // Matching takes at most one of these steps for each byte of the text and instruction of the pattern.
   static constexpr uint64_t kMaxMatchSteps = 100'000'000;
+  static constexpr int kMaxDepth = 1'000;  // of nested visits, which bounds the stack
 
   // Each returns false if the budget is used up.
   bool Spend(uint64_t steps) {
@@ -39,13 +41,15 @@ class SchemaBudget {
   absl::Status status() const {
     if (match_steps_ > kMaxMatchSteps) {
       return absl::FailedPreconditionError(
-          "the schema's patterns are too large for texts as long as the release's: repeat less in them "
-          "({1,60} counts sixty times), or make the texts shorter");
+          absl::StrCat("the schema's patterns are too large for texts as long as the release's: repeat less "
+                       "in them ({1,60} counts sixty times), or make the texts shorter (limit ",
+                       kMaxMatchSteps, " text bytes times pattern instructions)"));
     }
     if (!exhausted()) return absl::OkStatus();
     return absl::FailedPreconditionError(
-        "the schema looks at the release's values too often or too deeply: make the schema simpler or the "
-        "release smaller");
+        absl::StrCat("the schema looks at the release's values too often or too deeply: make the schema "
+                     "simpler or the release smaller (limit ",
+                     kMaxSteps / kStepsPerVisit, " visits, ", kMaxDepth, " deep)"));
   }
 
  private:

@@ -37,7 +37,8 @@ class SchemaChecker {
 
   bool Check(const SchemaNode& node, const json& value) {
     if (value.is_discarded()) return true;
-    if (!budget_.Spend(depth_ < kMaxDepth ? SchemaBudget::kStepsPerVisit : SchemaBudget::kMaxSteps))
+    if (!budget_.Spend(depth_ < SchemaBudget::kMaxDepth ? SchemaBudget::kStepsPerVisit
+                                                        : SchemaBudget::kMaxSteps))
       return false;
     if (node.is_false) return Problem("The schema allows no value here.");
     ++depth_;
@@ -63,7 +64,6 @@ class SchemaChecker {
   }
 
  private:
-  static constexpr int kMaxDepth = 1'000;  // bounds the stack
   static constexpr size_t kNamedProblems = 10;
 
   struct Step {

@@ -6,9 +6,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "re2/re2.h"
+#include "server/services/config/schema_pattern.h"
 
 namespace cairn::server {
 
@@ -17,11 +19,8 @@ using nlohmann::json;
 namespace {
 
 constexpr uint64_t kMost = 1'000'000'000;  // where counting stops
-constexpr size_t kPatternBytes = 1'000;
-constexpr int64_t kPatternMemory = 2 << 20;  // that each one's automaton may take
-constexpr int kPatternsSize = 80'000;        // of all together, in instructions of RE2
-constexpr uint64_t kPatternLooks = 20;       // what matching a pattern costs, measured in looks
-constexpr size_t kMaxLevels = 200;           // each takes some of the stack of whoever follows them
+constexpr uint64_t kPatternLooks = 20;     // what matching a pattern costs, measured in looks
+constexpr size_t kMaxLevels = 200;         // each takes some of the stack of whoever follows them
 // Words of drafts after 7, which would be passed over, and so allow what they forbid.
 constexpr std::string_view kLaterWords[] = {"dependentRequired",     "dependentSchemas", "maxContains",
                                             "minContains",           "prefixItems",      "unevaluatedItems",
@@ -43,7 +42,7 @@ struct Looks {
 
 class Counter {
  public:
-  explicit Counter(const json& root) : root_(root) {}
+  Counter(const json& root, bool is_stored) : root_(root), compiler_(is_stored) {}
 
   absl::StatusOr<SchemaCost> Run() {
     const Looks looks = Of(root_);
@@ -169,38 +168,24 @@ class Counter {
   void CheckPattern(const json& value) {
     if (!value.is_string()) return;
     const std::string pattern = value.get<std::string>();
-    if (pattern.size() > kPatternBytes) {
-      return Refuse(
-          absl::StrCat("a pattern has ", pattern.size(), " bytes: at most ", kPatternBytes, " are allowed"));
-    }
-    if (cost_.patterns.contains(pattern)) return;
-    re2::RE2::Options options(re2::RE2::Quiet);
-    options.set_max_mem(kPatternMemory);
-    const auto compiled = std::make_shared<const re2::RE2>(pattern, options);
-    const bool is_huge = compiled->error_code() == re2::RE2::ErrorPatternTooLarge;
-    if (!compiled->ok() && !is_huge) {
-      return Refuse(absl::StrCat("pattern \"", pattern.substr(0, 80), "\": ", compiled->error(),
-                                 " (patterns are those of RE2: no references back, no looking around)"));
-    }
-    if (!is_huge) patterns_size_ += compiled->ProgramSize();
-    if (is_huge || patterns_size_ > kPatternsSize) {
-      return Refuse(absl::StrCat("pattern \"", pattern.substr(0, 80),
-                                 "\" is too large, or all are together: repeat less ({1,60} counts sixty "
-                                 "times), and limit lengths by maxLength"));
-    }
-    cost_.patterns.emplace(pattern, compiled);
+    if (!status_.ok() || cost_.patterns.contains(pattern)) return;
+    absl::StatusOr<std::shared_ptr<const re2::RE2>> compiled = compiler_.Compile(pattern, pattern);
+    if (!compiled.ok()) return Refuse(std::string(compiled.status().message()));
+    cost_.patterns.emplace(pattern, *std::move(compiled));
   }
 
   const json& root_;
   absl::Status status_;
   SchemaCost cost_;
-  int patterns_size_ = 0;
+  PatternCompiler compiler_;
   std::map<const json*, Looks> known_;
   std::set<const json*> under_way_;
 };
 
 }  // namespace
 
-absl::StatusOr<SchemaCost> CostOf(const json& schema) { return Counter(schema).Run(); }
+absl::StatusOr<SchemaCost> CostOf(const json& schema, bool is_stored) {
+  return Counter(schema, is_stored).Run();
+}
 
 }  // namespace cairn::server

@@ -26,9 +26,8 @@ struct SchemaCost {
 
 // INVALID_ARGUMENT: a `$ref` that leads out of the schema, nowhere or in a circle, or is written so that
 // others may read it differently; schemas within schemas more than 200 deep, references followed; a
-// `multipleOf` that is not above 0; a pattern that RE2 does not take or of more than 1,000 bytes;
-// patterns of more than 80,000 instructions together; `patternProperties`.
-absl::StatusOr<SchemaCost> CostOf(const nlohmann::json& schema);
+// `multipleOf` that is not above 0; a pattern that PatternCompiler refuses; `patternProperties`.
+absl::StatusOr<SchemaCost> CostOf(const nlohmann::json& schema, bool is_stored);
 
 }  // namespace cairn::server
 

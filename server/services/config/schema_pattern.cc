@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -68,36 +69,61 @@ std::vector<std::pair<std::string, bool>> SplitLookaheads(const std::string& pat
   return parts;
 }
 
+absl::Duration ThreadCpuTime() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return absl::DurationFromTimespec(used);
+}
+
+absl::Status CheckPatternLength(const std::string& pattern) {
+  if (pattern.size() <= PatternCompiler::kLongestPattern) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("a pattern has ", pattern.size(), " bytes: at most ",
+                                                 PatternCompiler::kLongestPattern, " are allowed"));
+}
+
 }  // namespace
 
-absl::StatusOr<SchemaPattern> SchemaPattern::Compile(const std::string& text, int max_size) {
-  constexpr size_t kLongestPattern = 1'000;
+absl::StatusOr<std::shared_ptr<const re2::RE2>> PatternCompiler::Compile(const std::string& pattern,
+                                                                         const std::string& source) {
   constexpr int64_t kAutomatonBytes = 2 << 20;
-  if (text.size() > kLongestPattern) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("a pattern has ", text.size(), " bytes: at most ", kLongestPattern, " are allowed"));
-  }
-  const std::string shown = absl::StrCat("pattern ", QuotedInMessage(text));
+  if (absl::Status length = CheckPatternLength(pattern); !length.ok()) return length;
+  const auto refuse = [&pattern](const auto&... why) {
+    return absl::InvalidArgumentError(absl::StrCat("pattern ", QuotedInMessage(pattern), why...));
+  };
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(kAutomatonBytes);
+  const absl::Duration before = ThreadCpuTime();
+  auto expression = std::make_shared<const re2::RE2>(source, options);
+  time_left_ -= ThreadCpuTime() - before;
+  const bool is_huge = expression->error_code() == re2::RE2::ErrorPatternTooLarge;
+  if (!expression->ok() && !is_huge) {
+    return refuse(": ", MessageText(expression->error()),
+                  " (patterns are those of RE2: no references back, no looking around)");
+  }
+  if (!is_huge) instructions_left_ -= expression->ProgramSize();
+  if (is_huge || instructions_left_ < 0) {
+    return refuse(
+        " is too large, or all are together: repeat less ({1,60} counts sixty times), and limit lengths by "
+        "maxLength (limit ",
+        kMaxInstructions, " RE2 instructions)");
+  }
+  if (time_left_ < absl::ZeroDuration()) {
+    return refuse(" and those before it take more than ", absl::ToInt64Seconds(kMaxCpuTime),
+                  " s of CPU to compile: use fewer Unicode classes and counted repeats");
+  }
+  return expression;
+}
+
+absl::StatusOr<SchemaPattern> SchemaPattern::Compile(const std::string& text, PatternCompiler* compiler) {
+  // Splitting takes quadratic time.
+  if (absl::Status length = CheckPatternLength(text); !length.ok()) return length;
   SchemaPattern pattern;
   pattern.text_ = text;
   for (const auto& [source, must_match] : SplitLookaheads(WithRe2Escapes(text))) {
-    auto expression = std::make_shared<const re2::RE2>(source, options);
-    const bool is_huge = expression->error_code() == re2::RE2::ErrorPatternTooLarge;
-    if (!expression->ok() && !is_huge) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(shown, ": ", MessageText(expression->error()),
-                       " (patterns are those of RE2: no references back, no looking around)"));
-    }
-    if (!is_huge) pattern.size_ += expression->ProgramSize();
-    if (is_huge || pattern.size_ > max_size) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(shown,
-                       " is too large, or all are together: repeat less ({1,60} counts sixty times), and "
-                       "limit lengths by maxLength"));
-    }
-    pattern.conditions_.push_back({std::move(expression), must_match});
+    absl::StatusOr<std::shared_ptr<const re2::RE2>> expression = compiler->Compile(text, source);
+    if (!expression.ok()) return expression.status();
+    pattern.size_ += (*expression)->ProgramSize();
+    pattern.conditions_.push_back({*std::move(expression), must_match});
   }
   return pattern;
 }

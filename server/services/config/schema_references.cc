@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <filesystem>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +18,22 @@ namespace {
 // Longer ids cannot be referred to. Each relative id copies its base, so this bounds the memory.
 constexpr size_t kLongestSchemaUri = 2'000;
 
+// Returns `path` from the root, without empty segments, "." and "..". std::filesystem would allocate each
+// segment, which takes seconds for many ids below a long base.
+std::string WithoutDotSegments(std::string_view path) {
+  std::string normal = "/";
+  for (size_t begin = 0, end = 0; begin <= path.size(); begin = end + 1) {
+    for (end = begin; end < path.size() && path[end] != '/';) ++end;
+    const std::string_view segment = path.substr(begin, end - begin);
+    if (segment == "..") {
+      if (normal.size() > 1) normal.resize(normal.rfind('/', normal.size() - 2) + 1);
+    } else if (!segment.empty() && segment != ".") {
+      normal.append(path.substr(begin, segment.size() + 1));
+    }
+  }
+  return normal;
+}
+
 // Resolves a URI reference without a fragment against `base`.
 std::string ResolveSchemaUri(const std::string& base, const std::string& reference) {
   if (reference.empty()) return base;
@@ -25,8 +41,9 @@ std::string ResolveSchemaUri(const std::string& base, const std::string& referen
   const size_t authority = base.find("://");
   const size_t path =
       authority == std::string::npos ? 0 : std::min(base.find('/', authority + 3), base.size());
-  const std::filesystem::path folder = (std::filesystem::path("/") / base.substr(path)).parent_path();
-  return base.substr(0, path) + (folder / reference).lexically_normal().string();
+  const std::string file = base.substr(path);
+  const std::string folder = reference.starts_with('/') ? "" : file.substr(0, file.rfind('/') + 1);
+  return base.substr(0, path) + WithoutDotSegments(folder + reference);
 }
 
 // Returns the URI before the # and the decoded fragment.

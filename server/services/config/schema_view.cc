@@ -72,7 +72,7 @@ struct SchemaScope {
 
   void AddName(const std::string& name) {
     names.insert(name);
-    dotted = dotted || name.find_first_of(".[") != std::string::npos;
+    dotted = dotted || absl::StrContains(name, '.') || absl::StrContains(name, '[');
   }
 };
 
@@ -134,6 +134,7 @@ class ViewBuilder {
       pending.insert(pending.end(), more.begin(), more.end());
       budget_.Spend(more.size() + node->properties.size() + node->required.size() +
                     node->pattern_properties.size());
+      for (const auto& [name, needed] : node->dependent_required) budget_.Spend(1 + needed.size());
     }
     budget_.Spend(kStepsPerEntry * (scope.nodes.size() + scope.names.size()));
     return scope;

@@ -160,14 +160,14 @@ absl::Status CheckCost(const SchemaCost& cost, const Extent& extent) {
 
 absl::StatusOr<json> ParseSchema(std::string_view text, SchemaCost* cost, bool is_new = false) {
   absl::StatusOr<json> schema =
-      (is_new ? ParseDocument : ParseStoredDocument)(cairn::v1::CONFIG_FORMAT_JSON, text);
+      (is_new ? ParseDocument : ParseStoredDocument)(cairn::v1::CONFIG_FORMAT_JSON, text, nullptr);
   if (!schema.ok()) {
     return absl::InvalidArgumentError(absl::StrCat("the schema ", std::string(schema.status().message())));
   }
   if (!schema->is_object()) {
     return absl::InvalidArgumentError("the schema is not taken: it must be a JSON object");
   }
-  absl::StatusOr<SchemaCost> found = CostOf(*schema);
+  absl::StatusOr<SchemaCost> found = CostOf(*schema, /*is_stored=*/!is_new);
   if (!found.ok()) return found.status();
   *cost = *found;
   return schema;
@@ -191,9 +191,7 @@ std::string PathOf(const std::vector<std::string>& context) {
   return path.empty() ? "the release" : path;
 }
 
-}  // namespace
-
-absl::Status CheckWellFormed(const ConfigItem& item) {
+absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
   if (item.hidden()) return absl::OkStatus();
   switch (item.format()) {
     case cairn::v1::CONFIG_FORMAT_UNSPECIFIED:
@@ -202,9 +200,17 @@ absl::Status CheckWellFormed(const ConfigItem& item) {
     default:
       break;
   }
-  const absl::Status status = ParseDocument(item.format(), item.value()).status();
+  const absl::Status status = ParseDocument(item.format(), item.value(), aliases).status();
   if (status.ok()) return status;
+  if (aliases->exhausted()) return absl::InvalidArgumentError(TooManyAliases());
   return absl::Status(status.code(), absl::StrCat("item ", item.key(), " ", std::string(status.message())));
+}
+
+}  // namespace
+
+absl::Status CheckWellFormed(const ConfigItem& item) {
+  formats::AliasBudget aliases;
+  return CheckItem(item, &aliases);
 }
 
 absl::Status CheckSchema(std::string_view schema) {
@@ -217,8 +223,9 @@ absl::Status CheckSchema(std::string_view schema) {
 }
 
 absl::Status CheckDocuments(const cairn::v1::ConfigEdit& edit) {
+  formats::AliasBudget aliases;
   for (const ConfigItem& item : edit.set()) {
-    if (absl::Status status = CheckWellFormed(item); !status.ok()) return status;
+    if (absl::Status status = CheckItem(item, &aliases); !status.ok()) return status;
   }
   return absl::OkStatus();
 }
@@ -234,10 +241,12 @@ absl::Status CheckAgainstSchema(std::string_view schema, const std::vector<const
   const absl::StatusOr<json> parsed = ParseSchema(schema, &cost);
   if (!parsed.ok()) return parsed.status();
   json document = json::object();
+  formats::AliasBudget aliases;
   for (const ConfigItem* item : items) {
     if (item->hidden()) continue;
     // New items have passed CheckDocuments.
-    absl::StatusOr<json> value = ParseStoredDocument(item->format(), item->value());
+    absl::StatusOr<json> value = ParseStoredDocument(item->format(), item->value(), &aliases);
+    if (aliases.exhausted()) return absl::FailedPreconditionError(TooManyAliases());
     if (!value.ok()) {
       return absl::Status(value.status().code(),
                           absl::StrCat("item ", item->key(), " ", std::string(value.status().message())));
@@ -263,8 +272,9 @@ absl::Status CheckAgainstSchema(std::string_view schema, const std::vector<const
                                        names_problems ? &results : nullptr);
   if (steps > kMaxPatternSteps) {
     return absl::FailedPreconditionError(
-        "the schema's patterns are too large for texts as long as the release's: repeat less in them ({1,60} "
-        "counts sixty times), or make the texts shorter");
+        absl::StrCat("the schema's patterns are too large for texts as long as the release's: repeat less in "
+                     "them ({1,60} counts sixty times), or make the texts shorter (limit ",
+                     kMaxPatternSteps, " text bytes times pattern instructions)"));
   }
   if (fits) return absl::OkStatus();
   if (!names_problems) {

@@ -36,6 +36,14 @@ void ExpectVerdicts(const std::string& schema, const std::vector<const char*>& v
   }
 }
 
+TEST(JsonSchemaTest, AReferenceIsResolvedAgainstTheFolderOfItsBase) {
+  for (const char* reference : {"t", "./t", "x/../t", "../b//t", "/a/b/t", "../../../a/b/t"}) {
+    ExpectVerdicts(absl::StrCat(R"({"$id": "http://h/a/b/c", "$ref": ")", reference,
+                                R"(", "$defs": {"t": {"$id": "http://h/a/b/t", "type": "null"}}})"),
+                   {"null"}, {"1"});
+  }
+}
+
 TEST(JsonSchemaTest, NumbersCountByTheirExactValue) {
   ExpectVerdicts(R"({"type": "integer"})", {"1", "1.0", "1e3", "-0.0", "12345678901234567890123"},
                  {"1.10", "1e-3", "12345678901234567890123.5", "\"1\""});
