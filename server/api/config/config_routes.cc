@@ -40,7 +40,8 @@ std::string HeadOfConfigEvent(const cairn::v1::WatchConfigResponse& response) {
 
 }  // namespace
 
-void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request_bytes) {
+void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request_bytes,
+                          rpc::RequestWorker& worker) {
   const size_t max_body_bytes = std::max(3 * max_request_bytes, HttpRouter::kDefaultMaxBodyBytes);
   MessageRoutes<Config> routes(router, config, "/v1/config/",
                                "docs/openapi/config.yaml describes what is wanted");
@@ -58,9 +59,9 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.Read("draft", Rule::kConfigDraft, &Config::GetDraft);
   routes.Read("rollout", Rule::kConfigRead, &Config::GetRollout);
   routes.Read("clients", Rule::kConfigRead, &Config::Clients);
-  routes.Change("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes);
+  routes.LargeChange("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes, worker);
   routes.Change("discard-draft", Rule::kConfigDraft, &Config::DiscardDraft);
-  routes.Change("publish", Rule::kConfigPublish, &Config::Publish, max_body_bytes);
+  routes.LargeChange("publish", Rule::kConfigPublish, &Config::Publish, max_body_bytes, worker);
   routes.Change("rollback", Rule::kConfigPublish, &Config::Rollback);
   routes.Change("set-retention", Rule::kConfigApprove, &Config::SetRetention);
   routes.Change("delete", Rule::kConfigApprove, &Config::Delete);

@@ -43,7 +43,7 @@ std::unique_ptr<Api> StartConfig(const ApiContext& context, Listeners& listeners
   AddWatch<cairn::v1::WatchConfigRequest>(server, config, "/cairn.v1.Config/WatchConfig", Rule::kConfigRead,
                                           context.leader_needs);
   for (HttpRouter* router : listeners.cairn_http())
-    RegisterConfigRoutes(*router, config, context.options.max_request_bytes);
+    RegisterConfigRoutes(*router, config, context.options.max_request_bytes, server.request_worker());
   return nullptr;
 }
 

@@ -5,5 +5,5 @@ cairn_protocol(cairn_consul
           answer_cache.cc consul_agent.cc consul_filter.cc consul_instance.cc consul_kv.cc consul_query.cc
           consul_reads.cc consul_registration.cc consul_sessions.cc consul_status.cc consul_store.cc key_json.cc
           node_checks.cc store_reads.cc consul_acl.cc consul_rights.cc instance_rights.cc
-          check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc
+          check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc consul_json.cc
   LINK cairn_http cairn_registry PkgConfig::RE2 PkgConfig::XXHASH)

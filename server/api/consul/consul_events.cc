@@ -44,7 +44,7 @@ void ConsulDoor::ListEvents(const HttpRequest& request, HttpReply reply) {
   if (index == nullptr || index->empty() || *index == "0") return reply(NoEvents());
   absl::Duration wait;
   if (auto refused = ParseConsulWait(request, *options_.random, &wait)) return reply(*std::move(refused));
-  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
+  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries(options_.max_blocking));
   std::make_shared<EventWait>(shared_from_this(), std::move(reply))->Begin(wait);
 }
 

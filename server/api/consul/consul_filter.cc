@@ -29,6 +29,23 @@ struct ConsulFilter::Node {
 
 namespace {
 
+constexpr int kMaxSlowParts = 64;
+
+// Counts \p{…}, {n,m} and ranges that end beyond ASCII. RE2 takes up to 0.2 ms to read each, even if the part
+// adds no instruction, as in (?i:\pL){0}.
+int SlowPartsOf(std::string_view pattern) {
+  int parts = 0;
+  for (size_t at = 0; at + 1 < pattern.size(); ++at) {
+    const std::string_view rest = pattern.substr(at);
+    const auto next = static_cast<unsigned char>(rest[1]);
+    const bool is_class = rest.starts_with("\\p") || rest.starts_with("\\P");
+    const bool is_repeat = rest[0] == '{' && absl::ascii_isdigit(next);
+    const bool is_range = rest[0] == '-' && (next >= 0x80 || next == '\\');
+    if (is_class || is_repeat || is_range) ++parts;
+  }
+  return parts;
+}
+
 using Node = ConsulFilter::Node;
 using Kind = Node::Kind;
 
@@ -274,6 +291,12 @@ class Parser {
   }
 
   absl::Status Compile(const Operand& value, Node* match) {
+    slow_parts_ += SlowPartsOf(match->value);
+    if (slow_parts_ > kMaxSlowParts) {
+      return Wrong(value.begin,
+                   absl::StrCat("the regular expressions have more than ", kMaxSlowParts,
+                                " counted repeats, Unicode classes and Unicode ranges: use fewer"));
+    }
     re2::RE2::Options options(re2::RE2::Quiet);
     options.set_max_mem(kPatternBytes);
     match->pattern = std::make_shared<const re2::RE2>(match->value, options);
@@ -283,15 +306,17 @@ class Parser {
     }
     if (!is_huge) pattern_size_ += match->pattern->ProgramSize();
     if (!is_huge && pattern_size_ <= ConsulFilter::kMaxPatternSize) return absl::OkStatus();
-    return Wrong(value.begin,
-                 "the regular expressions are too large together: match less, or repeat less ({1,60} counts "
-                 "sixty times)");
+    return Wrong(
+        value.begin,
+        absl::StrCat("the regular expressions are too large together (limit ", ConsulFilter::kMaxPatternSize,
+                     " RE2 instructions): match less, or repeat less ({1,60} counts sixty times)"));
   }
 
   const std::string_view text_;
   const ConsulJson& sample_;
   size_t at_ = 0;
   int pattern_size_ = 0;
+  int slow_parts_ = 0;
 };
 
 // --- What it takes ---

@@ -40,14 +40,6 @@ std::optional<HttpResponse> RefuseUnknown(const HttpRequest& request) {
 
 bool HasQuery(const HttpRequest& request, std::string_view name) { return request.Query(name) != nullptr; }
 
-ConsulJson ParseConsulJson(const std::string& body) {
-  constexpr ptrdiff_t kMostFields = 4'096;  // each name is compared with all before it
-  if (std::count(body.begin(), body.end(), ':') > kMostFields) {
-    return ConsulJson(ConsulJson::value_t::discarded);
-  }
-  return ConsulJson::parse(body, nullptr, /*allow_exceptions=*/false);
-}
-
 std::optional<ConsulJson> ParseConsulObject(const std::string& body) {
   ConsulJson json = ParseConsulJson(body);
   if (!json.is_object()) return std::nullopt;
@@ -55,7 +47,8 @@ std::optional<ConsulJson> ParseConsulObject(const std::string& body) {
 }
 
 HttpResponse ConsulNoObject() {
-  return HttpResponse::Text(400, "Request decode failed: a JSON object is wanted\n");
+  return HttpResponse::Text(400,
+                            "Request decode failed: a JSON object is wanted, " + ConsulJsonLimits() + "\n");
 }
 
 std::string ConsulTextOf(const ConsulJson& object, std::string_view name) {
@@ -135,8 +128,9 @@ HttpResponse ConsulDone() {
   return response;
 }
 
-HttpResponse TooManyBlockingQueries() {
-  return HttpResponse::Text(429, "too many blocking queries wait at this member: ask another one\n");
+HttpResponse TooManyBlockingQueries(size_t limit) {
+  return HttpResponse::Text(429, "too many blocking queries wait at this member (limit " +
+                                     std::to_string(limit) + "): ask another one\n");
 }
 
 HttpResponse ConsulError(const absl::Status& status) {

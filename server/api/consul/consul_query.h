@@ -43,8 +43,9 @@ bool HasQuery(const HttpRequest& request, std::string_view name);
 
 // nullopt: the body is no JSON object; ConsulNoObject says so.
 std::optional<ConsulJson> ParseConsulObject(const std::string& body);
-// Discarded: it is no JSON, or has more fields than any request.
+// Discarded: it is no JSON, or exceeds the limits that ConsulJsonLimits names for a refusal.
 ConsulJson ParseConsulJson(const std::string& body);
+std::string ConsulJsonLimits();
 HttpResponse ConsulNoObject();
 // Of a field, whatever the case of its name; empty: it is not there, or no text.
 std::string ConsulTextOf(const ConsulJson& object, std::string_view name);
@@ -60,7 +61,7 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
 
 HttpResponse ConsulAnswer(const ConsulJson& json);
 HttpResponse ConsulDone();  // without a body
-HttpResponse TooManyBlockingQueries();
+HttpResponse TooManyBlockingQueries(size_t limit);
 HttpResponse ConsulError(const absl::Status& status);
 // Answers without a body, or with the error.
 absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply);

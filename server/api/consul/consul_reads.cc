@@ -147,7 +147,7 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
-  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries());
+  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries(options_.max_blocking));
   // The call remembers what its list may show, and the server ends the call when that narrows.
   if (read->scope.service.empty()) options_.visible_services(reply.caller());
   std::make_shared<Held>(shared_from_this(), read, std::move(reply))->Begin(wait);

@@ -108,7 +108,8 @@ ConsulJson ResultJson(const internal::ConsulResult& result) {
 void ConsulStore::Txn(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   const ConsulJson body = ParseConsulJson(request.body);
-  if (!body.is_array()) return reply(ConsulError(WrongTxn("a JSON list of operations is wanted")));
+  if (!body.is_array())
+    return reply(ConsulError(WrongTxn("a JSON list of operations is wanted, " + ConsulJsonLimits())));
   if (body.size() > kMaxOps) {
     return reply(HttpResponse::Text(413, "Transaction contains too many operations (" +
                                              std::to_string(body.size()) + " > " + std::to_string(kMaxOps) +

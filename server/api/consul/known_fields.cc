@@ -193,10 +193,15 @@ const KnownField* IntendedField(std::string_view name, KnownFields fields) {
   return best;
 }
 
+// Finding the intended field is slow, so only so many unknown names of a body get that check.
+constexpr int kSpellCheckedNames = 100;
+// A longer name is unknown. Each name is compared with many known names, and underscores do not count.
+constexpr size_t kLongestFieldName = 64;
+
 // The recursion is as deep as the tables, whatever the input. Values of the wrong type are left to their
 // readers.
 absl::Status CheckNamesIn(const ConsulJson& object, KnownFields fields, const std::string& path,
-                          std::vector<std::string>* ignored) {
+                          std::vector<std::string>* ignored, int* unknown_names) {
   if (!object.is_object()) return absl::OkStatus();
   for (auto item = object.begin(); item != object.end(); ++item) {
     if (item->is_null()) continue;
@@ -205,7 +210,9 @@ absl::Status CheckNamesIn(const ConsulJson& object, KnownFields fields, const st
       return IsSameFieldName(item.key(), each.name);
     });
     if (field == fields.end()) {
-      if (const KnownField* intended = IntendedField(item.key(), fields)) {
+      const bool is_checked =
+          ++*unknown_names <= kSpellCheckedNames && item.key().size() <= kLongestFieldName;
+      if (const KnownField* intended = is_checked ? IntendedField(item.key(), fields) : nullptr) {
         return absl::InvalidArgumentError(absl::StrCat("Request decode failed: unknown field \"", name,
                                                        "\": did you mean \"", ToAbsl(intended->name), "\"?"));
       }
@@ -217,11 +224,12 @@ absl::Status CheckNamesIn(const ConsulJson& object, KnownFields fields, const st
     if (field->shape == FieldShape::kIgnored && is_set && ignored != nullptr) ignored->push_back(name);
     absl::Status status;
     if (field->shape == FieldShape::kObject) {
-      status = CheckNamesIn(*item, field->Below(), name + ".", ignored);
+      status = CheckNamesIn(*item, field->Below(), name + ".", ignored, unknown_names);
     } else if (field->below != nullptr && item->is_structured()) {
       for (const auto& element : item->items()) {
+        if (element.value().empty()) continue;
         status.Update(CheckNamesIn(element.value(), field->Below(),
-                                   absl::StrCat(name, ".", element.key(), "."), ignored));
+                                   absl::StrCat(name, ".", element.key(), "."), ignored, unknown_names));
       }
     }
     if (!status.ok()) return status;
@@ -277,10 +285,16 @@ absl::Status CopyKnownFields(const ConsulJson& object, KnownFields fields, const
     } else if (field.shape == FieldShape::kObject) {
       status = CopyKnownFields(*value, field.Below(), name + ".", &kept);
     } else {
+      kept = ConsulJson(value->type());
       for (const auto& element : value->items()) {
-        ConsulJson& place = value->is_array() ? kept.emplace_back() : kept[element.key()];
-        status.Update(CopyKnownFields(element.value(), field.Below(),
-                                      absl::StrCat(name, ".", element.key(), "."), &place));
+        // The names are unique already, and operator[] would compare each with all before it.
+        ConsulJson& place =
+            value->is_array()
+                ? kept.emplace_back()
+                : kept.get_ref<ConsulJson::object_t&>().emplace_back(element.key(), nullptr).second;
+        status = CopyKnownFields(element.value(), field.Below(), absl::StrCat(name, ".", element.key(), "."),
+                                 &place);
+        if (!status.ok()) break;
       }
     }
     if (!status.ok()) return status;
@@ -292,6 +306,7 @@ absl::Status CopyKnownFields(const ConsulJson& object, KnownFields fields, const
 }  // namespace
 
 bool IsSameFieldName(std::string_view a, std::string_view b) {
+  if (a.size() > kLongestFieldName || b.size() > kLongestFieldName) return false;
   while (true) {
     while (a.starts_with('_')) a.remove_prefix(1);
     while (b.starts_with('_')) b.remove_prefix(1);
@@ -312,7 +327,8 @@ bool IsZeroValue(const ConsulJson& value) {
 }
 
 absl::Status CheckFieldNames(const ConsulJson& body, ConsulBody kind, std::vector<std::string>* ignored) {
-  return CheckNamesIn(body, KnownFieldsOf(kind), "", ignored);
+  int unknown_names = 0;
+  return CheckNamesIn(body, KnownFieldsOf(kind), "", ignored, &unknown_names);
 }
 
 absl::StatusOr<ConsulJson> DescriptiveFieldsOf(const ConsulJson& service) {

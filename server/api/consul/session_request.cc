@@ -103,7 +103,7 @@ absl::Status ReadSessionChecks(const ConsulJson& object, ConsulSession* session)
 absl::StatusOr<ConsulSession> ParseSession(const std::string& body) {
   ConsulJson json = ConsulJson::object();
   if (!body.empty()) json = ParseConsulJson(body);
-  if (!json.is_object()) return WrongSession("a JSON object is wanted");
+  if (!json.is_object()) return WrongSession("a JSON object is wanted, " + ConsulJsonLimits());
   if (absl::Status status = CheckFieldNames(json, ConsulBody::kSession); !status.ok()) return status;
   ConsulSession session;
   std::string behavior;

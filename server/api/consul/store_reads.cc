@@ -197,7 +197,7 @@ void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
                               reply = std::move(reply)](const absl::Status& status) mutable {
                                if (!status.ok()) return reply(ConsulError(status));
                                if (self->blocking_ >= self->options_.max_blocking)
-                                 return reply(TooManyBlockingQueries());
+                                 return reply(TooManyBlockingQueries(self->options_.max_blocking));
                                std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
                              });
 }

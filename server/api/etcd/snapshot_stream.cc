@@ -175,7 +175,8 @@ void RegisterSnapshotStream(rpc::Server& server, const DoorContextPtr& door) {
         if (door->Refused(*call, OnLearner::kServed)) return nullptr;
         if (limits->under_way >= door->options().max_snapshot_streams) {
           call->Finish(GrpcCode::kResourceExhausted,
-                       "cairn: too many snapshots are being taken from this member: ask again later");
+                       "cairn: too many snapshots are being taken from this member (limit " +
+                           std::to_string(door->options().max_snapshot_streams) + "): ask again later");
           return nullptr;
         }
         return std::make_unique<SnapshotStream>(std::make_shared<Transfer>(door, std::move(call), limits));

@@ -32,8 +32,9 @@ HttpResponse AnswerOfError(ClientError error) {
   }
 }
 
-HttpResponse TooManyWaiting() {
-  return JsonError(absl::ResourceExhaustedError("too many requests wait at this member"),
+HttpResponse TooManyWaiting(size_t limit) {
+  return JsonError(absl::ResourceExhaustedError("too many requests wait at this member (limit " +
+                                                std::to_string(limit) + ")"),
                    "ask another member");
 }
 
@@ -91,7 +92,7 @@ void KvDoor::Watch(KvRead read, HttpReply reply) {
                       reply = std::move(reply)](const absl::Status& status) mutable {
                        if (!status.ok()) return reply(JsonError(status));
                        auto place = self->BeginWaiting();
-                       if (!place) return reply(TooManyWaiting());
+                       if (!place) return reply(TooManyWaiting(self->options().max_waiting));
                        ServeKvEvents(self->kernel(), read, std::move(place), std::move(reply));
                      });
 }
@@ -112,7 +113,7 @@ void KvDoor::Read(KvRead read, HttpReply reply) {
         const int64_t revision = result.revision.value();
         if (read.kind == KvRead::Kind::kValue) return reply(AnswerOfKey(read, kv, revision));
         auto place = self->BeginWaiting();
-        if (!place) return reply(TooManyWaiting());
+        if (!place) return reply(TooManyWaiting(self->options().max_waiting));
         WaitForKey(self->kernel(), std::move(read), kv, revision, std::move(place), std::move(reply));
       });
 }

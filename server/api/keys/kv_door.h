@@ -63,7 +63,7 @@ HttpResponse AnswerOfKey(const KvRead& read, const mvccpb::KeyValue* kv, int64_t
 // As JSON, with the list's next step as the hint.
 HttpResponse AnswerOfError(ClientError error);
 
-HttpResponse TooManyWaiting();
+HttpResponse TooManyWaiting(size_t limit);
 
 }  // namespace cairn::server
 

@@ -32,12 +32,12 @@ std::string HeadOfRegistryEvent(const cairn::v1::WatchResponse& response) {
 
 }  // namespace
 
-void RegisterRegistryRoutes(HttpRouter& router, Registry& registry) {
+void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, rpc::RequestWorker& worker) {
   MessageRoutes<Registry> routes(router, registry, "/v1/registry/",
                                  "docs/openapi/registry.yaml describes what is wanted");
-  routes.Change("register", Rule::kServiceWrite, &Registry::Register, kMaxRegistryBodyBytes);
-  routes.Change("heartbeat", Rule::kServiceWrite, &Registry::Heartbeat, kMaxRegistryBodyBytes);
-  routes.Change("deregister", Rule::kServiceWrite, &Registry::Deregister, kMaxRegistryBodyBytes);
+  routes.LargeChange("register", Rule::kServiceWrite, &Registry::Register, kMaxRegistryBodyBytes, worker);
+  routes.LargeChange("heartbeat", Rule::kServiceWrite, &Registry::Heartbeat, kMaxRegistryBodyBytes, worker);
+  routes.LargeChange("deregister", Rule::kServiceWrite, &Registry::Deregister, kMaxRegistryBodyBytes, worker);
   routes.Change("drain", Rule::kServiceWrite, &Registry::Drain);
   routes.Change("set-status", Rule::kServiceWrite, &Registry::SetStatus);
   routes.Read("discover", Rule::kServiceRead, &Registry::Discover);

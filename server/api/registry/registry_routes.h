@@ -14,14 +14,15 @@
 
 #include "server/services/registry/registry.h"
 #include "server/wire/http/http_router.h"
+#include "server/wire/rpc/request_worker.h"
 
 namespace cairn::server {
 
 // Of the calls that take batches.
 inline constexpr size_t kMaxRegistryBodyBytes = 2 << 20;
 
-// `registry` outlives the router.
-void RegisterRegistryRoutes(HttpRouter& router, Registry& registry);
+// `registry` and `worker` outlive the router.
+void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, rpc::RequestWorker& worker);
 
 }  // namespace cairn::server
 

@@ -1,5 +1,7 @@
 #include "server/api/shared/listeners.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/absl_view.h"
@@ -18,6 +20,8 @@ constexpr absl::Duration kTenYears = absl::Hours(10 * 365 * 24);
 rpc::ServerOptions GrpcOptions(const Options& options, std::function<void()> on_stream_limit) {
   rpc::ServerOptions rpc;
   rpc.max_receive_message_bytes = options.max_request_bytes + kRequestOverheadBytes;
+  // A transaction has three lists of --max-txn-ops entries.
+  rpc.max_list_entries = std::max(rpc.max_list_entries, 4 * static_cast<size_t>(options.max_txn_ops));
   if (options.max_concurrent_streams != 0) rpc.max_concurrent_streams = options.max_concurrent_streams;
   rpc.on_stream_limit = std::move(on_stream_limit);
   const auto or_never = [](absl::Duration time) { return time == absl::ZeroDuration() ? kTenYears : time; };

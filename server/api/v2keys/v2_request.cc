@@ -1,5 +1,7 @@
 #include "server/api/v2keys/v2_request.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -15,6 +17,7 @@ using internal::V2Command;
 
 // As etcd's v3 API allows at most.
 constexpr uint64_t kMaxTtlS = 9'000'000'000;
+constexpr ptrdiff_t kMaxFormFields = 10'000;
 
 constexpr int kPrevValueRequired = 201;
 constexpr int kTtlNotANumber = 202;
@@ -30,7 +33,10 @@ class Fields {
   explicit Fields(const HttpRequest& request) {
     // A form has the shape of a query.
     HttpRequest form;
-    if (!request.body.empty() && !ParseQuery(request.body, &form)) {
+    if (std::ranges::count(request.body, '&') >= kMaxFormFields) {
+      error_ = V2Error{kInvalidForm, absl::StrCat("the form has more than ", kMaxFormFields,
+                                                  " fields: write & in a value as %26")};
+    } else if (!request.body.empty() && !ParseQuery(request.body, &form)) {
       error_ = V2Error{kInvalidForm, "the body is no form of fields"};
     }
     fields_ = std::move(form.query);

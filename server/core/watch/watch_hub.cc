@@ -230,7 +230,8 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     const size_t long_bytes = LongBytes(range.key.size() + range.end.size());
     if (long_bytes_ + long_bytes > options_.max_long_bytes) {
       return RefuseCreate(
-          stream, "etcdserver: too many bytes of long keys are watched on this member: use another member");
+          stream, absl::StrCat("etcdserver: too many bytes of long keys are watched on this member (limit ",
+                               options_.max_long_bytes, "): use another member"));
     }
 
     int64_t id = request.watch_id();

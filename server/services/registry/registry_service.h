@@ -176,7 +176,8 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                   Done<Response> done);
   void RegisterAtKnownLevel(const Caller& caller, v1::RegisterRequest request,
                             Done<v1::RegisterResponse> done);
-  internal::RegistryCommand RegistrationOf(cairn::v1::Instance& instance, bool if_unchanged) const;
+  struct Registrations;
+  void ProposeRegistrations(const Caller& caller, Registrations& prepared, Done<v1::RegisterResponse> done);
 
   // --- Reads (reads.cc) ---
   void CollectSubscribers(v1::SubscribersRequest request, const Visible& writable,

@@ -1,5 +1,6 @@
 // Registrations and what is done to them: a command each, all commands of a call proposed together.
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -98,9 +99,10 @@ void RegistryService::ProposeAll(const Caller& caller, std::vector<RegistryComma
   }
 }
 
-RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unchanged) const {
+namespace {
+
+RegistryCommand RegistrationOf(Instance& instance, bool if_unchanged, uint32_t min_ttl_s) {
   RegistryCommand command;
-  instance.DiscardUnknownFields();  // no limit counts them
   internal::InstanceRegistration* registration = command.mutable_register_();
   instance.set_namespace_(std::string(NamespaceOrDefault(instance.namespace_())));
   registration->mutable_key()->set_namespace_(instance.namespace_());
@@ -108,7 +110,7 @@ RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unch
   registration->mutable_key()->set_id(instance.id());
   if (if_unchanged) registration->mutable_key()->set_generation(instance.generation());
   registration->set_if_unchanged(if_unchanged);
-  registration->set_ttl_s(instance.ttl_s() == 0 ? 0 : std::max(instance.ttl_s(), min_ttl_s_));
+  registration->set_ttl_s(instance.ttl_s() == 0 ? 0 : std::max(instance.ttl_s(), min_ttl_s));
   registration->set_remove_after_s(instance.remove_after_s());
   registration->set_state(instance.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED
                               ? cairn::v1::INSTANCE_STATE_PASSING
@@ -126,17 +128,56 @@ RegistryCommand RegistryService::RegistrationOf(Instance& instance, bool if_unch
   instance.clear_note();
   instance.clear_check_status();
   instance.clear_held();
+  instance.DiscardUnknownFields();  // no limit counts them
   for (const cairn::v1::Check& check : instance.checks()) {
     internal::CheckRecord* record = registration->add_checks();
     record->set_id(check.id());
     record->set_fingerprint(FingerprintOf(check, instance));
     record->set_state(check.begin_state());
     record->set_remove_after_s(check.remove_after_s());
-    if (check.has_ttl()) record->set_ttl_s(std::max(check.ttl().ttl_s(), min_ttl_s_));
+    if (check.has_ttl()) record->set_ttl_s(std::max(check.ttl().ttl_s(), min_ttl_s));
   }
   instance.SerializeToString(registration->mutable_spec());
   return command;
 }
+
+// Returns true if checking the instances would hold the loop for more than a few milliseconds.
+bool HasManyParts(const v1::RegisterRequest& request) {
+  constexpr size_t kFewParts = 10'000;
+  size_t parts = 0;
+  for (const Instance& instance : request.instances()) {
+    parts += instance.metadata().size() +
+             static_cast<size_t>(instance.ports_size() + instance.tags_size() + instance.checks_size() +
+                                 instance.check_status_size());
+    for (const cairn::v1::Check& check : instance.checks()) {
+      parts += static_cast<size_t>(check.http().headers_size());
+      if (parts > kFewParts) return true;
+    }
+  }
+  return parts > kFewParts;
+}
+
+}  // namespace
+
+// Turns a request into commands. It uses nothing of the member, so Prepare can run on any thread.
+struct RegistryService::Registrations {
+  void Prepare() {
+    for (Instance& instance : *request.mutable_instances()) {
+      absl::Status status = CheckRegistration(instance);
+      if (status.ok()) status = CheckLevelOf(instance, level);
+      if (status.ok()) {
+        commands.emplace_back(RegistrationOf(instance, request.if_unchanged(), min_ttl_s));
+      } else {
+        commands.emplace_back(std::move(status));
+      }
+    }
+  }
+
+  v1::RegisterRequest request;
+  storage::Level level = storage::Level::kFirstRelease;
+  uint32_t min_ttl_s = 0;
+  std::vector<absl::StatusOr<RegistryCommand>> commands;  // one for each instance
+};
 
 void RegistryService::Register(const Caller& caller, v1::RegisterRequest request,
                                Done<v1::RegisterResponse> done) {
@@ -178,13 +219,34 @@ void RegistryService::Register(const Caller& caller, v1::RegisterRequest request
 
 void RegistryService::RegisterAtKnownLevel(const Caller& caller, v1::RegisterRequest request,
                                            Done<v1::RegisterResponse> done) {
+  const auto prepared = std::make_shared<Registrations>();
+  prepared->request = std::move(request);
+  prepared->level = kernel_.store().level();
+  prepared->min_ttl_s = min_ttl_s_;
+  if (!HasManyParts(prepared->request)) {
+    prepared->Prepare();
+    return ProposeRegistrations(caller, *prepared, std::move(done));
+  }
+  kernel_.loop().Offload([prepared] { prepared->Prepare(); },
+                         [this, alive = alive_, caller, prepared, done = std::move(done)]() mutable {
+                           if (!*alive) return done(TableFeed::Stopping());
+                           ProposeRegistrations(caller, *prepared, std::move(done));
+                           // Freeing so many parts takes time too.
+                           kernel_.loop().Offload(
+                               [prepared] { const v1::RegisterRequest freed = std::move(prepared->request); },
+                               [] {});
+                         });
+}
+
+void RegistryService::ProposeRegistrations(const Caller& caller, Registrations& prepared,
+                                           Done<v1::RegisterResponse> done) {
   cairn::v1::RegisterResponse response;
   std::vector<RegistryCommand> commands;
   std::vector<int> places;  // of the commands' results
-  for (Instance& instance : *request.mutable_instances()) {
+  for (absl::StatusOr<RegistryCommand>& command : prepared.commands) {
+    const Instance& instance = prepared.request.instances(response.results_size());
     cairn::v1::RegisterResult* result = response.add_results();
-    absl::Status taken = CheckRegistration(instance);
-    if (taken.ok()) taken = CheckLevelOf(instance, kernel_.store().level());
+    absl::Status taken = command.status();
     if (taken.ok() && allow_checks_ != nullptr) taken = allow_checks_(instance);
     if (!taken.ok()) {
       result->set_code(static_cast<int>(taken.code()));
@@ -192,7 +254,7 @@ void RegistryService::RegisterAtKnownLevel(const Caller& caller, v1::RegisterReq
       continue;
     }
     places.push_back(response.results_size() - 1);
-    commands.push_back(RegistrationOf(instance, request.if_unchanged()));
+    commands.push_back(*std::move(command));
   }
   counted_.registrations += commands.size();
   ProposeAll(caller, std::move(commands),
@@ -231,6 +293,7 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
   std::vector<RegistryCommand> commands;
   for (const InstanceId& instance : request.instances()) {
     if (status.ok()) status = CheckInstance(instance);
+    if (!status.ok()) break;
     FillKey(instance, commands.emplace_back().mutable_deregister()->mutable_key());
   }
   if (!status.ok()) return done(status);

@@ -43,6 +43,11 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
 std::string_view View(boost::beast::string_view text) { return {text.data(), text.size()}; }
 
+std::string TooManyBytes(const HttpServerOptions& options) {
+  return "too many large requests and answers are under way (limit " +
+         std::to_string(options.max_buffered_bytes) + " bytes)";
+}
+
 std::string_view TokenOf(const HttpRequest& request, const Route& route) {
   constexpr size_t kMaxLoginBytes = 8 << 10;
   const auto given = [](const std::string* text) { return text != nullptr && !text->empty(); };
@@ -279,7 +284,7 @@ void HttpServer::Connection::OnHeader() {
     if (length && *length > limit) return RefuseLargeBody();
     parser_->body_limit(limit);
     if (!Reserve(length ? static_cast<size_t>(*length) : limit)) {
-      return Refuse(503, "too many large requests and answers are under way: try again shortly");
+      return Refuse(503, TooManyBytes(core_->options) + ": try again shortly");
     }
     if (boost::beast::iequals(fields[http::field::expect], "100-continue")) {
       boost::asio::async_write(socket_, boost::asio::buffer(kContinue.data(), kContinue.size()),
@@ -423,7 +428,8 @@ void HttpServer::Connection::WhenGone(uint64_t request, HttpResponder::Callback 
   boost::asio::post(core_->loop, [self = shared_from_this(), request] {
     if (self->closed_ || request != self->request_ || self->head_ || !self->ClientIsWatched()) return;
     self->core_->TellLimit(kTooManyWaiting);
-    self->EndWaiting("too many requests wait for a change at this member");
+    self->EndWaiting("too many requests wait for a change at this member (limit " +
+                     std::to_string(self->core_->options.max_waiting) + ")");
   });
 }
 
@@ -439,8 +445,8 @@ void HttpServer::Connection::Write(HttpResponse answer) {
   caller_.reset();
   if (core_->stopping) keep_alive_ = false;
   if (!Reserve(answer.body.size())) {
-    answer = JsonError(absl::UnavailableError("too many large requests and answers are under way"),
-                       "try again shortly, or ask for less");
+    answer =
+        JsonError(absl::UnavailableError(TooManyBytes(core_->options)), "try again shortly, or ask for less");
   }
   Count(answer.status);
   SetLimit(core_->options.answer_timeout);

@@ -1,5 +1,6 @@
 #include "server/wire/http/message_json.h"
 
+#include <array>
 #include <string_view>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "common/check.h"
 #include "google/protobuf/descriptor.h"
 #include "google/protobuf/util/json_util.h"
+#include "server/wire/rpc/request_shape.h"
 
 namespace cairn::server {
 namespace {
@@ -104,30 +106,47 @@ Message* OwnerOf(const std::string& name, Message* message, const FieldDescripto
   return nullptr;
 }
 
-constexpr int kMostLevels = 50;
-
 // Protocol Buffers bounds how deep objects nest, not lists, and walks up all levels for each object that
 // ends.
-bool NestsTooDeep(std::string_view json) {
-  int depth = 0;
-  char quote = 0;
+constexpr size_t kMostLevels = 50;
+constexpr rpc::ShapeLimits kJsonShapeLimits = {.list_entries = 50'000, .messages = 200'000};
+
+// Returns the offset of the quote that ends the string at `begin`.
+size_t EndOfQuoted(std::string_view json, size_t begin) {
+  size_t at = begin + 1;
+  while (at < json.size() && json[at] != json[begin]) at += json[at] == '\\' ? 2 : 1;
+  return at;
+}
+
+// Counts like rpc::CheckShape.
+absl::Status CheckJsonShape(std::string_view json) {
+  struct Level {
+    bool is_list;
+    size_t object;  // an index of `entries`
+  };
+  std::vector<Level> open = {{.is_list = false, .object = 0}};
+  std::array<size_t, kMostLevels + 1> entries{};
+  size_t messages = 0;
   for (size_t at = 0; at < json.size(); ++at) {
     const char c = json[at];
-    if (quote != 0) {
-      if (c == '\\') {
-        ++at;
-      } else if (c == quote) {
-        quote = 0;
-      }
-    } else if (c == '"' || c == '\'') {
-      quote = c;
+    if (c == '"' || c == '\'') {
+      at = EndOfQuoted(json, at);
     } else if (c == '[' || c == '{') {
-      if (++depth > kMostLevels) return true;
-    } else if (c == ']' || c == '}') {
-      --depth;
+      if (open.size() > kMostLevels) {
+        return absl::InvalidArgumentError(absl::StrCat("the body nests more than ", kMostLevels, " deep"));
+      }
+      if (c == '{' && ++messages > kJsonShapeLimits.messages)
+        return rpc::TooManyMessages(kJsonShapeLimits.messages);
+      const bool begins_object = c == '{' && open.back().is_list;
+      if (begins_object) entries.at(open.size()) = 0;
+      open.push_back({.is_list = c == '[', .object = begins_object ? open.size() : open.back().object});
+    } else if ((c == ']' || c == '}') && open.size() > 1) {
+      open.pop_back();
+    } else if (c == ',' && ++entries.at(open.back().object) >= kJsonShapeLimits.list_entries) {
+      return rpc::TooManyListEntries(kJsonShapeLimits.list_entries);
     }
   }
-  return false;
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -142,9 +161,7 @@ std::string ToJson(const Message& message) {
 }
 
 absl::Status FromJson(const std::string& json, Message* message) {
-  if (NestsTooDeep(json)) {
-    return absl::InvalidArgumentError(absl::StrCat("the body nests more than ", kMostLevels, " deep"));
-  }
+  if (absl::Status shape = CheckJsonShape(json); !shape.ok()) return shape;
   const auto status = google::protobuf::util::JsonStringToMessage(json, message);
   if (status.ok()) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("the body is no ", message->GetDescriptor()->name(),

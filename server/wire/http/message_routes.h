@@ -7,6 +7,7 @@
 #define CAIRN_SERVER_WIRE_HTTP_MESSAGE_ROUTES_H_
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -16,6 +17,7 @@
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/http_router.h"
 #include "server/wire/http/message_json.h"
+#include "server/wire/rpc/request_worker.h"
 
 namespace cairn::server {
 
@@ -49,14 +51,34 @@ class MessageRoutes {
   }
   // By POST alone.
   template <typename Request, typename Response>
-  void Change(const std::string& name, Rule rule, Call<Request, Response> call,
-              size_t max_body_bytes = HttpRouter::kDefaultMaxBodyBytes) {
-    AddPost<Request>(name, rule, max_body_bytes, Calling(call));
+  void Change(const std::string& name, Rule rule, Call<Request, Response> call) {
+    router_.Add("POST", prefix_ + name, rule, PostHandler<Request>(Calling(call)));
+  }
+  // Like Change, for bodies of up to `max_body_bytes`. `worker` parses those above the default limit.
+  template <typename Request, typename Response>
+  void LargeChange(const std::string& name, Rule rule, Call<Request, Response> call, size_t max_body_bytes,
+                   rpc::RequestWorker& worker) {
+    const auto serve = [&service = service_, &worker, call, hint = hint_,
+                        serve_small = PostHandler<Request>(Calling(call))](const HttpRequest& request,
+                                                                           HttpReply reply) {
+      if (request.body.size() <= HttpRouter::kDefaultMaxBodyBytes || !request.query.empty()) {
+        return serve_small(request, std::move(reply));
+      }
+      const auto message = std::make_shared<Request>();
+      worker.Run(
+          request.body.size(), [message, body = request.body] { return FromJson(body, message.get()); },
+          [&service, call, hint, message, reply = std::move(reply)](const absl::Status& status) mutable {
+            if (!status.ok()) return reply(JsonError(status, absl::IsInvalidArgument(status) ? hint : ""));
+            const Caller caller = reply.caller();
+            (service.*call)(caller, std::move(*message), AnswerInJson<Response>(std::move(reply)));
+          });
+    };
+    router_.Add("POST", prefix_ + name, rule, serve, max_body_bytes);
   }
   // As Read, of a call that needs more than its message: serve(message, request, reply).
   template <typename Request, typename Serve>
   void AddRead(const std::string& name, Rule rule, Serve serve) {
-    AddPost<Request>(name, rule, HttpRouter::kDefaultMaxBodyBytes, serve);
+    router_.Add("POST", prefix_ + name, rule, PostHandler<Request>(serve));
     router_.Add("GET", prefix_ + name, rule,
                 [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
                   Request message;
@@ -76,19 +98,16 @@ class MessageRoutes {
   }
 
   template <typename Request, typename Serve>
-  void AddPost(const std::string& name, Rule rule, size_t max_body_bytes, Serve serve) {
-    router_.Add(
-        "POST", prefix_ + name, rule,
-        [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
-          Request message;
-          absl::Status status = FromJson(request.body, &message);
-          if (status.ok() && !request.query.empty()) {
-            status = absl::InvalidArgumentError("a POST takes its request in the body, not in the query");
-          }
-          if (!status.ok()) return reply(JsonError(status, hint));
-          serve(std::move(message), request, std::move(reply));
-        },
-        max_body_bytes);
+  HttpHandler PostHandler(Serve serve) {
+    return [serve, hint = hint_](const HttpRequest& request, HttpReply reply) {
+      Request message;
+      const absl::Status status =
+          request.query.empty()
+              ? FromJson(request.body, &message)
+              : absl::InvalidArgumentError("a POST takes its request in the body, not in the query");
+      if (!status.ok()) return reply(JsonError(status, hint));
+      serve(std::move(message), request, std::move(reply));
+    };
   }
 
   HttpRouter& router_;

@@ -1,12 +1,21 @@
 #include "server/wire/rpc/server.h"
 
 #include <algorithm>
+#include <string>
 
 #include "common/check.h"
 #include "google/protobuf/descriptor.h"
+#include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/server_core.h"
 
 namespace cairn::rpc {
+namespace {
+
+void FinishWith(Call& call, const absl::Status& status) {
+  call.Finish(static_cast<GrpcCode>(status.code()), std::string(status.message()));
+}
+
+}  // namespace
 
 Server::Server(boost::asio::io_context& loop, const ServerOptions& options)
     : core_(std::make_shared<ServerCore>(loop, options)) {}
@@ -40,6 +49,8 @@ void Server::Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done) {
   core_->Shutdown(grace, std::move(done));
 }
 
+RequestWorker& Server::request_worker() { return core_->request_worker; }
+
 ServerStats Server::stats() const { return core_->stats; }
 
 std::vector<const Method*> Server::methods() const { return core_->router.Methods(); }
@@ -55,15 +66,30 @@ void Server::CheckUnaryMethod(std::string_view path, const google::protobuf::Des
 }
 
 void Server::RefuseUnparsable(Call& call, const google::protobuf::Descriptor* request) {
-  call.Finish(GrpcCode::kInternal,
-              "grpc: error unmarshalling request: the bytes are no valid " + request->full_name());
+  FinishWith(call, Unparsable(*request));
 }
 
-void Server::ServeLarge(ServerCore& /*core*/, CallPtr call, std::string_view bytes,
+void Server::ServeLarge(ServerCore& core, CallPtr call, std::string_view bytes,
                         std::unique_ptr<google::protobuf::Message> request,
                         absl::AnyInvocable<void(CallPtr, google::protobuf::Message&)> serve) {
-  if (!ParseRequest(bytes, request.get())) return RefuseUnparsable(*call, request->GetDescriptor());
-  serve(std::move(call), *request);
+  const google::protobuf::Descriptor* type = request->GetDescriptor();
+  if (HasFewFields(bytes, *type)) {
+    if (!ParseRequest(bytes, request.get())) return RefuseUnparsable(*call, type);
+    return serve(std::move(call), *request);
+  }
+  google::protobuf::Message* const target = request.get();  // `done` owns it until the worker has finished.
+  core.request_worker.Run(
+      bytes.size(),
+      [bytes = std::string(bytes), type, target, limits = core.shape_limits()] {
+        absl::Status status = CheckShape(bytes, *type, limits);
+        if (status.ok() && !ParseRequest(bytes, target)) status = Unparsable(*type);
+        return status;
+      },
+      [call = std::move(call), request = std::move(request),
+       serve = std::move(serve)](const absl::Status& status) mutable {
+        if (!status.ok()) return FinishWith(*call, status);
+        if (!call->cancelled()) serve(std::move(call), *request);
+      });
 }
 
 }  // namespace cairn::rpc

@@ -109,6 +109,7 @@ void ServerCore::Close() {
   const std::vector<std::shared_ptr<Connection>> connections(connections_.begin(), connections_.end());
   for (const std::shared_ptr<Connection>& connection : connections)
     connection->Close(CancelReason::kShutdown);
+  request_worker.Stop();
   dirty_.clear();
   timers->Stop();
 }

@@ -15,6 +15,8 @@
 #include "common/timer_queue.h"
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/output_queue.h"
+#include "server/wire/rpc/request_shape.h"
+#include "server/wire/rpc/request_worker.h"
 #include "server/wire/rpc/router.h"
 #include "server/wire/rpc/server.h"
 #include "server/wire/rpc/tcp_listener.h"
@@ -49,6 +51,10 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   // Has the connection's output written at the end of this turn.
   void FlushSoon(const std::shared_ptr<Connection>& connection);
   void OnConnectionClosed(Connection& connection);
+  // A valid request has at least four bytes for each message.
+  ShapeLimits shape_limits() const {
+    return {options.max_list_entries, options.max_receive_message_bytes / 4};
+  }
 
   boost::asio::io_context& loop;
   const ServerOptions options;
@@ -57,6 +63,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   Router router;
   Server::Http1Handler http1_handler;
   Gate* gate = nullptr;
+  RequestWorker request_worker{loop};
   OutputPool output_pool;
   StreamPool* const streams;
   ServerStats stats;

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "boost/asio/post.hpp"
+#include "google/protobuf/descriptor.h"
 #include "server/access/refusal.h"
 #include "server/wire/rpc/compression.h"
 #include "server/wire/rpc/connection.h"
+#include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/status.h"
 
 namespace cairn::rpc {
@@ -68,6 +71,14 @@ std::string_view Number(GrpcCode code) {
 
 std::string Quoted(std::string_view text) {
   return "\"" + std::string(text.substr(0, kMaxQuotedBytes)) + "\"";
+}
+
+// No stream takes lists within lists, so the loop can parse every message that passes this check.
+absl::Status CheckStreamedMessage(const Method& method, std::string_view message, const ShapeLimits& limits) {
+  std::string name = method.path.substr(1);
+  std::ranges::replace(name, '/', '.');
+  const auto* described = google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(name);
+  return described == nullptr ? absl::OkStatus() : CheckShape(message, *described->input_type(), limits);
 }
 
 ssize_t ReadOutputOf(nghttp2_session*, int32_t, uint8_t*, size_t length, uint32_t* flags,
@@ -232,10 +243,13 @@ void Stream::OnHeadersComplete(bool end_stream) {
   const ServerCore& core = connection_->core();
   if (connection_->calls() > core.options.max_connection_calls) {
     Refuse("200", GrpcCode::kResourceExhausted,
-           "this connection has too many open calls: end some of them, or open another connection");
+           absl::StrCat("this connection has too many open calls (limit ", core.options.max_connection_calls,
+                        "): end some of them, or open another connection"));
   }
   if (!HasRoom(core.stats, core.stats.calls, core.options.max_total_calls, connection_->calls())) {
-    Refuse("200", GrpcCode::kUnavailable, "too many calls are under way at this member: use another one");
+    Refuse("200", GrpcCode::kUnavailable,
+           absl::StrCat("too many calls are under way at this member (limit ", core.options.max_total_calls,
+                        "): use another one"));
   }
   if (refusal_ != nullptr) {
     finished_ = true;
@@ -391,6 +405,13 @@ void Stream::Deliver() {
     if (result != FrameReader::Result::kMessage) return FailOnFrame(result, frame);
     const std::optional<std::string_view> message = Unpack(frame);
     if (!message) return;
+    if (message->size() > kSmallRequestBytes) {
+      const absl::Status shape = CheckStreamedMessage(*method_, *message, connection_->core().shape_limits());
+      if (!shape.ok()) {
+        return Fail(CancelReason::kRefused, static_cast<GrpcCode>(shape.code()),
+                    std::string(shape.message()));
+      }
+    }
     ++connection_->core().stats.messages_received;
     if (handler_ != nullptr) handler_->OnMessage(*message);
   }
@@ -453,7 +474,9 @@ void Stream::CountKept() {
        !HasRoom(core.stats, core.stats.received_bytes, core.options.max_total_received_bytes,
                 connection_->received_bytes()))) {
     Fail(CancelReason::kRefused, GrpcCode::kResourceExhausted,
-         "too many bytes of unfinished requests: send fewer large requests at once");
+         absl::StrCat("too many bytes of unfinished requests: send fewer large requests at once (limit ",
+                      core.options.max_connection_received_bytes, " on one connection, ",
+                      core.options.max_total_received_bytes, " on all)"));
   }
 }
 
@@ -553,7 +576,10 @@ bool Stream::MayQueue(size_t message_bytes) {
   }
   // Clients take up a stream again that ends as unavailable, a watch above all; others they take for over.
   Fail(CancelReason::kRefused, is_stream() ? GrpcCode::kUnavailable : GrpcCode::kResourceExhausted,
-       "too many bytes wait for the client to read them: read faster, or ask for less at once");
+       absl::StrCat(
+           "too many bytes wait for the client to read them: read faster, or ask for less at once (limit ",
+           core.options.max_stream_queued_bytes, " for one call, ", core.options.max_connection_queued_bytes,
+           " on one connection, ", core.options.max_total_queued_bytes, " on all)"));
   return false;
 }
 

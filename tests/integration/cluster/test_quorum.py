@@ -171,7 +171,10 @@ def test_overload_is_refused_in_words_and_nothing_is_lost(cluster):
     refusal = "RESOURCE_EXHAUSTED etcdserver: too many requests"
     assert counts.get(refusal, 0) > 0, counts
     # The transport's own limit, of what one connection may have under way.
-    unread = "RESOURCE_EXHAUSTED too many bytes of unfinished requests: send fewer large requests at once"
+    unread = (
+        "RESOURCE_EXHAUSTED too many bytes of unfinished requests: send fewer large requests at once"
+        f" (limit {64 * MIB} on one connection, {128 * MIB} on all)"
+    )
     allowed = {refusal, unread, "OK"} | {f"UNAVAILABLE {text}" for text in NO_QUORUM_TEXTS}
     assert set(counts) <= allowed, counts
     assert peak - rest < 512 * MIB

@@ -26,7 +26,7 @@ using Json = nlohmann::json;
 
 class ConfigRoutesTest : public ::testing::Test {
  protected:
-  ConfigRoutesTest() { RegisterConfigRoutes(router_, config_, 1 << 20); }
+  ConfigRoutesTest() { RegisterConfigRoutes(router_, config_, 1 << 20, worker_); }
 
   void Call(const std::string& method, const std::string& target, const std::string& body = "") {
     const HttpResponse answer = Ask(router_, method, "/v1/config/" + target, body);
@@ -50,6 +50,8 @@ class ConfigRoutesTest : public ::testing::Test {
   }
 
   FakeConfig config_;
+  boost::asio::io_context loop_;
+  rpc::RequestWorker worker_{loop_};
   HttpRouter router_{HttpRouter::Errors::kJson};
 };
 

@@ -84,6 +84,14 @@ TEST(ConsulFilterTest, ExpressionsAreLimitedTogether) {
   EXPECT_THAT(FilterError(many), HasSubstr("too large together"));
 }
 
+TEST(ConsulFilterTest, PartsThatAreSlowToReadAreLimited) {
+  for (const char* part : {"\\pL", "a{0,999}", "[B-\\x{FFFF}]"}) {
+    std::string parts;
+    for (int i = 0; i < 64; ++i) parts += part;
+    EXPECT_THAT(FilterError("Name matches `(?i:" + parts + "){0}`"), HasSubstr("more than 64")) << part;
+  }
+}
+
 TEST(ConsulFilterTest, AndBindsCloserThanOrAndNotClosest) {
   EXPECT_TRUE(Takes("Port == 80 or Port == 80 and Port == 81"));
   EXPECT_FALSE(Takes("(Port == 80 or Port == 80) and Port == 81"));

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "boost/asio/executor_work_guard.hpp"
 #include "gmock/gmock.h"
 #include "google/protobuf/descriptor.h"
 #include "nlohmann/json.hpp"
@@ -22,7 +23,7 @@ using Json = nlohmann::json;
 
 class RegistryRoutesTest : public ::testing::Test {
  protected:
-  RegistryRoutesTest() { RegisterRegistryRoutes(router_, registry_); }
+  RegistryRoutesTest() { RegisterRegistryRoutes(router_, registry_, worker_); }
 
   Json Call(const std::string& method, const std::string& target, const std::string& body = "") {
     const HttpResponse answer = Ask(router_, method, target, body);
@@ -49,6 +50,8 @@ class RegistryRoutesTest : public ::testing::Test {
   }
 
   FakeRegistry registry_;
+  boost::asio::io_context loop_;
+  rpc::RequestWorker worker_{loop_};
   HttpRouter router_{HttpRouter::Errors::kJson};
 };
 
@@ -245,7 +248,10 @@ TEST_F(RegistryRoutesTest, TheDescriptionsSchemasAreTheMessages) {
 TEST_F(RegistryRoutesTest, ListsInListsAreRefusedAtOnce) {
   std::string body = "{\"instances\":" + std::string(1'000'000, '[');
   for (int i = 0; i < 330'000; ++i) body += "{},";
-  const HttpResponse refused = Ask(router_, "POST", "/v1/registry/register", body);
+  const auto responder = Begin(router_, "POST", "/v1/registry/register", body);
+  const auto keep_running = boost::asio::make_work_guard(loop_);
+  while (!responder->answer.has_value()) loop_.run_one();
+  const HttpResponse refused = responder->answer.value_or(HttpResponse());
   EXPECT_EQ(refused.status, 400);
   EXPECT_THAT(refused.body, HasSubstr("nests"));
 }

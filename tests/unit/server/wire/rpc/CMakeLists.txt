@@ -6,6 +6,7 @@ cairn_test(rpc_unit
     metadata_test.cc
     output_queue_test.cc
     request_rules_test.cc
+    request_worker_test.cc
     router_test.cc
     server_test.cc
     status_test.cc
