@@ -18,8 +18,10 @@ bool WantsColours() {
          std::string_view(terminal) != "dumb";
 }
 
-// gRPC logs every failed TLS handshake, many times for one call. The command's error gives the reason once.
-void LogUnlessAboutTls(gpr_log_func_args* line) {
+void LogUnlessNoise(gpr_log_func_args* line) {
+  // gRPC logs this as an error if its poller's timer fires while the command ends.
+  if (std::string_view(line->message).find("Timer list shutdown") != std::string_view::npos) return;
+  // gRPC logs every failed TLS handshake, many times for one call. The command's error gives the reason once.
   const std::string_view file = line->file;
   if (file.find("/tsi/") != std::string_view::npos || file.find("/security/") != std::string_view::npos)
     return;
@@ -30,7 +32,7 @@ void LogUnlessAboutTls(gpr_log_func_args* line) {
 
 int main(int argc, char** argv) {
   std::ios::sync_with_stdio(false);
-  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function(LogUnlessAboutTls);
+  if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function(LogUnlessNoise);
   const bool err_is_terminal = isatty(STDERR_FILENO) == 1;
   return cairn::client::RunCli(argc, argv,
                                {.in = std::cin,
