@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 )
 
-// A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+// A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 const (
 	wrongPasswordPause = 5 * time.Second
 	limitedLoginPause  = time.Second

@@ -6,7 +6,7 @@ import type { LoginSettings } from "./settings.js";
 import { pause } from "./waiting.js";
 import { api } from "./wire.js";
 
-// A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+// A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 const WRONG_PASSWORD_PAUSE_MS = 5000;
 const LIMITED_LOGIN_PAUSE_MS = 1000;
 

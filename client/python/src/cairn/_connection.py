@@ -40,7 +40,7 @@ _BAD_LOGIN = (
     "etcdserver: revision of auth store is old",
 )
 _MAX_NEW_LOGINS = 3
-# A member allows an address one failed login a second. Beyond that, it also turns the address's other programs away.
+# A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 _WRONG_PASSWORD_PAUSE_S = 5.0
 _LIMITED_LOGIN_PAUSE_S = 1.0
 
