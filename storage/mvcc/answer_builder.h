@@ -16,9 +16,9 @@ class AnswerBuilder {
  public:
   AnswerBuilder(ValueFetcher& values, size_t max_bytes) : values_(values), max_bytes_(max_bytes) {}
 
-  void Reset() {
+  void Reset(size_t store_bytes) {
     bytes_ = 0;
-    ranges_ = TxnRangeBytes();
+    ranges_ = TxnRangeBytes(store_bytes);
     error_ = ClientError::kOk;
   }
   ClientError error() const { return error_; }
@@ -60,7 +60,7 @@ class AnswerBuilder {
   ValueFetcher& values_;
   const size_t max_bytes_;
   size_t bytes_ = 0;  // of the finished operations of a transaction
-  TxnRangeBytes ranges_;
+  TxnRangeBytes ranges_{0};
   ClientError error_ = ClientError::kOk;
 };
 

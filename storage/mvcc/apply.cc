@@ -66,7 +66,7 @@ void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
 void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* outcome) {
   const bool ours = command.origin() != 0 && command.origin() == state_.options.self &&
                     (is_awaited_ == nullptr || is_awaited_(command.request_id()));
-  answer_.Reset();
+  answer_.Reset(state_.keys.live_bytes());
   CommandResult answer;
   answer.request_id = command.request_id();
   std::string* body = ours ? &answer.result.body : nullptr;

@@ -166,7 +166,7 @@ class TxnRun : public ReadRun {
   std::unique_ptr<CompareRead> compare_;
   std::unique_ptr<RangeRead> range_;
   std::string op_body_;
-  TxnRangeBytes range_bytes_;
+  TxnRangeBytes range_bytes_{store_->live_bytes()};
   bool finished_ = false;
   ClientError error_ = ClientError::kOk;
   absl::Status status_;

@@ -220,6 +220,14 @@ def test_base64_may_have_line_breaks_and_either_alphabet(plain):
     assert post(plain, "/v3/kv/put", {"key": A, "value": "YW Jj"})[0] == 400
 
 
+def test_keys_without_quotes_and_trailing_commas_are_accepted(plain):
+    body = f'{{ success : [{{request_put: {{key: "{b64("lax")}", "value": "{A}", $x1: [1e3, true, "a:,]\\"",],}},}},],}}'
+    assert post(plain, "/v3/kv/txn", body)[0] == 200
+    assert plain.root.KV.Range(key=b"lax").kvs[0].value == b"a"
+    for bad in ('{key: YQ}', '{,}', f'{{key: "{A}",,}}'):
+        assert post(plain, "/v3/kv/range", bad)[0] == 400, bad
+
+
 def test_a_comparison_with_several_operands_uses_the_one_of_its_target(plain):
     key = b64("operands")
     revision = call(plain, "/v3/kv/put", {"key": key, "value": B})["header"]["revision"]
@@ -262,15 +270,15 @@ def test_a_small_transaction_cannot_ask_for_a_huge_answer(server):
         assert code == "RESOURCE_EXHAUSTED" and "32 MiB" in text
 
 
-def test_the_largest_range_of_a_transaction_does_not_count(server):
+def test_a_transaction_may_return_the_whole_store_beside_its_largest_range(server):
     with AuthCluster(server) as cluster:
         for number in range(24):
             cluster.root.KV.Put(key=b"a%d" % number, value=bytes(1_500_000))
         small, large = {"request_range": {"key": b64("a0")}}, {"request_range": {"key": A, "range_end": B}}
         for more in ([], [{"request_put": {"key": B}}]):
-            answer = call(cluster, "/v3/kv/txn", {"success": [small, large, small, *more]})
+            answer = call(cluster, "/v3/kv/txn", {"success": [small, large, large, *more]})
             assert len(answer["responses"][1]["response_range"]["kvs"]) == 24
-            assert post(cluster, "/v3/kv/txn", {"success": [large, large, *more]})[0] == 429
+            assert post(cluster, "/v3/kv/txn", {"success": [large, large, large, *more]})[0] == 429
 
 
 def test_a_message_above_the_limit_gets_status_429(plain):
