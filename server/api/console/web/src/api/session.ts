@@ -54,9 +54,9 @@ async function tokenOf(name: string, password: string): Promise<string> {
   try {
     return (await call<{ token: string }>("/v3/auth/authenticate", { name, password })).token;
   } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 503) throw error;
+    if (!(error instanceof ApiError) || ![503, 504].includes(error.status)) throw error;
     const advice = "A login by password needs a quorum. Start the members that are down, or use a fixed token.";
-    throw new ApiError(503, `The member runs, but cannot check the password (${error.message}). ${advice}`);
+    throw new ApiError(error.status, `The member runs, but cannot check the password. ${advice}`);
   }
 }
 
