@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
-# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap and HAProxy for
+# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, HAProxy and systemd for
 # ./test --all. The script prints nothing if all packages are installed.
 set -euo pipefail
 
@@ -24,7 +24,7 @@ test_packages=(
   chromium chromium-driver python3-selenium fonts-dejavu-core
   bind9-dnsutils strace faketime iproute2 nftables mount
 )
-toolchain_packages=(debootstrap haproxy)
+toolchain_packages=(debootstrap haproxy systemd)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)
