@@ -38,6 +38,7 @@ set(messages proto/etcd/auth.proto proto/etcd/authpb.proto proto/etcd/election.p
     proto/internal/auth.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
     proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/overview.proto
     proto/cairn/v1/registry.proto
+    proto/internal/etcd_rows.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 

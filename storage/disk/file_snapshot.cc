@@ -12,6 +12,7 @@
 #include "rocksdb/sst_file_reader.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/gradual_delete.h"
+#include "storage/disk/rocksdb_state_engine.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/snapshot_meta.h"
 #include "storage/ports/free_space.h"
@@ -154,6 +155,18 @@ absl::Status FileSnapshotSource::Read(size_t file, uint64_t offset, size_t bytes
   if (read.size() != bytes) return absl::DataLossError(absl::StrCat(path, " has become shorter"));
   if (read.data() != out->data()) out->assign(read.data(), read.size());
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::unique_ptr<StateEngine>> FileSnapshotSource::OpenState() const {
+  RocksDbStateEngineOptions options;
+  options.path = directory_;
+  options.env = env_;
+  options.read_only = true;
+  options.post = [](absl::AnyInvocable<void()> call) { call(); };
+  // Readers scan the copy, and the member needs the memory and the descriptors.
+  options.block_cache_bytes = 1 << 20;
+  options.max_open_files = 20;
+  return RocksDbStateEngine::Open(std::move(options));
 }
 
 // --- Writing ---

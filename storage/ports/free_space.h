@@ -9,6 +9,9 @@
 
 namespace cairn::storage {
 
+// The default of --quota-backend-bytes, as in etcd.
+inline constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;
+
 // 5 % of the volume, at least 64 MiB (what is still in memory has to be written, too), at most 2 GiB and a
 // third of the volume. With less a voter raises NOSPACE.
 inline uint64_t FreeSpaceMark(uint64_t volume_bytes) {

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "raft/types.h"
 #include "storage/ports/level.h"
+#include "storage/ports/state_engine.h"
 #include "storage/ports/types.h"
 
 namespace cairn::storage {
@@ -56,6 +57,10 @@ class SnapshotSource {
   // `bytes` of file number `file` from `offset` on; fewer only at its end. Any error: the snapshot is of no
   // use.
   virtual absl::Status Read(size_t file, uint64_t offset, size_t bytes, std::string* out) = 0;
+  // Opens the copied state for reading. Blocks. The engine must not outlive the source.
+  virtual absl::StatusOr<std::unique_ptr<StateEngine>> OpenState() const {
+    return absl::UnimplementedError("this snapshot has no database that can be opened");
+  }
 };
 
 // A snapshot that is being received. What was written stays over a restart of the process: a new sink for a

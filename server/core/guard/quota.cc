@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "storage/ports/free_space.h"
 #include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
@@ -35,7 +36,7 @@ uint64_t CostOf(const etcdserverpb::TxnRequest& txn) {
 
 uint64_t EffectiveQuota(int64_t setting) {
   if (setting < 0) return 0;
-  return setting == 0 ? kDefaultQuotaBytes : static_cast<uint64_t>(setting);
+  return setting == 0 ? storage::kDefaultQuotaBytes : static_cast<uint64_t>(setting);
 }
 
 uint64_t SpaceCost(const internal::Command& command) {

@@ -25,7 +25,6 @@
 
 namespace cairn::server {
 
-inline constexpr uint64_t kDefaultQuotaBytes = uint64_t{2} << 30;    // etcd's
 inline constexpr uint64_t kSuggestedQuotaBytes = uint64_t{8} << 30;  // etcd warns above
 
 // `setting` as etcd takes it: 0 = the default, negative = no quota (0 here).

@@ -31,6 +31,7 @@ struct Method {
   StreamFactory factory;
   Route route;
   MethodStats stats{};
+  bool shows_user_agent = false;
 };
 
 class Router {

@@ -32,6 +32,8 @@ void Server::AddStream(std::string_view path, RouteRule rule, StreamFactory fact
                      Route(std::string(path), Route::Kind::kStream, rule, *dialect_)});
 }
 
+void Server::ShowUserAgent(std::string_view path) { core_->router.Find(path)->shows_user_agent = true; }
+
 void Server::SetHttp1Handler(Http1Handler handler) { core_->http1_handler = std::move(handler); }
 
 std::vector<std::string> Server::ServiceNames() const { return core_->router.ServiceNames(); }

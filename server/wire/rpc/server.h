@@ -119,6 +119,8 @@ class Server {
   void AddUnary(std::string_view path, RouteRule rule,
                 std::function<void(CallPtr call, Request& request)> handler);
   void AddStream(std::string_view path, RouteRule rule, StreamFactory factory);
+  // The metadata of this method's calls then includes "user-agent". Other calls save the copy.
+  void ShowUserAgent(std::string_view path);
   void SetHttp1Handler(Http1Handler handler);
 
   // The gate must outlive the server. Without a gate, every call is served as anonymous.

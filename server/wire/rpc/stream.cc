@@ -210,7 +210,8 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
     }
   } else if (name == "grpc-accept-encoding") {
     accepts_gzip_ = accepts_gzip_ || AcceptsGzip(value);
-  } else if (!IsReservedKey(name)) {
+  } else if (!IsReservedKey(name) ||
+             (method_ != nullptr && method_->shows_user_agent && name == "user-agent")) {
     const size_t bytes = MetadataBytes(name, value);
     if (bytes > limit - metadata_bytes_) {
       Refuse("200", GrpcCode::kResourceExhausted, HeadersTooLarge(limit));
