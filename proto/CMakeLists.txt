@@ -35,7 +35,7 @@ function(cairn_generate out)
 endfunction()
 
 set(messages proto/etcd/auth.proto proto/etcd/authpb.proto proto/etcd/election.proto proto/etcd/kv.proto proto/etcd/lock.proto proto/etcd/rpc.proto
-    proto/internal/auth.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
+    proto/internal/auth.proto proto/internal/backup.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
     proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/overview.proto
     proto/cairn/v1/registry.proto
     proto/internal/etcd_rows.proto

@@ -21,6 +21,9 @@ NOT_STORED = {
     "cairn.internal.ConsulEntry",
     "cairn.internal.ConsulOpError",
     "cairn.internal.ConsulResult",
+    "cairn.internal.LogSegment",  # Members never read the files of a backup folder.
+    "cairn.internal.LogSegment.Entry",
+    "cairn.internal.LogSegment.Moment",
     "cairn.internal.RegistryResult",
     "cairn.internal.V2Node",
     "cairn.internal.V2Result",
@@ -50,6 +53,7 @@ GATED_BY_A_SERVICE = {
 # Only commands of the given level write these records.
 WRITTEN_SINCE = {
     "cairn.internal.AuthStateRecord": 4,
+    "cairn.internal.BackupRecords": 8,
     "cairn.internal.RoleRecord": 4,
     "cairn.internal.TokenRecord": 4,
     "cairn.internal.UserRecord": 4,

@@ -86,6 +86,11 @@ std::string Audit::TargetOf(const internal::Command& command) {
   if (command.has_auth()) return TargetOfAuth(command.auth());
   if (command.has_lease_grant()) return absl::StrCat("lease ", absl::Hex(command.lease_grant().id()));
   if (command.has_compact()) return absl::StrCat("compact at revision ", command.compact().revision());
+  if (command.has_backup()) {
+    const internal::BackupCommand& backup = command.backup();
+    return absl::StrCat(backup.has_start() ? "start" : "end", " the continuous backup ",
+                        absl::Hex(backup.has_start() ? backup.start().id() : backup.end(), absl::kZeroPad16));
+  }
   if (command.has_alarm_change()) {
     const internal::AlarmChange& alarm = command.alarm_change();
     return absl::StrCat(alarm.clear() ? "clear" : "raise", " alarm ",

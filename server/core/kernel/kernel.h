@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,7 @@
 #include "server/access/caller.h"
 #include "server/core/kernel/integrity_status.h"
 #include "server/core/kernel/kernel_stats.h"
+#include "server/core/kernel/log_follower.h"
 #include "server/core/kernel/visible.h"
 #include "storage/mvcc/store.h"
 #include "storage/ports/snapshot.h"
@@ -76,6 +78,7 @@ class Kernel {
   using LeaseDone = absl::AnyInvocable<void(LeaseTime)>;
   using ErrorDone = absl::AnyInvocable<void(ClientError)>;
   using SnapshotDone = absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<storage::SnapshotSource>>)>;
+  using FollowDone = absl::AnyInvocable<void(absl::StatusOr<std::shared_ptr<LogFollower>>)>;
 
   // --- Facts about this member, for headers, probes and metrics ---
   virtual uint64_t cluster_id() const = 0;
@@ -133,7 +136,9 @@ class Kernel {
   virtual ClientError ListLeases(const Caller& caller, std::vector<storage::LeaseInfo>* leases) = 0;
   virtual ClientError KeysOfLease(const Caller& caller, storage::LeaseId id,
                                   std::vector<std::string>* keys) = 0;
-  // These two calls and AddSystemListener() check nothing. The API must check what it shows of their data.
+  // These three calls and AddSystemListener() check nothing. The API must check what it shows of their data.
+  virtual absl::StatusOr<std::optional<storage::TableValue>> FindSystem(const Caller& caller,
+                                                                        std::string_view key) = 0;
   virtual std::shared_ptr<const std::string> KeyValueAt(const Caller& caller, storage::Space space,
                                                         storage::EventPosition position) = 0;
   virtual absl::StatusOr<storage::Revision> ScanEvents(const Caller& caller, storage::Revision from,
@@ -161,6 +166,8 @@ class Kernel {
   virtual void MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) = 0;
   // Makes a copy of this member's state for a backup.
   virtual void TakeSnapshot(const Caller& caller, SnapshotDone done) = 0;
+  // Starts to read the log behind `after`, or behind the current state. Passes a linearizable barrier first.
+  virtual void FollowLog(const Caller& caller, std::optional<LogPosition> after, FollowDone done) = 0;
 };
 
 }  // namespace cairn::server

@@ -61,6 +61,9 @@ class MemberKernel : public Kernel {
     if (error == ClientError::kOk) *keys = store().KeysOfLease(id);
     return error;
   }
+  absl::StatusOr<std::optional<storage::TableValue>> FindSystem(const Caller&, std::string_view key) final {
+    return store().FindSystem(key);
+  }
   std::shared_ptr<const std::string> KeyValueAt(const Caller&, storage::Space space,
                                                 storage::EventPosition position) final {
     return store().KeyValueAt(space, position);

@@ -54,7 +54,8 @@ bool Applier::Commit() {
   } else if (!status.ok()) {
     context_.Fail(status);
   } else {
-    commit_times_.Add(loop_.Now() - began);
+    committed_at_ = loop_.Now();
+    commit_times_.Add(committed_at_ - began);
     EndStall();
     callbacks_.on_applied(std::exchange(outcome_, storage::Outcome()));
   }

@@ -25,6 +25,8 @@ class Applier : NodePart {
   bool idle() const { return entries_.empty(); }
   // Returns false if the slice of time ended with entries left.
   bool ApplySome();
+  // When the engine took the last batch, on the loop's clock.
+  absl::Duration committed_at() const { return committed_at_; }
   void RunBackground();
   // True if the engine has refused writes for `limit`.
   bool Stalls(absl::Duration limit, absl::Duration now) const {
@@ -53,6 +55,7 @@ class Applier : NodePart {
   bool paused_ = false;
   bool blocked_ = false;  // The engine has refused the batch, or the state is damaged.
   std::optional<absl::Duration> refused_since_;
+  absl::Duration committed_at_;
   bool stall_reported_ = false;
   std::unique_ptr<Timer> retry_timer_;
   bool background_due_ = false;

@@ -65,7 +65,8 @@ Node::Node(NodeOptions options, const Dependencies& dependencies, const Seeds& s
       leases_(context_, peers_, commands_, reads_, seeds.lease_call_id),
       applier_(context_, {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },
                           [this](const absl::Status& damage) { integrity_.OnDamagedApply(damage); }}),
-      transfer_(context_, peers_, log_writer_, integrity_, applier_),
+      feed_(context_, integrity_),
+      transfer_(context_, peers_, log_writer_, integrity_, applier_, feed_),
       watches_(loop(), store(), HubOptions(context_.options, rights_, [this] { return raft_.term(); })) {
   context_.drive = [this] { Drive(); };
   context_.stop = [this] { Stop(); };
@@ -197,6 +198,16 @@ void Node::TakeSnapshot(const Caller& caller, SnapshotDone done) {
               });
 }
 
+void Node::FollowLog(const Caller& caller, std::optional<LogPosition> after, FollowDone done) {
+  // After the barrier, a position beyond this member's state cannot belong to this cluster.
+  reads_.Barrier([this, caller, after, done = std::move(done)](ClientError error) mutable {
+    if (error == ClientError::kOk) error = rights_.Check(caller, storage::Need{storage::Need::Kind::kRoot});
+    if (error != ClientError::kOk) return done(StatusOf(error));
+    rights_.audit().Record({caller, "follow the log"});
+    done(feed_.Follow(after));
+  });
+}
+
 // --- The turn ---
 
 void Node::Drive() {
@@ -302,6 +313,7 @@ void Node::OnApplied(storage::Outcome outcome) {
   const bool members_changed = outcome.members_changed || outcome.configuration_changed;
   if (members_changed) membership_.Reload();
   integrity_.hashes().Record(outcome.hashes, outcome.every_hash);
+  feed_.OnApplied(applier_.committed_at());
   if (outcome.auth_changed) OnRightsChanged(outcome.rights_narrowed);
   // After a crash, a member answers serializable reads from its flushed state, with the rights of that state.
   if (outcome.rights_narrowed) store().Flush();
@@ -346,6 +358,7 @@ void Node::SwitchState() {
   if (!manifest.ok()) return context_.Fail(manifest.status());
   AttachStore();
   reads_.lag().StateReplaced(loop().Now());
+  feed_.OnStateReplaced();
   OnRightsChanged(/*narrowed=*/true);
   watches_.OnStoreReplaced(store());
   for (SystemListener* listener : listeners_) listener->OnStateReplaced();

@@ -17,6 +17,7 @@
 #define CAIRN_SERVER_CORE_NODE_NODE_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -88,6 +89,7 @@ class Node final : public MemberKernel, public NetEvents {
   void ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) override;
   void MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) override;
   void TakeSnapshot(const Caller& caller, SnapshotDone done) override;
+  void FollowLog(const Caller& caller, std::optional<LogPosition> after, FollowDone done) override;
 
   // --- MemberKernel ---
   storage::Store& store() override { return context_.keeper.store(); }
@@ -147,6 +149,7 @@ class Node final : public MemberKernel, public NetEvents {
   CallChecks checks_{rights_, reads_};
   Leases leases_;
   Applier applier_;
+  LogFeed feed_;
   StateTransfer transfer_;
   WatchHub watches_;
   std::vector<SystemListener*> listeners_;

@@ -191,6 +191,8 @@ void StateTransfer::CutLog() {
   // A rebuild needs the entries after its snapshot. Older ones are still cut, because a rebuild can take
   // long.
   if (rebuild_from_) view.held = std::min(view.held.value_or(*rebuild_from_), *rebuild_from_);
+  if (const std::optional<raft::LogIndex> read = feed_.read_by_all())
+    view.held = std::min(view.held.value_or(*read), *read);
   for (const raft::PeerStatus& peer : raft_.peers()) {
     if (peer.id == self() || !peer.active || peer.snapshot) continue;
     view.held = std::min(view.held.value_or(peer.match), peer.match);

@@ -7,14 +7,20 @@
 
 #include "server/core/node/applier.h"
 #include "server/core/node/integrity.h"
+#include "server/core/node/log_feed.h"
 
 namespace cairn::server {
 
 class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::Owner {
  public:
   StateTransfer(NodeContext& context, Peers& peers, const LogWriter& log_writer, Integrity& integrity,
-                Applier& applier)
-      : NodePart(context), peers_(peers), log_writer_(log_writer), integrity_(integrity), applier_(applier) {}
+                Applier& applier, const LogFeed& feed)
+      : NodePart(context),
+        peers_(peers),
+        log_writer_(log_writer),
+        integrity_(integrity),
+        applier_(applier),
+        feed_(feed) {}
 
   // As in Kernel and MemberKernel.
   void TakeSnapshot(Kernel::SnapshotDone done);
@@ -58,6 +64,7 @@ class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::O
   const LogWriter& log_writer_;
   Integrity& integrity_;
   Applier& applier_;
+  const LogFeed& feed_;
   SnapshotSender sender_{loop_, context_.keeper, *this, options_.snapshot_sending};
   SnapshotReceiver receiver_{loop_, context_.keeper, *this, options_.snapshot_receiving};
   std::optional<ReceivedState> received_;

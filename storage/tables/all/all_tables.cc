@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/tables/backups/backup_rules.h"
 #include "storage/tables/config/config_rules.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/consul/consul_rules.h"
@@ -51,6 +52,10 @@ ClientError ApplyToV2(const Command& command, TableTxn* txn, std::string* body) 
   return ClientError::kOk;
 }
 
+ClientError ApplyToBackups(const Command& command, TableTxn* txn, std::string* /*body*/) {
+  return ApplyBackupCommand(command.backup(), txn);
+}
+
 // `Part` is the accessor of the table's field in Command. The table's folder has the overload for its type.
 template <auto Part>
 void NeedsOfPart(const Command& command, NeedVisitor visit) {
@@ -88,6 +93,12 @@ const TableRules kAllTables[] = {
      .space_cost = SpaceCostOfPart<&Command::v2>,
      .leased_tables = {kV2Table},
      .expire = ExpireV2Records},
+    {.command = Command::kBackup,
+     .apply = ApplyToBackups,
+     .needs = NeedsOfPart<&Command::backup>,
+     .space_cost = SpaceCostOfPart<&Command::backup>,
+     .leased_tables = {kRunningBackupTable},
+     .expire = ExpireBackups},
 };
 
 }  // namespace

@@ -155,6 +155,9 @@ class LocalKernel final : public MemberKernel {
     snapshot_ = std::move(snapshot);
   }
   void TakeSnapshot(const Caller&, SnapshotDone done) override { done(snapshot_); }
+  void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone done) override {
+    done(absl::UnimplementedError("this kernel has no log"));
+  }
   bool is_learner() const override { return learner_; }
   KernelStatus GetStatus() const override {
     KernelStatus status;

@@ -38,6 +38,7 @@ const std::map<std::string, const char*> kExamples = {
     {"config", "publish {}"},
     {"consul", "txn {ops {verb: CONSUL_VERB_SET}}"},
     {"v2", "path: '/a'"},
+    {"backup", kNeverTakesSpace},
 };
 
 TEST(CommandKindsTest, EachKindHasNeedsAndACost) {

@@ -132,6 +132,7 @@ class GuardKernel final : public MemberKernel {
   std::vector<MemberInfo> Members() const override { return {}; }
   void ChangeMembers(const Caller&, internal::MemberChange, ErrorDone) override { Unexpected(); }
   void TakeSnapshot(const Caller&, SnapshotDone) override { Unexpected(); }
+  void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone) override { Unexpected(); }
   bool is_learner() const override { return false; }
   KernelStats GetStats() const override {
     KernelStats stats;

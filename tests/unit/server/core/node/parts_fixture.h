@@ -174,7 +174,8 @@ class PartsTest : public testing::Test {
   Applier applier_{context_,
                    {[this](storage::Outcome outcome) { OnApplied(std::move(outcome)); },
                     [this](const absl::Status&) { outside_.events.emplace_back("damage"); }}};
-  StateTransfer transfer_{context_, peers_, log_writer_, integrity_, applier_};
+  LogFeed feed_{context_, integrity_};
+  StateTransfer transfer_{context_, peers_, log_writer_, integrity_, applier_, feed_};
 
  private:
   static NodeOptions Options() {
