@@ -23,6 +23,8 @@ struct Origin {
   std::string common_name = {};  // of a verified client certificate that may log in
   // The client is on another machine and has shown no certificate, and the operator has not allowed that.
   bool needs_login = false;
+  // The port asks for a certificate, and the client has shown none. Only a login can replace it.
+  bool lacks_certificate = false;
 
   // The gate keeps the connection's last login here.
   std::string token = {};

@@ -33,7 +33,10 @@ struct TlsStatus {
   uint64_t reloads = 0;
   uint64_t revoked_connections = 0;
   std::string reload_problem;  // why the files on disk are not in use; empty if they are
-  absl::Time certificate_expiry;
+  // Why others would refuse the certificate in use. Empty if the member finds no reason.
+  std::string certificate_problem;
+  absl::Time certificate_expiry;   // the earliest end in the certificate's chain
+  std::string expiring_authority;  // the authority that ends then; empty if the certificate itself does
   absl::Time authority_expiry;
   bool has_outdated_list = false;
 };

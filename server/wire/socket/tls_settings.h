@@ -24,7 +24,8 @@ struct TlsSettings {
   std::string trusted_ca_file;  // Empty: the system's authorities count.
   std::string crl_file;
 
-  bool client_cert_auth = false;  // A certificate's common name is a login.
+  bool client_cert_auth = false;      // A certificate's common name is a login.
+  bool client_cert_optional = false;  // A client without a certificate may connect, and must then log in.
   // If a list is not empty, a client's certificate must match one of its entries.
   std::vector<std::string> allowed_common_names;
   std::vector<std::string> allowed_hosts;
@@ -38,13 +39,18 @@ struct TlsSettings {
   absl::Duration self_signed_validity;
   std::vector<std::string> self_signed_hosts;
 
+  // The hosts of the member's https peer URLs. Its certificates should name one of them.
+  std::vector<std::string> own_hosts;
+  bool checks_hosts_of_callers = false;  // The certificate with which a member calls must name its host too.
+
   bool connects = false;           // The member also opens connections with these settings.
   bool others_need_login = false;  // See Origin::needs_login.
 
   bool is_set() const { return !cert_file.empty(); }
   bool is_self_signed() const { return self_signed_validity > absl::ZeroDuration(); }
   bool asks_for_certificates() const { return client_cert_auth || !trusted_ca_file.empty(); }
-  // True if only clients that the operator has chosen can connect. The system's authorities sign for anybody.
+  // True if only clients that the operator has chosen have a certificate. The system's authorities sign for
+  // anybody.
   bool knows_its_clients() const {
     return !trusted_ca_file.empty() ||
            (client_cert_auth && !(allowed_common_names.empty() && allowed_hosts.empty()));
