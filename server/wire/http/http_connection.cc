@@ -92,9 +92,9 @@ constexpr std::string_view kLastChunk = "0\r\n\r\n";
 }  // namespace
 
 // What handlers hold: knows the connection for as long as that lives.
-class HttpServer::Responder final : public HttpResponder {
+class ExchangeResponder final : public HttpResponder {
  public:
-  Responder(std::weak_ptr<Connection> connection, uint64_t request)
+  ExchangeResponder(std::weak_ptr<Http1Connection> connection, uint64_t request)
       : connection_(std::move(connection)), request_(request) {}
 
   void Answer(HttpResponse response) override {
@@ -118,16 +118,16 @@ class HttpServer::Responder final : public HttpResponder {
   }
 
  private:
-  const std::weak_ptr<Connection> connection_;
+  const std::weak_ptr<Http1Connection> connection_;
   const uint64_t request_;
 };
 
-void HttpServer::Core::CloseAll() {
+void HttpCore::CloseAll() {
   const Connections held = connections;  // who is told that one closes may destroy the server
-  for (const std::shared_ptr<Connection>& connection : held) connection->Close();
+  for (const std::shared_ptr<Http1Connection>& connection : held) connection->Close();
 }
 
-const std::string& HttpServer::Core::Date() {
+const std::string& HttpCore::Date() {
   const std::time_t now = std::time(nullptr);
   if (std::exchange(date_second_, now) != now) {
     date_ = absl::FormatTime("%a, %d %b %Y %H:%M:%S GMT", absl::FromTimeT(now), absl::UTCTimeZone());
@@ -135,15 +135,15 @@ const std::string& HttpServer::Core::Date() {
   return date_;
 }
 
-void HttpServer::Core::TellIfStopped() {
+void HttpCore::TellIfStopped() {
   if (!connections.empty() || !stopped) return;
   timers->Stop();
   // Not from within whatever closed the last connection.
   boost::asio::post(loop, [done = std::exchange(stopped, nullptr)]() mutable { done(); });
 }
 
-HttpServer::Connection::Connection(std::shared_ptr<Core> core, wire::Socket socket,
-                                   std::string_view read_so_far)
+Http1Connection::Http1Connection(std::shared_ptr<HttpCore> core, wire::Socket socket,
+                                 std::string_view read_so_far)
     : core_(std::move(core)),
       socket_(std::move(socket)),
       origin_(socket_.MakeOrigin()),
@@ -155,14 +155,14 @@ HttpServer::Connection::Connection(std::shared_ptr<Core> core, wire::Socket sock
   buffer_.commit(bytes);
 }
 
-void HttpServer::Connection::Start(Core::Connections::iterator place) {
+void Http1Connection::Start(HttpCore::Connections::iterator place) {
   place_ = place;
   WaitForRequest();
 }
 
-void HttpServer::Connection::Close() {
+void Http1Connection::Close() {
   if (std::exchange(closed_, true)) return;
-  const std::shared_ptr<Connection> self = shared_from_this();
+  const std::shared_ptr<Http1Connection> self = shared_from_this();
   core_->timers->Cancel(*this);
   socket_.close();
   Reserve(0);
@@ -176,14 +176,14 @@ void HttpServer::Connection::Close() {
   if (gone_) std::exchange(gone_, nullptr)();
 }
 
-void HttpServer::Connection::Stop() {
+void Http1Connection::Stop() {
   if (closed_) return;
   if (!serving_) return Close();
   if (!ClientIsWatched()) return;  // it is answered soon, or being written
   EndWaiting("this member stops");
 }
 
-void HttpServer::Connection::Recheck() {
+void Http1Connection::Recheck() {
   if (closed_ || !caller_.has_value()) return;
   const Route& route = *caller_->route();
   if (route.Has(kChangesLogins) && !streaming_) return;
@@ -194,7 +194,7 @@ void HttpServer::Connection::Recheck() {
   EndWaiting(RefusalResponse(route, {error, core_->gate->RefusalOf(*caller_).missing_right}, from_script_));
 }
 
-void HttpServer::Connection::EndWaiting(const std::string& why) {
+void Http1Connection::EndWaiting(const std::string& why) {
   HttpResponse response = JsonError(absl::UnavailableError(why), "ask another member");
   if (caller_.has_value()) {
     const Route& route = *caller_->route();
@@ -204,7 +204,7 @@ void HttpServer::Connection::EndWaiting(const std::string& why) {
   EndWaiting(std::move(response));
 }
 
-void HttpServer::Connection::EndWaiting(HttpResponse answer) {
+void Http1Connection::EndWaiting(HttpResponse answer) {
   auto gone = std::exchange(gone_, nullptr);
   if (streaming_) {
     EndStream(request_);
@@ -215,11 +215,11 @@ void HttpServer::Connection::EndWaiting(HttpResponse answer) {
   if (gone) gone();
 }
 
-void HttpServer::Connection::CountNoLonger() {
+void Http1Connection::CountNoLonger() {
   if (std::exchange(waits_, false)) --core_->stats.waiting;
 }
 
-bool HttpServer::Connection::Reserve(size_t bytes) {
+bool Http1Connection::Reserve(size_t bytes) {
   const size_t counted =
       bytes > HttpServerOptions::kFreeBytes ? bytes - HttpServerOptions::kFreeBytes : size_t{0};
   size_t& total = core_->stats.buffered_bytes;
@@ -232,11 +232,11 @@ bool HttpServer::Connection::Reserve(size_t bytes) {
   return true;
 }
 
-void HttpServer::Connection::SetLimit(absl::Duration limit) {
+void Http1Connection::SetLimit(absl::Duration limit) {
   core_->timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(limit));
 }
 
-void HttpServer::Connection::OnTimer() {
+void Http1Connection::OnTimer() {
   const bool is_silent_stream = streaming_ && sends_events_ && writing_.empty() && !ended_ && !cut_;
   if (!is_silent_stream) return Close();
   SendPart(request_, ": keep-alive\n");
@@ -244,7 +244,7 @@ void HttpServer::Connection::OnTimer() {
 
 // --- Reading ---
 
-void HttpServer::Connection::WaitForRequest() {
+void Http1Connection::WaitForRequest() {
   parser_.emplace();
   parser_->header_limit(static_cast<uint32_t>(core_->options.max_header_bytes));
   parser_->body_limit(std::numeric_limits<uint64_t>::max());  // OnHeader() sets the limit of the route.
@@ -257,7 +257,7 @@ void HttpServer::Connection::WaitForRequest() {
   });
 }
 
-void HttpServer::Connection::ReadHeader() {
+void Http1Connection::ReadHeader() {
   core_->connections.splice(core_->connections.end(), core_->connections, place_);
   SetLimit(core_->options.request_timeout);
   http::async_read_header(socket_, buffer_, *parser_,
@@ -268,7 +268,7 @@ void HttpServer::Connection::ReadHeader() {
                           });
 }
 
-void HttpServer::Connection::OnHeader() {
+void Http1Connection::OnHeader() {
   const auto& fields = parser_->get();
   if (fields.version() >= 11 && fields.count(http::field::host) != 1) {
     return Refuse(400, "malformed request: one Host header is wanted");
@@ -299,7 +299,7 @@ void HttpServer::Connection::OnHeader() {
   ReadBody();
 }
 
-void HttpServer::Connection::ReadBody() {
+void Http1Connection::ReadBody() {
   http::async_read(socket_, buffer_, *parser_, [self = shared_from_this()](const ErrorCode& error, size_t) {
     if (self->closed_) return;
     if (error) return self->Refuse(error);
@@ -307,7 +307,7 @@ void HttpServer::Connection::ReadBody() {
   });
 }
 
-void HttpServer::Connection::Serve() {
+void Http1Connection::Serve() {
   auto& message = parser_->get();
   HttpRequest request = std::exchange(pending_, HttpRequest());
   for (const auto& field : message) {
@@ -324,11 +324,12 @@ void HttpServer::Connection::Serve() {
   ++core_->stats.requests;
   ++request_;
   serving_ = true;
-  core_->timers->Cancel(*this);              // the handler has a limit of its own
-  const std::shared_ptr<Core> core = core_;  // the handler may close everything
+  core_->timers->Cancel(*this);                  // the handler has a limit of its own
+  const std::shared_ptr<HttpCore> core = core_;  // the handler may close everything
   const Route* route = core->gate == nullptr ? nullptr : core->router.AccessOf(request.method, request.path);
   if (route == nullptr)
-    return core->router.Serve(request, HttpReply(std::make_shared<Responder>(weak_from_this(), request_)));
+    return core->router.Serve(request,
+                              HttpReply(std::make_shared<ExchangeResponder>(weak_from_this(), request_)));
   if (BrowserGuard::IsFromBrowser(request)) {
     ErrorCode ignored;
     // A port can serve both http and https. The rule for plain ports does not apply to a TLS connection.
@@ -340,14 +341,14 @@ void HttpServer::Connection::Serve() {
   Admit(std::move(request), *route, /*prepared=*/false);
 }
 
-void HttpServer::Connection::Admit(HttpRequest request, const Route& route, bool prepared) {
+void Http1Connection::Admit(HttpRequest request, const Route& route, bool prepared) {
   Caller caller = Caller::Anonymous();
   const std::string_view token = TokenOf(request, route);
   const ClientError error = core_->gate->Admit(origin_, route, token, prepared, &caller);
   if (error == ClientError::kOk) {
     caller_ = caller;
-    return core_->router.Serve(request,
-                               HttpReply(std::make_shared<Responder>(weak_from_this(), request_), caller));
+    return core_->router.Serve(
+        request, HttpReply(std::make_shared<ExchangeResponder>(weak_from_this(), request_), caller));
   }
   if (prepared) return Write(RefusalResponse(route, {error}, from_script_));
   const std::string kept_token(token);
@@ -361,7 +362,7 @@ void HttpServer::Connection::Admit(HttpRequest request, const Route& route, bool
       });
 }
 
-bool HttpServer::Connection::EndIfRefused() {
+bool Http1Connection::EndIfRefused() {
   if (!caller_.has_value()) return false;
   const Refusal refusal = core_->gate->RefusalOf(*caller_);
   if (refusal.error == ClientError::kOk) return false;
@@ -370,7 +371,7 @@ bool HttpServer::Connection::EndIfRefused() {
   return true;
 }
 
-void HttpServer::Connection::Refuse(const ErrorCode& error) {
+void Http1Connection::Refuse(const ErrorCode& error) {
   if (error == http::error::body_limit) return RefuseLargeBody();
   const ParseFailure refusal = FailureOf(error, core_->options.max_header_bytes);
   if (refusal.status == 0) return Close();
@@ -378,12 +379,12 @@ void HttpServer::Connection::Refuse(const ErrorCode& error) {
 }
 
 // Terraform looks for the words "too large", and then splits its state.
-void HttpServer::Connection::RefuseLargeBody() {
+void Http1Connection::RefuseLargeBody() {
   Refuse(413, absl::StrCat("the request's body is too large: send at most ",
                            core_->router.MaxBodyBytes(pending_.method, pending_.path), " bytes"));
 }
 
-void HttpServer::Connection::Refuse(int status, const std::string& what) {
+void Http1Connection::Refuse(int status, const std::string& what) {
   ++core_->stats.requests_malformed;
   ++request_;
   serving_ = true;
@@ -395,7 +396,7 @@ void HttpServer::Connection::Refuse(int status, const std::string& what) {
   Write(JsonError(status, error, ""));
 }
 
-void HttpServer::Connection::WatchClient() {
+void Http1Connection::WatchClient() {
   if (watching_ || closed_) return;
   if (buffer_.size() == buffer_.max_size()) return Close();  // nobody pipelines so much behind a held reply
   watching_ = true;
@@ -406,7 +407,7 @@ void HttpServer::Connection::WatchClient() {
                           });
 }
 
-void HttpServer::Connection::OnClientByte(const ErrorCode& error, size_t bytes) {
+void Http1Connection::OnClientByte(const ErrorCode& error, size_t bytes) {
   if (!error) buffer_.commit(bytes);
   if (read_next_) {
     read_next_ = false;
@@ -418,7 +419,7 @@ void HttpServer::Connection::OnClientByte(const ErrorCode& error, size_t bytes) 
   WatchClient();
 }
 
-void HttpServer::Connection::WhenGone(uint64_t request, HttpResponder::Callback gone) {
+void Http1Connection::WhenGone(uint64_t request, HttpResponder::Callback gone) {
   if (closed_ || request != request_) return;
   gone_ = std::move(gone);
   WatchClient();
@@ -435,13 +436,13 @@ void HttpServer::Connection::WhenGone(uint64_t request, HttpResponder::Callback 
 
 // --- Writing ---
 
-void HttpServer::Connection::Answer(uint64_t request, HttpResponse answer) {
+void Http1Connection::Answer(uint64_t request, HttpResponse answer) {
   if (closed_ || request != request_) return;
   gone_ = nullptr;
   if (!EndIfRefused()) Write(std::move(answer));
 }
 
-void HttpServer::Connection::Write(HttpResponse answer) {
+void Http1Connection::Write(HttpResponse answer) {
   caller_.reset();
   if (core_->stopping) keep_alive_ = false;
   if (!Reserve(answer.body.size())) {
@@ -463,13 +464,13 @@ void HttpServer::Connection::Write(HttpResponse answer) {
   WriteWhole(std::move(whole));
 }
 
-void HttpServer::Connection::Count(int status) {
+void Http1Connection::Count(int status) {
   auto& answers = core_->stats.answers;
   ++answers.at(static_cast<size_t>(std::clamp(status / 100, 0, static_cast<int>(answers.size()) - 1)));
 }
 
 template <typename Response>
-void HttpServer::Connection::FillHead(const HttpResponse& answer, Response* out) const {
+void Http1Connection::FillHead(const HttpResponse& answer, Response* out) const {
   out->version(version_);
   out->result(static_cast<unsigned>(answer.status));
   out->keep_alive(keep_alive_);
@@ -480,7 +481,7 @@ void HttpServer::Connection::FillHead(const HttpResponse& answer, Response* out)
 }
 
 template <typename Response>
-void HttpServer::Connection::WriteWhole(Response response) {
+void Http1Connection::WriteWhole(Response response) {
   const auto held = std::make_shared<Response>(std::move(response));
   http::async_write(socket_, *held, [self = shared_from_this(), held](const ErrorCode& error, size_t) {
     if (self->closed_) return;
@@ -489,7 +490,7 @@ void HttpServer::Connection::WriteWhole(Response response) {
   });
 }
 
-void HttpServer::Connection::OnAnswered() {
+void Http1Connection::OnAnswered() {
   serving_ = false;
   CountNoLonger();
   Reserve(0);
@@ -503,7 +504,7 @@ void HttpServer::Connection::OnAnswered() {
   if (gone) gone();
 }
 
-void HttpServer::Connection::ReadNext() {
+void Http1Connection::ReadNext() {
   if (keep_alive_ && !core_->stopping) return WaitForRequest();
   socket_.shutdown_send();
   parser_.reset();  // It may hold the beginning of a refused body.
@@ -511,7 +512,7 @@ void HttpServer::Connection::ReadNext() {
   Drain();
 }
 
-void HttpServer::Connection::Drain() {
+void Http1Connection::Drain() {
   SetLimit(kLinger);
   if (drained_ > kLingerBytes || std::chrono::steady_clock::now() > drain_until_) return;
   socket_.async_read_some(boost::asio::buffer(core_->scratch),
@@ -523,7 +524,7 @@ void HttpServer::Connection::Drain() {
                           });
 }
 
-void HttpServer::Connection::BeginStream(uint64_t request, HttpResponse head) {
+void Http1Connection::BeginStream(uint64_t request, HttpResponse head) {
   if (closed_ || request != request_) return;
   keep_alive_ = false;
   if (head_) {
@@ -553,7 +554,7 @@ void HttpServer::Connection::BeginStream(uint64_t request, HttpResponse head) {
   WriteStream();
 }
 
-bool HttpServer::Connection::SendPart(uint64_t request, std::string part) {
+bool Http1Connection::SendPart(uint64_t request, std::string part) {
   if (closed_ || request != request_ || !streaming_ || ended_ || cut_) return false;
   if (part.empty()) return !blocked_;  // an empty chunk would end the answer
   waiting_ += version_ >= 11 ? Chunk(part) : part;
@@ -568,7 +569,7 @@ bool HttpServer::Connection::SendPart(uint64_t request, std::string part) {
   return !blocked_;
 }
 
-void HttpServer::Connection::EndStream(uint64_t request) {
+void Http1Connection::EndStream(uint64_t request) {
   if (closed_ || request != request_ || !streaming_ || ended_) return;
   ended_ = true;
   caller_.reset();
@@ -580,17 +581,17 @@ void HttpServer::Connection::EndStream(uint64_t request) {
   WriteStream();
 }
 
-void HttpServer::Connection::OnStreamEnded() {
+void Http1Connection::OnStreamEnded() {
   streaming_ = false;
   --core_->stats.streams;
   OnAnswered();
 }
 
-void HttpServer::Connection::WhenWritable(uint64_t request, HttpResponder::Callback writable) {
+void Http1Connection::WhenWritable(uint64_t request, HttpResponder::Callback writable) {
   if (!closed_ && request == request_ && !ended_) writable_ = std::move(writable);
 }
 
-void HttpServer::Connection::WriteStream() {
+void Http1Connection::WriteStream() {
   if (!writing_.empty() || waiting_.empty()) return;
   writing_.swap(waiting_);
   written_ = 0;
@@ -601,7 +602,7 @@ void HttpServer::Connection::WriteStream() {
                            });
 }
 
-void HttpServer::Connection::OnStreamWritten(const ErrorCode& error, size_t bytes) {
+void Http1Connection::OnStreamWritten(const ErrorCode& error, size_t bytes) {
   if (error || cut_) return Close();
   written_ += bytes;
   if (written_ < writing_.size()) {
@@ -622,7 +623,7 @@ void HttpServer::Connection::OnStreamWritten(const ErrorCode& error, size_t byte
   if (sends_events_) SetLimit(core_->options.event_comment_interval);
   if (std::exchange(blocked_, false) && writable_) {
     auto writable = std::exchange(writable_, nullptr);
-    const std::shared_ptr<Connection> self = shared_from_this();
+    const std::shared_ptr<Http1Connection> self = shared_from_this();
     writable();
     if (!closed_ && !ended_ && !writable_) writable_ = std::move(writable);
   }

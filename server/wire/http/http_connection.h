@@ -28,12 +28,14 @@
 
 namespace cairn::server {
 
-class HttpServer::Core {
+class Http1Connection;
+
+class HttpCore {
  public:
-  Core(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
+  HttpCore(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
       : loop(loop), options(options), router(std::move(router)), timers(std::make_shared<TimerQueue>(loop)) {}
 
-  using Connections = std::list<std::shared_ptr<Connection>>;
+  using Connections = std::list<std::shared_ptr<Http1Connection>>;
 
   void CloseAll();
   // When the last connection is gone after Stop.
@@ -51,15 +53,15 @@ class HttpServer::Core {
   std::vector<std::unique_ptr<rpc::TcpListener>> listeners;
   Connections connections;  // the one without a sign of life for longest first
   HttpStats stats;
-  OnLimit on_limit;
+  HttpServer::OnLimit on_limit;
   Gate* gate = nullptr;
   BrowserGuard browsers;
   bool stopping = false;
   absl::AnyInvocable<void()> stopped;  // while somebody waits for it
   struct GraceTimer final : TimerEntry {
-    explicit GraceTimer(Core& core) : core(core) {}
+    explicit GraceTimer(HttpCore& core) : core(core) {}
     void OnTimer() override { core.CloseAll(); }
-    Core& core;
+    HttpCore& core;
   };
   GraceTimer grace_timer{*this};
   std::array<char, 64 << 10> scratch;  // for bytes that nobody wants
@@ -69,11 +71,11 @@ class HttpServer::Core {
   std::string date_;
 };
 
-class HttpServer::Connection final : public std::enable_shared_from_this<Connection>, private TimerEntry {
+class Http1Connection final : public std::enable_shared_from_this<Http1Connection>, private TimerEntry {
  public:
-  Connection(std::shared_ptr<Core> core, wire::Socket socket, std::string_view read_so_far);
+  Http1Connection(std::shared_ptr<HttpCore> core, wire::Socket socket, std::string_view read_so_far);
 
-  void Start(Core::Connections::iterator place);
+  void Start(HttpCore::Connections::iterator place);
   bool serving() const { return serving_; }
   // Tells who waits for it. Afterwards nothing of it is called any more.
   void Close();
@@ -132,14 +134,14 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   void ReadNext();
   void Drain();
 
-  // The bytes that count in Core::stats.buffered_bytes for this connection from now on. False: too many.
+  // The bytes that count in HttpCore::stats.buffered_bytes for this connection from now on. False: too many.
   bool Reserve(size_t bytes);
 
-  const std::shared_ptr<Core> core_;
+  const std::shared_ptr<HttpCore> core_;
   wire::Socket socket_;
   Origin origin_;
   const std::string peer_;
-  Core::Connections::iterator place_;
+  HttpCore::Connections::iterator place_;
   boost::beast::flat_buffer buffer_;  // read and not parsed yet: the next requests of a pipeline
   std::optional<Parser> parser_;
   bool watching_ = false;   // a read of WatchClient's is under way
@@ -156,7 +158,7 @@ class HttpServer::Connection final : public std::enable_shared_from_this<Connect
   std::optional<Caller> caller_;  // set while a handler owes its answer, or feeds a stream
   bool from_script_ = false;      // The request comes from a page's script.
   HttpResponder::Callback gone_;
-  bool waits_ = false;  // counts in Core::stats.waiting
+  bool waits_ = false;  // counts in HttpCore::stats.waiting
 
   // Of its stream.
   bool streaming_ = false;

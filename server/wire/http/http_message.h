@@ -1,4 +1,4 @@
-// What a handler of the HTTP/1.1 door sees of a request, and what it answers. No HTTP library shows here.
+// What a handler sees of an HTTP request, and what it answers. No HTTP library or version shows here.
 //
 // Thread safety: value types.
 #ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_

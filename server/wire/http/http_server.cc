@@ -14,7 +14,7 @@ constexpr std::string_view kTooManyConnections =
 }  // namespace
 
 HttpServer::HttpServer(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
-    : core_(std::make_shared<Core>(loop, options, std::move(router))) {}
+    : core_(std::make_shared<HttpCore>(loop, options, std::move(router))) {}
 
 HttpServer::~HttpServer() {
   core_->stopping = true;
@@ -44,8 +44,8 @@ void HttpServer::SetGate(Gate* gate, BrowserGuard browsers) {
 
 void HttpServer::RecheckRequests() {
   if (core_->gate == nullptr) return;
-  const Core::Connections held = core_->connections;  // An ended stream can close its connection.
-  for (const std::shared_ptr<Connection>& connection : held) connection->Recheck();
+  const HttpCore::Connections held = core_->connections;  // An ended stream can close its connection.
+  for (const std::shared_ptr<Http1Connection>& connection : held) connection->Recheck();
 }
 
 const HttpRouter& HttpServer::router() const { return core_->router; }
@@ -54,9 +54,9 @@ void HttpServer::Take(wire::Socket socket, std::string read_so_far) {
   if (core_->stopping) return;  // the socket closes with its object
   if (core_->connections.size() >= core_->options.max_connections) {
     core_->TellLimit(kTooManyConnections);
-    for (const std::shared_ptr<Connection>& connection : core_->connections) {
+    for (const std::shared_ptr<Http1Connection>& connection : core_->connections) {
       if (connection->serving()) continue;
-      const std::shared_ptr<Connection> held = connection;
+      const std::shared_ptr<Http1Connection> held = connection;
       held->Close();
       break;
     }
@@ -64,7 +64,7 @@ void HttpServer::Take(wire::Socket socket, std::string read_so_far) {
   }
   ++core_->stats.connections;
   ++core_->stats.connections_taken;
-  auto connection = std::make_shared<Connection>(core_, std::move(socket), read_so_far);
+  auto connection = std::make_shared<Http1Connection>(core_, std::move(socket), read_so_far);
   const auto place = core_->connections.insert(core_->connections.end(), connection);
   connection->Start(place);
 }
@@ -74,9 +74,9 @@ void HttpServer::Stop(absl::Duration grace, absl::AnyInvocable<void()> done) {
   core_->stopped = std::move(done);
   core_->listeners.clear();
   core_->timers->Set(core_->grace_timer, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(grace));
-  const std::vector<std::shared_ptr<Connection>> connections(core_->connections.begin(),
-                                                             core_->connections.end());
-  for (const std::shared_ptr<Connection>& connection : connections) connection->Stop();
+  const std::vector<std::shared_ptr<Http1Connection>> connections(core_->connections.begin(),
+                                                                  core_->connections.end());
+  for (const std::shared_ptr<Http1Connection>& connection : connections) connection->Stop();
   core_->TellIfStopped();
 }
 

@@ -1,10 +1,8 @@
-// HTTP/1.1 on connections of its own ports (Listen) or on those that the client port hands over
-// (rpc::Server::SetHttp1Handler): keep-alive, pipelining, replies that are held, streams, limits. What is
-// served is the router's.
+// Serves a router over HTTP/1.1 and HTTP/2, on its own ports (Listen) and on a gRPC server's ports (ServeOn).
+// Both versions share the limits below.
 //
-// A connection serves one request at a time; the next of a pipeline is read when the answer before it has
-// been taken by the client. So a client that sends and does not read costs one request and one answer; all
-// requests and answers together are bounded by max_buffered_bytes.
+// An HTTP/1.1 connection serves one request at a time: the next request of a pipeline is read when the client
+// has taken the previous answer. An HTTP/2 connection serves many requests at once, beside gRPC calls.
 //
 // Thread safety: none; the thread that runs the io_context.
 // Lifetime:      replies may be used after the server is gone: they are dropped. The io_context outlives it.
@@ -29,7 +27,13 @@
 #include "server/wire/http/http_router.h"
 #include "server/wire/rpc/tcp_listener.h"
 
+namespace cairn::rpc {
+class Server;
+}  // namespace cairn::rpc
+
 namespace cairn::server {
+
+class HttpCore;
 
 struct HttpServerOptions {
   size_t max_header_bytes = 64 << 10;  // Beast cannot store a longer field
@@ -40,6 +44,7 @@ struct HttpServerOptions {
   // A stream whose client has not taken so much is told to wait (HttpStream::Send).
   size_t stream_high_water_bytes = 128 << 10;
   // One more closes the one that has been idle the longest; if none is idle, the new one.
+  // It also limits the HTTP/2 requests that are open beside another one of their connection.
   size_t max_connections = 5'000;
   // Requests that wait for a change, and streams: one more is answered with 503, or ends. Less than all
   // connections, or those who wait would keep out who asks whether the member is healthy.
@@ -76,6 +81,8 @@ class HttpServer {
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
                                   rpc::TcpListener::OnTurnedAway on_turned_away = nullptr,
                                   wire::PortTls tls = {});
+  // Serves the HTTP/1.1 connections of `grpc`, and its HTTP/2 requests that are not gRPC calls.
+  void ServeOn(rpc::Server& grpc);
 
   // The gate must outlive the server. Without a gate, every request is served as anonymous.
   void SetGate(Gate* gate, BrowserGuard browsers);
@@ -96,10 +103,7 @@ class HttpServer {
   HttpStats stats() const;
 
  private:
-  class Core;
-  class Connection;
-  class Responder;
-  std::shared_ptr<Core> core_;
+  std::shared_ptr<HttpCore> core_;
 };
 
 }  // namespace cairn::server

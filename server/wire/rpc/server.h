@@ -35,6 +35,7 @@
 
 namespace cairn::rpc {
 
+class HttpService;
 class RequestWorker;
 class ServerCore;
 
@@ -95,7 +96,8 @@ struct ServerStats {
   uint64_t calls_started = 0;
   uint64_t messages_received = 0;
   uint64_t messages_sent = 0;
-  uint64_t bytes_received = 0;  // on connections that were not handed over
+  // On HTTP/2 connections, without the bodies of HTTP requests and answers.
+  uint64_t bytes_received = 0;
   uint64_t bytes_sent = 0;
 };
 
@@ -122,6 +124,8 @@ class Server {
   // The metadata of this method's calls then includes "user-agent". Other calls save the copy.
   void ShowUserAgent(std::string_view path);
   void SetHttp1Handler(Http1Handler handler);
+  // `service` gets the HTTP/2 requests that are not gRPC calls. Without a service, they are refused.
+  void SetHttpService(std::shared_ptr<HttpService> service);
 
   // The gate must outlive the server. Without a gate, every call is served as anonymous.
   void SetGate(Gate* gate);
@@ -132,6 +136,8 @@ class Server {
   // Returns the port (of use when `port` is 0). May be called for several addresses.
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
                                   TcpListener::OnTurnedAway on_turned_away = nullptr, wire::PortTls tls = {});
+  // Takes an HTTP/2 connection that a port of the HTTP service has accepted, with the bytes read so far.
+  void Take(wire::Socket socket, std::string_view read_so_far);
   // Stops listening, tells clients with GOAWAY to go elsewhere and lets calls finish. Those that still run
   // after `grace` are ended with UNAVAILABLE. Then `done` is called, once, with all connections closed.
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);
