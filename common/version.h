@@ -9,8 +9,10 @@ namespace cairn::server {
 extern const char* const kVersion;
 
 // The release of etcd whose API this is. Clients compare it to learn what they may use; some refuse anything
-// below 3.2 and use progress requests from 3.5.13 on.
-inline constexpr char kEtcdApiVersion[] = "3.6.0";
+// below 3.2, and use progress requests from 3.5.13 on and RangeStream from 3.7 on.
+inline constexpr char kEtcdApiVersion[] = "3.7.4";
+// etcd reports the versions of its cluster and of its storage without the patch level.
+inline constexpr char kEtcdClusterVersion[] = "3.7.0";
 
 }  // namespace cairn::server
 

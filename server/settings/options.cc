@@ -292,7 +292,8 @@ void ReadOptions(Converter* in, StartRequest* request) {
     in->Fail("name", absl::StrCat("\"", options.name, "\" must have 1 to ", kMaxNameBytes,
                                   " bytes, none of them a comma, = or /"));
   }
-  options.data_dir = in->IsSet("data-dir") ? in->Text("data-dir") : options.name + ".cairn";
+  options.data_dir_is_explicit = in->IsSet("data-dir");
+  options.data_dir = options.data_dir_is_explicit ? in->Text("data-dir") : options.name + ".cairn";
   if (options.data_dir.empty()) in->Fail("data-dir", "is empty: name a directory, or leave it out");
   ReadAddresses(in, &options);
   ReadClientPorts(in, &options);

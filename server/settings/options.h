@@ -49,6 +49,7 @@ struct SecurityOptions {
 struct Options {
   std::string name;
   std::string data_dir;
+  bool data_dir_is_explicit = false;
 
   std::vector<Url> listen_client_urls;
   std::vector<Url> advertise_client_urls;

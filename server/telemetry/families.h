@@ -33,6 +33,10 @@ class MetricFamilies {
   }
   void Histogram(const std::string& name, const std::string& help, const DurationHistogram& histogram,
                  MetricLabels labels = {});
+  void Histogram(const std::string& name, const std::string& help,
+                 prometheus::ClientMetric::Histogram histogram, MetricLabels labels) {
+    Metric(prometheus::MetricType::Histogram, name, help, std::move(labels)).histogram = std::move(histogram);
+  }
 
   const std::vector<prometheus::MetricFamily>& families() const { return families_; }
   std::string Text() const;

@@ -93,12 +93,6 @@ absl::StatusOr<FileDescriptor> Lock(const std::string& path) {
   return file;
 }
 
-// In its place an empty store would be served.
-bool HoldsEtcdData(const std::string& path) {
-  std::error_code error;
-  return fs::exists(path + "/member/wal", error) || fs::exists(path + "/member/snap", error);
-}
-
 bool IsStateDirectory(const std::string& name) { return name.starts_with("state."); }
 
 absl::Status RemoveAll(const fs::path& path) {
@@ -135,6 +129,12 @@ absl::Status CheckRestored(const std::string& path) {
 
 }  // namespace
 
+bool HoldsEtcdData(const std::string& path) {
+  std::error_code error;
+  if (fs::exists(IdentityPath(path), error)) return false;
+  return fs::exists(path + "/member/wal", error) || fs::exists(path + "/member/snap", error);
+}
+
 bool IsRestoreIncomplete(const std::string& path) {
   std::error_code error;
   return fs::exists(RestoringPath(path), error) && !fs::exists(IdentityPath(path), error);
@@ -162,6 +162,12 @@ absl::StatusOr<std::optional<Identity>> PeekIdentity(const std::string& path) {
 
 absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, const Identity& expected) {
   if (absl::Status status = CheckRestored(path); !status.ok()) return status;
+  if (HoldsEtcdData(path)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(path,
+                     " holds the data of an etcd member: restore a snapshot of etcd into another directory "
+                     "with cairn snapshot restore"));
+  }
   std::error_code error;
   if (!fs::exists(path, error)) {
     fs::path made = fs::absolute(path);
@@ -189,12 +195,6 @@ absl::Status DataDir::LoadIdentity(const Identity& expected) {
     absl::StatusOr<std::vector<fs::path>> parts = Parts(path_);
     if (!parts.ok()) return parts.status();
     if (!half_made && !parts->empty()) return MissingPart(IdentityPath(path_));
-    if (!half_made && HoldsEtcdData(path_)) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          path_,
-          " holds the data of an etcd member, which cairnd does not read: give it an empty --data-dir, and "
-          "copy the keys while etcd runs (etcdctl make-mirror)"));
-    }
     return BeginFirstStart(expected);
   }
   if (!text.ok()) return text.status();

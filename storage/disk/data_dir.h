@@ -38,6 +38,9 @@ inline constexpr const char* kRestoringDirectory = "restoring";
 // A restore into this directory has begun and has not come to its end.
 bool IsRestoreIncomplete(const std::string& path);
 
+// True if the directory holds the data of an etcd member, and none of cairn's.
+bool HoldsEtcdData(const std::string& path);
+
 // The identity of a directory that has been used before; nothing if it was not. Takes no lock and makes
 // nothing. FAILED_PRECONDITION when a restore into it is incomplete.
 absl::StatusOr<std::optional<Identity>> PeekIdentity(const std::string& path);

@@ -55,6 +55,8 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
 }
 
 void StoreImpl::EndTxn(WriteTxn* txn, Outcome* outcome) {
+  if (txn->checks > 0) outcome->operations.AddPass({.ranges = txn->checks});
+  outcome->operations.AddPass(txn->operations);
   if (txn->changes == 0) return;
   applied_.revision = txn->revision();
   newest_event_ = {Revision(applied_.revision), txn->changes - 1};

@@ -76,6 +76,7 @@ class TxnRun : public ReadRun {
     for (const Frame& frame : frames_) bytes += frame.body.size();
     return bytes;
   }
+  uint64_t txn_ranges() const override { return ranges_; }
 
  private:
   struct Frame {
@@ -98,6 +99,7 @@ class TxnRun : public ReadRun {
       if (step != Step::kDone || !status_.ok()) return step;
       frame->succeeded = compare_->holds();
       compare_.reset();
+      ++ranges_;
       ++frame->at;
       if (turn->budget.spent()) return Step::kYield;
     }
@@ -136,6 +138,7 @@ class TxnRun : public ReadRun {
     }
     if (step != Step::kDone) return step;
     range_.reset();
+    ++ranges_;
     range_bytes_.Add(op_body_.size());
     AppendOp(frame, 1, op_body_);
     return Step::kDone;
@@ -167,6 +170,7 @@ class TxnRun : public ReadRun {
   std::unique_ptr<RangeRead> range_;
   std::string op_body_;
   TxnRangeBytes range_bytes_{store_->live_bytes()};
+  uint64_t ranges_ = 0;
   bool finished_ = false;
   ClientError error_ = ClientError::kOk;
   absl::Status status_;

@@ -28,6 +28,7 @@
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
 #include "storage/auth/authorize.h"
+#include "storage/mvcc/operation_counts.h"
 #include "storage/ports/blob_store.h"
 #include "storage/ports/state_engine.h"
 #include "storage/ports/tables.h"
@@ -98,6 +99,9 @@ struct LeaseInfo {
 
 inline constexpr uint64_t kHashInterval = 64;
 
+// The largest chunk of a streamed range, unless the chunk is a single pair.
+inline constexpr size_t kRangeChunkBytes = 512 << 10;
+
 // What applying some entries brought. Nothing of it may be shown to anybody before Commit() is OK.
 struct Outcome {
   std::vector<CommandResult> results;  // of commands whose origin is this member, if awaited
@@ -114,6 +118,7 @@ struct Outcome {
   // The hash chain after each entry, for whoever asks for another index.
   std::vector<std::pair<raft::LogIndex, uint64_t>> every_hash;
   Revision compacted;  // not 0: the compact revision is now this
+  OperationCounts operations;
 };
 
 // A read that may take more than one slice. Pins its revision against removal while it lives.
@@ -131,6 +136,8 @@ class ReadRun {
   virtual Result TakeResult() = 0;
   // What is held for the answer so far.
   virtual size_t answer_bytes() const { return 0; }
+  // The comparisons and ranges that a transaction has run so far.
+  virtual uint64_t txn_ranges() const { return 0; }
 };
 
 // What a look at stored events found.
@@ -244,6 +251,9 @@ class Store : public StoreStatus, public StoreFacts {
   // Errors of the request itself come as a run that is done at once. `request` and the store must outlive the
   // run.
   virtual std::unique_ptr<ReadRun> StartRange(const etcdserverpb::RangeRequest& request) = 0;
+  // Reads the first pairs of the range in the order of the keys, up to `limit` and kRangeChunkBytes. It
+  // ignores sorting, filters and `count_only`. The body has `kvs` and `more`. `request` must outlive the run.
+  virtual std::unique_ptr<ReadRun> StartRangeChunk(const etcdserverpb::RangeRequest& request) = 0;
   // A transaction without writes.
   virtual std::unique_ptr<ReadRun> StartReadTxn(const etcdserverpb::TxnRequest& request) = 0;
   // Body: hash, compact_revision, hash_revision of HashKVResponse. Computed from the index and the events at

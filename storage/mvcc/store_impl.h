@@ -5,6 +5,7 @@
 //   txn.cc         transactions, changes of keys      reads.cc       ranges and read-only transactions
 //   hash_kv.cc     HashKV                             event_scan.cc  events for watchers
 //   tables.cc      changes of the system space        space_scan.cc  reads of whole spaces
+//   range_chunk.cc chunks of a streamed range
 // Flusher, Compactor and Checkpointer do the background work.
 //
 // Thread safety: the core loop's thread. Callbacks of the engine and of OffloadFn come on it too.
@@ -35,6 +36,8 @@ struct WriteTxn {
   const int64_t begin_revision;
   uint32_t changes = 0;
   std::vector<Event> events;
+  OperationCounts operations;
+  uint64_t checks = 0;  // reads of a Txn before its first operation
   // What its own reads see, and what its answers carry.
   int64_t revision() const { return begin_revision + (changes > 0 ? 1 : 0); }
 };
@@ -67,6 +70,7 @@ class StoreImpl : public Store {
   Revision physically_compacted_revision() const override { return Revision(compactor_.physical()); }
 
   std::unique_ptr<ReadRun> StartRange(const etcdserverpb::RangeRequest& request) override;
+  std::unique_ptr<ReadRun> StartRangeChunk(const etcdserverpb::RangeRequest& request) override;
   std::unique_ptr<ReadRun> StartReadTxn(const etcdserverpb::TxnRequest& request) override;
   std::unique_ptr<ReadRun> StartHashKv(Revision at) override;
   absl::StatusOr<std::optional<TableValue>> FindSystem(std::string_view key) override;
@@ -178,8 +182,8 @@ class StoreImpl : public Store {
   // --- txn.cc. `body` nullptr: nobody waits for the answer.
   ClientError ApplyTxn(const etcdserverpb::TxnRequest& request, std::string* body, WriteTxn* txn);
   uint64_t Compared(const etcdserverpb::TxnRequest& request) const;
-  bool ComparesHold(const etcdserverpb::TxnRequest& request);
-  void ChoosePath(const etcdserverpb::TxnRequest& request, std::vector<bool>* path);
+  bool ComparesHold(const etcdserverpb::TxnRequest& request, WriteTxn* txn);
+  void ChoosePath(const etcdserverpb::TxnRequest& request, std::vector<bool>* path, WriteTxn* txn);
   void RunTxn(const etcdserverpb::TxnRequest& request, const std::vector<bool>& path, size_t* at,
               bool outermost, std::string* body, WriteTxn* txn);
   void RunRange(const etcdserverpb::RangeRequest& request, std::string* body, WriteTxn* txn);

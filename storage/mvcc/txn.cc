@@ -28,6 +28,10 @@ constexpr uint64_t kMostCompared = 2'000'000;
 constexpr uint64_t kValueCost = 20;         // of reading a value, in keys
 constexpr uint64_t kLeastOfRange = 20'000;  // deleted keys are looked at, too, and differ between members
 
+bool AsksForPreviousPair(const etcdserverpb::PutRequest& put) {
+  return put.prev_kv() || put.ignore_value() || put.ignore_lease();
+}
+
 ReadTurn AtOnce() { return {ReadMode::kAtOnce, WorkBudget::Unlimited(), nullptr}; }
 
 // Checks of the branches taken, before anything is written. First all puts, then all ranges, as etcd does: it
@@ -105,7 +109,7 @@ ClientError StoreImpl::ApplyTxn(const TxnRequest& request, std::string* body, Wr
   if (error == ClientError::kOk && Compared(request) > kMostCompared) error = ClientError::kTooManyOps;
   if (error != ClientError::kOk) return error;
   std::vector<bool> path;
-  ChoosePath(request, &path);
+  ChoosePath(request, &path, txn);
   error = TxnChecker(&index_, &leases_, &applied_).Run(request, path);
   if (error != ClientError::kOk) return error;
   size_t at = 0;
@@ -131,8 +135,9 @@ uint64_t StoreImpl::Compared(const TxnRequest& request) const {
   return keys;
 }
 
-bool StoreImpl::ComparesHold(const TxnRequest& request) {
+bool StoreImpl::ComparesHold(const TxnRequest& request, WriteTxn* txn) {
   for (const auto& compare : request.compare()) {
+    ++txn->checks;
     CompareRead read(&compare, applied_.revision);
     ReadTurn turn = AtOnce();
     absl::Status status;
@@ -145,11 +150,11 @@ bool StoreImpl::ComparesHold(const TxnRequest& request) {
 
 // Which branch each transaction takes, nested ones in the order they are met: all decided on the state before
 // the first write.
-void StoreImpl::ChoosePath(const TxnRequest& request, std::vector<bool>* path) {
-  const bool succeeded = ComparesHold(request);
+void StoreImpl::ChoosePath(const TxnRequest& request, std::vector<bool>* path, WriteTxn* txn) {
+  const bool succeeded = ComparesHold(request, txn);
   path->push_back(succeeded);
   for (const RequestOp& op : TakenBranch(request, succeeded)) {
-    if (op.has_request_txn()) ChoosePath(op.request_txn(), path);
+    if (op.has_request_txn()) ChoosePath(op.request_txn(), path, txn);
   }
 }
 
@@ -169,6 +174,7 @@ void StoreImpl::RunTxn(const TxnRequest& request, const std::vector<bool>& path,
     switch (op.request_case()) {
       case RequestOp::kRequestRange:
         field = 1;
+        ++txn->operations.ranges;
         if (body != nullptr) {
           AppendRevisionHeader(&inner, txn->revision());
           RunRange(op.request_range(), &inner, txn);
@@ -176,6 +182,7 @@ void StoreImpl::RunTxn(const TxnRequest& request, const std::vector<bool>& path,
         break;
       case RequestOp::kRequestPut:
         field = 2;
+        if (AsksForPreviousPair(op.request_put())) ++txn->checks;
         if (body != nullptr) AppendRevisionHeader(&inner, txn->begin_revision + 1);
         RunPut(op.request_put(), inner_body, txn);
         break;
@@ -224,6 +231,7 @@ void StoreImpl::RunPut(const etcdserverpb::PutRequest& request, std::string* bod
   int64_t lease = request.lease();
   Item before;
   EventView event;
+  if (AsksForPreviousPair(request)) ++txn->operations.ranges;
   const bool answers_value = request.prev_kv() && body != nullptr;
   if (request.ignore_value() || request.ignore_lease() || answers_value) {
     before.record = index_.Find(request.key());
@@ -252,6 +260,7 @@ void StoreImpl::RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, 
   std::vector<Item> items;
   WorkBudget budget = WorkBudget::Unlimited();
   int64_t deleted = 0;
+  const uint64_t deletes_before = txn->operations.deletes;
   while (!scan.done()) {
     // A deleted key stays in the index, with a tombstone: the scan goes on behind it.
     items.clear();
@@ -260,6 +269,8 @@ void StoreImpl::RunDeleteRange(const etcdserverpb::DeleteRangeRequest& request, 
     for (const Item& item : items) DeleteKey(item.record, txn);
     deleted += static_cast<int64_t>(items.size());
   }
+  txn->operations.deletes = deletes_before + 1;  // The request counts once, however many keys it deletes.
+  if (request.prev_kv()) ++txn->operations.ranges;
   if (body == nullptr) return;
   std::string count;
   AppendIntField(&count, 2, deleted);
@@ -291,6 +302,9 @@ void StoreImpl::PutKey(Space space, std::string_view key, std::string_view value
   }
   leases_.Move(record, old_lease, lease);
   AddChange(false, record, PutEventWire(key, version, value), txn);
+  if (space != Space::kEtcd) return;
+  ++txn->operations.puts;
+  txn->operations.put_bytes += key.size() + value.size();
 }
 
 void StoreImpl::DeleteKey(const KeyRecord* record, WriteTxn* txn) {
@@ -301,7 +315,9 @@ void StoreImpl::DeleteKey(const KeyRecord* record, WriteTxn* txn) {
   state_.keys.of(record->space).Apply(record, tombstone);
   leases_.Move(record, old_lease, 0);
   AddChange(true, record, DeleteEventWire(record->key(), tombstone.mod), txn);
-  if (record->space == Space::kEtcd) ForgetMark(record->key(), txn);
+  if (record->space != Space::kEtcd) return;
+  ++txn->operations.deletes;
+  ForgetMark(record->key(), txn);
 }
 
 void StoreImpl::AddChange(bool is_delete, const KeyRecord* record, std::string wire, WriteTxn* txn) {

@@ -87,6 +87,9 @@ class DifferingStore final : public storage::Store {
   std::unique_ptr<storage::ReadRun> StartRange(const etcdserverpb::RangeRequest& request) override {
     return real_.StartRange(request);
   }
+  std::unique_ptr<storage::ReadRun> StartRangeChunk(const etcdserverpb::RangeRequest& request) override {
+    return real_.StartRangeChunk(request);
+  }
   std::unique_ptr<storage::ReadRun> StartReadTxn(const etcdserverpb::TxnRequest& request) override {
     return real_.StartReadTxn(request);
   }

@@ -152,8 +152,8 @@ std::shared_ptr<const HealthStats> RegisterHealth(HttpRouter& router, Kernel& ke
 void RegisterVersion(HttpRouter& router) {
   router.Add("GET", "/version", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
     reply(JsonResponse(200, {{"etcdserver", kEtcdApiVersion},
-                             {"etcdcluster", kEtcdApiVersion},
-                             {"storage", kEtcdApiVersion},
+                             {"etcdcluster", kEtcdClusterVersion},
+                             {"storage", kEtcdClusterVersion},
                              {"cairn", kVersion}}));
   });
 }

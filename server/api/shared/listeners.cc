@@ -197,6 +197,22 @@ uint64_t Listeners::Requests() const {
   return requests;
 }
 
+rpc::CallTimes Listeners::RequestTimes() const {
+  // Calls of the other services wait on purpose, for example for a lock or for other members.
+  constexpr std::string_view kServices[] = {"/etcdserverpb.KV/", "/etcdserverpb.Lease/",
+                                            "/cairn.v1.Registry/", "/cairn.v1.Config/"};
+  rpc::CallTimes times;
+  for (const rpc::Method* method : grpc_.methods()) {
+    for (const std::string_view service : kServices) {
+      if (method->unary && method->path.starts_with(service)) times.Merge(method->stats.times);
+    }
+  }
+  for (const HttpPort& port : http_) {
+    if (port.use == HttpUse::kClients && port.server != nullptr) times.Merge(port.server->router().times());
+  }
+  return times;
+}
+
 void Listeners::Recheck() {
   grpc_.RecheckCalls();
   for (HttpPort& port : http_) {

@@ -64,6 +64,8 @@ class Listeners {
   // The servers exist once Open() has run.
   std::vector<std::pair<std::string, const HttpServer*>> HttpServers() const;
   uint64_t Requests() const;
+  // The times of the requests that MemberSample.request_p50_ms covers.
+  rpc::CallTimes RequestTimes() const;
 
   // --- The member controls the listeners. ---
   // The routes and ports that are added from now on have this dialect.

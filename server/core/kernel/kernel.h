@@ -122,6 +122,11 @@ class Kernel {
   // --- Reads ---
   // Linearizable unless request.serializable is set.
   virtual void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) = 0;
+  // Runs Store::StartRangeChunk on the keys of the range that follow `after`, or on the whole range if
+  // `after` is empty. Each chunk needs the right on the whole range. Linearizable unless request.serializable
+  // is set.
+  virtual void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, std::string after,
+                          Done done) = 0;
   // Runs a transaction without writes or nested transactions.
   virtual void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) = 0;
   // Calls `done` when this member has applied everything that was committed before the call. Needs no right.

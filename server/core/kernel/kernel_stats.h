@@ -8,6 +8,7 @@
 
 #include "raft/types.h"
 #include "server/telemetry/histogram.h"
+#include "storage/mvcc/operation_counts.h"
 
 namespace cairn::server {
 
@@ -33,10 +34,14 @@ struct KernelStats {
   DurationHistogram commit;  // one batch of the store into the engine
   bool engine_refuses = false;
 
+  storage::OperationCounts operations;  // applied writes and this member's reads
+
   // --- Leases ---
   uint64_t leases = 0;
   uint64_t leases_granted = 0;
   uint64_t leases_removed = 0;  // revoked or expired
+  uint64_t leases_renewed = 0;  // while this member led
+  uint64_t leases_expired = 0;  // while this member led
   size_t lease_calls_waiting = 0;
 
   // --- Snapshots, to and from other members ---

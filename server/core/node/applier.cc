@@ -57,6 +57,7 @@ bool Applier::Commit() {
     committed_at_ = loop_.Now();
     commit_times_.Add(committed_at_ - began);
     EndStall();
+    operations_.Add(outcome_.operations);
     callbacks_.on_applied(std::exchange(outcome_, storage::Outcome()));
   }
   return status.ok() && !context_.stopped;
@@ -113,6 +114,7 @@ void Applier::AddTo(KernelStats* stats) const {
   stats->entries_to_apply = entries_.size();
   stats->apply = apply_times_;
   stats->commit = commit_times_;
+  stats->operations = operations_;
   stats->engine_refuses = refused_since_.has_value();
 }
 

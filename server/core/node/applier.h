@@ -62,6 +62,7 @@ class Applier : NodePart {
   std::unique_ptr<Timer> background_timer_;
   DurationHistogram apply_times_;
   DurationHistogram commit_times_;
+  storage::OperationCounts operations_;
 };
 
 }  // namespace cairn::server

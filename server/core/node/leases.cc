@@ -66,6 +66,7 @@ void Leases::AnswerAtLeader(const LeaseCall& call, Answer answer) {
 
 void Leases::KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer answer) {
   const Lessor::Renewal renewal = lessor_.Renew(id);
+  if (renewal.ttl_s > 0 && !IsInternal(id)) ++renewed_;
   LeaseAnswer result{.call_id = call_id, .ttl_s = renewal.ttl_s, .granted_ttl_s = renewal.ttl_s};
   if (!renewal.needs_clear) return answer(result);
   // A new leader would count from the shorter remainder in the log. The answer waits until it is cleared.
@@ -97,6 +98,7 @@ void Leases::Expire() {
     command.mutable_lease_expire()->set_term(raft_.term().value());
     for (storage::LeaseId id : expired) command.mutable_lease_expire()->add_ids(id.value());
     if (!commands_.AppendNow(command)) return lessor_.ExpiryRefused(expired);
+    for (const storage::LeaseId id : expired) expired_ += IsInternal(id) ? 0 : 1;
   }
   for (std::vector<Lessor::Remaining> due = lessor_.TakeCheckpoints(); !due.empty();
        due = lessor_.TakeCheckpoints()) {
@@ -133,6 +135,8 @@ void Leases::AddTo(KernelStats* stats) const {
   stats->leases = store().lease_count();
   stats->leases_granted = granted_;
   stats->leases_removed = removed_;
+  stats->leases_renewed = renewed_;
+  stats->leases_expired = expired_;
   stats->lease_calls_waiting = calls_.waiting();
 }
 

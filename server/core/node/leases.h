@@ -46,6 +46,8 @@ class Leases : NodePart {
   Lessor lessor_{loop_, {.election_timeout = options_.election_timeout}};
   uint64_t granted_ = 0;  // of clients' leases
   uint64_t removed_ = 0;
+  uint64_t renewed_ = 0;
+  uint64_t expired_ = 0;
 };
 
 }  // namespace cairn::server

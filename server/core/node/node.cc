@@ -484,6 +484,7 @@ KernelStats Node::GetStats() const {
   stats.read_rounds = reads_.barriers().rounds();
   stats.read_rounds_failed = reads_.barriers().rounds_failed();
   applier_.AddTo(&stats);
+  stats.operations.Add(reads_.operations());
   leases_.AddTo(&stats);
   transfer_.AddTo(&stats);
   return stats;

@@ -70,6 +70,10 @@ class Node final : public MemberKernel, public NetEvents {
   void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) override {
     reads_.Range(caller, std::move(request), std::move(done));
   }
+  void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, std::string after,
+                  Done done) override {
+    reads_.RangeChunk(caller, std::move(request), std::move(after), std::move(done));
+  }
   void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) override {
     reads_.Txn(caller, std::move(request), std::move(done));
   }

@@ -8,6 +8,15 @@ void ReadRunner::Range(etcdserverpb::RangeRequest request, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
   job->range.Swap(&request);
   job->run = store_->StartRange(job->range);
+  ++operations_.ranges;
+  Begin(job);
+}
+
+void ReadRunner::RangeChunk(etcdserverpb::RangeRequest request, Kernel::Done done) {
+  Job* job = NewJob(std::move(done));
+  job->range.Swap(&request);
+  job->run = store_->StartRangeChunk(job->range);
+  ++operations_.ranges;
   Begin(job);
 }
 
@@ -78,6 +87,7 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
     // Not now: it may end all reads.
     loop_.Post(lifetime_.Guard([this] { on_damage_(); }));
   }
+  if (const uint64_t ranges = job->run->txn_ranges(); ranges > 0) operations_.AddPass({.ranges = ranges});
   Kernel::Done done = std::move(job->done);
   job->run.reset();
   if (spare_.empty()) {

@@ -34,6 +34,7 @@ class ReadRunner {
       : loop_(loop), store_(&store), on_damage_(std::move(on_damage)) {}
 
   void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
+  void RangeChunk(etcdserverpb::RangeRequest request, Kernel::Done done);
   void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
   void Run(std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
 
@@ -46,6 +47,7 @@ class ReadRunner {
   void FailAll(ClientError error);
 
   size_t running() const { return jobs_.size(); }
+  const storage::OperationCounts& operations() const { return operations_; }
 
  private:
   struct Job {
@@ -74,6 +76,7 @@ class ReadRunner {
   std::deque<Job*> waiting_;  // for their turn; it is posted while there are any
   size_t answer_bytes_ = 0;   // of all that were left
   std::list<Job> spare_;      // at most one: the common read is done in its first slice and allocates nothing
+  storage::OperationCounts operations_;
   Lifetime lifetime_;
 };
 

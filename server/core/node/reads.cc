@@ -41,6 +41,23 @@ void Reads::Range(const Caller& caller, etcdserverpb::RangeRequest request, Kern
   });
 }
 
+void Reads::RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, std::string after,
+                       Kernel::Done done) {
+  const bool is_local = request.serializable();
+  if (is_local && RefusesLocalRead(done)) return;
+  auto read = [this, caller, request = std::move(request), after = std::move(after),
+               done = std::move(done)](ClientError error) mutable {
+    if (error != ClientError::kOk) return done({.error = error});
+    // The audit log gets a line for the first chunk and for a refusal, but not for each chunk.
+    const bool may_go_on = !after.empty() && rights_.Ask(caller, request) == ClientError::kOk;
+    if (!may_go_on && RefusesCaller(caller, request, done)) return;
+    if (!after.empty()) request.set_key(after + '\0');
+    runner_.RangeChunk(std::move(request), std::move(done));
+  };
+  if (is_local) return read(ClientError::kOk);
+  Barrier(std::move(read));
+}
+
 void Reads::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done) {
   const auto serializable = [](const etcdserverpb::RequestOp& op) {
     return op.request_range().serializable();

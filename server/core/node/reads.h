@@ -3,6 +3,7 @@
 #ifndef CAIRN_SERVER_CORE_NODE_READS_H_
 #define CAIRN_SERVER_CORE_NODE_READS_H_
 
+#include <string>
 #include <vector>
 
 #include "server/core/kernel/rights.h"
@@ -20,6 +21,8 @@ class Reads : NodePart {
 
   // As in Kernel. Rights are checked in the iteration that fixes the revision of the read.
   void Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
+  void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, std::string after,
+                  Kernel::Done done);
   void Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done);
   void HashKv(const Caller& caller, storage::Revision at, Kernel::Done done);
   void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
@@ -43,6 +46,7 @@ class Reads : NodePart {
 
   const ReadBarriers& barriers() const { return barriers_; }
   ReadRunner& runner() { return runner_; }
+  const storage::OperationCounts& operations() const { return runner_.operations(); }
   StateLag& lag() { return lag_; }
   const StateLag& lag() const { return lag_; }
 

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "server/access/caller.h"
 #include "server/core/watch/watch_hub.h"
 #include "server/core/watch/watch_index.h"
@@ -46,6 +47,8 @@ struct WatchStream {
   uint64_t rights_version = 0;  // at which all its watchers were checked
   absl::btree_map<int64_t, std::unique_ptr<Watcher>> watchers;
   int64_t next_watch_id = 0;
+  // The watches that a compaction has ended. Their clients may still cancel them, and then expect an answer.
+  absl::btree_set<int64_t> compacted;
   Watcher* blocked = nullptr;
   size_t behind = 0;  // watchers that are not synced
   bool progress_requested = false;

@@ -12,6 +12,7 @@ HttpReply::~HttpReply() {
 
 void HttpReply::operator()(HttpResponse response) {
   CAIRN_CHECK(responder_ != nullptr) << "a request is answered once";
+  if (times_ != nullptr) times_->Add(rpc::CallTimes::Clock::now() - began_);
   std::exchange(responder_, nullptr)->Answer(std::move(response));
 }
 

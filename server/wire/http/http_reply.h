@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "server/access/caller.h"
 #include "server/wire/http/http_message.h"
+#include "server/wire/rpc/call_times.h"
 
 namespace cairn::server {
 
@@ -75,11 +76,23 @@ class HttpReply {
 
   // For replies that wait and for streams: called once if the client goes away, or the server stops, before
   // the answer is complete. Never from within a call of the reply or the stream.
-  void WhenGone(HttpResponder::Callback gone) { responder_->WhenGone(std::move(gone)); }
+  void WhenGone(HttpResponder::Callback gone) {
+    LeaveUntimed();
+    responder_->WhenGone(std::move(gone));
+  }
+
+  // The time from now to the answer is added to `times`, unless the reply waits for a change or streams.
+  void TimeInto(std::shared_ptr<rpc::CallTimes> times) {
+    times_ = std::move(times);
+    began_ = rpc::CallTimes::Clock::now();
+  }
+  void LeaveUntimed() { times_.reset(); }
 
  private:
   std::shared_ptr<HttpResponder> responder_;
   Caller caller_;
+  std::shared_ptr<rpc::CallTimes> times_;
+  rpc::CallTimes::Clock::time_point began_;
 };
 
 }  // namespace cairn::server

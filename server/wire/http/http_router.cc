@@ -56,6 +56,7 @@ void HttpRouter::Serve(HttpRequest& request, HttpReply reply) const {
   }
   if (const Route* route = RouteOf(*found.methods, request.method)) {
     request.below = request.path.substr(found.below);
+    reply.TimeInto(times_);
     return route->handler(request, std::move(reply));
   }
   std::string allow;

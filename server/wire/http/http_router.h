@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +48,8 @@ class HttpRouter {
   // What a request's body may have.
   size_t MaxBodyBytes(std::string_view method, std::string_view path) const;
   Errors errors() const { return errors_; }
+  // The handlers' times, without streams and requests that wait for a change.
+  const rpc::CallTimes& times() const { return *times_; }
 
   // All pairs of method and path, as added.
   std::vector<std::pair<std::string, std::string>> Routes() const;
@@ -69,6 +72,8 @@ class HttpRouter {
   const Dialect* dialect_ = &kCairnDialect;
   std::map<std::string, Methods, std::less<>> exact_;
   std::map<std::string, Methods, std::less<>> below_;  // by prefix, its last slash included
+  // Replies can outlive the router.
+  std::shared_ptr<rpc::CallTimes> times_ = std::make_shared<rpc::CallTimes>();
 };
 
 }  // namespace cairn::server

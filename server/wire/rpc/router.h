@@ -15,6 +15,7 @@
 
 #include "server/access/route.h"
 #include "server/wire/rpc/call.h"
+#include "server/wire/rpc/call_times.h"
 
 namespace cairn::rpc {
 
@@ -23,6 +24,9 @@ struct MethodStats {
   static constexpr size_t kCodes = 17;
   uint64_t started = 0;                    // that reached the handler
   std::array<uint64_t, kCodes> handled{};  // by the status that they ended with
+  uint64_t messages_received = 0;
+  uint64_t messages_sent = 0;
+  CallTimes times;  // from the request, or the start of a stream, to the status
 };
 
 struct Method {
@@ -30,7 +34,7 @@ struct Method {
   UnaryHandler unary;  // exactly one of the two is set
   StreamFactory factory;
   Route route;
-  MethodStats stats{};
+  mutable MethodStats stats{};  // The JSON gateway counts its calls here too.
   bool shows_user_agent = false;
 };
 

@@ -288,6 +288,7 @@ void Stream::Admit(bool prepared) {
 void Stream::RefuseAtStart(ClientError error) {
   ++method_->stats.started;
   started_ = true;
+  began_ = CallTimes::Clock::now();
   FailRefused({error});
 }
 
@@ -330,6 +331,7 @@ void Stream::Start() {
   ++method_->stats.started;
   started_ = true;
   if (method_->factory) {
+    began_ = CallTimes::Clock::now();
     std::unique_ptr<StreamHandler> handler = method_->factory(CallPtr(this));
     if (!finished_) handler_ = std::move(handler);
   }
@@ -393,6 +395,8 @@ void Stream::DeliverUnary() {
   const std::optional<std::string_view> message = Unpack(frame);
   if (!message) return;
   ++connection_->core().stats.messages_received;
+  ++method_->stats.messages_received;
+  began_ = CallTimes::Clock::now();
   method_->unary(CallPtr(this), *message);
 }
 
@@ -414,6 +418,7 @@ void Stream::Deliver() {
       }
     }
     ++connection_->core().stats.messages_received;
+    ++method_->stats.messages_received;
     if (handler_ != nullptr) handler_->OnMessage(*message);
   }
   if (!remote_ended_ || paused_ || finished_ || half_close_delivered_) return;
@@ -586,6 +591,7 @@ bool Stream::MayQueue(size_t message_bytes) {
 
 void Stream::Queued(size_t bytes_before) {
   ++connection_->core().stats.messages_sent;
+  ++method_->stats.messages_sent;
   connection_->AddQueued(static_cast<ptrdiff_t>(output_.size() - bytes_before), is_stream());
   if (!headers_sent_) {
     SubmitHeaders();
@@ -623,7 +629,14 @@ void Stream::Finish(GrpcCode code, std::string_view message) {
   const absl::AnyInvocable<void(CancelReason)> dropped = std::exchange(on_cancel_, nullptr);
 }
 
+void Stream::RecordTime() {
+  if (!began_.has_value()) return;
+  method_->stats.times.Add(CallTimes::Clock::now() - *began_);
+  began_.reset();
+}
+
 void Stream::Conclude() {
+  RecordTime();
   connection_->core().timers->Cancel(*this);
   if (!headers_sent_) {
     SubmitStatusOnly("200");
@@ -684,6 +697,7 @@ void Stream::OnClosed(CancelReason reason) {
     code_ = GrpcCode::kCancelled;
     TellCancelled(reason);
   }
+  RecordTime();
   if (started_) ++method_->stats.handled[static_cast<size_t>(code_)];
   handler_.reset();
   connection_ = nullptr;

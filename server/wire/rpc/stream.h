@@ -127,6 +127,7 @@ class Stream final : public Call, private TimerEntry {
   std::vector<nghttp2_nv> StatusFields() const;
   void Queue(std::string_view prefix, std::string message);
   void Conclude();
+  void RecordTime();
   void TellCancelled(CancelReason reason);
   void DropOutput();
   bool Compresses(size_t message_bytes) const;
@@ -177,6 +178,7 @@ class Stream final : public Call, private TimerEntry {
   std::string message_;                                          // percent-encoded
   CancelReason cancel_reason_ = CancelReason::kClientCancelled;  // valid when cancelled_
 
+  std::optional<CallTimes::Clock::time_point> began_;  // until the call's time is recorded
   std::unique_ptr<StreamHandler> handler_;
   absl::AnyInvocable<void(CancelReason)> on_cancel_;
 };

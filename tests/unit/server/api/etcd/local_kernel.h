@@ -97,6 +97,10 @@ class LocalKernel final : public MemberKernel {
     if (!request.serializable() && failure_ != ClientError::kOk) return done({failure_, {}, {}});
     done(harness_.Run(store().StartRange(request)));
   }
+  void RangeChunk(const Caller&, etcdserverpb::RangeRequest request, std::string after, Done done) override {
+    if (!after.empty()) request.set_key(after + '\0');
+    done(harness_.Run(store().StartRangeChunk(request)));
+  }
   void ReadTxn(const Caller&, etcdserverpb::TxnRequest request, Done done) override {
     ++read_txns_;
     done(harness_.Run(store().StartReadTxn(request)));

@@ -83,7 +83,7 @@ TEST_F(SnapshotStreamTest, IsAWholeBackupFileInParts) {
     sent += part.blob().size();
     EXPECT_EQ(part.remaining_bytes(), total - sent);
     EXPECT_FALSE(part.has_header());
-    EXPECT_EQ(part.version(), "3.6.0");
+    EXPECT_EQ(part.version(), kEtcdApiVersion);
   }
 }
 

@@ -116,7 +116,7 @@ TEST_F(HealthTest, ACorruptMemberLeavesTheOthersReadyWhileTheyAreAQuorum) {
 TEST_F(HealthTest, TheVersionIsTheApisAndOurOwn) {
   const HttpResponse answer = Get("/version");
   EXPECT_EQ(answer.content_type, "application/json");
-  EXPECT_THAT(answer.body, StartsWith(R"({"etcdserver":"3.6.0","etcdcluster":"3.6.0")"));
+  EXPECT_THAT(answer.body, StartsWith(R"({"etcdserver":"3.7.4","etcdcluster":"3.7.0")"));
   EXPECT_THAT(answer.body, HasSubstr(R"("cairn":")"));
 }
 

@@ -110,6 +110,7 @@ class GuardKernel final : public MemberKernel {
     }
   }
   void Range(const Caller&, etcdserverpb::RangeRequest, Done) override { Unexpected(); }
+  void RangeChunk(const Caller&, etcdserverpb::RangeRequest, std::string, Done) override { Unexpected(); }
   void ReadTxn(const Caller&, etcdserverpb::TxnRequest, Done) override { Unexpected(); }
   void LinearizableBarrier(const Caller&, ErrorDone) override { Unexpected(); }
   void HashKv(const Caller&, storage::Revision, Done done) override {

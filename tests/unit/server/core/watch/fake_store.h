@@ -130,6 +130,9 @@ class FakeStore : public storage::Store {
   raft::LogIndex flushed_index() const override { return {}; }
   storage::Revision physically_compacted_revision() const override { return compact_revision_; }
   std::unique_ptr<storage::ReadRun> StartRange(const etcdserverpb::RangeRequest&) override { return nullptr; }
+  std::unique_ptr<storage::ReadRun> StartRangeChunk(const etcdserverpb::RangeRequest&) override {
+    return nullptr;
+  }
   std::unique_ptr<storage::ReadRun> StartReadTxn(const etcdserverpb::TxnRequest&) override { return nullptr; }
   std::unique_ptr<storage::ReadRun> StartHashKv(storage::Revision) override { return nullptr; }
   ClientError Check(const etcdserverpb::RangeRequest&) const override { return ClientError::kOk; }
