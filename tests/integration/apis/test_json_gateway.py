@@ -221,10 +221,12 @@ def test_base64_may_have_line_breaks_and_either_alphabet(plain):
 
 
 def test_keys_without_quotes_and_trailing_commas_are_accepted(plain):
-    body = f'{{ success : [{{request_put: {{key: "{b64("lax")}", "value": "{A}", $x1: [1e3, true, "a:,]\\"",],}},}},],}}'
+    body = (
+        f'{{ success : [{{request_put: {{key: "{b64("lax")}", "value": "{A}", $x1: [1e3, true, "a:,]\\"",],}},}},],}}'
+    )
     assert post(plain, "/v3/kv/txn", body)[0] == 200
     assert plain.root.KV.Range(key=b"lax").kvs[0].value == b"a"
-    for bad in ('{key: YQ}', '{,}', f'{{key: "{A}",,}}'):
+    for bad in ("{key: YQ}", "{,}", f'{{key: "{A}",,}}'):
         assert post(plain, "/v3/kv/range", bad)[0] == 400, bad
 
 
