@@ -209,7 +209,7 @@ TEST_P(StoreTest, AnAnswerOfATransactionThatWritesIsBounded) {
   cairn::internal::Command command;
   for (int i = 0; i < 70; ++i) command.mutable_txn()->add_success()->mutable_request_range()->set_key("a");
   command.mutable_txn()->add_success()->mutable_request_put()->set_key("b");
-  EXPECT_EQ(Error(command), ClientError::kAnswerTooLarge);
+  EXPECT_EQ(Error(command), ClientError::kTxnAnswerTooLarge);
   EXPECT_EQ(h_.store().key_count(), 2u) << "it was applied all the same";
 }
 
