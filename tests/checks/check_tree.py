@@ -39,6 +39,7 @@ MAY_READ_WALL_CLOCK = {
     "server/access_control.cc",
     "server/services/access/accounts.cc",
     "server/services/access/gatekeeper.cc",
+    "server/services/access/token_ends.cc",
     "server/services/audit/audit_log.cc",
     "common/crypto/certificate_authority.cc",
     "server/wire/socket/tls_context.cc",
