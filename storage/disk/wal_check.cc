@@ -34,9 +34,10 @@ absl::StatusOr<ScannedWal> ScanWal(rocksdb::Env* env, uint64_t number, const std
   ScannedWal wal{.path = path, .number = number};
   const uint64_t whole = VisitWholeRecords(file->content, [&wal](std::string_view record) {
     if (record.size() < kBatchHeaderBytes) return;  // RocksDB reports it.
-    const uint64_t sequence = LoadLittle64(record.data());
+    const char* header = &record.front();
+    const uint64_t sequence = LoadLittle64(header);
     if (wal.first_sequence == 0) wal.first_sequence = sequence;
-    wal.next_sequence = sequence + LoadLittle32(record.data() + 8);
+    wal.next_sequence = sequence + LoadLittle32(header + 8);
   });
   if (IsWalDamaged(file->content, whole)) {
     return absl::DataLossError(absl::StrCat(path, " is damaged in the record at byte ", whole));

@@ -34,7 +34,7 @@ void PutFamilyRecord(const FamilyRecord& record, StateBatch* batch) {
 absl::StatusOr<std::optional<FamilyRecord>> ReadFamilyRecord(const StateEngine& engine,
                                                              const StateRecord& state) {
   std::string bytes;
-  const absl::Status status = engine.Get(Family::kMeta, kFamiliesKey, ReadTier::kAll, &bytes);
+  absl::Status status = engine.Get(Family::kMeta, kFamiliesKey, ReadTier::kAll, &bytes);
   if (absl::IsNotFound(status)) return std::nullopt;
   if (!status.ok()) return status;
   const char* from = bytes.data();
