@@ -53,13 +53,14 @@ void AddToken(Accounts& accounts, const rpc::CallPtr& call, v1::AddTokenRequest&
 
 void ListTokens(Accounts& accounts, const rpc::CallPtr& call, v1::ListTokensRequest& request) {
   accounts.Read(call->caller(), storage::Need::Kind::kRoot, "",
-                [call, user = request.user()](ClientError error, const storage::AuthTable& table) {
+                [&accounts, call, user = request.user()](ClientError error, const storage::AuthTable& table) {
                   if (error == ClientError::kOk && table.FindUser(user) == nullptr)
                     error = ClientError::kUserNotFound;
                   if (error != ClientError::kOk) return Fail(*call, StatusOf(error));
                   v1::ListTokensResponse response;
                   for (const std::string& digest : table.FixedTokensOf(user)) {
                     const internal::TokenRecord& token = *table.FindToken(digest);
+                    if (accounts.HasEnded(token)) continue;
                     DescribeToken(digest, token.remark(), token.created_unix_s(), token.expires_unix_s(),
                                   response.add_tokens());
                   }

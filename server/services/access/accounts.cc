@@ -62,6 +62,12 @@ void Accounts::AddFixedToken(
          });
 }
 
+bool Accounts::HasEnded(const internal::TokenRecord& token) {
+  Rights& rights = kernel_.rights();
+  rights.SetWallClock(absl::ToUnixSeconds(absl::Now()));
+  return rights.HasEnded(token);
+}
+
 void Accounts::Enable(const Caller& caller, Kernel::Done done) {
   Read(caller, storage::Need::Kind::kRoot, "",
        [this, caller, done = std::move(done)](ClientError error, const storage::AuthTable& table) mutable {

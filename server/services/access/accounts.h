@@ -43,6 +43,8 @@ class Accounts {
   // `token` has the user, the lifetime and the remark. `done` gets it back with the digest and the time.
   void AddFixedToken(const Caller& caller, internal::AuthCommand::FixedToken token, const Secret& secret,
                      absl::AnyInvocable<void(ClientError, const internal::AuthCommand::FixedToken&)> done);
+  // A token can end before its lease removes the record.
+  bool HasEnded(const internal::TokenRecord& token);
   // Refuses if registered instances would lose their heartbeats by accident.
   void Enable(const Caller& caller, Kernel::Done done);
 
