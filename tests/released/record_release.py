@@ -359,6 +359,15 @@ def fill_level_5(w):
     w.cli("--user", f"ann:{PASSWORD}", "config", "set", "acme/signed/shop", "port", "80", "--author", "pipeline")
 
 
+def fill_levels_6_and_7(w):
+    """Adds a service whose instances all fail, and a session that records its creator."""
+    held = [{"service": "held", "id": name, "address": "10.0.4.1", "ttlS": 2, "removeAfterS": TTL} for name in "abc"]
+    w.post("/v1/registry/register", instances=held)
+    login = {"Authorization": "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()}
+    session = json.loads(w.http("PUT", "/v1/session/create", {"Name": "of ann"}, **login))["ID"]
+    w.http("PUT", f"/v1/kv/app/lock?acquire={session}", "held by ann", **login)
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -369,6 +378,7 @@ def fill(w):
     fill_level_3(w)
     fill_level_4(w)
     fill_level_5(w)
+    fill_levels_6_and_7(w)
 
 
 # --- The questions ---
@@ -413,7 +423,7 @@ def questions(compacted):
 
     asked += [
         {"http": f"/v1/registry/discover?service={name}"}
-        for name in ("web", "checked", "plain", "api", "nobody", "Gr%C3%B6%C3%9Fe%20web")
+        for name in ("web", "checked", "plain", "api", "held", "nobody", "Gr%C3%B6%C3%9Fe%20web")
     ]
     asked += [
         {"http": "/v1/registry/discover?namespace=prod&service=billing"},
@@ -677,7 +687,11 @@ def main(arguments):
     holders = {port: members.reserve_port(port) for port in (CHECKED, *PEERS.values())}
     members.accept_connections(holders[CHECKED])
     for name, lines in interface_lists.all_lists().items():
-        recorded.write(release / "interface", name, lines)
+        # The list of levels stays whole, because its length names the release's newest level.
+        earlier = set() if name == "levels" else recorded.released_lines(name)
+        if lines - earlier:
+            recorded.write(release / "interface", name, lines - earlier)
+    shutil.rmtree(recorded.ADDED, ignore_errors=True)
     with tempfile.TemporaryDirectory(prefix="cairn-release-") as folder:
         Recorder(release, pathlib.Path(folder).resolve()).run()
     record_logs(release)

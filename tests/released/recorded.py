@@ -22,6 +22,11 @@ def folders():
     return [*sorted(HERE.glob("*/interface")), ADDED]
 
 
+def released_lines(name):
+    """Returns the lines of one list that the recorded releases have."""
+    return set().union(*(read(folder, name) for folder in folders() if folder != ADDED))
+
+
 def lines(name):
     """Returns all recorded lines of one list."""
     return set().union(*(read(folder, name) for folder in folders()))
