@@ -32,7 +32,7 @@ MAY_READ_WALL_CLOCK = {
     "server/frontend.cc",
     "server/core/guard/integrity_scan.cc",
     "server/telemetry/log.cc",
-    "server/wire/http/http_connection.cc",
+    "server/wire/http/http_core.cc",
     "server/api/metrics/process_stats.cc",
     "server/api/v2keys/v2_answer.cc",
     "server/api/access/caller_lists.cc",

@@ -183,7 +183,7 @@ void AddRpc(const rpc::Server& rpc, MetricFamilies* out) {
   out->Counter("etcd_network_client_grpc_received_bytes_total", "Bytes received from gRPC clients.",
                stats.bytes_received);
   out->Counter("etcd_network_client_grpc_sent_bytes_total", "Bytes sent to gRPC clients.", stats.bytes_sent);
-  out->Gauge("cairn_grpc_connections", "Connections of gRPC clients.", stats.connections);
+  out->Gauge("cairn_grpc_connections", "HTTP/2 connections on the client port.", stats.connections);
   out->Counter("cairn_grpc_connections_total", "Connections taken on the client port.",
                stats.connections_accepted);
   out->Counter("cairn_grpc_connections_refused_total", "Connections beyond the limit.",
@@ -201,20 +201,20 @@ void AddHttp(const HttpServers& servers, const HealthStats& health, MetricFamili
   out->Counter("etcd_server_health_failures", "Answers of /health that said unhealthy.", health.unhealthy);
   // A family's series stand together.
   for (const auto& [port, http] : servers) {
-    out->Gauge("cairn_http_connections", "Connections that speak HTTP/1.1.", http->stats().connections,
+    out->Gauge("cairn_http_connections", "Connections that carry HTTP requests.", http->stats().connections,
                {{"port", port}});
   }
   for (const auto& [port, http] : servers) {
-    out->Counter("cairn_http_requests_total", "HTTP/1.1 requests.", http->stats().requests, {{"port", port}});
+    out->Counter("cairn_http_requests_total", "HTTP requests.", http->stats().requests, {{"port", port}});
   }
   for (const auto& [port, http] : servers) {
-    out->Counter("cairn_http_malformed_requests_total", "HTTP/1.1 requests that were malformed or too large.",
+    out->Counter("cairn_http_malformed_requests_total", "HTTP requests that were malformed or too large.",
                  http->stats().requests_malformed, {{"port", port}});
   }
   for (const auto& [port, http] : servers) {
     const HttpStats stats = http->stats();
     for (size_t digit = 2; digit < stats.answers.size(); ++digit) {
-      out->Counter("cairn_http_answers_total", "HTTP/1.1 answers, by their status.", stats.answers[digit],
+      out->Counter("cairn_http_answers_total", "HTTP answers, by their status.", stats.answers[digit],
                    {{"port", port}, {"code", std::to_string(digit) + "xx"}});
     }
   }

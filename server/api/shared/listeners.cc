@@ -140,9 +140,7 @@ absl::Status Listeners::Open() {
   grpc_.SetGate(&gate_);
   for (const rpc::Method* method : grpc_.methods()) LogRoute("grpc", method->route);
   for (HttpPort& port : http_) StartHttp(port);
-  grpc_.SetHttp1Handler([http = http_.front().server.get()](wire::Socket socket, std::string read_so_far) {
-    http->Take(std::move(socket), std::move(read_so_far));
-  });
+  http_.front().server->ServeOn(grpc_);
   for (const ClientPort& port : options_.client_ports) {
     if (absl::Status status = OpenPort(port); !status.ok()) return status;
   }

@@ -1,28 +1,29 @@
 #include "server/wire/http/http_server.h"
 
-#include <chrono>
 #include <utility>
 
-#include "server/wire/http/http_connection.h"
+#include "server/wire/http/http1_connection.h"
+#include "server/wire/http/http2_connection.h"
+#include "server/wire/http/http_core.h"
+#include "server/wire/rpc/server.h"
 
 namespace cairn::server {
-
 namespace {
-constexpr std::string_view kTooManyConnections =
-    "a connection over HTTP was closed, there were too many: let clients share theirs, or spread them over "
-    "the members";
+
+void StartHttp1(const std::shared_ptr<HttpCore>& core, wire::Socket socket, std::string_view read_so_far) {
+  if (!core->MakeRoom()) return;  // the socket closes with its object
+  std::make_shared<Http1Connection>(core, std::move(socket), read_so_far)->Start();
+}
+
 }  // namespace
 
 HttpServer::HttpServer(boost::asio::io_context& loop, const HttpServerOptions& options, HttpRouter router)
-    : core_(std::make_shared<HttpCore>(loop, options, std::move(router))) {}
-
-HttpServer::~HttpServer() {
-  core_->stopping = true;
-  core_->stopped = nullptr;
-  core_->listeners.clear();
-  core_->CloseAll();
-  core_->timers->Stop();
+    : core_(std::make_shared<HttpCore>(loop, options, std::move(router))) {
+  core_->http2 = std::make_unique<rpc::Server>(loop, rpc::ServerOptions());
+  core_->http2->SetHttpService(MakeHttp2Service(core_));
 }
+
+HttpServer::~HttpServer() { core_->Close(); }
 
 absl::StatusOr<uint16_t> HttpServer::Listen(const std::string& address, uint16_t port,
                                             rpc::TcpListener::OnTurnedAway on_turned_away,
@@ -35,6 +36,13 @@ absl::StatusOr<uint16_t> HttpServer::Listen(const std::string& address, uint16_t
   return core_->listeners.back()->port();
 }
 
+void HttpServer::ServeOn(rpc::Server& grpc) {
+  grpc.SetHttp1Handler([core = core_](wire::Socket socket, const std::string& read_so_far) {
+    StartHttp1(core, std::move(socket), read_so_far);
+  });
+  grpc.SetHttpService(MakeHttp2Service(core_));
+}
+
 void HttpServer::SetOnLimit(OnLimit on_limit) { core_->on_limit = std::move(on_limit); }
 
 void HttpServer::SetGate(Gate* gate, BrowserGuard browsers) {
@@ -45,39 +53,17 @@ void HttpServer::SetGate(Gate* gate, BrowserGuard browsers) {
 void HttpServer::RecheckRequests() {
   if (core_->gate == nullptr) return;
   const HttpCore::Connections held = core_->connections;  // An ended stream can close its connection.
-  for (const std::shared_ptr<Http1Connection>& connection : held) connection->Recheck();
+  for (const std::shared_ptr<HttpConnection>& connection : held) connection->Recheck();
 }
 
 const HttpRouter& HttpServer::router() const { return core_->router; }
 
 void HttpServer::Take(wire::Socket socket, std::string read_so_far) {
-  if (core_->stopping) return;  // the socket closes with its object
-  if (core_->connections.size() >= core_->options.max_connections) {
-    core_->TellLimit(kTooManyConnections);
-    for (const std::shared_ptr<Http1Connection>& connection : core_->connections) {
-      if (connection->serving()) continue;
-      const std::shared_ptr<Http1Connection> held = connection;
-      held->Close();
-      break;
-    }
-    if (core_->connections.size() >= core_->options.max_connections) return;
-  }
-  ++core_->stats.connections;
-  ++core_->stats.connections_taken;
-  auto connection = std::make_shared<Http1Connection>(core_, std::move(socket), read_so_far);
-  const auto place = core_->connections.insert(core_->connections.end(), connection);
-  connection->Start(place);
+  StartHttp1(core_, std::move(socket), read_so_far);
 }
 
 void HttpServer::Stop(absl::Duration grace, absl::AnyInvocable<void()> done) {
-  core_->stopping = true;
-  core_->stopped = std::move(done);
-  core_->listeners.clear();
-  core_->timers->Set(core_->grace_timer, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(grace));
-  const std::vector<std::shared_ptr<Http1Connection>> connections(core_->connections.begin(),
-                                                                  core_->connections.end());
-  for (const std::shared_ptr<Http1Connection>& connection : connections) connection->Stop();
-  core_->TellIfStopped();
+  core_->Stop(grace, std::move(done));
 }
 
 HttpStats HttpServer::stats() const { return core_->stats; }

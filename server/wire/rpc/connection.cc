@@ -62,6 +62,29 @@ void Connection::Start() {
   WaitReadable();
 }
 
+// --- Ordinary HTTP requests ---
+
+void Connection::ServeOnlyHttp(std::string_view read_so_far) {
+  serves_only_http_ = true;
+  http_ = core_->http->OnLink(*this);
+  if (http_ == nullptr) return Close(CancelReason::kConnectionLost);
+  OnBytes(read_so_far);
+}
+
+std::shared_ptr<HttpLinkHandler> Connection::BeginHttpCall(int32_t stream_id) {
+  last_http_stream_ = stream_id;
+  if (http_ == nullptr) http_ = core_->http->OnLink(*this);
+  return http_;
+}
+
+void Connection::Release() {
+  http_.reset();
+  const bool serves_grpc =
+      !serves_only_http_ && session_ != nullptr &&
+      (stream_count_ > 0 || nghttp2_session_get_last_proc_stream_id(session_.get()) != last_http_stream_);
+  if (!serves_grpc) Cut();
+}
+
 // --- Reading ---
 
 void Connection::WaitReadable() {
@@ -79,8 +102,9 @@ void Connection::OnReadable(const boost::system::error_code& wait_error) {
     return WaitReadable();
   if (error) return Close(CancelReason::kConnectionLost);
   last_read_ = std::chrono::steady_clock::now();
-  core_->stats.bytes_received += bytes;
+  core_->grpc_bytes_read = bytes;
   OnBytes({core_->read_buffer.data(), bytes});
+  core_->stats.bytes_received += core_->grpc_bytes_read;
   if (!closed_ && socket_.is_open()) WaitReadable();
 }
 
@@ -118,10 +142,12 @@ void Connection::HandOver() {
 void Connection::OpenSession() {
   const ServerOptions& options = core_->options;
   session_ = core_->http2.NewSession(this);
+  const size_t header_bytes =
+      std::max(options.max_header_list_bytes, core_->http == nullptr ? 0 : core_->http->max_header_bytes());
   const nghttp2_settings_entry settings[] = {
       {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, options.max_concurrent_streams},
       {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, options.stream_window_bytes},
-      {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, static_cast<uint32_t>(options.max_header_list_bytes)},
+      {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, static_cast<uint32_t>(header_bytes)},
       {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
   };
   nghttp2_submit_settings(session_.get(), NGHTTP2_FLAG_NONE, settings, std::size(settings));
@@ -154,10 +180,15 @@ Stream* Connection::Find(int32_t stream_id) {
 }
 
 int Connection::OnBeginHeaders(const nghttp2_frame& frame) {
-  if (frame.headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
+  if (frame.headers.cat != NGHTTP2_HCAT_REQUEST) {
+    headers_stream_ = Find(frame.hd.stream_id);
+    return 0;
+  }
   const boost::intrusive_ptr<Stream> stream = Stream::Begin(*this, frame.hd.stream_id);
   intrusive_ptr_add_ref(static_cast<Call*>(stream.get()));  // given back in OnStreamClose or Close
   streams_.push_back(*stream);
+  headers_stream_ = stream.get();
+  early_fields_.Clear();
   ++stream_count_;
   ++core_->stats.calls;
   const ServerOptions& options = core_->options;
@@ -169,9 +200,8 @@ int Connection::OnBeginHeaders(const nghttp2_frame& frame) {
   return nghttp2_session_set_stream_user_data(session_.get(), frame.hd.stream_id, stream.get());
 }
 
-int Connection::OnHeader(const nghttp2_frame& frame, std::string_view name, std::string_view value) {
-  Stream* stream = Find(frame.hd.stream_id);
-  if (stream == nullptr || stream->OnHeader(name, value)) return 0;
+int Connection::OnHeader(std::string_view name, std::string_view value) {
+  if (headers_stream_ == nullptr || headers_stream_->OnHeader(name, value)) return 0;
   return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
@@ -217,6 +247,7 @@ int Connection::OnStreamClose(int32_t stream_id) {
   Stream* stream = Find(stream_id);
   if (stream == nullptr) return 0;
   if (chunk_stream_ == stream) chunk_stream_ = nullptr;
+  if (headers_stream_ == stream) headers_stream_ = nullptr;
   nghttp2_session_set_stream_user_data(session_.get(), stream_id, nullptr);
   --stream_count_;
   --core_->stats.calls;
@@ -233,7 +264,8 @@ void Connection::OnPing(const nghttp2_frame& frame) {
     core_->timers->Set(*this, last_read_ + Chrono(core_->options.ping_after_idle));
     return;
   }
-  if (ping_policy_.OnPing(SinceEpoch(last_read_), stream_count_ > 0)) return;
+  // Browsers and proxies do not know gRPC's rule for pings.
+  if (http_ != nullptr || ping_policy_.OnPing(SinceEpoch(last_read_), stream_count_ > 0)) return;
   constexpr std::string_view kWhy = "too_many_pings";
   nghttp2_submit_goaway(session_.get(), NGHTTP2_FLAG_NONE,
                         nghttp2_session_get_last_proc_stream_id(session_.get()), NGHTTP2_ENHANCE_YOUR_CALM,
@@ -251,17 +283,18 @@ void Connection::FlushSoon() {
 
 bool Connection::output_full() const { return core_->write_buffer.size() >= kWriteBytes; }
 
-// Moves output of the session into the write buffer. False: the session is broken.
+// Moves output of the session into the empty write buffer. False: the session is broken.
 bool Connection::Fill() {
   std::string& out = core_->write_buffer;
+  ssize_t size = 0;
   while (out.size() < kWriteBytes) {
     const uint8_t* bytes = nullptr;
-    const ssize_t size = nghttp2_session_mem_send(session_.get(), &bytes);
-    if (size < 0) return false;
-    if (size == 0) break;
+    size = nghttp2_session_mem_send(session_.get(), &bytes);
+    if (size <= 0) break;
     out.append(reinterpret_cast<const char*>(bytes), static_cast<size_t>(size));
   }
-  return true;
+  core_->stats.bytes_sent += out.size();
+  return size >= 0;
 }
 
 int Connection::OnSendData(Stream& stream, const uint8_t* frame_header, size_t length) {
@@ -277,11 +310,8 @@ int Connection::OnFrameSent(const nghttp2_frame& frame) {
   if (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA) return 0;
   ping_policy_.OnSent();
   if ((frame.hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return 0;
-  // The call is answered: a client that is still sending may stop.
-  const Stream* stream = Find(frame.hd.stream_id);
-  if (stream != nullptr && !stream->remote_ended()) {
-    nghttp2_submit_rst_stream(session_.get(), NGHTTP2_FLAG_NONE, frame.hd.stream_id, NGHTTP2_NO_ERROR);
-  }
+  Stream* stream = Find(frame.hd.stream_id);
+  if (stream != nullptr && !stream->remote_ended()) stream->OnAnsweredEarly();
   return 0;
 }
 
@@ -316,7 +346,6 @@ void Connection::Write(std::string_view bytes) {
   } else if (error) {
     return Close(CancelReason::kConnectionLost);
   }
-  core_->stats.bytes_sent += written;
   if (written == bytes.size()) return;
   unwritten_.append(bytes.substr(written));
   if (std::exchange(waiting_writable_, true)) return;
@@ -486,6 +515,7 @@ void Connection::Close(CancelReason reason) {
   session_.reset();
   socket_.close();
   FreeString(&unwritten_);
+  if (const auto http = std::exchange(http_, nullptr)) http->OnClosed();
   core_->OnConnectionClosed(*this);
 }
 

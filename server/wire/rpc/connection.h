@@ -19,6 +19,8 @@
 #include "boost/asio/ip/tcp.hpp"
 #include "boost/intrusive/list.hpp"
 #include "common/timer_queue.h"
+#include "server/wire/rpc/early_fields.h"
+#include "server/wire/rpc/http_service.h"
 #include "server/wire/rpc/keepalive.h"
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/server_core.h"
@@ -27,16 +29,20 @@
 
 namespace cairn::rpc {
 
-class Connection final : public std::enable_shared_from_this<Connection>, private TimerEntry {
+class Connection final : public std::enable_shared_from_this<Connection>,
+                         private TimerEntry,
+                         private HttpLink {
  public:
   Connection(std::shared_ptr<ServerCore> core, wire::Socket socket);
   ~Connection();
 
   void Start();
+  // Follows Start() for a connection from a port of the HTTP service.
+  void ServeOnlyHttp(std::string_view read_so_far);
   // Writes what the session has to say, as far as the socket takes it.
   void Flush();
   // Tells the client to go elsewhere, and ends once its calls have.
-  void Drain();
+  void Drain() override;
   // Ends all calls with UNAVAILABLE, then the connection.
   void Cut();
   // At once. Not from within a callback of the session.
@@ -47,8 +53,11 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   ServerCore& core() { return *core_; }
   nghttp2_session* session() { return session_.get(); }
   const std::shared_ptr<const std::string>& peer() const { return peer_; }
+  EarlyFields& early_fields() { return early_fields_; }
   Origin& origin() { return origin_; }
   void FlushSoon();
+  // Returns null if the HTTP service refuses this connection.
+  std::shared_ptr<HttpLinkHandler> BeginHttpCall(int32_t stream_id);
   void AddQueued(ptrdiff_t bytes, bool of_stream);
   void AddReceived(ptrdiff_t bytes);
   size_t queued_bytes() const { return queued_bytes_; }
@@ -64,7 +73,7 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
 
   // --- Called by the session. Non-zero is one of nghttp2's errors. ---
   int OnBeginHeaders(const nghttp2_frame& frame);
-  int OnHeader(const nghttp2_frame& frame, std::string_view name, std::string_view value);
+  int OnHeader(std::string_view name, std::string_view value);
   int OnFrame(const nghttp2_frame& frame);
   int OnDataChunk(int32_t stream_id, std::string_view chunk);
   int OnFrameSent(const nghttp2_frame& frame);
@@ -80,6 +89,9 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   using BlockedList =
       boost::intrusive::list<Stream, boost::intrusive::member_hook<Stream, ListHook, &Stream::blocked_hook>,
                              boost::intrusive::constant_time_size<false>>;
+
+  wire::Socket& socket() override { return socket_; }
+  void Release() override;
 
   void OnTimer() override;
   void WaitReadable();
@@ -116,9 +128,16 @@ class Connection final : public std::enable_shared_from_this<Connection>, privat
   size_t stream_count_ = 0;
   BlockedList blocked_;
   Stream* chunk_stream_ = nullptr;  // was fed a part of the bytes being received and has not copied it
+  // The header blocks of one connection never overlap.
+  Stream* headers_stream_ = nullptr;  // receives the current block
+  EarlyFields early_fields_;
   size_t queued_bytes_ = 0;
   size_t of_streams_bytes_ = 0;  // of them
   size_t received_bytes_ = 0;
+
+  std::shared_ptr<HttpLinkHandler> http_;  // set while the HTTP service counts this connection
+  int32_t last_http_stream_ = 0;
+  bool serves_only_http_ = false;
 
   PingPolicy ping_policy_;
   Time last_read_;

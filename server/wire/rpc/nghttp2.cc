@@ -17,9 +17,9 @@ int OnBeginHeaders(nghttp2_session*, const nghttp2_frame* frame, void* user) {
   return Of(user).OnBeginHeaders(*frame);
 }
 
-int OnHeader(nghttp2_session*, const nghttp2_frame* frame, const uint8_t* name, size_t name_size,
+int OnHeader(nghttp2_session*, const nghttp2_frame*, const uint8_t* name, size_t name_size,
              const uint8_t* value, size_t value_size, uint8_t, void* user) {
-  return Of(user).OnHeader(*frame, View(name, name_size), View(value, value_size));
+  return Of(user).OnHeader(View(name, name_size), View(value, value_size));
 }
 
 int OnFrame(nghttp2_session*, const nghttp2_frame* frame, void* user) { return Of(user).OnFrame(*frame); }

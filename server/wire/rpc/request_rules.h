@@ -6,10 +6,21 @@
 #ifndef CAIRN_SERVER_WIRE_RPC_REQUEST_RULES_H_
 #define CAIRN_SERVER_WIRE_RPC_REQUEST_RULES_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <string_view>
 
 namespace cairn::rpc {
+
+// A client whose headers exceed the limit by this factor loses its connection.
+inline constexpr size_t kHeaderFloodFactor = 8;
+
+inline bool IsGrpcContentType(std::string_view content_type) {
+  constexpr std::string_view kBase = "application/grpc";
+  if (!content_type.starts_with(kBase)) return false;
+  return content_type.size() == kBase.size() || content_type[kBase.size()] == '+' ||
+         content_type[kBase.size()] == ';';
+}
 
 class RequestRules {
  public:

@@ -36,6 +36,12 @@ void Server::ShowUserAgent(std::string_view path) { core_->router.Find(path)->sh
 
 void Server::SetHttp1Handler(Http1Handler handler) { core_->http1_handler = std::move(handler); }
 
+void Server::SetHttpService(std::shared_ptr<HttpService> service) { core_->http = std::move(service); }
+
+void Server::Take(wire::Socket socket, std::string_view read_so_far) {
+  core_->Take(std::move(socket), read_so_far);
+}
+
 std::vector<std::string> Server::ServiceNames() const { return core_->router.ServiceNames(); }
 
 absl::StatusOr<uint16_t> Server::Listen(const std::string& address, uint16_t port,

@@ -48,16 +48,22 @@ void ServerCore::RecheckCalls() {
   for (const std::shared_ptr<Connection>& connection : connections_) connection->RecheckCalls();
 }
 
-void ServerCore::Admit(wire::Socket socket) {
+void ServerCore::Take(wire::Socket socket, std::string_view read_so_far) {
+  if (const std::shared_ptr<Connection> connection = Admit(std::move(socket)))
+    connection->ServeOnlyHttp(read_so_far);
+}
+
+std::shared_ptr<Connection> ServerCore::Admit(wire::Socket socket) {
   if (connections_.size() >= options.max_connections) {
     ++stats.connections_refused;
-    return;  // the socket closes with its object
+    return nullptr;  // the socket closes with its object
   }
   ++stats.connections_accepted;
   auto connection = std::make_shared<Connection>(shared_from_this(), std::move(socket));
   connections_.insert(connection);
   stats.connections = connections_.size();
   connection->Start();
+  return connection;
 }
 
 void ServerCore::OnConnectionClosed(Connection& connection) {
@@ -109,6 +115,8 @@ void ServerCore::Close() {
   const std::vector<std::shared_ptr<Connection>> connections(connections_.begin(), connections_.end());
   for (const std::shared_ptr<Connection>& connection : connections)
     connection->Close(CancelReason::kShutdown);
+  http.reset();
+  http1_handler = nullptr;
   request_worker.Stop();
   dirty_.clear();
   timers->Stop();

@@ -7,12 +7,14 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <unordered_set>
 #include <vector>
 
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
 #include "common/timer_queue.h"
+#include "server/wire/rpc/http_service.h"
 #include "server/wire/rpc/nghttp2.h"
 #include "server/wire/rpc/output_queue.h"
 #include "server/wire/rpc/request_shape.h"
@@ -42,6 +44,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
 
   absl::StatusOr<uint16_t> Listen(const std::string& address, uint16_t port,
                                   TcpListener::OnTurnedAway on_turned_away, wire::PortTls tls);
+  void Take(wire::Socket socket, std::string_view read_so_far);
   void RecheckCalls();
   void Shutdown(absl::Duration grace, absl::AnyInvocable<void()> done);
   // Ends everything at once: no callback of this server runs afterwards, but those of calls being cancelled
@@ -62,6 +65,7 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
   const Http2Settings http2;
   Router router;
   Server::Http1Handler http1_handler;
+  std::shared_ptr<HttpService> http;
   Gate* gate = nullptr;
   RequestWorker request_worker{loop};
   OutputPool output_pool;
@@ -72,11 +76,13 @@ class ServerCore : public std::enable_shared_from_this<ServerCore> {
 
   // Scratch space, valid within one function: a connection at rest holds no buffers of its own.
   std::string read_buffer;
+  size_t grpc_bytes_read = 0;  // of read_buffer, without the bodies of HTTP requests
   std::string write_buffer;
   std::string message_buffer;  // a decompressed message
 
  private:
-  void Admit(wire::Socket socket);
+  // Returns null if the server has too many connections.
+  std::shared_ptr<Connection> Admit(wire::Socket socket);
   void FlushAll();
   void FinishShutdownIfDone();
 

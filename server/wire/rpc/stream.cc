@@ -21,8 +21,6 @@ constexpr size_t kMaxFreeStreams = 4096;
 constexpr size_t kMinCompressedBytes = 64;
 // More would hold up the loop: gzip takes 10 ms a mebibyte. A message of such a call may come as it is.
 constexpr size_t kMaxCompressedBytes = 64 << 10;
-// A client that goes on this far above the header limit gains nothing but our time.
-constexpr size_t kHeaderFloodFactor = 8;
 constexpr size_t kFieldOverheadBytes = 32;  // a field's weight in a header list, RFC 9113 section 6.5.2
 constexpr size_t kMaxQuotedBytes = 256;     // of what a client sent, within an error text
 constexpr size_t kMaxTokenBytes = 256;      // No valid token is so long.
@@ -37,13 +35,6 @@ bool AcceptsGzip(std::string_view list) {
     if (one == "gzip") return true;
   }
   return false;
-}
-
-bool IsGrpc(std::string_view content_type) {
-  constexpr std::string_view kBase = "application/grpc";
-  if (!content_type.starts_with(kBase)) return false;
-  return content_type.size() == kBase.size() || content_type[kBase.size()] == '+' ||
-         content_type[kBase.size()] == ';';
 }
 
 // What a field weighs as metadata. Several values of a "-bin" key, joined by commas, become entries that each
@@ -160,6 +151,38 @@ void Stream::ResetMalformed() {
   TellCancelled(CancelReason::kRefused);
 }
 
+void Stream::RefuseUnknownPath(std::string_view path) {
+  Refuse("200", GrpcCode::kUnimplemented,
+         connection_->core().router.WhyUnknown(path.substr(0, kMaxQuotedBytes)));
+}
+
+bool Stream::ExpectHttp() {
+  if (http_ != nullptr) return true;
+  if (has_content_type_ || connection_->core().http == nullptr) return false;
+  http_ = std::make_unique<HttpCall>(*connection_, id_);
+  const auto add = [this](std::string_view name, std::string_view value) {
+    http_->OnHeader(name, value, /*list_bytes=*/0);
+  };
+  if (method_ != nullptr) add(":path", method_->path);
+  connection_->early_fields().ForEach(add);
+  return true;
+}
+
+bool Stream::BeginHttp(bool end_stream) {
+  if (http_->has_grpc_content_type()) {
+    // Every other cause of ExpectHttp() has left a refusal.
+    if (refusal_ == nullptr) RefuseUnknownPath(http_->target());
+    http_.reset();
+    return false;
+  }
+  finished_ = true;  // Nothing that concerns gRPC runs for this stream.
+  remote_ended_ = end_stream;
+  refusal_.reset();
+  DropMetadata();
+  http_->Begin(/*has_body=*/!end_stream);
+  return true;
+}
+
 bool Stream::OnHeader(std::string_view name, std::string_view value) {
   if (malformed_) return true;
   // A token is only compared, so its characters need no check.
@@ -170,30 +193,43 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
     return true;
   }
   if (headers_complete_) return true;  // trailers of the client: gRPC gives them no meaning
-  const size_t limit = connection_->core().options.max_header_list_bytes;
   header_bytes_ += name.size() + value.size() + kFieldOverheadBytes;
+  if (http_ == nullptr) OnGrpcHeader(name, value);
+  if (http_ != nullptr) return http_->OnHeader(name, value, header_bytes_);
+  return header_bytes_ <= connection_->core().options.max_header_list_bytes * kHeaderFloodFactor;
+}
+
+void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
+  const size_t limit = connection_->core().options.max_header_list_bytes;
   if (header_bytes_ > limit) {
     Refuse("200", GrpcCode::kResourceExhausted, HeadersTooLarge(limit));
-    return header_bytes_ <= limit * kHeaderFloodFactor;
+    ExpectHttp();  // HTTP has its own limit.
+    return;
   }
-  if (is_token) {
-    token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.
-  } else if (name == ":path") {
+  if (name == ":path") {
     method_ = connection_->core().router.Find(value);
-    if (method_ == nullptr) {
-      Refuse("200", GrpcCode::kUnimplemented,
-             connection_->core().router.WhyUnknown(value.substr(0, kMaxQuotedBytes)));
-    }
-  } else if (name == ":method") {
-    if (value != "POST") {
-      Refuse("405", GrpcCode::kInternal,
-             "Received a HEADERS frame with :method " + Quoted(value) + " which should be POST");
-    }
-  } else if (name == "content-type") {
-    has_content_type_ = true;
-    if (!IsGrpc(value)) {
+    if (method_ == nullptr && !ExpectHttp()) RefuseUnknownPath(value);
+    return;
+  }
+  if (name == ":method") {
+    if (value == "POST") return;
+    Refuse("405", GrpcCode::kInternal,
+           "Received a HEADERS frame with :method " + Quoted(value) + " which should be POST");
+    ExpectHttp();
+    return;
+  }
+  if (name == "content-type") {
+    if (!IsGrpcContentType(value)) {
       Refuse("415", GrpcCode::kInvalidArgument, "invalid gRPC request content-type " + Quoted(value));
+      if (ExpectHttp()) return;
     }
+    has_content_type_ = true;
+    return;
+  }
+  if (name == ":scheme") return;
+  if (!has_content_type_) connection_->early_fields().Add(name, value);
+  if (name == "token") {
+    token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.
   } else if (name == "grpc-timeout") {
     const std::optional<absl::Duration> timeout = ParseTimeout(value);
     if (timeout) {
@@ -215,7 +251,7 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
     const size_t bytes = MetadataBytes(name, value);
     if (bytes > limit - metadata_bytes_) {
       Refuse("200", GrpcCode::kResourceExhausted, HeadersTooLarge(limit));
-      return true;
+      return;
     }
     metadata_bytes_ += bytes;
     if (!metadata_.AddFromWire(name, value)) {
@@ -223,7 +259,6 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
              "malformed binary metadata " + Quoted(value) + " in header " + Quoted(name));
     }
   }
-  return true;
 }
 
 void Stream::OnHeadersComplete(bool end_stream) {
@@ -235,7 +270,10 @@ void Stream::OnHeadersComplete(bool end_stream) {
     return ResetMalformed();
   }
   if (std::exchange(headers_complete_, true)) return OnEndStream();
-  if (!has_content_type_) Refuse("415", GrpcCode::kInvalidArgument, "missing gRPC request content-type");
+  if (!has_content_type_) {
+    if (ExpectHttp() && BeginHttp(end_stream)) return;
+    Refuse("415", GrpcCode::kInvalidArgument, "missing gRPC request content-type");
+  }
   if (encoding_ == Encoding::kUnknown) {
     Refuse("200", GrpcCode::kUnimplemented,
            "grpc: Decompressor is not installed for grpc-encoding " + encoding_name_);
@@ -339,7 +377,10 @@ void Stream::Start() {
 
 void Stream::OnData(std::string_view chunk) {
   withheld_window_ += chunk.size();
-  if (finished_) return;
+  if (finished_) {
+    if (http_ != nullptr) http_->OnData(chunk);
+    return;
+  }
   reader_.Feed(chunk);
   if (method_->factory) {
     Deliver();
@@ -361,7 +402,10 @@ void Stream::KeepChunk() {
 void Stream::OnEndStream() {
   if (remote_ended_) return;
   remote_ended_ = true;
-  if (finished_ || admitting_) return;
+  if (finished_ || admitting_) {
+    if (http_ != nullptr) http_->OnEndStream();
+    return;
+  }
   if (method_->factory) {
     Deliver();
   } else {
@@ -615,6 +659,12 @@ bool Stream::writable() const {
   return false;
 }
 
+void Stream::OnAnsweredEarly() {
+  if (http_ != nullptr) return http_->OnAnsweredEarly();
+  // The client may stop sending.
+  nghttp2_submit_rst_stream(connection_->session(), NGHTTP2_FLAG_NONE, id_, NGHTTP2_NO_ERROR);
+}
+
 void Stream::OnWritable() {
   if (!finished_ && handler_ != nullptr) handler_->OnWritable();
 }
@@ -698,7 +748,11 @@ void Stream::OnClosed(CancelReason reason) {
     TellCancelled(reason);
   }
   RecordTime();
-  if (started_) ++method_->stats.handled[static_cast<size_t>(code_)];
+  if (started_) {
+    ++method_->stats.handled[static_cast<size_t>(code_)];
+  } else if (http_ != nullptr) {
+    std::exchange(http_, nullptr)->OnClosed();
+  }
   handler_.reset();
   connection_ = nullptr;
 }

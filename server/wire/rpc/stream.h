@@ -1,4 +1,5 @@
 // One HTTP/2 stream as a gRPC call: the server's side of Call. Internal to server/wire/rpc.
+// A stream that turns out to carry an ordinary HTTP request passes its events to an HttpCall.
 //
 // Thread safety: none; the loop's thread.
 // Lifetime:      from a pool; lives while its connection's stream or any handle does. Detached (connection_
@@ -19,6 +20,7 @@
 #include "common/timer_queue.h"
 #include "server/wire/rpc/call.h"
 #include "server/wire/rpc/framing.h"
+#include "server/wire/rpc/http_call.h"
 #include "server/wire/rpc/output_queue.h"
 #include "server/wire/rpc/request_rules.h"
 #include "server/wire/rpc/router.h"
@@ -72,6 +74,8 @@ class Stream final : public Call, private TimerEntry {
   void OnClosed(CancelReason reason);
   // The server or a limit ends the call: the status goes out, the handler hears `reason`.
   void Fail(CancelReason reason, GrpcCode code, std::string_view message);
+  // The whole answer has left, and the client has not finished its request.
+  void OnAnsweredEarly();
   void OnWritable();
   // Ends the call if the gate no longer allows it.
   void Recheck();
@@ -100,6 +104,12 @@ class Stream final : public Call, private TimerEntry {
     std::string message;
   };
   void Refuse(std::string_view http_status, GrpcCode code, std::string message);
+  void OnGrpcHeader(std::string_view name, std::string_view value);
+  void RefuseUnknownPath(std::string_view path);
+  // Collects the headers in `http_`. Returns false if the request cannot be for the HTTP service.
+  bool ExpectHttp();
+  // Returns false if the request is a gRPC call after all. That call has a refusal.
+  bool BeginHttp(bool end_stream);
   // The request is no HTTP: resets the stream, without an answer.
   void ResetMalformed();
   // Of a call that is not begun.
@@ -144,6 +154,7 @@ class Stream final : public Call, private TimerEntry {
   RequestRules rules_;
   Metadata metadata_;
   std::string token_;
+  std::unique_ptr<HttpCall> http_;
   std::unique_ptr<Refusal> refusal_;  // the first reason found not to serve this call
   std::string encoding_name_;         // set when it is unknown
   uint32_t header_bytes_ = 0;

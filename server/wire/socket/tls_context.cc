@@ -14,11 +14,11 @@ namespace {
 
 int ProtocolOf(TlsVersion version) { return version == TlsVersion::kTls12 ? TLS1_2_VERSION : TLS1_3_VERSION; }
 
-// gRPC clients offer only h2. curl, browsers and probes offer both protocols, and need HTTP/1.1, because this
-// server speaks only gRPC over HTTP/2. Without a common protocol, the first decrypted bytes decide.
+// A proxy that offers both protocols may carry gRPC calls, which need h2. Without a common protocol, the
+// first decrypted bytes decide.
 int ChooseProtocol(SSL* /*ssl*/, const unsigned char** out, unsigned char* out_size,
                    const unsigned char* offered, unsigned offered_size, void* /*argument*/) {
-  static constexpr unsigned char kPreferred[] = "\x08http/1.1\x02h2";
+  static constexpr unsigned char kPreferred[] = "\x02h2\x08http/1.1";
   unsigned char* chosen = nullptr;
   if (offered_size == 0 || SSL_select_next_proto(&chosen, out_size, kPreferred, sizeof kPreferred - 1,
                                                  offered, offered_size) != OPENSSL_NPN_NEGOTIATED) {

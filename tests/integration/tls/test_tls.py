@@ -194,8 +194,10 @@ def test_a_backup_arrives_by_tls_and_can_be_restored(cluster, cli, tmp_path):
     assert restored.returncode == 0, restored
 
 
-@pytest.mark.parametrize("offered, chosen", [(["h2"], "h2"), (["h2", "http/1.1"], "http/1.1"), (["other"], None)])
-def test_alpn_chooses_http_1_if_the_client_offers_it(cluster, offered, chosen):
+@pytest.mark.parametrize(
+    "offered, chosen", [(["h2"], "h2"), (["http/1.1", "h2"], "h2"), (["http/1.1"], "http/1.1"), (["other"], None)]
+)
+def test_alpn_chooses_http_2_if_the_client_offers_it(cluster, offered, chosen):
     context = cluster.context()
     context.set_alpn_protocols(offered)
     with open_tls(cluster.members[0].ports["client"], context) as connection:

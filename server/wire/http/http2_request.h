@@ -1,0 +1,59 @@
+// One request on an HTTP/2 stream. Internal to server/wire/http.
+//
+// Thread safety: the loop's thread.
+// Lifetime:      shared. It uses `peer` and `call` until it calls `on_end`, which happens once.
+#ifndef CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
+#define CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/functional/any_invocable.h"
+#include "server/wire/http/http_exchange.h"
+#include "server/wire/rpc/http_call.h"
+#include "server/wire/rpc/http_service.h"
+
+namespace cairn::server {
+
+class Http2Request final : public HttpExchange, public rpc::HttpCallHandler {
+ public:
+  // With `is_excess`, the server has too many open requests and answers this one with 503.
+  Http2Request(std::shared_ptr<HttpCore> shared, HttpPeer& peer, rpc::HttpCall& call, bool is_excess,
+               absl::AnyInvocable<void()> on_end);
+
+  void OnHead(rpc::HttpHead head) override;
+  void OnBody(std::string_view chunk) override;
+  void OnBodyEnd() override;
+  void OnProgress() override;
+  void OnAnsweredEarly() override;
+  void OnClosed() override;
+
+ private:
+  HttpPeer& peer() override { return peer_; }
+  void WriteAnswer(HttpResponse answer) override;
+  void WriteStreamHead(const HttpResponse& head) override;
+  void WritePart(std::string part) override;
+  void WriteStreamEnd() override;
+  size_t held_bytes() const override;
+  void WatchClient() override {}  // HTTP/2 always reports a client that leaves.
+  void OnAbort() override;
+
+  // Returns false if it has refused the request.
+  bool ReadLength();
+  void RefuseWrongLength();
+
+  HttpPeer& peer_;
+  rpc::HttpCall* call_;  // null after the end
+  const bool is_excess_;
+  absl::AnyInvocable<void()> on_end_;
+  std::optional<uint64_t> length_;  // as the request declares it
+  bool draining_ = false;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
