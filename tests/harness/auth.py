@@ -9,7 +9,6 @@ with secured(server) as cluster:
 import base64
 import contextlib
 import functools
-import http.client
 import json
 import pathlib
 import re
@@ -22,6 +21,7 @@ from google.protobuf import descriptor_pb2
 from . import prometheus
 from .api import CHANNEL_OPTIONS, Api
 from .cluster import Cluster, free_port
+from .http_versions import http_connection
 from .waiting import despite_elections
 
 PATIENCE_SECONDS = 60
@@ -231,7 +231,7 @@ def secured(program, members=1, flags=()):
 
 def send_http(endpoint, method, target, body=None, headers=None, source=1):
     """Sends a request from 127.0.0.`source` and returns its connection. A body that is a dict is sent as JSON."""
-    connection = http.client.HTTPConnection(endpoint, timeout=PATIENCE_SECONDS, source_address=(f"127.0.0.{source}", 0))
+    connection = http_connection(endpoint, timeout=PATIENCE_SECONDS, source_address=(f"127.0.0.{source}", 0))
     connection.request(method, target, json.dumps(body) if isinstance(body, dict) else body, headers or {})
     return connection
 

@@ -8,7 +8,6 @@ with TlsCluster("build/cairnd") as cluster:
 
 import contextlib
 import dataclasses
-import http.client
 import ipaddress
 import pathlib
 import secrets
@@ -23,6 +22,7 @@ import grpc
 from . import prometheus
 from .api import Api, Client
 from .cluster import Cluster, free_port
+from .http_versions import http_connection
 from .waiting import despite_elections
 
 PATIENCE = 60
@@ -296,7 +296,7 @@ class TlsCluster(Cluster):
     def https(self, member, port="client", identity=ROOT):
         """Returns an http.client connection as a context manager."""
         number, context = self.members[member].ports[port], self.context(identity)
-        return contextlib.closing(http.client.HTTPSConnection("127.0.0.1", number, timeout=PATIENCE, context=context))
+        return contextlib.closing(http_connection("127.0.0.1", number, timeout=PATIENCE, context=context))
 
     def ask(self, member, method, target, body=None, headers=None, port="client", identity=ROOT):
         with self.https(member, port, identity) as connection:
@@ -304,7 +304,7 @@ class TlsCluster(Cluster):
 
     def metrics_text(self, member):
         port = self.members[member].ports["probes"]
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE)) as connection:
+        with contextlib.closing(http_connection("127.0.0.1", port, timeout=PATIENCE)) as connection:
             return exchange(connection, "GET", "/metrics")[1].decode()
 
     def metric(self, member, name, **labels):

@@ -1,7 +1,6 @@
 """Users, rights and session tokens on real members."""
 
 import contextlib
-import http.client
 import subprocess
 
 import pytest
@@ -29,6 +28,7 @@ from harness.auth import (
     secured,
     send_http,
 )
+from harness.http_versions import http_connection
 
 INSTANCE = {"service": "web", "id": "first", "address": "10.0.0.1", "ports": [{"number": 80}]}
 
@@ -250,7 +250,7 @@ def test_refused_writes_stay_out_of_the_log(server):
 )
 def test_an_oversized_body_without_a_login_is_refused_before_it_arrives(one, port, method, path):  # etcd #22147
     endpoint = one.members[0].ports[port]
-    with contextlib.closing(http.client.HTTPConnection(endpoint, timeout=PATIENCE_SECONDS)) as connection:
+    with contextlib.closing(http_connection(endpoint, timeout=PATIENCE_SECONDS)) as connection:
         connection.request(method, path, headers={"Content-Length": str(1 << 30)})
         assert connection.getresponse().status == 413
 

@@ -31,6 +31,7 @@ from harness.auth import (
     revoke,
     secured,
 )
+from harness.http_versions import http_connection
 from harness.waiting import wait_until
 
 NODES = "consul-nodes"
@@ -45,7 +46,7 @@ class Client:
         self.headers = headers or ({"Authorization": f"Bearer {token}"} if token else {})
 
     def send(self, method, target, body=None, headers=None):
-        connection = http.client.HTTPConnection(self.endpoint, timeout=PATIENCE_SECONDS, source_address=(self.node, 0))
+        connection = http_connection(self.endpoint, timeout=PATIENCE_SECONDS, source_address=(self.node, 0))
         text = json.dumps(body) if isinstance(body, dict | list) else body
         connection.request(method, target, text, {**self.headers, **(headers or {})})
         return connection

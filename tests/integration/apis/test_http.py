@@ -1,7 +1,6 @@
-"""HTTP/1.1 on the client port: health, version and metrics of real members, and what hostile clients cost there."""
+"""HTTP on the client port: health, version and metrics of real members, and what hostile clients cost there."""
 
 import contextlib
-import http.client
 import json
 import pathlib
 import random
@@ -16,6 +15,7 @@ import pytest
 
 from guard import Guard, open_files, resident_bytes
 from harness import Cluster, wait_until
+from harness.http_versions import http_connection
 from harness.prometheus import parse
 
 FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
@@ -26,7 +26,7 @@ ACTIVATE, DEACTIVATE = 1, 2
 
 def get(member, target, method="GET", timeout=10):
     """Status and body."""
-    connection = http.client.HTTPConnection(member.endpoint, timeout=timeout)
+    connection = http_connection(member.endpoint, timeout=timeout)
     try:
         connection.request(method, target)
         answer = connection.getresponse()
@@ -199,7 +199,7 @@ def test_both_protocols_are_served_at_once(shared_cluster, member):
     answers = []
 
     def ask_http():
-        connection = http.client.HTTPConnection(member.endpoint, timeout=10)
+        connection = http_connection(member.endpoint, timeout=10)
         for number in range(300):  # one connection, kept
             connection.request("GET", "/metrics" if number % 10 == 0 else "/health")
             answer = connection.getresponse()

@@ -1,7 +1,6 @@
 """/kv/KEY of real members: values as they are, conditions by revision, waiting, events, listings; beside gRPC."""
 
 import base64
-import http.client
 import json
 import socket
 import threading
@@ -10,6 +9,7 @@ import urllib.parse
 import pytest
 
 from harness import Client, Cluster
+from harness.http_versions import http_connection
 
 FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 
@@ -31,7 +31,7 @@ class Answer:
 
 def ask(member, method, target, body=None, timeout=30, **headers):
     """A header is given as if_match=…"""
-    connection = http.client.HTTPConnection(member.endpoint, timeout=timeout)
+    connection = http_connection(member.endpoint, timeout=timeout)
     try:
         named = {name.replace("_", "-"): value for name, value in headers.items()}
         connection.request(method, target, body=body, headers=named)
@@ -44,7 +44,7 @@ class Events:
     """Server-sent events of a request under way."""
 
     def __init__(self, member, target, **headers):
-        self.connection = http.client.HTTPConnection(member.endpoint, timeout=30)
+        self.connection = http_connection(member.endpoint, timeout=30)
         named = {name.replace("_", "-"): value for name, value in headers.items()}
         self.connection.request("GET", target, headers=named)
         self.response = self.connection.getresponse()

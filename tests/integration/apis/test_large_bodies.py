@@ -1,9 +1,9 @@
 """The early refusal of a large body reaches a client that is still sending, with and without TLS."""
 
 import contextlib
-import http.client
 
 import pytest
+from harness.http_versions import http_connection
 from harness.tls import PATIENCE, TlsCluster, exchange
 
 MIB = 1 << 20
@@ -23,7 +23,7 @@ def cluster(server, api):
 def connect(cluster, scheme, port):
     if scheme == "https":
         return cluster.https(0, port)
-    return contextlib.closing(http.client.HTTPConnection("127.0.0.1", cluster.members[0].ports[port], timeout=PATIENCE))
+    return contextlib.closing(http_connection("127.0.0.1", cluster.members[0].ports[port], timeout=PATIENCE))
 
 
 @pytest.mark.parametrize("scheme", ["http", "https"])

@@ -1,6 +1,5 @@
 """etcd's v2 keys API: each answer beside that of etcd's own, and what only a cluster and two APIs on one store show."""
 
-import http.client
 import json
 import re
 import shutil
@@ -10,6 +9,7 @@ import urllib.parse
 import pytest
 
 from harness import Client, Cluster
+from harness.http_versions import http_connection
 
 FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 
@@ -27,7 +27,7 @@ class Answer:
 
 def ask(member, method, path, fields=None, timeout=30):
     """Fields stand in the query of a GET or DELETE, else in the body."""
-    connection = http.client.HTTPConnection(member.endpoint, timeout=timeout)
+    connection = http_connection(member.endpoint, timeout=timeout)
     form = urllib.parse.urlencode(fields or {})
     try:
         if method in ("GET", "DELETE"):
@@ -330,7 +330,7 @@ def test_a_member_that_starts_knows_the_events_before(server):
 
 def test_a_stream_brings_every_event_a_line_each(members):
     index = keys(members[0], "PUT", "/stream/begin", value="x").json["node"]["modifiedIndex"]
-    connection = http.client.HTTPConnection(members[1].endpoint, timeout=30)
+    connection = http_connection(members[1].endpoint, timeout=30)
     try:
         connection.request("GET", f"/v2/keys/stream?wait=true&stream=true&recursive=true&waitIndex={index}")
         response = connection.getresponse()
@@ -345,7 +345,7 @@ def test_a_stream_brings_every_event_a_line_each(members):
 # More than the member and the connection hold for a client that does not read.
 def test_a_stream_goes_on_when_a_slow_client_reads_again(members):
     index = keys(members[0], "PUT", "/slow/begin", value="x").json["node"]["modifiedIndex"]
-    connection = http.client.HTTPConnection(members[1].endpoint, timeout=60)
+    connection = http_connection(members[1].endpoint, timeout=60)
     try:
         connection.request("GET", f"/v2/keys/slow?wait=true&stream=true&recursive=true&waitIndex={index}")
         response = connection.getresponse()

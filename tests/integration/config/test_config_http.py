@@ -1,7 +1,6 @@
 """/v1/config of real members: what one call does over HTTP, gRPC shows at the same revision on every member."""
 
 import contextlib
-import http.client
 import json
 import urllib.parse
 
@@ -9,6 +8,7 @@ import pytest
 from google.protobuf import json_format
 
 from harness import Api, Client, wait_until
+from harness.http_versions import http_connection
 
 PROTO = "proto/cairn/v1/config.proto"
 FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
@@ -27,7 +27,7 @@ def connect_all(config, cluster):
 
 def ask(member, method, target, body=None, timeout=30):
     """The status and the JSON of an answer."""
-    connection = http.client.HTTPConnection(member.endpoint, timeout=timeout)
+    connection = http_connection(member.endpoint, timeout=timeout)
     try:
         connection.request(method, target, body=None if body is None else json.dumps(body))
         response = connection.getresponse()
@@ -73,7 +73,7 @@ class Events:
     """A watch's server-sent events."""
 
     def __init__(self, member, last_id=None, **query):
-        self.connection = http.client.HTTPConnection(member.endpoint, timeout=30)
+        self.connection = http_connection(member.endpoint, timeout=30)
         headers = {} if last_id is None else {"Last-Event-ID": last_id}
         self.connection.request("GET", f"/v1/config/watch?{urllib.parse.urlencode(query)}", headers=headers)
         self.response = self.connection.getresponse()

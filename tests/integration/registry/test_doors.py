@@ -4,7 +4,6 @@ They show the same instances at the same revision, and all of them refuse what m
 """
 
 import contextlib
-import http.client
 import json
 import random
 import socket
@@ -19,6 +18,7 @@ from harness import Api, Client, Cluster, despite_elections, wait_until
 from harness.agent import Agent
 from harness.auth import metric_total
 from harness.cluster import free_port
+from harness.http_versions import http_connection
 
 PROTO = "proto/cairn/v1/registry.proto"
 PASSING, CRITICAL = 2, 4  # InstanceState
@@ -47,7 +47,7 @@ def doors(server):
 
 def ask(port, method, target, body=None, timeout=20):
     """The status, headers and body of one HTTP request."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
+    connection = http_connection("127.0.0.1", port, timeout=timeout)
     try:
         connection.request(method, target, body)
         answer = connection.getresponse()
@@ -191,7 +191,7 @@ def test_every_door_offers_dead_instances_only_as_the_last_resort(doors, registr
         watch = calls.Watch(healthy, timeout=60)
         assert next(watch).degraded
         index = ask(member.ports["consul"], "GET", consul)[1]["X-Consul-Index"]
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", member.ports["consul"], timeout=60)) as blocked:
+        with contextlib.closing(http_connection("127.0.0.1", member.ports["consul"], timeout=60)) as blocked:
             blocked.request("GET", f"{consul}&index={index}")
             put(*live, ttl_s=600)
             assert {one["Service"]["Address"] for one in json.load(blocked.getresponse())} == live

@@ -1,13 +1,13 @@
 """What the TLS flags do to a member, which files stop its start, and how it guards against pages of other sites."""
 
 import contextlib
-import http.client
 import ssl
 import subprocess
 
 import pytest
 from harness import Client, Cluster, wait_until
 from harness.cluster import free_port
+from harness.http_versions import http_connection
 from harness.tls import (
     LOOPBACK,
     PATIENCE,
@@ -155,7 +155,7 @@ def plain(server, api):
 
 def ask(cluster, method, target, headers=None, port="client"):
     address = cluster.members[0].flag(f"listen-{port}-urls").removeprefix("http://")
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=PATIENCE)) as connection:
+    with contextlib.closing(http_connection(address, timeout=PATIENCE)) as connection:
         return exchange(connection, method, target, headers=headers)
 
 

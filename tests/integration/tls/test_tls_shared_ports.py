@@ -1,7 +1,6 @@
 """One port serves both http and https. A plain connection on such a port counts as plain for every rule."""
 
 import contextlib
-import http.client
 import socket
 import ssl
 import struct
@@ -10,6 +9,7 @@ import subprocess
 import grpc
 import pytest
 from harness import Client, wait_until
+from harness.http_versions import http_connection
 from harness.tls import HTTPS_PORTS, PATIENCE, TlsCluster, client_hello, enable_auth, exchange, read_until_closed
 
 
@@ -31,7 +31,7 @@ def connect(cluster, port):
 
 
 def ask_plain(cluster, port, target, headers=None):
-    connection = http.client.HTTPConnection("127.0.0.1", cluster.members[0].ports[port], timeout=PATIENCE)
+    connection = http_connection("127.0.0.1", cluster.members[0].ports[port], timeout=PATIENCE)
     with contextlib.closing(connection):
         return exchange(connection, "GET", target, headers=headers)
 

@@ -1,6 +1,7 @@
 cairn_test(http_test
   SOURCES
     ${unit}/server/api/metrics/health_test.cc
+    http2_server_test.cc
     http_message_test.cc
     http_router_test.cc
     http_server_test.cc
