@@ -28,15 +28,15 @@ class Http2Connection final : public HttpConnection,
   }
 
   bool serving() const override {
-    return std::ranges::any_of(requests_, [](const auto& request) { return request->is_serving(); });
+    return (link_ != nullptr && link_->has_unsent_bytes()) ||
+           std::ranges::any_of(requests_, [](const auto& request) { return request->is_serving(); });
   }
 
   void Close() override {
-    if (link_ == nullptr) return;
     const std::shared_ptr<Http2Connection> self = shared_from_this();
     rpc::HttpLink* const link = std::exchange(link_, nullptr);
     for (const auto& request : Requests(requests_)) request->Abort();
-    link->Release();
+    if (link != nullptr) link->Release();
     Leave();
   }
 
@@ -49,12 +49,11 @@ class Http2Connection final : public HttpConnection,
     for (const auto& request : Requests(requests_)) request->RecheckCaller();
   }
 
-  // HTTP/1.1 has one request for each connection, so the limit on connections bounds its requests. Here, each
-  // connection may always have one request too. Refusals hold memory until they are read, so they have a
-  // bound as well.
+  // HTTP/1.1 has one request for each connection, so the limit on connections bounds requests here too.
+  // Refusals hold memory until they are read, so they have a bound as well.
   std::shared_ptr<rpc::HttpCallHandler> OnCall(rpc::HttpCall& call) override {
     const size_t limit = core_->options.max_connections;
-    const bool is_excess = !requests_.empty() && core_->http2_requests >= limit;
+    const bool is_excess = core_->http2_requests >= limit && !IsWithinShare();
     if (is_excess) core_->TellLimit(kTooManyOpenRequests);
     if (is_excess && core_->http2_requests >= 2 * limit) return nullptr;
     ++core_->http2_requests;
@@ -66,7 +65,8 @@ class Http2Connection final : public HttpConnection,
   }
 
   void OnClosed() override {
-    if (std::exchange(link_, nullptr) != nullptr) Leave();
+    link_ = nullptr;
+    if (requests_.empty()) Leave();
   }
 
  private:
@@ -74,23 +74,35 @@ class Http2Connection final : public HttpConnection,
 
   void OnTimer() override { Close(); }
 
+  // One greedy connection must not lock the others out.
+  bool IsWithinShare() const {
+    const size_t limit = core_->options.max_connections;
+    return requests_.empty() ||
+           (requests_.size() < limit / core_->connections.size() && core_->http2_requests < 3 * limit);
+  }
+
   void OnEnd(Requests::iterator place) {
     --core_->http2_requests;
     requests_.erase(place);
-    if (requests_.empty()) core_->SetTimer(*this, core_->options.idle_timeout);
+    if (!requests_.empty()) return;
+    if (link_ == nullptr) return Leave();
+    core_->SetTimer(*this, core_->options.idle_timeout);
   }
 
   void Leave() {
+    if (std::exchange(has_left_, true)) return;
+    const std::shared_ptr<Http2Connection> self = shared_from_this();
     core_->timers->Cancel(*this);
     core_->Remove(place_);
   }
 
   const std::shared_ptr<HttpCore> core_;
-  rpc::HttpLink* link_;  // null once the connection has left the server
+  rpc::HttpLink* link_;  // null once the connection has closed, which its requests can outlive
   // The gate reads a token differently for HTTP and gRPC, so they must not share the login that Origin keeps.
   HttpPeer peer_;
   HttpCore::Connections::iterator place_;
   Requests requests_;
+  bool has_left_ = false;
 };
 
 class Http2Service final : public rpc::HttpService {

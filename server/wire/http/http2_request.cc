@@ -95,6 +95,7 @@ void Http2Request::OnBodyEnd() {
 // --- The answer ---
 
 void Http2Request::WriteAnswer(HttpResponse answer) {
+  if (call_ == nullptr) return AbortSoon();
   const bool may_have_body = answer.status != 204 && answer.status != 304;
   const bool has_body = may_have_body && !is_head() && !answer.body.empty();
   const std::string length = std::to_string(answer.body.size());
@@ -107,12 +108,16 @@ void Http2Request::WriteAnswer(HttpResponse answer) {
 }
 
 void Http2Request::WriteStreamHead(const HttpResponse& head) {
-  call_->SendHead(head.status, FieldsOf(head), /*has_body=*/true);
+  if (call_ != nullptr) call_->SendHead(head.status, FieldsOf(head), /*has_body=*/true);
 }
 
-void Http2Request::WritePart(std::string part) { call_->Send(std::move(part)); }
+void Http2Request::WritePart(std::string part) {
+  if (call_ != nullptr) call_->Send(std::move(part));
+}
 
-void Http2Request::WriteStreamEnd() { call_->End(); }
+void Http2Request::WriteStreamEnd() {
+  if (call_ != nullptr) call_->End();
+}
 
 size_t Http2Request::held_bytes() const { return call_ == nullptr ? 0 : call_->held_bytes(); }
 
@@ -131,9 +136,20 @@ void Http2Request::OnAnsweredEarly() {
   if (gone) gone();
 }
 
+// A handler cannot be stopped until it waits or answers. As over HTTP/1.1, its request counts in the limits
+// until then, or clients that cancel and retry would pile up work without bound.
 void Http2Request::OnClosed() {
   call_ = nullptr;
-  Abort();
+  if (!is_serving() || is_answered() || is_waiting()) Abort();
+}
+
+void Http2Request::WatchClient() {
+  if (call_ == nullptr) AbortSoon();
+}
+
+// The handler must not hear of the end within its own call.
+void Http2Request::AbortSoon() {
+  boost::asio::post(core().loop, [self = shared_from_this()] { self->Abort(); });
 }
 
 void Http2Request::OnAbort() {

@@ -1,7 +1,8 @@
 // One request on an HTTP/2 stream. Internal to server/wire/http.
 //
 // Thread safety: the loop's thread.
-// Lifetime:      shared. It uses `peer` and `call` until it calls `on_end`, which happens once.
+// Lifetime:      shared. It uses `peer` until it calls `on_end`, which happens once. It can outlive its
+// stream.
 #ifndef CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
 #define CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
 
@@ -39,15 +40,16 @@ class Http2Request final : public HttpExchange, public rpc::HttpCallHandler {
   void WritePart(std::string part) override;
   void WriteStreamEnd() override;
   size_t held_bytes() const override;
-  void WatchClient() override {}  // HTTP/2 always reports a client that leaves.
+  void WatchClient() override;
   void OnAbort() override;
 
   // Returns false if it has refused the request.
   bool ReadLength();
   void RefuseWrongLength();
+  void AbortSoon();
 
   HttpPeer& peer_;
-  rpc::HttpCall* call_;  // null after the end
+  rpc::HttpCall* call_;  // null once the stream has closed
   const bool is_excess_;
   absl::AnyInvocable<void()> on_end_;
   std::optional<uint64_t> length_;  // as the request declares it

@@ -89,6 +89,7 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange>, private 
   bool is_aborted() const { return aborted_; }
   bool is_head() const { return head_; }
   bool is_refused() const { return refused_; }
+  bool is_answered() const { return answered_; }
   bool is_streaming() const { return streaming_; }
   bool is_waiting() const { return static_cast<bool>(gone_) || streaming_; }
 

@@ -72,17 +72,28 @@ void Connection::ServeOnlyHttp(std::string_view read_so_far) {
 }
 
 std::shared_ptr<HttpLinkHandler> Connection::BeginHttpCall(int32_t stream_id) {
+  --core_->stats.calls;  // Every stream begins and ends as a gRPC call.
+  ++http_streams_;
   last_http_stream_ = stream_id;
   if (http_ == nullptr) http_ = core_->http->OnLink(*this);
+  if (http_ == nullptr && !ServesGrpc()) Drain();
   return http_;
+}
+
+void Connection::EndHttpCall() {
+  ++core_->stats.calls;
+  --http_streams_;
+}
+
+bool Connection::ServesGrpc() const {
+  if (serves_only_http_ || session_ == nullptr) return false;
+  return stream_count_ > http_streams_ ||
+         nghttp2_session_get_last_proc_stream_id(session_.get()) != last_http_stream_;
 }
 
 void Connection::Release() {
   http_.reset();
-  const bool serves_grpc =
-      !serves_only_http_ && session_ != nullptr &&
-      (stream_count_ > 0 || nghttp2_session_get_last_proc_stream_id(session_.get()) != last_http_stream_);
-  if (!serves_grpc) Cut();
+  if (!ServesGrpc()) Cut();
 }
 
 // --- Reading ---

@@ -58,6 +58,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   void FlushSoon();
   // Returns null if the HTTP service refuses this connection.
   std::shared_ptr<HttpLinkHandler> BeginHttpCall(int32_t stream_id);
+  void EndHttpCall();
   void AddQueued(ptrdiff_t bytes, bool of_stream);
   void AddReceived(ptrdiff_t bytes);
   size_t queued_bytes() const { return queued_bytes_; }
@@ -91,7 +92,10 @@ class Connection final : public std::enable_shared_from_this<Connection>,
                              boost::intrusive::constant_time_size<false>>;
 
   wire::Socket& socket() override { return socket_; }
+  bool has_unsent_bytes() const override { return !unwritten_.empty(); }
   void Release() override;
+  // True if a gRPC call is open, or if the last request was one.
+  bool ServesGrpc() const;
 
   void OnTimer() override;
   void WaitReadable();
@@ -136,6 +140,7 @@ class Connection final : public std::enable_shared_from_this<Connection>,
   size_t received_bytes_ = 0;
 
   std::shared_ptr<HttpLinkHandler> http_;  // set while the HTTP service counts this connection
+  size_t http_streams_ = 0;                // of stream_count_
   int32_t last_http_stream_ = 0;
   bool serves_only_http_ = false;
 

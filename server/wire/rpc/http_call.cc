@@ -61,10 +61,8 @@ bool HttpCall::has_grpc_content_type() const {
 }
 
 void HttpCall::Begin(bool has_body) {
-  ServerCore& core = connection_.core();
-  core.timers->Cancel(*this);
+  connection_.core().timers->Cancel(*this);
   begun_ = true;
-  --core.stats.calls;  // The connection counts every stream as a gRPC call.
   const std::shared_ptr<HttpLinkHandler> link = connection_.BeginHttpCall(id_);
   if (link != nullptr) handler_ = link->OnCall(*this);
   HttpHead head = std::exchange(head_, HttpHead());
@@ -92,7 +90,7 @@ void HttpCall::OnAnsweredEarly() {
 }
 
 void HttpCall::OnClosed() {
-  if (begun_) ++connection_.core().stats.calls;
+  if (begun_) connection_.EndHttpCall();
   if (const auto handler = std::exchange(handler_, nullptr)) handler->OnClosed();
 }
 

@@ -51,6 +51,8 @@ class HttpLink {
  public:
   // Only for the connection's addresses and certificate.
   virtual wire::Socket& socket() = 0;
+  // True while the socket has not taken the end of an answer.
+  virtual bool has_unsent_bytes() const = 0;
   // Sends the client to another server. The connection ends after its last stream.
   virtual void Drain() = 0;
   // Drops the connection's handler, and ends the connection unless gRPC calls use it. A later HTTP request

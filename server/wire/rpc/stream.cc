@@ -702,7 +702,11 @@ void Stream::Fail(CancelReason reason, GrpcCode code, std::string_view message) 
   finished_ = true;
   code_ = code;
   message_ = EncodeStatusMessage(message);
-  if (output_.within_message()) {
+  if (!headers_complete_) {
+    // The request may be for an HTTP route, whose client would take gRPC's status 200 for a success.
+    nghttp2_submit_rst_stream(connection_->session(), NGHTTP2_FLAG_NONE, id_, NGHTTP2_REFUSED_STREAM);
+    connection_->FlushSoon();
+  } else if (output_.within_message()) {
     // The client has a part of a message: trailers now would look like a broken stream to it. etcd's Go and
     // Java clients resume a watch that broke, and take one that was cancelled for over.
     connection_->core().timers->Cancel(*this);

@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import http.client
 import json
 import pathlib
 import subprocess
@@ -10,6 +9,7 @@ import subprocess
 import grpc
 import pytest
 from harness import Api, Client, Cluster
+from harness.http_versions import http_connection
 
 MIB = 1 << 20
 NAMESPACE = "acme/test/shop"
@@ -22,7 +22,7 @@ def single(server):
 
 
 def send(cluster, method, path, body):
-    with contextlib.closing(http.client.HTTPConnection(cluster.endpoints[0], timeout=60)) as connection:
+    with contextlib.closing(http_connection(cluster.endpoints[0], timeout=60)) as connection:
         connection.request(method, path, body if isinstance(body, str) else json.dumps(body))
         response = connection.getresponse()
         return response.status, response.read().decode()

@@ -1,12 +1,12 @@
 """A member in a network namespace of its own: what other machines may do there, and the start line of kubeadm."""
 
 import contextlib
-import http.client
 import subprocess
 
 import grpc
 import pytest
 from harness import Api, Client, find_build_directory, wait_until
+from harness.http_versions import http_connection
 from harness.namespaces import NamespacedCluster
 from harness.tls import (
     LOOPBACK,
@@ -38,7 +38,7 @@ def on_the_machine(member, *command):
 
 
 def https_get(member, context, target):
-    connection = http.client.HTTPSConnection(member.address, 2379, timeout=PATIENCE, context=context)
+    connection = http_connection(member.address, 2379, timeout=PATIENCE, context=context)
     with contextlib.closing(connection):
         return exchange(connection, "GET", target)
 

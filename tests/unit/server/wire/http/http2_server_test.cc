@@ -4,6 +4,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -43,8 +44,9 @@ class Http2ServerTest : public ::testing::TestWithParam<bool> {
     router.Add("GET", "/large", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
       reply(HttpResponse::Text(200, std::string(kLargeBytes, 'x')));
     });
-    router.Add("GET", "/held", Rule::kOpen,
-               [this](const HttpRequest&, HttpReply reply) { held_.push_back(std::move(reply)); });
+    const auto hold = [this](const HttpRequest&, HttpReply reply) { held_.push_back(std::move(reply)); };
+    router.Add("GET", "/held", Rule::kOpen, hold);
+    router.Add("PUT", "/held", Rule::kOpen, hold, kLargeBytes);
     router.Add("GET", "/waits", Rule::kOpen, [this](const HttpRequest&, HttpReply reply) {
       reply.WhenGone([this] { ++gone_; });
       held_.push_back(std::move(reply));
@@ -333,17 +335,119 @@ TEST_P(Http2ServerTest, OneWaitingRequestTooManyIsRefusedAndShortOnesAreServed) 
 }
 
 TEST_P(Http2ServerTest, OneConnectionCannotOpenRequestsWithoutEndOrLockOthersOut) {
-  options_.max_connections = 2;
+  options_.max_connections = 4;
   Start();
   Http2Client& greedy = Connect(/*window=*/0);
-  std::vector<uint32_t> ids(5);
+  std::vector<uint32_t> ids(9);
   for (uint32_t& id : ids) id = greedy.Request("GET", "/held");
-  EXPECT_EQ(Await(greedy, ids[4]).reset, uint32_t{NGHTTP2_REFUSED_STREAM});
-  greedy.Widen(ids[3]);
-  EXPECT_THAT(Await(greedy, ids[3]).body, HasSubstr("too many requests are open at this member (limit 2)"));
-  EXPECT_EQ(greedy[ids[3]].status(), "503");
-  EXPECT_EQ(held_.size(), 2U);
+  EXPECT_EQ(Await(greedy, ids[8]).reset, uint32_t{NGHTTP2_REFUSED_STREAM});
+  EXPECT_EQ(held_.size(), 4U);
   EXPECT_THAT(limits_told_, Contains(HasSubstr("too many were open")));
+  Http2Client& modest = Connect();
+  OpenStream(modest);
+  ExpectServes(modest);
+  greedy.Widen(ids[4]);
+  EXPECT_THAT(Await(greedy, ids[4]).body, HasSubstr("too many requests are open at this member (limit 4)"));
+  EXPECT_EQ(greedy[ids[4]].status(), "503");
+}
+
+TEST_P(Http2ServerTest, ACancelledRequestCountsUntilItsHandlerAnswersOrWaits) {
+  options_.max_connections = 2;
+  Start();
+  Http2Client& client = Connect();
+  for (int i = 0; i < 2; ++i) {
+    const uint32_t id = client.Request("PUT", "/held");
+    client.Body(id, "x");
+    client.Cancel(id);
+  }
+  EXPECT_EQ(Get(client, "/held").status(), "503");
+  client.Close();
+  ExpectServes(Connect());
+  EXPECT_EQ(held_.size(), 2U);
+  EXPECT_GT(Stats().buffered_bytes, 0U);
+
+  held_.front()(HttpResponse::Text(200, "late\n"));
+  held_.back().WhenGone([this] { ++gone_; });
+  EXPECT_EQ(gone_, 0U);
+  RunUntil([&] { return gone_ == 1 && Stats().connections == 1; });
+  EXPECT_EQ(Stats().buffered_bytes, 0U);
+}
+
+TEST_P(Http2ServerTest, ANewConnectionReplacesOneWithAnUnfinishedRequestButNoBusyOne) {
+  options_.max_connections = 1;
+  Start();
+  Http2Client& slow = Connect();
+  const uint32_t id = slow.Request("POST", "/echo", {{"expect", "100-continue"}});
+  RunUntil([&] { return slow[id].status() == "100"; });
+  Http2Client& busy = Connect();
+  OpenStream(busy);
+  Http2Client& late = Connect();
+  const uint32_t refused = late.Request("GET", "/hello");
+  RunUntil([&] { return slow.closed && late.closed; });
+  EXPECT_EQ(late[refused].status(), "");
+  EXPECT_FALSE(busy.closed);
+}
+
+TEST_P(Http2ServerTest, TrailersEndABodyUnlessTheyAreMalformed) {
+  Start();
+  Http2Client& client = Connect();
+  const auto upload = [&](std::string_view name, uint8_t flags) {
+    const uint32_t id = client.Request("POST", "/echo");
+    client.Body(id, "ab", /*ends=*/false);
+    client.Write(rpc::Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS | flags, id,
+                            rpc::Hpack({rpc::Header(name, "1")})));
+    return Await(client, id);
+  };
+  EXPECT_EQ(upload("x-sum", NGHTTP2_FLAG_END_STREAM).body, "ab");
+  EXPECT_EQ(upload(":path", NGHTTP2_FLAG_END_STREAM).reset, uint32_t{NGHTTP2_PROTOCOL_ERROR});
+  EXPECT_EQ(upload("x-sum", NGHTTP2_FLAG_NONE).reset, uint32_t{NGHTTP2_PROTOCOL_ERROR});
+  EXPECT_EQ(Stats().requests, 1U);
+}
+
+TEST_P(Http2ServerTest, RandomRequestsAndResetsLeaveNothingBehind) {
+  Start();
+  const std::vector<std::string> methods = {"GET", "GET", "HEAD", "POST", "PUT"};
+  const std::vector<std::string> paths = {"/hello",  "/echo",           "/held", "/waits",
+                                          "/stream", "/test.Test/Echo", "x"};
+  const Http2Client::Headers fields = {{"content-type", "application/grpc"},
+                                       {"content-type", "text/plain"},
+                                       {"content-length", "3"},
+                                       {"expect", "100-continue"},
+                                       {"upgrade", "x"},
+                                       {"a", "b"}};
+  for (uint32_t seed = 0; seed < 100; ++seed) {
+    std::mt19937 random(seed);
+    const auto pick = [&](const auto& list) { return list[random() % list.size()]; };
+    Http2Client& client = Connect(/*window=*/seed % 3 * 10);
+    std::vector<uint32_t> ids = {client.Request("GET", "/stream")};
+    for (int step = 0; step < 60; ++step) {
+      const auto choice = random() % 100;
+      if (choice < 40) {
+        ids.push_back(client.Request(pick(methods), pick(paths), {pick(fields)}));
+      } else if (choice < 60) {
+        client.Body(ids.back(), std::string(random() % 3 * 600 + 3, 'b'), /*ends=*/random() % 2 == 0);
+      } else if (choice < 75) {
+        client.Cancel(pick(ids));
+      } else if (choice < 85) {
+        stream_.Send("part\n");
+      } else if (choice < 99) {
+        if (!held_.empty()) held_.pop_front();
+      } else {
+        client.Write(rpc::Frame(random() % 10, random() % 256, pick(ids), "\1\2\3\4"));
+      }
+      client.Poll();
+      io_.restart();
+      io_.poll();
+    }
+    client.Close();
+    RunUntil([&] {
+      held_.clear();
+      return Stats().connections == 0 && grpc_.stats().connections == 0;
+    });
+    ASSERT_EQ(Stats().streams + Stats().waiting + Stats().buffered_bytes + grpc_.stats().calls, 0U) << seed;
+    clients_.clear();
+  }
+  EXPECT_GT(Stats().requests, 100U);
   ExpectServes(Connect());
 }
 
@@ -409,6 +513,17 @@ TEST_P(Http2ServerTest, StoppingWaitsNoLongerThanItsGrace) {
   Stop(absl::Milliseconds(20));
   RunUntil([&] { return stopped_; });
   EXPECT_FALSE(Await(client, id).ended);
+}
+
+TEST_P(Http2ServerTest, ARequestWithUnfinishedHeadersGetsNoStatusWhenItsConnectionIsCut) {
+  Start();
+  Http2Client& client = Connect();
+  client.Request("GET", "/held");
+  client.Write(rpc::Frame(NGHTTP2_HEADERS, 0, 3, rpc::Hpack({rpc::Header(":method", "PUT")})));
+  RunUntil([&] { return !held_.empty(); });
+  Stop(absl::ZeroDuration());
+  grpc_.Shutdown(absl::ZeroDuration(), [] {});
+  EXPECT_EQ(Await(client, 3).status(), "");
 }
 
 TEST_P(Http2ServerTest, AReplyMayComeAfterTheServerIsGone) {
