@@ -18,6 +18,7 @@
 #include "client/cli/completion.h"
 #include "client/cli/plan/plan_command.h"
 #include "client/endpoint.h"
+#include "client/migrate/commands.h"
 #include "client/offline/commands.h"
 #include "client/security/commands.h"
 #include "common/version.h"
@@ -162,6 +163,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddRoleCommands(app, &action);
   AddMaintenanceCommands(app, &action);
   AddSnapshotCommands(app, &action);
+  AddMigrateCommands(app, &action);
   AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);
   AddVerifyCommand(app, &action);
