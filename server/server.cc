@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/version.h"
+#include "server/etcd_data.h"
 #include "server/wire/transport/transport_metrics.h"
 
 namespace cairn::server {
@@ -54,6 +55,8 @@ Server::~Server() {
 
 absl::Status Server::Start(OnEnd on_end) {
   on_end_ = std::move(on_end);
+  // This check comes first, because --auto-tls writes into the data directory.
+  if (absl::Status status = CheckForEtcdData(options_); !status.ok()) return status;
   if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
   if (joining_ != nullptr) return absl::OkStatus();

@@ -60,7 +60,9 @@ def data_dir(cluster):
     (["stray"], "stray"),
     (["--cert-file=a.pem"], "needs --key-file too"),
     (["--peer-key-file=a.pem"], "needs --peer-cert-file too"),
-    (["--auth-token=jwt,priv-key=a.pem"], "JWT is not supported: use --auth-token=simple, or log in by client certificate"),
+    (["--auth-token=jwt,priv-key=a.pem,ttl=soon"], "ttl is not a positive duration"),
+    (["--auth-token=jwt,priv-key"], "as NAME=VALUE"),
+    (["--auth-token=jwtx"], "unknown kind of token"),
     (["--client-cert-identity=uri"], "see cairnd --help"),
     ([*HTTPS, "--tls-min-version=TLS1.1"], "none of TLS1.2, TLS1.3"),
     ([*HTTPS, "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2"], "is below --tls-min-version"),
@@ -303,9 +305,27 @@ def test_a_directory_of_another_user_that_may_be_written_to_will_do(server, tmp_
     assert made and all(path.stat().st_mode & 0o077 == 0 for path in made), made
 
 
-def test_the_directory_of_an_etcd_member_is_refused(server, tmp_path):
-    (tmp_path / "data" / "member" / "wal").mkdir(parents=True)
-    refused(run(server, *member_flags(tmp_path / "data")), "data of an etcd member")
+def test_the_directory_of_an_etcd_member_is_refused_and_stays_unchanged(server, tmp_path):
+    data = tmp_path / "data"
+    (data / "member" / "wal").mkdir(parents=True)
+    data.chmod(0o750)
+    tls = ["--auto-tls", f"--listen-client-urls=https://127.0.0.1:{free_port()}"]
+    for more in ([], tls):
+        ended = run(server, *member_flags(data), *more)
+        refused(ended, "data of an etcd member", "cairn snapshot restore etcd.db --data-dir NEW_DIR --name m0")
+        assert [path.name for path in data.iterdir()] == ["member"]
+        assert data.stat().st_mode & 0o777 == 0o750
+
+
+def test_a_member_does_not_start_empty_beside_the_default_directory_of_etcd(server, tmp_path):
+    (tmp_path / "m0.etcd" / "member" / "snap").mkdir(parents=True)
+    flags = [flag for flag in member_flags("") if not flag.startswith("--data-dir")]
+    refused(run(server, *flags, cwd=tmp_path), "m0.etcd holds the data of an etcd member", "--data-dir m0.cairn --name m0")
+    assert [path.name for path in tmp_path.iterdir()] == ["m0.etcd"]
+    # An explicit directory is the way to start empty. The default directory then has data, and needs no flag.
+    for number, more in enumerate((["--data-dir=m0.cairn"], [])):
+        start_until("ready to serve client requests", ["env", "-C", tmp_path, server, *flags, *more], tmp_path / f"log{number}")
+    assert [path.name for path in (tmp_path / "m0.etcd").iterdir()] == ["member"]
 
 
 def test_a_member_that_has_moved_says_what_to_tell_the_others(alone):
