@@ -122,7 +122,7 @@ insecure-listen: false
 # tls-min-version: TLS1.2
 # tls-max-version:
 # cipher-suites:
-# The kind of session token, and the seconds for which an unused token stays valid.
+# The kind of session token, and the seconds for which an unused token stays valid. Of jwt,OPTIONS only ttl counts.
 # auth-token: simple
 # auth-token-ttl: 300
 # The cost of new password hashes, from 4 to 31.

@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "common/crypto/password.h"
+#include "server/settings/token_setting.h"
 
 namespace cairn::server {
 namespace {
@@ -17,8 +18,6 @@ namespace {
 using NamedUrls = std::vector<std::pair<std::string, const std::vector<Url>*>>;
 
 constexpr absl::Duration kYear = absl::Hours(365 * 24);
-constexpr int64_t kDefaultTokenSeconds = 300;
-constexpr int64_t kMaxTokenSeconds = 100LL * 365 * 24 * 3600;
 
 std::vector<std::string> ListSetting(const Converter& in, const std::string& name) {
   std::vector<std::string> items;
@@ -140,17 +139,8 @@ void CheckReachable(Converter* in, Options* options, bool is_peer, const NamedUr
 
 void ReadLogins(Converter* in, StartRequest* request) {
   SecurityOptions& security = request->options.security;
-  // The value can name a key file, so the message does not quote it.
-  if (const std::string kind = in->Text("auth-token"); kind != "simple") {
-    in->Fail("auth-token",
-             kind.starts_with("jwt")
-                 ? "JWT is not supported: use --auth-token=simple, or log in by client certificate"
-                 : "unknown kind of token: use --auth-token=simple");
-  }
-  constexpr int64_t kMost = std::numeric_limits<int64_t>::max();
-  const int64_t ttl_s = in->Integer("auth-token-ttl", 0, kMost);
-  security.token_ttl = absl::Seconds(ttl_s == 0 ? kDefaultTokenSeconds : std::min(ttl_s, kMaxTokenSeconds));
-  const int64_t cost = in->Integer("bcrypt-cost", 0, kMost);
+  ReadTokenSettings(in, request);
+  const int64_t cost = in->Integer("bcrypt-cost", 0, std::numeric_limits<int64_t>::max());
   const bool is_valid = cost >= kMinBcryptCost && cost <= kMaxBcryptCost;
   security.bcrypt_cost = is_valid ? static_cast<int>(cost) : kDefaultBcryptCost;
   if (!is_valid)
