@@ -195,6 +195,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
   // --- Requests ---
 
   void Create(WatchStream& stream, const etcdserverpb::WatchCreateRequest& request) {
+    if (request.start_revision() < 0) return RefuseCreate(stream, InfoOf(ClientError::kCompacted).text);
     // Single key "\0" is the smallest there is: an empty key means it, too.
     static constexpr std::string_view kZero("\0", 1);
     WatchRange range{.key = request.key(), .end = request.range_end()};
@@ -210,10 +211,6 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     }
     if (range.kind == WatchRange::Kind::kBounded && range.key >= range.end) {
       return RefuseCreate(stream, "mvcc: watcher range is empty");
-    }
-    // Older than anything: as below the compact revision, but there may be none to tell.
-    if (request.start_revision() < 0 && position_.compact_revision == Revision(0)) {
-      return RefuseCreate(stream, InfoOf(ClientError::kCompacted).text);
     }
     if (request.watch_id() != 0 && stream.watchers.contains(request.watch_id())) {
       return RefuseCreate(stream, "mvcc: duplicate watch ID provided on the WatchStream");
@@ -239,6 +236,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
       while (stream.watchers.contains(stream.next_watch_id)) ++stream.next_watch_id;
       id = stream.next_watch_id++;
     }
+    stream.compacted.erase(id);
     WatchHead created = HeadOf(HeaderAt(position_.revision), id);
     created.AppendVarintField(kCreated, 1);
     stream.sink->Send({.head = created, .tail = nullptr});
@@ -281,16 +279,21 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
 
   void Cancel(WatchStream& stream, int64_t id) {
     const auto found = stream.watchers.find(id);
-    if (found == stream.watchers.end()) return;
+    const bool is_running = found != stream.watchers.end();
+    if (!is_running && stream.compacted.erase(id) == 0) return;
     WatchHead canceled = HeadOf(HeaderAt(position_.revision), id);
     canceled.AppendVarintField(kCanceled, 1);
     stream.sink->Send({.head = canceled, .tail = nullptr});
+    if (!is_running) return;
     Remove(*found->second);
     TryProgress(stream);
   }
 
   // etcd's header of this response has no revision: nothing is promised.
   void SendCompacted(WatchStream& stream, int64_t id) {
+    constexpr size_t kMaxRemembered = 1000;  // Most clients never cancel such a watch.
+    if (stream.compacted.size() >= kMaxRemembered) stream.compacted.erase(stream.compacted.begin());
+    stream.compacted.insert(id);
     WatchHead canceled = HeadOf(HeaderAt(Revision(0)), id);
     canceled.AppendVarintField(kCanceled, 1);
     canceled.AppendVarintField(kCompactRevision, static_cast<uint64_t>(position_.compact_revision.value()));

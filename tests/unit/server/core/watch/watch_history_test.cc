@@ -41,9 +41,11 @@ TEST_F(WatchHubTest, TellsTheCompactRevisionToAWatchThatStartsBelowIt) {
   Watch("a", "", 2);
   Watch("a", "", -4);
   loop_.RunUntilIdle();
-  // As etcd 3.4.23: created, then cancelled with a header of revision 0, no reason.
-  EXPECT_THAT(Seen(), ElementsAre("rev=3 id=0 created", "rev=0 id=0 canceled compact=3", "rev=3 id=1 created",
-                                  "rev=0 id=1 canceled compact=3"));
+  // As in etcd 3.7, the cancellation has a header of revision 0, and a negative start is refused at once.
+  EXPECT_THAT(
+      Seen(),
+      ElementsAre("rev=3 id=0 created", "rev=0 id=0 canceled compact=3",
+                  "rev=3 id=-1 created canceled (etcdserver: mvcc: required revision has been compacted)"));
   EXPECT_EQ(hub().stats().watchers, 0u);
 }
 
