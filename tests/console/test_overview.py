@@ -25,7 +25,7 @@ def test_the_overview_shows_members_leader_and_graphs(console, cluster):
         return states == ["leader" if number == cluster.leader() else "follower" for number in range(3)]
 
     console.wait(shows_leader, "the leader")
-    console.expect(*cluster.endpoints, "Requests", "Log write latency", "Memory", "MiB")
+    console.expect(*cluster.endpoints, "Requests", "Request latency", "Memory", "MiB")
     console.click("1 hour")
     console.wait(lambda: len(console.texts(".plot .line[d^=M]")) == 9, "three lines in each graph")
 

@@ -20,7 +20,7 @@ constexpr absl::Duration kOverviewAnswerLimit = absl::Seconds(2);
 class OverviewService : public std::enable_shared_from_this<OverviewService> {
  public:
   OverviewService(const AdminOptions& options, MemberQueries& queries, AskUpgrade ask_upgrade,
-                  std::function<uint64_t()> requests)
+                  std::function<RequestTotals()> requests)
       : options_(options),
         kernel_(*options.kernel),
         queries_(queries),
@@ -84,7 +84,7 @@ class OverviewService : public std::enable_shared_from_this<OverviewService> {
 }  // namespace
 
 void RegisterOverviewService(rpc::Server& server, const AdminOptions& options, MemberQueries& queries,
-                             AskUpgrade ask_upgrade, std::function<uint64_t()> requests) {
+                             AskUpgrade ask_upgrade, std::function<RequestTotals()> requests) {
   const auto service =
       std::make_shared<OverviewService>(options, queries, std::move(ask_upgrade), std::move(requests));
   server.AddUnary<v1::GetOverviewRequest>("/cairn.v1.Overview/GetOverview", Rule::kClusterRead,

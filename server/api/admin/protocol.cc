@@ -19,9 +19,10 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .registry = &context.registry};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
-  RegisterOverviewService(server, admin, context.queries,
-                          RegisterUpgradeService(server, context.kernel, context.queries, context.upgrades),
-                          [&listeners] { return listeners.Requests(); });
+  RegisterOverviewService(
+      server, admin, context.queries,
+      RegisterUpgradeService(server, context.kernel, context.queries, context.upgrades),
+      [&listeners] { return RequestTotals{listeners.Requests(), listeners.RequestTimes()}; });
   return nullptr;
 }
 

@@ -17,14 +17,20 @@
 #include "server/api/metrics/process_stats.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/histogram.h"
+#include "server/wire/rpc/call_times.h"
 
 namespace cairn::server {
 
+// A member's requests over gRPC and HTTP since its start.
+struct RequestTotals {
+  uint64_t count = 0;
+  rpc::CallTimes times = {};
+};
+
 class SampleHistory : public std::enable_shared_from_this<SampleHistory> {
  public:
-  // `loop` and `syncs` must outlive this object, and a shared_ptr must own it. `requests` counts since the
-  // start.
-  SampleHistory(Loop& loop, const DurationHistogram& syncs, std::function<uint64_t()> requests,
+  // `loop` and `syncs` must outlive this object, and a shared_ptr must own it.
+  SampleHistory(Loop& loop, const DurationHistogram& syncs, std::function<RequestTotals()> requests,
                 std::string data_dir);
 
   void AddSamplesAfter(int64_t unix_ms, v1::MemberOverview* member) const;
@@ -37,7 +43,7 @@ class SampleHistory : public std::enable_shared_from_this<SampleHistory> {
 
   Loop& loop_;
   const DurationHistogram& syncs_;
-  const std::function<uint64_t()> requests_;
+  const std::function<RequestTotals()> requests_;
   const std::string data_dir_;
   std::optional<DiskSpace> disk_;
   std::deque<v1::MemberSample> samples_;
@@ -45,7 +51,7 @@ class SampleHistory : public std::enable_shared_from_this<SampleHistory> {
 
   // The values at the last sample.
   absl::Duration sampled_at_;
-  uint64_t sampled_requests_ = 0;
+  RequestTotals sampled_requests_;
   DurationHistogram sampled_syncs_;
 };
 

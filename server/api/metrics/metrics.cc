@@ -1,6 +1,7 @@
 #include "server/api/metrics/metrics.h"
 
 #include <algorithm>
+#include <limits>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -62,6 +63,8 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
   out->Gauge("cairn_members", help, voters, {{"kind", "voter"}});
   out->Gauge("cairn_members", help, learners, {{"kind", "learner"}});
   for (const MemberInfo& member : members) {
+    out->Gauge("etcd_network_known_peers", "The members that this member knows, as labels.", 1,
+               {{"Local", FormatEtcdId(kernel.self().value())}, {"Remote", FormatEtcdId(member.id.value())}});
     if (member.id == kernel.self()) continue;
     const bool up =
         std::find(status.connected.begin(), status.connected.end(), member.id) != status.connected.end();
@@ -73,8 +76,9 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
              {{"server_id", FormatEtcdId(kernel.self().value())}});
   out->Gauge("etcd_server_version", "The version of the API, as a label.", 1,
              {{"server_version", kEtcdApiVersion}});
-  out->Gauge("etcd_cluster_version", "The version of the API, as a label.", 1,
-             {{"cluster_version", kEtcdApiVersion}});
+  const std::string version = kEtcdClusterVersion;
+  out->Gauge("etcd_cluster_version", "The major and minor version of the API, as a label.", 1,
+             {{"cluster_version", version.substr(0, version.rfind('.'))}});
   out->Gauge("cairn_build_info", "The version of this program, as a label.", 1, {{"version", kVersion}});
 }
 
@@ -129,6 +133,24 @@ void AddState(Kernel& kernel, const KernelStatus& status, const KernelStats& sta
                stats.snapshot_bytes_received);
 }
 
+void AddOperations(const KernelStats& stats, MetricFamilies* out) {
+  const storage::OperationCounts& counts = stats.operations;
+  out->Counter("etcd_mvcc_range_total",
+               "Reads of keys at this member, including comparisons and reads of previous values.",
+               counts.ranges);
+  out->Counter("etcd_mvcc_put_total", "Puts that this member has applied.", counts.puts);
+  out->Counter("etcd_mvcc_delete_total", "Deletions that this member has applied. A range counts once.",
+               counts.deletes);
+  out->Counter("etcd_mvcc_txn_total", "Reads and writes of the store that had more than one operation.",
+               counts.txns);
+  out->Gauge("etcd_debugging_mvcc_total_put_size_in_bytes",
+             "Bytes of the keys and values of all applied puts.", counts.put_bytes);
+  out->Counter("etcd_debugging_lease_renewed_total", "Leases that this member has renewed as the leader.",
+               stats.leases_renewed);
+  out->Counter("etcd_debugging_server_lease_expired_total",
+               "Leases that this member has expired as the leader.", stats.leases_expired);
+}
+
 void AddWatches(const WatchHubStats& stats, MetricFamilies* out) {
   out->Gauge("etcd_debugging_mvcc_watch_stream_total", "Watch streams.", stats.streams);
   out->Gauge("etcd_debugging_mvcc_watcher_total", "Watches.", stats.watchers);
@@ -164,6 +186,31 @@ MetricLabels LabelsOf(const rpc::Method& method) {
   return {{"grpc_type", type}, {"grpc_service", service}, {"grpc_method", name}};
 }
 
+prometheus::ClientMetric::Histogram HistogramOf(const rpc::CallTimes& times) {
+  prometheus::ClientMetric::Histogram histogram;
+  histogram.sample_count = times.count();
+  histogram.sample_sum = times.sum_s();
+  uint64_t cumulative = 0;
+  for (size_t i = 0; i < rpc::CallTimes::kBoundsUs.size(); ++i) {
+    cumulative += times.in_bucket(i);
+    histogram.bucket.push_back({cumulative, static_cast<double>(rpc::CallTimes::kBoundsUs[i]) / 1e6});
+  }
+  histogram.bucket.push_back({histogram.sample_count, std::numeric_limits<double>::infinity()});
+  return histogram;
+}
+
+// Most methods are never called, and their buckets would make a scrape several times larger.
+void AddCalledMethod(const rpc::Method& method, MetricFamilies* out) {
+  if (method.stats.started == 0) return;
+  const MetricLabels labels = LabelsOf(method);
+  out->Counter("grpc_server_msg_received_total", "Messages that clients have sent.",
+               method.stats.messages_received, labels);
+  out->Counter("grpc_server_msg_sent_total", "Messages sent to clients.", method.stats.messages_sent, labels);
+  out->Histogram("grpc_server_handling_seconds",
+                 "The time from a request, or the start of a stream, to its status.",
+                 HistogramOf(method.stats.times), labels);
+}
+
 void AddRpc(const rpc::Server& rpc, MetricFamilies* out) {
   const rpc::ServerStats stats = rpc.stats();
   const std::vector<const rpc::Method*> methods = rpc.methods();
@@ -180,6 +227,7 @@ void AddRpc(const rpc::Server& rpc, MetricFamilies* out) {
                    method->stats.handled[code], std::move(labels));
     }
   }
+  for (const rpc::Method* method : methods) AddCalledMethod(*method, out);
   out->Counter("etcd_network_client_grpc_received_bytes_total", "Bytes received from gRPC clients.",
                stats.bytes_received);
   out->Counter("etcd_network_client_grpc_sent_bytes_total", "Bytes sent to gRPC clients.", stats.bytes_sent);
@@ -210,6 +258,12 @@ void AddHttp(const HttpServers& servers, const HealthStats& health, MetricFamili
   for (const auto& [port, http] : servers) {
     out->Counter("cairn_http_malformed_requests_total", "HTTP/1.1 requests that were malformed or too large.",
                  http->stats().requests_malformed, {{"port", port}});
+  }
+  for (const auto& [port, http] : servers) {
+    out->Histogram(
+        "cairn_http_request_duration_seconds",
+        "The time to answer an HTTP request, without streams, waits for a change and the JSON gateway.",
+        HistogramOf(http->router().times()), {{"port", port}});
   }
   for (const auto& [port, http] : servers) {
     const HttpStats stats = http->stats();
@@ -245,6 +299,7 @@ MetricFamilies CollectMetrics(const MetricsSources& sources, const std::optional
   out.Histogram("etcd_disk_wal_fsync_duration_seconds", "Writing and syncing a batch of the log.",
                 sources.syncs->all);
   AddState(kernel, status, stats, &out);
+  AddOperations(stats, &out);
   AddWatches(kernel.watches().stats(), &out);
   AddRpc(*sources.rpc, &out);
   AddHttp(sources.http ? sources.http() : HttpServers(), *sources.health, &out);

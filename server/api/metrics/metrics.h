@@ -1,5 +1,5 @@
 // /metrics: what Prometheus reads. Everything is collected when it is asked for, from numbers that the parts
-// count anyway; a request costs nothing for being counted but an addition.
+// count anyway; a request pays a few additions and two readings of the clock.
 //
 // Names: etcd's where dashboards made for etcd use them, with etcd's meaning; the process's as every
 // Prometheus client has them; "cairn_" for the rest. docs/metrics.md lists them all.

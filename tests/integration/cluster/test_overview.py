@@ -79,6 +79,7 @@ def test_samples_show_the_load_and_can_be_fetched_in_parts(three):
 
     later = wait_until(sample_under_load, PATIENCE_SECONDS, "a sample with writes", every=0.2)
     assert all(int(one["unixMs"]) > newest for one in later)
+    assert any(0 < one["requestP50Ms"] <= one["requestP99Ms"] for one in later)
 
 
 def test_an_alarm_gives_the_findings_of_the_doctor(three, cli):

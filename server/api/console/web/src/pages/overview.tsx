@@ -14,7 +14,7 @@ import { type Column, Table } from "../ui/table";
 interface Sample {
   unixMs: string;
   requestsPerS: number;
-  writeP99Ms: number;
+  requestP99Ms: number;
   memoryBytes: string;
 }
 
@@ -183,9 +183,9 @@ function Graphs({ members, spanMs }: { members: Member[]; spanMs: number }) {
       />
       <Graph
         {...span}
-        title="Log write latency"
+        title="Request latency"
         unit="p99, the slowest"
-        series={series((each) => each.writeP99Ms)}
+        series={series((each) => each.requestP99Ms)}
         combine={Math.max}
         format={ms}
       />
