@@ -1,4 +1,5 @@
-// Errors as etcd's JSON gateway shows them: {"code":5,"message":"what happened"}.
+// Errors as etcd's JSON gateway shows them: {"code":5,"message":"what happened"}. Each error also has the
+// fields of etcd 3.4.
 //
 // Thread safety: free functions.
 #ifndef CAIRN_SERVER_API_ETCD_ETCD_ERROR_H_

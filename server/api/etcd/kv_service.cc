@@ -4,6 +4,7 @@
 
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
+#include "server/api/etcd/range_stream.h"
 
 namespace cairn::server {
 namespace {
@@ -60,6 +61,7 @@ void Txn(DoorContext& door, UnaryCall call, TxnRequest& request) {
 
 void RegisterKvService(rpc::Server& server, const DoorContextPtr& door) {
   door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", Rule::kByRequest, Range, OnLearner::kServed);
+  RegisterRangeStream(server, door);
   door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put", Rule::kByRequest,
                              Write<PutRequest, &internal::Command::mutable_put>);
   door->AddUnary<DeleteRangeRequest>(server, "/etcdserverpb.KV/DeleteRange", Rule::kByRequest,

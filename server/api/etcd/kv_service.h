@@ -1,4 +1,4 @@
-// etcdserverpb.KV: Range, Put, DeleteRange, Txn, Compact.
+// etcdserverpb.KV: Range, RangeStream, Put, DeleteRange, Txn, Compact.
 #ifndef CAIRN_SERVER_API_ETCD_KV_SERVICE_H_
 #define CAIRN_SERVER_API_ETCD_KV_SERVICE_H_
 

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "common/check.h"
+#include "common/version.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
 #include "server/api/etcd/snapshot_stream.h"
@@ -32,6 +34,7 @@ void Status(DoorContext& door, UnaryCall call, StatusRequest&) {
   const KernelStatus status = kernel.GetStatus();
   StatusResponse response;
   response.set_version(door.options().api_version);
+  response.set_storageversion(kEtcdClusterVersion);
   response.set_dbsize(static_cast<int64_t>(status.disk_bytes));
   response.set_dbsizeinuse(static_cast<int64_t>(status.live_bytes));
   response.set_dbsizequota(static_cast<int64_t>(status.quota_bytes));
@@ -47,6 +50,22 @@ void Status(DoorContext& door, UnaryCall call, StatusRequest&) {
 
 void HashKv(DoorContext& door, UnaryCall call, HashKVRequest& request) {
   door.kernel().HashKv(call.caller(), storage::Revision(request.revision()), AnswerTo(std::move(call)));
+}
+
+// etcd hashes its database file. Members of cairn have different files, so this is HashKV at the current
+// revision.
+void Hash(DoorContext& door, UnaryCall call, etcdserverpb::HashRequest&) {
+  const Caller caller = call.caller();
+  door.kernel().HashKv(caller, storage::Revision(0),
+                       [call = std::move(call)](storage::Result&& result) mutable {
+                         if (result.error != ClientError::kOk) return call.Fail(result.error);
+                         etcdserverpb::HashKVResponse of_keys;
+                         const bool is_parsed = of_keys.ParseFromString(result.body);
+                         CAIRN_CHECK(is_parsed) << "the store's hash does not parse";
+                         etcdserverpb::HashResponse response;
+                         response.set_hash(of_keys.hash());
+                         call.Answer(result.revision, response.SerializeAsString());
+                       });
 }
 
 // Its answer has no header.
@@ -112,6 +131,8 @@ void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {
 void RegisterMaintenanceService(rpc::Server& server, const DoorContextPtr& door) {
   door->AddUnary<StatusRequest>(server, "/etcdserverpb.Maintenance/Status", Rule::kLogin, Status,
                                 OnLearner::kServed);
+  door->AddUnary<etcdserverpb::HashRequest>(server, "/etcdserverpb.Maintenance/Hash", Rule::kClusterOperate,
+                                            Hash);
   door->AddUnary<HashKVRequest>(server, "/etcdserverpb.Maintenance/HashKV", Rule::kClusterOperate, HashKv);
   door->AddUnary<MoveLeaderRequest>(server, "/etcdserverpb.Maintenance/MoveLeader", Rule::kClusterOperate,
                                     MoveLeader);

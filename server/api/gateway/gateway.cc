@@ -19,6 +19,7 @@ struct EtcdPath {
 
 constexpr EtcdPath kEtcdPaths[] = {
     {"kv/range", "/etcdserverpb.KV/Range"},
+    {"kv/rangestream", "/etcdserverpb.KV/RangeStream"},
     {"kv/put", "/etcdserverpb.KV/Put"},
     {"kv/deleterange", "/etcdserverpb.KV/DeleteRange"},
     {"kv/txn", "/etcdserverpb.KV/Txn"},
@@ -40,6 +41,7 @@ constexpr EtcdPath kEtcdPaths[] = {
     {"maintenance/alarm", "/etcdserverpb.Maintenance/Alarm"},
     {"maintenance/status", "/etcdserverpb.Maintenance/Status"},
     {"maintenance/defragment", "/etcdserverpb.Maintenance/Defragment"},
+    {"maintenance/hash", "/etcdserverpb.Maintenance/Hash"},
     {"maintenance/hashkv", "/etcdserverpb.Maintenance/HashKV"},
     {"maintenance/snapshot", "/etcdserverpb.Maintenance/Snapshot"},
     {"maintenance/transfer-leadership", "/etcdserverpb.Maintenance/MoveLeader"},

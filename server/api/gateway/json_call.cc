@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,8 +37,10 @@ constexpr size_t kMaxJsonAnswerMib = 192;
 constexpr size_t kMaxRequestsInBody = 100'000;
 constexpr int kRequestsPerIteration = 64;
 constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
-// No key, value or text can contain this, because bytes are base64 and quotes are escaped.
+// No key, value or text can contain these, because bytes are base64 and quotes are escaped.
 constexpr char kWatchCanceled[] = R"("canceled":true)";
+constexpr char kWatchCompacted[] = R"("compact_revision":)";
+constexpr char kWatchId[] = R"("watch_id":)";
 
 struct Requests {
   std::deque<std::string> messages;  // serialized
@@ -120,6 +123,8 @@ class JsonCall final : public rpc::Call {
   JsonCall(Loop& loop, const rpc::Method& method, size_t max_message_bytes, HttpReply reply)
       : loop_(loop), method_(method), codec_(method, max_message_bytes), reply_(std::move(reply)) {
     caller_ = reply_->caller();
+    reply_->LeaveUntimed();  // The call counts in the metrics of its method, as in etcd.
+    ++method_.stats.started;
   }
 
   void Start(const HttpRequest& request) {
@@ -153,7 +158,8 @@ class JsonCall final : public rpc::Call {
   void Respond(std::string_view prefix, std::string body) override {
     if (finished_) return;
     const Ptr self(this);
-    Conclude();
+    ++method_.stats.messages_sent;
+    Conclude(GrpcCode::kOk);
     if (body.size() > kMaxJsonAnswerMib << 20) {
       return End(GrpcCode::kResourceExhausted, absl::StrCat("the answer has more than ", kMaxJsonAnswerMib,
                                                             " MiB: ask for fewer keys at once, or use gRPC"));
@@ -185,7 +191,8 @@ class JsonCall final : public rpc::Call {
       stream_.WhenWritable([self = Ptr(this)] { self->OnWritable(); });
     }
     const size_t bytes = line->size();
-    const bool ends_watch = watches_ > 0 && absl::StrContains(*line, kWatchCanceled);
+    ++method_.stats.messages_sent;
+    const bool ends_watch = watches_ > 0 && EndsWatch(*line);
     if (ends_watch) --watches_;
     if (!stream_.Send(*std::move(line))) queued_bytes_ += bytes;
     // The client cannot add a watch. Some clients, such as Patroni, notice only the end of the stream.
@@ -199,7 +206,7 @@ class JsonCall final : public rpc::Call {
   void Finish(GrpcCode code, std::string_view message) override {
     if (finished_) return;
     const Ptr self(this);
-    Conclude();
+    Conclude(code);
     End(code, message);
   }
 
@@ -218,6 +225,17 @@ class JsonCall final : public rpc::Call {
     const auto result = std::make_shared<Result>();
     loop_.Offload([result, convert = std::move(convert)]() mutable { *result = convert(); },
                   [result, next, self = Ptr(this)] { ((*self).*next)(std::move(*result)); });
+  }
+
+  // A watch that a compaction has ended is reported once more if the body also cancels it.
+  bool EndsWatch(const std::string& line) {
+    if (!absl::StrContains(line, kWatchCanceled)) return false;
+    const size_t field = line.find(kWatchId);
+    const std::string id =
+        field == std::string::npos ? "" : line.substr(field, line.find(',', field) - field);
+    if (!absl::StrContains(line, kWatchCompacted)) return compacted_watches_.erase(id) == 0;
+    compacted_watches_.insert(id);
+    return true;
   }
 
   void SetDeadline(const std::string& header) {
@@ -241,6 +259,7 @@ class JsonCall final : public rpc::Call {
     if (!requests.ok())
       return Finish(static_cast<GrpcCode>(requests.status().code()),
                     std::string(requests.status().message()));
+    method_.stats.messages_received += requests->messages.size();
     if (method_.unary) return method_.unary(rpc::CallPtr(this), requests->messages.front());
     requests_ = std::move(requests->messages);
     watches_ = requests->watches;
@@ -279,14 +298,21 @@ class JsonCall final : public rpc::Call {
     if (std::exchange(finished_, true)) return;
     const Ptr self(this);
     cancel_reason_ = reason;
-    if (reason == rpc::CancelReason::kDeadlineExceeded)
-      End(GrpcCode::kDeadlineExceeded, "context deadline exceeded");
+    const bool is_late = reason == rpc::CancelReason::kDeadlineExceeded;
+    CountEnd(is_late ? GrpcCode::kDeadlineExceeded : GrpcCode::kCancelled);
+    if (is_late) End(GrpcCode::kDeadlineExceeded, "context deadline exceeded");
     if (on_cancel_) std::exchange(on_cancel_, nullptr)(reason);
     DropHandler();
   }
 
+  void CountEnd(GrpcCode code) {
+    ++method_.stats.handled[static_cast<size_t>(code)];
+    method_.stats.times.Add(rpc::CallTimes::Clock::now() - began_);
+  }
+
   // The handler has ended the call, and must not be destroyed within its own method.
-  void Conclude() {
+  void Conclude(GrpcCode code) {
+    CountEnd(code);
     finished_ = true;
     timer_.reset();
     on_cancel_ = nullptr;
@@ -328,6 +354,7 @@ class JsonCall final : public rpc::Call {
   Loop& loop_;
   const rpc::Method& method_;
   const JsonCodec codec_;
+  const rpc::CallTimes::Clock::time_point began_ = rpc::CallTimes::Clock::now();
   std::string peer_;
   rpc::Metadata metadata_;
   absl::Duration deadline_ = absl::InfiniteDuration();
@@ -337,6 +364,7 @@ class JsonCall final : public rpc::Call {
   std::unique_ptr<rpc::StreamHandler> handler_;
   absl::AnyInvocable<void(rpc::CancelReason)> on_cancel_;
   ptrdiff_t watches_ = 0;  // that the requests create and that are not cancelled
+  std::set<std::string> compacted_watches_;
   bool paused_ = false;
   bool half_closed_ = false;
 

@@ -43,6 +43,7 @@ LEADER = {"name": b"vote", "key": b"vote/1", "rev": 2, "lease": 1}
 # Each method with rule "request" needs a valid request here. An invalid one could fail before the check of rights.
 REQUESTS = {
     "/etcdserverpb.KV/Range": {"key": b"key"},
+    "/etcdserverpb.KV/RangeStream": {"key": b"key"},
     "/etcdserverpb.KV/Put": {"key": b"key"},
     "/etcdserverpb.KV/DeleteRange": {"key": b"key"},
     "/etcdserverpb.KV/Txn": {"compare": [{"key": b"key"}]},

@@ -81,7 +81,7 @@ def test_version_is_etcds_with_our_own(member):
     assert status == 200
     version = json.loads(body)
     assert re.fullmatch(r"\d+\.\d+\.\d+", version["etcdserver"])
-    assert version["etcdserver"] == version["etcdcluster"]
+    assert (version["etcdserver"], version["etcdcluster"]) == ("3.7.4", "3.7.0")
     assert version["cairn"]
 
 

@@ -156,10 +156,19 @@ def without_ids(text):
     return json.loads(text, object_hook=lambda one: {k: type(v) if k in differing else v for k, v in one.items()})
 
 
+def without_older_fields(answer):
+    """Removes the fields of an error that only etcd 3.4 sends. Another test checks them."""
+    if isinstance(answer.get("error"), dict):
+        older = ("grpc_code", "http_code", "http_status")
+        return {"error": {name: value for name, value in answer["error"].items() if name not in older}}
+    return {name: value for name, value in answer.items() if name != "error"}
+
+
 def converse(cluster):
     def ask(path, body, headers=None):
         status, fields, text = ask_http(cluster.endpoints[0], "POST", path, body, headers)
-        return path, status, fields["Content-Type"], [without_ids(line) for line in text.splitlines()]
+        lines = [without_older_fields(without_ids(line)) for line in text.splitlines()]
+        return path, status, fields["Content-Type"], lines
 
     answers = [ask(f"/v3/{path}", body) for path, body in CONVERSATION]
     root = token_of(cluster, "root")
@@ -176,6 +185,29 @@ def test_answers_equal_those_of_etcd(etcd, server):
     with Cluster(etcd, 1, ["--bcrypt-cost=4"]) as theirs, Cluster(server, 1, ["--bcrypt-cost=4"]) as ours:
         pairs = zip(converse(theirs), converse(ours), strict=True)
         assert [(expected, got) for expected, got in pairs if expected != got] == []
+
+
+def test_errors_have_the_fields_that_clients_of_etcd_3_4_read(server):
+    with Cluster(server, 1) as cluster:
+        text = "etcdserver: key is not provided"
+        assert post(cluster, "/v3/kv/put", {}) == (400, {"code": 3, "message": text, "error": text})
+        with stream(cluster, "/v3/watch", {"create_request": {"key": A}}) as lines:
+            assert next(lines)["result"]["created"]
+            assert cluster.members[0].terminate() == 0
+            (last,) = lines
+        assert last["error"].pop("message")
+        assert last["error"] == {"code": 14, "grpc_code": 14, "http_code": 503, "http_status": "Service Unavailable"}
+
+
+def test_a_second_cancellation_of_one_watch_does_not_end_the_others(plain):
+    plain.root.KV.Put(key=b"old")
+    plain.root.KV.Compact(revision=plain.root.KV.Put(key=b"old").header.revision)
+    other, old = {"key": b64("other"), "watch_id": 1}, {"key": A, "start_revision": 1, "watch_id": 2}
+    requests = [{"create_request": other}, {"create_request": old}, {"cancel_request": {"watch_id": 2}}]
+    with stream(plain, "/v3/watch", *requests) as lines:
+        assert [next(lines)["result"].get("canceled") for _ in range(4)] == [None, None, True, True]
+        plain.root.KV.Put(key=b"other")
+        assert next(lines)["result"]["events"]
 
 
 def test_status_and_member_list_name_the_member(plain):
@@ -346,7 +378,8 @@ def test_the_flag_turns_off_only_the_routes_of_etcd(server):
 
 def test_keys_need_the_same_rights_as_over_grpc(guarded):
     guarded.user("ann", (READ, b"a"))
-    denied = (403, {"code": 7, "message": "etcdserver: permission denied"})
+    text = "etcdserver: permission denied"
+    denied = (403, {"code": 7, "message": text, "error": text})
     for login in (token_of(guarded, "ann"), basic("ann")):
         assert post(guarded, "/v3/kv/range", {"key": A}, login)[0] == 200
         assert post(guarded, "/v3/kv/range", {"key": B}, login) == denied
