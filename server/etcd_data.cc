@@ -1,7 +1,9 @@
 #include "server/etcd_data.h"
 
+#include <filesystem>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -33,12 +35,18 @@ absl::Status CheckForEtcdData(const Options& options) {
                      StepsToRestoreEtcd(options, "NEW_DIR"), ", and start with --data-dir NEW_DIR"));
   }
   const std::string etcd_default = options.name + ".etcd";
-  if (options.data_dir_is_explicit || !storage::HoldsEtcdData(etcd_default)) return absl::OkStatus();
+  if (options.data_dir_is_explicit) return absl::OkStatus();
+  // Only etcd's own user may look into its directory.
+  std::error_code error;
+  const bool is_closed =
+      !std::filesystem::exists(etcd_default + "/member", error) && error == std::errc::permission_denied;
+  if (!is_closed && !storage::HoldsEtcdData(etcd_default)) return absl::OkStatus();
   // Opening the directory reports a damaged identity later.
   const absl::StatusOr<std::optional<storage::Identity>> own = storage::PeekIdentity(options.data_dir);
   if (!own.ok() || own->has_value()) return absl::OkStatus();
   return absl::FailedPreconditionError(
-      absl::StrCat(etcd_default, " holds the data of an etcd member, and cairnd would start without it: ",
+      absl::StrCat(etcd_default, is_closed ? " may hold" : " holds",
+                   " the data of an etcd member, and cairnd would start without it: ",
                    StepsToRestoreEtcd(options, options.data_dir),
                    "; to start empty on purpose, set --data-dir ", options.data_dir));
 }

@@ -113,7 +113,7 @@ void PrintComparison(std::ostream& out, const Comparison& comparison) {
   }
   const uint64_t unnamed = comparison.difference_count - comparison.differences.size();
   if (unnamed > 0) out << "  and " << unnamed << " more\n";
-  out << "The clusters differ. Stop all writers, restore a new snapshot, and compare again.\n";
+  out << "The clusters differ. Stop all writers, let short leases expire, and restore a new snapshot.\n";
 }
 
 int RunComparison(Session& session, const CompareArguments& arguments) {
@@ -144,13 +144,12 @@ void AddMigrateCommands(CLI::App& app, Action* action) {
   CLI::App* compare =
       migrate->add_subcommand("compare", "Compare this cluster with the cluster that it was copied from");
   compare->footer(
-      "Stop all writers first. The command compares each key's value, revisions, version and lease, and "
-      "then\n"
-      "the leases, users and roles. It cannot see passwords, and does not compare history. It names the "
-      "first\n"
+      "Stop all writers, and let their short leases expire before you save the snapshot.\n"
+      "The command compares each key's value, revisions, version and lease, and then the leases,\n"
+      "users and roles. It cannot see passwords, and does not compare history. It names the first\n"
       "ten differences and ends with 3. A write during the comparison counts as a difference.\n"
-      "--from names the source, and --endpoints the target. With authentication, both logins need role "
-      "root.\n\n"
+      "--from names the source, and --endpoints the target. Either may be etcd or cairn. With\n"
+      "authentication, both logins need role root.\n\n"
       "Examples:\n"
       "  cairn migrate compare --from 10.0.0.20:2379\n"
       "  cairn --user root migrate compare --from https://etcd1:2379 --from-cacert ca.crt --from-user root");

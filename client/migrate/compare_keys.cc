@@ -68,45 +68,59 @@ void ComparePair(const mvccpb::KeyValue& source, const mvccpb::KeyValue& target,
   if (!parts.empty()) comparison->Add({"key", source.key(), absl::StrJoin(parts, "; ")});
 }
 
-// If the source's page ends early, the target's keys behind it are left for the next page.
+void AddMissingPair(const mvccpb::KeyValue& pair, const ComparedCluster& lacking, Comparison* comparison) {
+  if (pair.lease() == 0) return comparison->AddMissing("key", pair.key(), lacking);
+  comparison->Add({"key", pair.key(),
+                   absl::StrCat("missing in the ", lacking.name, ", where its lease ",
+                                FormatId(static_cast<uint64_t>(pair.lease())), " may have expired")});
+}
+
+// Both pages cover the same range.
 void CompareKeyPages(const etcdserverpb::RangeResponse& source, const etcdserverpb::RangeResponse& target,
                      Comparison* comparison) {
   auto other = target.kvs().begin();
   const auto end = target.kvs().end();
   for (const mvccpb::KeyValue& pair : source.kvs()) {
     for (; other != end && other->key() < pair.key(); ++other)
-      comparison->AddMissing("key", other->key(), comparison->source);
+      AddMissingPair(*other, comparison->source, comparison);
     if (other == end || other->key() != pair.key()) {
-      comparison->AddMissing("key", pair.key(), comparison->target);
+      AddMissingPair(pair, comparison->target, comparison);
       continue;
     }
     ComparePair(pair, *other, comparison);
     ++other;
   }
-  if (EndsEarly(source)) return;
-  for (; other != end; ++other) comparison->AddMissing("key", other->key(), comparison->source);
+  for (; other != end; ++other) AddMissingPair(*other, comparison->source, comparison);
 }
 
 }  // namespace
 
 absl::Status CompareClusterKeys(Comparison* comparison, Progress& progress) {
+  // etcd walks the whole range to count it, whatever the limit. So cairn's page is read first, and gives
+  // etcd's range a near end.
+  const bool is_target_first = !absl::IsUnimplemented(comparison->target.client.GetIntegrity().status());
+  ComparedCluster* const first_cluster = is_target_first ? &comparison->target : &comparison->source;
+  ComparedCluster* const second_cluster = is_target_first ? &comparison->source : &comparison->target;
   const std::string unbounded(1, '\0');
   int64_t limit = kFirstPageKeys;
   int64_t compared = 0;
-  for (std::string from = unbounded;;) {
+  for (KeyRange range{unbounded, unbounded};; range = {range.end, unbounded}) {
     progress.Text(absl::StrCat("comparing keys: ", compared, " of ", comparison->source.keys));
-    const auto target = ReadKeyPage(&comparison->target, {from, unbounded}, &limit);
-    if (!target.ok()) return target.status();
-    // etcd walks the whole range to count it, whatever the limit. The target's page gives the range a near
-    // end.
-    const std::string end = EndsEarly(*target) ? KeyAfterPage(*target) : unbounded;
-    const auto source = ReadKeyPage(&comparison->source, {from, end}, &limit);
-    if (!source.ok()) return source.status();
-    CompareKeyPages(*source, *target, comparison);
-    if (!EndsEarly(*source) && !EndsEarly(*target)) return absl::OkStatus();
-    from = EndsEarly(*source) ? KeyAfterPage(*source) : end;
-    compared += source->kvs_size();
-    limit = NextPageKeys(limit, std::max(source->ByteSizeLong(), target->ByteSizeLong()));
+    auto first = ReadKeyPage(first_cluster, range, &limit);
+    if (!first.ok()) return first.status();
+    if (EndsEarly(*first)) range.end = KeyAfterPage(*first);
+    const auto second = ReadKeyPage(second_cluster, range, &limit);
+    if (!second.ok()) return second.status();
+    limit = NextPageKeys(limit, std::max(first->ByteSizeLong(), second->ByteSizeLong()));
+    if (EndsEarly(*second)) {
+      range.end = KeyAfterPage(*second);
+      while (!first->kvs().empty() && first->kvs().rbegin()->key() >= range.end)
+        first->mutable_kvs()->RemoveLast();
+    }
+    const etcdserverpb::RangeResponse& source = is_target_first ? *second : *first;
+    CompareKeyPages(source, is_target_first ? *first : *second, comparison);
+    if (range.end == unbounded) return absl::OkStatus();
+    compared += source.kvs_size();
   }
 }
 

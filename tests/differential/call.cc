@@ -16,7 +16,8 @@ namespace pb = google::protobuf;
 constexpr int kCallTimeoutSeconds = 30;
 constexpr size_t kMaxPrintedBytes = 4000;
 
-// Both directions of the relation between a method and its request type; the services never use a type twice.
+// Both directions of the relation between a method and its request type. RangeRequest leads to Range, the
+// first of its two methods.
 struct Methods {
   std::map<std::string, std::string> by_request;
   std::map<std::string, const pb::Descriptor*> response;
@@ -28,7 +29,7 @@ struct Methods {
       for (int m = 0; m < service->method_count(); ++m) {
         const pb::MethodDescriptor* method = service->method(m);
         const std::string path = absl::StrCat("/", service->full_name(), "/", method->name());
-        by_request[method->input_type()->full_name()] = path;
+        by_request.emplace(method->input_type()->full_name(), path);
         response[path] = method->output_type();
       }
     }

@@ -40,6 +40,7 @@ constexpr std::string_view kMetadataPrefix = "grpc-metadata-";
 // No key, value or text can contain these, because bytes are base64 and quotes are escaped.
 constexpr char kWatchCanceled[] = R"("canceled":true)";
 constexpr char kWatchCompacted[] = R"("compact_revision":)";
+constexpr char kWatchCreated[] = R"("created":true)";
 constexpr char kWatchId[] = R"("watch_id":)";
 
 struct Requests {
@@ -158,7 +159,6 @@ class JsonCall final : public rpc::Call {
   void Respond(std::string_view prefix, std::string body) override {
     if (finished_) return;
     const Ptr self(this);
-    ++method_.stats.messages_sent;
     Conclude(GrpcCode::kOk);
     if (body.size() > kMaxJsonAnswerMib << 20) {
       return End(GrpcCode::kResourceExhausted, absl::StrCat("the answer has more than ", kMaxJsonAnswerMib,
@@ -229,13 +229,14 @@ class JsonCall final : public rpc::Call {
 
   // A watch that a compaction has ended is reported once more if the body also cancels it.
   bool EndsWatch(const std::string& line) {
-    if (!absl::StrContains(line, kWatchCanceled)) return false;
+    const bool is_canceled = absl::StrContains(line, kWatchCanceled);
+    if (!is_canceled && (compacted_watches_.empty() || !absl::StrContains(line, kWatchCreated))) return false;
     const size_t field = line.find(kWatchId);
     const std::string id =
         field == std::string::npos ? "" : line.substr(field, line.find(',', field) - field);
-    if (!absl::StrContains(line, kWatchCompacted)) return compacted_watches_.erase(id) == 0;
-    compacted_watches_.insert(id);
-    return true;
+    const bool has_ended = compacted_watches_.erase(id) > 0;  // A new watch can also take the id.
+    if (absl::StrContains(line, kWatchCompacted)) compacted_watches_.insert(id);
+    return is_canceled && !has_ended;
   }
 
   void SetDeadline(const std::string& header) {

@@ -205,7 +205,9 @@ void AddCalledMethod(const rpc::Method& method, MetricFamilies* out) {
   const MetricLabels labels = LabelsOf(method);
   out->Counter("grpc_server_msg_received_total", "Messages that clients have sent.",
                method.stats.messages_received, labels);
-  out->Counter("grpc_server_msg_sent_total", "Messages sent to clients.", method.stats.messages_sent, labels);
+  // etcd counts the answer of a unary call even if it is an error.
+  out->Counter("grpc_server_msg_sent_total", "Messages sent to clients.",
+               method.unary ? method.stats.times.count() : method.stats.messages_sent, labels);
   out->Histogram("grpc_server_handling_seconds",
                  "The time from a request, or the start of a stream, to its status.",
                  HistogramOf(method.stats.times), labels);

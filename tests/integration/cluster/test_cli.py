@@ -287,7 +287,7 @@ def test_snapshot_status_names_the_members_that_are_left(cairn, cluster, tmp_pat
     ["move-leader"], ["completion"], ["member"], ["member", "list"], ["member", "add"], ["member", "replace"],
     ["member", "remove"], ["member", "update"], ["member", "promote"], ["member", "wait"], ["alarm"], ["alarm", "list"], ["alarm", "disarm"],
     ["defrag"], ["doctor"], ["snapshot"], ["snapshot", "save"],
-    ["snapshot", "status"], ["snapshot", "restore"], ["verify"], ["recover"],
+    ["snapshot", "status"], ["snapshot", "restore"], ["verify"], ["recover"], ["migrate"], ["migrate", "compare"],
     ["service"], ["service", "register"], ["service", "deregister"], ["service", "list"], ["service", "discover"],
     ["service", "watch"], ["service", "drain"], ["service", "status"], ["service", "heartbeat"],
 ], ids=lambda command: " ".join(command) or "none")

@@ -31,8 +31,8 @@ def sides(server):
 
 @pytest.fixture
 def compare(cli, sides):
-    def run(*more, source=None, environment=None):
-        command = [cli, "--timeout=30s", "--endpoints", sides.target.endpoint, "migrate", "compare"]
+    def run(*more, source=None, target=None, environment=None):
+        command = [cli, "--timeout=30s", "--endpoints", target or sides.target.endpoint, "migrate", "compare"]
         command += ["--from", source or sides.source.endpoint, *more]
         variables = {**os.environ, **(environment or {})}
         return subprocess.run(
@@ -78,7 +78,7 @@ def test_each_kind_of_difference_is_named(sides, compare):
     sides.source.KV.Put(key=b"a", lease=1)
     sides.source.KV.Put(key=b"b")
     sides.source.KV.Put(key=b"b")
-    sides.source.KV.Put(key=b"\xfe")
+    sides.source.KV.Put(key=b"\xfe", lease=1)
     for key in (b"a", b"c", b"b"):
         sides.target.KV.Put(key=key)
     sides.target.Lease.LeaseGrant(ID=2, TTL=600)
@@ -87,7 +87,7 @@ def test_each_kind_of_difference_is_named(sides, compare):
         ("key", "a", "lease 0000000000000001 in the source, none in the target"),
         ("key", "b", "create revision 3 in the source, 4 in the target; version 2 in the source, 1 in the target"),
         ("key", "c", "missing in the source"),
-        ("key", {"base64": "/g=="}, "missing in the target"),
+        ("key", {"base64": "/g=="}, "missing in the target, where its lease 0000000000000001 may have expired"),
         ("revision", None, "the source is at 5, and the target only at 4"),
         ("lease", "0000000000000001", "the source has a TTL of 600 s, and the target has a TTL of 700 s"),
         ("lease", "0000000000000002", "missing in the source"),
@@ -104,6 +104,9 @@ def test_long_runs_of_missing_keys_are_counted_and_ten_are_named(sides, compare)
     assert differences(done) == [("key", f"b{number:03}", "missing in the target") for number in range(10)]
     assert json.loads(done.stdout)["difference_count"] == 600
     assert "  and 590 more\n" in compare().stdout
+    back = compare("-o", "json", source=sides.target.endpoint, target=sides.source.endpoint)
+    assert differences(back) == [("key", f"b{number:03}", "missing in the source") for number in range(10)]
+    assert json.loads(back.stdout)["difference_count"] == 600
 
 
 @contextlib.contextmanager

@@ -328,6 +328,13 @@ def test_a_member_does_not_start_empty_beside_the_default_directory_of_etcd(serv
     assert [path.name for path in (tmp_path / "m0.etcd").iterdir()] == ["member"]
 
 
+def test_a_member_does_not_start_empty_beside_a_directory_of_etcd_that_it_may_not_read(server, tmp_path):
+    (tmp_path / "m0.etcd").mkdir(mode=0)
+    command = as_nobody(server, tmp_path) if os.geteuid() == 0 else [server]
+    flags = [flag for flag in member_flags("") if not flag.startswith("--data-dir")]
+    refused(run(*command, *flags, cwd=tmp_path), "m0.etcd may hold the data of an etcd member")
+
+
 def test_a_member_that_has_moved_says_what_to_tell_the_others(alone):
     member = alone.members[0]
     old = next(flag for flag in member.command if flag.startswith("--listen-peer-urls=")).rpartition(":")[2]

@@ -59,7 +59,7 @@ def known_texts():
 def is_known(code, text, known):
     """One of the API's texts, or our own where the API has none."""
     own = (grpc.StatusCode.INVALID_ARGUMENT, grpc.StatusCode.UNIMPLEMENTED)
-    return text in known or (text.startswith("cairn: ") and code in own)
+    return text in known or (text.startswith(("cairn: ", "RangeStream does not support ")) and code in own)
 
 
 def raw_call(client, method, streaming=False):
@@ -71,7 +71,7 @@ def methods(api):
     """(path, request type, answered by a stream) of every method of the API."""
     for service in api.services.values():
         for method in service.methods:
-            streaming = service.name == "Watch" or method.name in ("LeaseKeepAlive", "Snapshot")
+            streaming = service.name == "Watch" or method.name in ("LeaseKeepAlive", "Snapshot", "RangeStream")
             yield f"/{service.full_name}/{method.name}", api.type_of(method.input_type), streaming
 
 

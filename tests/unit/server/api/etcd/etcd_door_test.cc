@@ -394,6 +394,7 @@ TEST_F(EtcdDoorTest, StatusTellsOfThisMember) {
   ASSERT_TRUE(Call(*maintenance_, &Maintenance::Stub::Status, StatusRequest(), &response).ok());
   ExpectHeader(response.header(), 1);
   EXPECT_EQ(response.version(), "3.7.4");
+  EXPECT_EQ(response.storageversion(), "3.7.0");
   EXPECT_EQ(response.leader(), storage::kSelf);
   EXPECT_EQ(response.raftterm(), LocalKernel::kTerm);
   EXPECT_EQ(response.raftindex(), 102u);
