@@ -2,10 +2,14 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <functional>
+#include <mutex>
 #include <system_error>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/crypto/trust.h"
 #include "grpcpp/security/tls_certificate_provider.h"
 #include "grpcpp/security/tls_certificate_verifier.h"
 #include "grpcpp/security/tls_credentials_options.h"
@@ -30,6 +34,60 @@ absl::Status CheckPemFile(const char* kind, const std::string& path, const char*
   return absl::InvalidArgumentError(
       absl::StrCat("the ", kind, " file ", path, " holds no ", label, " in PEM format"));
 }
+
+// Returns the host of "HOST:PORT" or "[ADDRESS]:PORT".
+std::string HostOfTarget(grpc::string_ref target) {
+  const std::string text(target.begin(), target.end());
+  return text.starts_with('[') ? text.substr(1, text.find(']') - 1) : text.substr(0, text.rfind(':'));
+}
+
+// Replaces gRPC's check of a member's certificate, which refuses some that etcd's clients accept. gRPC sends
+// nothing on a connection before this check has passed.
+class MemberVerifier final : public grpc::experimental::ExternalCertificateVerifier {
+ public:
+  using Request = grpc::experimental::TlsCustomVerificationCheckRequest;
+
+  explicit MemberVerifier(std::string ca_file) : ca_file_(std::move(ca_file)) { ReloadAuthorities(); }
+
+  bool Verify(Request* request, std::function<void(grpc::Status)> /*callback*/,
+              grpc::Status* status) override {
+    *status = Judge(request);
+    return true;  // The verdict is ready, so the callback is not needed.
+  }
+  void Cancel(Request* /*request*/) override {}
+
+ private:
+  // WhyNoTlsConnection() recognises the texts of these errors.
+  grpc::Status Judge(Request* request) {
+    const grpc::string_ref chain = request->peer_cert_full_chain();
+    const Certificates shown = ParseCertificates({chain.data(), chain.size()});
+    const std::lock_guard lock(mutex_);
+    ReloadAuthorities();
+    if (shown.empty() || !VerifyChain(authorities_.get(), shown, CertificateUse::kServer).ok())
+      return {grpc::StatusCode::UNAUTHENTICATED, "certificate verify failed"};
+    if (FitsHost(shown.front().get(), HostOfTarget(request->target_name()))) return grpc::Status::OK;
+    // gRPC also accepts a host in the common name.
+    grpc::Status status;
+    const bool is_done = by_host_name_.Verify(request, [](const grpc::Status& /*late*/) {}, &status);
+    return is_done ? status : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, "Hostname Verification failed");
+  }
+
+  // The old authorities stay in force while the file is missing or empty.
+  void ReloadAuthorities() {
+    absl::StatusOr<std::string> text = ReadCredentialFile("CA", ca_file_);
+    if (!text.ok() || *text == ca_text_) return;
+    const Certificates all = ParseCertificates(*text);
+    if (all.empty()) return;
+    authorities_ = MakeTrustStore(all);
+    ca_text_ = *std::move(text);
+  }
+
+  const std::string ca_file_;
+  std::mutex mutex_;
+  std::string ca_text_;
+  TrustStorePtr authorities_ = MakeTrustStore({});
+  grpc::experimental::HostNameCertificateVerifier by_host_name_;
+};
 
 }  // namespace
 
@@ -71,8 +129,15 @@ std::shared_ptr<grpc::ChannelCredentials> TlsCredentialsOf(const ClientTlsFiles&
   }
   if (!files.ca_file.empty()) options.watch_root_certs();
   if (!files.cert_file.empty()) options.watch_identity_key_cert_pairs();
-  options.set_verify_server_certs(true);
-  options.set_certificate_verifier(std::make_shared<tls::HostNameCertificateVerifier>());
+  if (files.ca_file.empty()) {
+    // Only gRPC knows where its default authorities are.
+    options.set_verify_server_certs(true);
+    options.set_certificate_verifier(std::make_shared<tls::HostNameCertificateVerifier>());
+  } else {
+    options.set_verify_server_certs(false);
+    options.set_check_call_host(false);
+    options.set_certificate_verifier(tls::ExternalCertificateVerifier::Create<MemberVerifier>(files.ca_file));
+  }
   return tls::TlsCredentials(options);
 }
 

@@ -80,7 +80,7 @@ set(cairn_include_dir ${CMAKE_INSTALL_INCLUDEDIR}/cairn)
 set(cairn_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/cairn)
 
 # cairn::client is the interface. The other targets are its parts.
-foreach(name client balance common durable_file flags messages proto proto_grpc)
+foreach(name client balance common durable_file flags messages proto proto_grpc x509)
   set_target_properties(cairn_${name} PROPERTIES EXPORT_NAME ${name})
   install(TARGETS cairn_${name} EXPORT cairn-targets
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/cairn COMPONENT dev

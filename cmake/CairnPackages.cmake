@@ -43,7 +43,7 @@ string(JOIN ", " CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
   "libprotobuf-dev (>= ${Protobuf_VERSION})" "libprotobuf-dev (<< ${protobuf_series}.999)"
   "libgrpc++-dev (>= ${gRPC_VERSION})" "libgrpc++-dev (<< ${grpc_series}.999)"
   "libabsl-dev (>= ${absl_VERSION})" "libabsl-dev (<< ${absl_VERSION}.999)"
-  libxxhash-dev pkg-config
+  libssl-dev libxxhash-dev pkg-config
   protobuf-compiler-grpc) # The CMake package of gRPC fails without its code generators.
 
 include(CPack)

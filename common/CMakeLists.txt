@@ -15,11 +15,11 @@ cairn_library(cairn_common
        absl::str_format absl::strings absl::time)
 
 add_subdirectory(balance)
+add_subdirectory(crypto)
 if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
-add_subdirectory(crypto)
 add_subdirectory(doctor)
 add_subdirectory(formats)
 add_subdirectory(names)

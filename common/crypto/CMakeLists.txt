@@ -1,5 +1,12 @@
 # Passwords and certificates, on libxcrypt and OpenSSL.
 set(cairn_precompiled base)
+
+# The client library links this part too. gRPC already depends on OpenSSL.
+cairn_library(cairn_x509 COLD SOURCES trust.cc x509.cc LINK cairn_common OpenSSL::Crypto)
+if(NOT CAIRN_PROGRAMS)
+  return()
+endif()
+
 cairn_library(cairn_crypto COLD
-  SOURCES certificate_authority.cc password.cc secret.cc x509.cc
-  LINK cairn_common OpenSSL::Crypto PkgConfig::XCRYPT)
+  SOURCES certificate_authority.cc password.cc secret.cc
+  LINK cairn_x509 PkgConfig::XCRYPT)

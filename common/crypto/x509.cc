@@ -4,20 +4,25 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <ctime>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 
 namespace cairn {
 namespace {
 
-using FileBioPtr = OpenSslPtr<BIO, BIO_free>;
+using BioPtr = OpenSslPtr<BIO, BIO_free>;
 
-absl::StatusOr<FileBioPtr> OpenFileBio(const std::string& path) {
+absl::StatusOr<BioPtr> OpenFileBio(const std::string& path) {
   ERR_clear_error();
-  FileBioPtr bio(BIO_new_file(path.c_str(), "rb"));
+  BioPtr bio(BIO_new_file(path.c_str(), "rb"));
   if (bio != nullptr) return bio;
   const int error = errno;
   ERR_clear_error();
@@ -33,10 +38,38 @@ absl::Status NotReadable(const std::string& path, const char* what) {
   return absl::InvalidArgumentError(absl::StrCat(path, " is not ", what, " (", TakeOpenSslError(), ")"));
 }
 
+absl::Time TimeOfDate(const ASN1_TIME* date, absl::Time if_unreadable) {
+  std::tm time{};
+  return ASN1_TIME_to_tm(date, &time) == 1 ? absl::FromTM(time, absl::UTCTimeZone()) : if_unreadable;
+}
+
+template <typename Predicate>
+bool HasAlternativeName(const X509* certificate, const Predicate& is_wanted) {
+  const OpenSslPtr<GENERAL_NAMES, GENERAL_NAMES_free> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr)));
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    if (is_wanted(*sk_GENERAL_NAME_value(names.get(), i))) return true;
+  }
+  return false;
+}
+
+bool IsHostLabel(absl::string_view label) {
+  return !label.empty() && label.front() != '-' &&
+         std::ranges::all_of(label, [](char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_'; });
+}
+
+bool FitsNamePattern(absl::string_view pattern, absl::string_view name) {
+  absl::ConsumeSuffix(&name, ".");
+  const std::vector<absl::string_view> labels = absl::StrSplit(name, '.');
+  if (!std::ranges::all_of(labels, IsHostLabel)) return false;
+  if (labels.size() > 1 && absl::ConsumePrefix(&pattern, "*.")) name.remove_prefix(labels.front().size() + 1);
+  return absl::EqualsIgnoreCase(pattern, name);
+}
+
 }  // namespace
 
 absl::StatusOr<std::vector<CertificatePtr>> ReadCertificates(const std::string& path) {
-  const absl::StatusOr<FileBioPtr> bio = OpenFileBio(path);
+  const absl::StatusOr<BioPtr> bio = OpenFileBio(path);
   if (!bio.ok()) return bio.status();
   std::vector<CertificatePtr> all;
   while (X509* one = PEM_read_bio_X509(bio->get(), nullptr, NoPassphrase, nullptr)) all.emplace_back(one);
@@ -46,7 +79,7 @@ absl::StatusOr<std::vector<CertificatePtr>> ReadCertificates(const std::string& 
 }
 
 absl::StatusOr<PrivateKeyPtr> ReadPrivateKey(const std::string& path) {
-  const absl::StatusOr<FileBioPtr> bio = OpenFileBio(path);
+  const absl::StatusOr<BioPtr> bio = OpenFileBio(path);
   if (!bio.ok()) return bio.status();
   PrivateKeyPtr key(PEM_read_bio_PrivateKey(bio->get(), nullptr, NoPassphrase, nullptr));
   if (key == nullptr) return NotReadable(path, "a PEM private key without a passphrase");
@@ -55,7 +88,7 @@ absl::StatusOr<PrivateKeyPtr> ReadPrivateKey(const std::string& path) {
 }
 
 absl::StatusOr<std::vector<RevocationListPtr>> ReadRevocationLists(const std::string& path) {
-  const absl::StatusOr<FileBioPtr> bio = OpenFileBio(path);
+  const absl::StatusOr<BioPtr> bio = OpenFileBio(path);
   if (!bio.ok()) return bio.status();
   std::vector<RevocationListPtr> all;
   while (X509_CRL* one = PEM_read_bio_X509_CRL(bio->get(), nullptr, NoPassphrase, nullptr))
@@ -70,6 +103,16 @@ absl::StatusOr<std::vector<RevocationListPtr>> ReadRevocationLists(const std::st
     }
   }
   if (all.empty() || !is_whole) return NotReadable(path, "a file of PEM or DER revocation lists");
+  ERR_clear_error();
+  return all;
+}
+
+std::vector<CertificatePtr> ParseCertificates(std::string_view pem) {
+  std::vector<CertificatePtr> all;
+  const BioPtr bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
+  while (X509* one =
+             bio == nullptr ? nullptr : PEM_read_bio_X509_AUX(bio.get(), nullptr, NoPassphrase, nullptr))
+    all.emplace_back(one);
   ERR_clear_error();
   return all;
 }
@@ -93,10 +136,20 @@ std::string CommonNameOf(const X509* certificate) {
   return name;
 }
 
+std::string DescribeName(const X509_NAME* name) {
+  const BioPtr bio(BIO_new(BIO_s_mem()));
+  if (bio == nullptr || X509_NAME_print_ex(bio.get(), name, 0, XN_FLAG_RFC2253) <= 0) return {};
+  std::string text(BIO_ctrl_pending(bio.get()), '\0');
+  BIO_read(bio.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
+absl::Time StartOf(const X509* certificate) {
+  return TimeOfDate(X509_get0_notBefore(certificate), absl::InfiniteFuture());
+}
+
 absl::Time ExpiryOf(const X509* certificate) {
-  std::tm time{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) != 1) return absl::InfinitePast();
-  return absl::FromTM(time, absl::UTCTimeZone());
+  return TimeOfDate(X509_get0_notAfter(certificate), absl::InfinitePast());
 }
 
 bool FitsHost(X509* certificate, const std::string& host) {
@@ -104,11 +157,17 @@ bool FitsHost(X509* certificate, const std::string& host) {
   const int fits = X509_check_ip_asc(certificate, host.c_str(), 0);
   if (fits != kNotAnAddress) return fits == 1;
   constexpr unsigned kFlags = X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS;
-  return X509_check_host(certificate, host.data(), host.size(), kFlags, nullptr) == 1;
+  if (X509_check_host(certificate, host.data(), host.size(), kFlags, nullptr) == 1) return true;
+  return HasAlternativeName(certificate, [&host](const GENERAL_NAME& name) {
+    if (name.type != GEN_DNS) return false;
+    const auto* text = reinterpret_cast<const char*>(ASN1_STRING_get0_data(name.d.dNSName));
+    return FitsNamePattern(absl::string_view(text, ASN1_STRING_length(name.d.dNSName)), host);
+  });
 }
 
-bool HasAlternativeNames(const X509* certificate) {
-  return X509_get_ext_by_NID(certificate, NID_subject_alt_name, -1) >= 0;
+bool NamesHosts(const X509* certificate) {
+  return HasAlternativeName(
+      certificate, [](const GENERAL_NAME& name) { return name.type == GEN_DNS || name.type == GEN_IPADD; });
 }
 
 std::string TakeOpenSslError() {

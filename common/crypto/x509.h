@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -33,14 +34,21 @@ using RevocationListPtr = OpenSslPtr<X509_CRL, X509_CRL_free>;
 absl::StatusOr<std::vector<CertificatePtr>> ReadCertificates(const std::string& path);  // PEM
 absl::StatusOr<PrivateKeyPtr> ReadPrivateKey(const std::string& path);                  // PEM, not encrypted
 absl::StatusOr<std::vector<RevocationListPtr>> ReadRevocationLists(const std::string& path);  // PEM or DER
+// Returns the certificates of a PEM text, up to the first damaged one.
+std::vector<CertificatePtr> ParseCertificates(std::string_view pem);
 
 CertificatePtr ShareCertificate(X509* certificate);
 // Empty if the subject has none.
 std::string CommonNameOf(const X509* certificate);
+// For messages, such as "CN=etcd-ca,O=shop".
+std::string DescribeName(const X509_NAME* name);
+absl::Time StartOf(const X509* certificate);
 absl::Time ExpiryOf(const X509* certificate);
-// Checks the alternative names. `host` is a name or an IP address.
+// Checks the alternative names. `host` is a name or an IP address. As in Go, a name may end with a dot and
+// hold underscores, and "*" stands for the whole first label, also in "*.svc".
 bool FitsHost(X509* certificate, const std::string& host);
-bool HasAlternativeNames(const X509* certificate);
+// True if an alternative name is a DNS name or an IP address.
+bool NamesHosts(const X509* certificate);
 
 // Returns the first reason in this thread's error queue, and clears the queue.
 std::string TakeOpenSslError();

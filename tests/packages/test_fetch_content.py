@@ -12,7 +12,17 @@ sys.path.insert(0, str(SOURCE / "tests"))
 
 from harness import Cluster  # noqa: E402
 
-LIBRARIES = {"balance", "client", "common", "durable_file", "messages", "precompiled_base", "proto", "proto_grpc"}
+LIBRARIES = {
+    "balance",
+    "client",
+    "common",
+    "durable_file",
+    "messages",
+    "precompiled_base",
+    "proto",
+    "proto_grpc",
+    "x509",
+}
 SERVER_DEPENDENCIES = (
     "rocksdb|boost|cli11|yaml|spdlog|nlohmann|valijson|ctemplate|nghttp2|ldns|toml|prometheus|tcmalloc"
 )

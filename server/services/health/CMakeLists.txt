@@ -5,4 +5,4 @@ cairn_library(cairn_health
 
 cairn_library(cairn_prober COLD
   SOURCES asio_prober.cc asio_ssl.cc grpc_exchange.cc probe.cc
-  LINK cairn_health cairn_loop cairn_probe PkgConfig::NGHTTP2 OpenSSL::SSL)
+  LINK cairn_health cairn_loop cairn_probe cairn_x509 PkgConfig::NGHTTP2 OpenSSL::SSL)

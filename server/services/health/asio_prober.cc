@@ -7,6 +7,7 @@
 #include "boost/asio/co_spawn.hpp"
 #include "boost/asio/post.hpp"
 #include "common/check.h"
+#include "common/crypto/trust.h"
 #include "server/services/health/probe.h"
 
 namespace cairn::server {
@@ -45,6 +46,13 @@ asio::ssl::context& AsioProber::Tls(bool verifies) {
   boost::system::error_code ignored;  // without the system's authorities nobody is trusted
   if (verifies) tls->set_default_verify_paths(ignored);
   tls->set_verify_mode(verifies ? asio::ssl::verify_peer : asio::ssl::verify_none);
+  if (!verifies) return *tls;
+  SSL_CTX_set_cert_verify_callback(
+      tls->native_handle(),
+      [](X509_STORE_CTX* verification, void* /*argument*/) {
+        return VerifyChain(verification, CertificateUse::kServer).ok() ? 1 : 0;
+      },
+      nullptr);
   return *tls;
 }
 

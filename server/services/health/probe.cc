@@ -12,13 +12,13 @@
 #include "absl/strings/str_cat.h"
 #include "boost/asio/as_tuple.hpp"
 #include "boost/asio/ip/tcp.hpp"
-#include "boost/asio/ssl/host_name_verification.hpp"
 #include "boost/asio/steady_timer.hpp"
 #include "boost/asio/this_coro.hpp"
 #include "boost/asio/use_awaitable.hpp"
 #include "boost/asio/write.hpp"
 #include "boost/beast/core/tcp_stream.hpp"
 #include "boost/beast/ssl/ssl_stream.hpp"
+#include "common/crypto/trust.h"
 #include "common/names/check_request.h"
 #include "common/names/check_url.h"
 #include "common/probe/http_probe.h"
@@ -119,8 +119,11 @@ awaitable<ProbeResult> AskTls(const ProbeContext& context, beast::tcp_stream str
   const std::string& name = hop.tls_server_name;
   error_code is_name;
   asio::ip::make_address(name, is_name);
-  if (is_name) SSL_set_tlsext_host_name(tls.native_handle(), name.c_str());
-  if (!trusts) tls.set_verify_callback(asio::ssl::host_name_verification(name));
+  // Servers in Go refuse a server name that ends with a dot.
+  const std::string server_name = name.ends_with('.') ? name.substr(0, name.size() - 1) : name;
+  if (is_name) SSL_set_tlsext_host_name(tls.native_handle(), server_name.c_str());
+  if (!trusts && !ExpectHost(SSL_get0_param(tls.native_handle()), name))
+    co_return Bad("TLS: the server name is neither a host name nor an address");
   if (target.check.has_grpc()) {
     constexpr unsigned char kAlpn[] = {2, 'h', '2'};
     SSL_set_alpn_protos(tls.native_handle(), kAlpn, sizeof kAlpn);
