@@ -29,8 +29,8 @@ bool IsFinal(const absl::Status& status) {
   // Voters may be back soon if only learners have answered. An operator can add a missing user or right.
   for (const ClientError error :
        {ClientError::kNotSupportedForLearner, ClientError::kAuthFailed, ClientError::kAuthOldRevision,
-        ClientError::kAuthRequired, ClientError::kInvalidAuthToken, ClientError::kPermissionDenied,
-        ClientError::kUserEmpty, ClientError::kUserNotFound}) {
+        ClientError::kAuthRequired, ClientError::kCertificateRequired, ClientError::kInvalidAuthToken,
+        ClientError::kPermissionDenied, ClientError::kUserEmpty, ClientError::kUserNotFound}) {
     if (absl::StartsWith(status.message(), ToAbsl(InfoOf(error).text))) return false;
   }
   switch (status.code()) {

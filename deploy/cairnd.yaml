@@ -97,6 +97,8 @@ insecure-listen: false
 # Clients must show a certificate from these authorities. With client-cert-auth, its common name logs them in.
 # trusted-ca-file:
 # client-cert-auth: false
+# true: clients without a certificate may connect too, and must log in by password or token.
+# client-cert-optional: false
 # Revoked certificates, and the common names or the hosts that a client's certificate must have.
 # client-crl-file:
 # client-cert-allowed-cn:

@@ -68,7 +68,8 @@ void MemberTls::AddMetrics(MetricFamilies* out) const {
                status.reload_problem.empty() ? 0 : 1, port);
     out->Counter("cairn_tls_revoked_connections_total", "Open connections that a reload has closed.",
                  status.revoked_connections, port);
-    out->Gauge("cairn_tls_certificate_expiry_timestamp_seconds", "When the certificate in use expires.",
+    out->Gauge("cairn_tls_certificate_expiry_timestamp_seconds",
+               "When the certificate in use expires, or an authority that it depends on.",
                absl::ToUnixSeconds(status.certificate_expiry), port);
   }
 }

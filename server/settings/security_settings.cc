@@ -83,6 +83,7 @@ wire::TlsSettings ReadTls(Converter* in, StartRequest* request, bool is_peer, co
   tls.crl_file = in->Text(side + "crl-file");
   tls.allowed_common_names = ListSetting(*in, side + "cert-allowed-cn");
   tls.allowed_hosts = ListSetting(*in, side + "cert-allowed-hostname");
+  const bool is_optional = !is_peer && in->Boolean("client-cert-optional");
   const bool is_automatic = in->Boolean(prefix + "auto-tls");
 
   const auto https = std::ranges::find_if(
@@ -108,6 +109,11 @@ wire::TlsSettings ReadTls(Converter* in, StartRequest* request, bool is_peer, co
     request->notes.push_back(
         {LogLevel::kWarn, "a setting checks no caller", absl::StrCat("--", side, name),
          absl::StrCat("the member asks for certificates only with --", prefix, "trusted-ca-file")});
+  }
+  tls.client_cert_optional = is_optional && tls.asks_for_certificates();
+  if (is_optional && !tls.client_cert_optional) {
+    request->notes.push_back({LogLevel::kWarn, "a setting is ignored", "--client-cert-optional",
+                              "the member asks for certificates only with --trusted-ca-file"});
   }
   ReadProtocols(in, &tls);
   return tls;
@@ -183,6 +189,10 @@ void ReadSecurity(Converter* in, StartRequest* request) {
   CheckReachable(in, &options, /*is_peer=*/false, for_clients, &security.client_tls);
   CheckReachable(in, &options, /*is_peer=*/true, for_peers, &security.peer_tls);
   security.verify_peer_hosts = !in->Boolean("peer-skip-client-san-verification");
+  security.peer_tls.checks_hosts_of_callers = security.verify_peer_hosts;
+  for (const Url& url : options.initial_advertise_peer_urls) {
+    if (url.tls) security.peer_tls.own_hosts.push_back(url.host);
+  }
   ReadLogins(in, request);
   ReadAudit(in, &security);
   security.cors = ListSetting(*in, "cors");

@@ -102,6 +102,8 @@ constexpr Setting kSettings[] = {
      "Clients must show a certificate from one of these authorities"},
     {"client-cert-auth", kSecurity, "", "false",
      "Clients must show a certificate, and its common name logs them in"},
+    {"client-cert-optional", kSecurity, "", "false",
+     "Clients without a certificate may connect too, and must log in by password or token"},
     {"client-crl-file", kSecurity, "FILE", "", "Revoked certificates of clients, PEM or DER"},
     {"client-cert-allowed-cn", kSecurity, "LIST", "",
      "A client's certificate must have one of these common names"},

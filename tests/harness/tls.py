@@ -48,7 +48,8 @@ policy = names
 [names]
 commonName = supplied
 """
-_OF_AN_AUTHORITY = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign,cRLSign"]
+OF_AN_AUTHORITY = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign,cRLSign"]
+EXPIRED = ["-enddate", "20210101000000Z"]
 
 
 def _openssl(*arguments):
@@ -78,9 +79,12 @@ class Identity:
 
 
 class Authority:
-    """A certificate authority in a new folder. With `parent` it is an intermediate one."""
+    """A certificate authority in a new folder. With `parent` it is an intermediate one.
 
-    def __init__(self, folder, key="ec", parent=None):
+    Its common name is the folder's name. `extensions` and `more` are as in `sign`.
+    """
+
+    def __init__(self, folder, key="ec", parent=None, extensions=OF_AN_AUTHORITY, more=()):
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.identity = Identity(self.folder / "ca.crt", self.folder / "ca.key")
@@ -90,18 +94,22 @@ class Authority:
         (self.folder / "index").touch()
         (self.folder / "crlnumber").write_text("01\n")
         if parent is None:
-            self._sign(self.identity, self.folder.name, key, _OF_AN_AUTHORITY, more=["-selfsign"])
+            self._sign(self.identity, self.folder.name, key, extensions, ["-selfsign", *more])
         else:
-            parent._sign(self.identity, self.folder.name, key, _OF_AN_AUTHORITY)
+            parent._sign(self.identity, self.folder.name, key, extensions, more)
 
     def issue(self, name, hosts=(), usage="serverAuth,clientAuth", key=None, expired=False):
         """Makes a certificate with the common name `name`. The file also holds an intermediate authority."""
-        stem = f"{name}-{secrets.token_hex(4)}"
-        identity = Identity(self.folder / f"{stem}.crt", self.folder / f"{stem}.key")
         extensions = [f"extendedKeyUsage={usage}", "keyUsage=critical,digitalSignature,keyEncipherment"]
         if hosts:
             extensions.append("subjectAltName=" + ",".join(map(_alternative_name, hosts)))
-        self._sign(identity, name, key or self._key, extensions, ["-enddate", "20210101000000Z"] if expired else [])
+        return self.sign(name, extensions, key, EXPIRED if expired else [])
+
+    def sign(self, name, extensions, key=None, more=()):
+        """Like `issue`, with exactly these lines of extensions. `more` has further options of `openssl ca`."""
+        stem = f"{name}-{secrets.token_hex(4)}"
+        identity = Identity(self.folder / f"{stem}.crt", self.folder / f"{stem}.key")
+        self._sign(identity, name, key or self._key, extensions, more)
         if self._parent is not None:
             identity.cert.write_bytes(identity.cert.read_bytes() + self.cert.read_bytes())
         return identity

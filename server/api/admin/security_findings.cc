@@ -28,18 +28,29 @@ void JudgeTls(uint64_t member, const char* side, const wire::TlsStatus& tls, abs
     all->push_back(SecurityFinding(severity, "certificate", member,
                                    absl::StrCat("the ", side, " port's ", text), next_step));
   };
-  const auto judge_expiry = [&](const char* what, absl::Time expiry, const char* next_step) {
+  const auto judge_expiry = [&](const std::string& what, absl::Time expiry, const char* next_step) {
     const std::string day = absl::FormatTime("%F", expiry, absl::UTCTimeZone());
     if (expiry < now) return add(v1::Finding::CRITICAL, absl::StrCat(what, " expired on ", day), next_step);
     const bool is_soon = expiry < now + kWarnBeforeExpiry;
     add(is_soon ? v1::Finding::WARNING : v1::Finding::OK, absl::StrCat(what, " expires on ", day),
         is_soon ? next_step : "");
   };
-  judge_expiry("certificate", tls.certificate_expiry,
-               "issue a new certificate and replace the files; no restart is needed");
-  if (tls.authority_expiry < now + kWarnBeforeExpiry) {
+  if (tls.expiring_authority.empty()) {
+    judge_expiry("certificate", tls.certificate_expiry,
+                 "issue a new certificate and replace the files; no restart is needed");
+  } else {
+    judge_expiry(absl::StrCat("certificate depends on the authority \"", tls.expiring_authority, "\", which"),
+                 tls.certificate_expiry,
+                 "renew that authority, or get a certificate from its successor; no restart is needed");
+  }
+  const bool is_reported = !tls.expiring_authority.empty() && tls.authority_expiry == tls.certificate_expiry;
+  if (tls.authority_expiry < now + kWarnBeforeExpiry && !is_reported) {
     judge_expiry("certificate authority", tls.authority_expiry,
                  "replace the authority as docs/security.md describes");
+  }
+  if (!tls.certificate_problem.empty()) {
+    add(v1::Finding::WARNING, "certificate may be refused: " + tls.certificate_problem,
+        "correct the files; no restart is needed");
   }
   if (!tls.reload_problem.empty()) {
     add(v1::Finding::WARNING, "new TLS files are not in use: " + tls.reload_problem,

@@ -167,6 +167,14 @@ void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_v
 
 ClientError Gatekeeper::ApplyRule(const Origin& origin, const Caller& caller, bool is_final) {
   const Rule rule = caller.route()->rule;
+  // Role `anonymous` got its rights while every caller had a certificate, so they need a login here.
+  if (origin.lacks_certificate && rule != Rule::kOpen &&
+      (!rights_.table().enabled() || caller.user().empty())) {
+    const ClientError error =
+        rights_.table().enabled() ? ClientError::kUserEmpty : ClientError::kCertificateRequired;
+    if (is_final) rights_.Refuse(caller, {error}, "a certificate or a login");
+    return error;
+  }
   if (origin.needs_login && rule != Rule::kOpen) {
     const storage::AuthTable& table = rights_.table();
     // The grant `everything` keeps existing callers working, and this port has had no such callers.

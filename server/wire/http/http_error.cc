@@ -85,7 +85,8 @@ HttpResponse JsonError(const absl::Status& status, const std::string& hint) {
 HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool from_script) {
   const RefusalText described = DescribeRefusal(&route, refusal);
   const absl::Status status(static_cast<absl::StatusCode>(described.code), described.text);
-  const bool lacks_right = described.code == GrpcCode::kPermissionDenied;
+  const bool lacks_right =
+      described.code == GrpcCode::kPermissionDenied && refusal.error != ClientError::kCertificateRequired;
   const bool lacks_login = described.code == GrpcCode::kUnauthenticated;
   const int code = refusal.error == ClientError::kAuthRequired ? 403 : HttpStatusOf(status.code());
   HttpResponse response =

@@ -33,6 +33,7 @@ Origin Socket::MakeOrigin() const {
   if (tls_ == nullptr) return origin;
   if (tls_->certificate_is_login() && tls_->certificate() != nullptr)
     origin.common_name = CommonNameOf(tls_->certificate());
+  origin.lacks_certificate = tls_->certificate_is_optional() && tls_->certificate() == nullptr;
   if (!tls_->others_need_login()) return origin;
   const bool is_this_machine =
       !error && (remote.is_loopback() || remote == tcp_.local_endpoint(error).address());
@@ -42,7 +43,7 @@ Origin Socket::MakeOrigin() const {
 
 bool Socket::CertificateAllowsHost(const std::string& host) const {
   X509* certificate = tls_ == nullptr ? nullptr : tls_->certificate();
-  return certificate == nullptr || !HasAlternativeNames(certificate) || FitsHost(certificate, host);
+  return certificate == nullptr || !NamesHosts(certificate) || FitsHost(certificate, host);
 }
 
 void Socket::close() {

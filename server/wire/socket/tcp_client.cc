@@ -51,12 +51,14 @@ void TcpClient::Close() {
 
 std::shared_ptr<TcpClient> TcpClients::Add(Socket socket) {
   auto client = std::make_shared<TcpClient>(*this, std::move(socket));
-  // A port without client certificates serves no other machine while authentication is off.
+  // A client that needs a login cannot get one while authentication is off.
   const auto is_shut_out = [&](bool is_final) {
     Caller caller = Caller::Anonymous();
-    return gate_.Admit(client->origin_, route_, "", is_final, &caller) == ClientError::kAuthRequired;
+    const ClientError error = gate_.Admit(client->origin_, route_, "", is_final, &caller);
+    return error == ClientError::kAuthRequired || error == ClientError::kCertificateRequired;
   };
-  if (client->origin_.needs_login && is_shut_out(false) && is_shut_out(true))
+  if ((client->origin_.needs_login || client->origin_.lacks_certificate) && is_shut_out(false) &&
+      is_shut_out(true))
     return nullptr;  // The final refusal is audited.
   client->login_deadline_.async_wait(
       [weak = std::weak_ptr(client)](const boost::system::error_code& /*cancelled*/) {

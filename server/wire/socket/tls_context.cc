@@ -67,20 +67,18 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsSett
 }
 
 absl::Status TlsContext::LoadTrust() {
-  authorities_.reset(X509_STORE_new());
-  // An intermediate certificate in the file is trusted by itself, as in etcd.
-  X509_STORE_set_flags(authorities_.get(), X509_V_FLAG_PARTIAL_CHAIN);
   if (!settings_.trusted_ca_file.empty()) {
-    const absl::StatusOr<std::vector<CertificatePtr>> all = ReadCertificates(settings_.trusted_ca_file);
+    absl::StatusOr<Certificates> all = ReadCertificates(settings_.trusted_ca_file);
     if (!all.ok()) return all.status();
+    of_ca_file_ = *std::move(all);
     authority_expiry_ = absl::InfinitePast();
-    for (const CertificatePtr& one : *all) {
-      X509_STORE_add_cert(authorities_.get(), one.get());
+    for (const CertificatePtr& one : of_ca_file_)
       authority_expiry_ = std::max(authority_expiry_, ExpiryOf(one.get()));
-    }
-  } else if (settings_.client_cert_auth || (settings_.connects && !settings_.is_self_signed())) {
-    X509_STORE_set_default_paths(authorities_.get());
   }
+  authorities_ = MakeTrustStore(of_ca_file_);
+  if (of_ca_file_.empty() &&
+      (settings_.client_cert_auth || (settings_.connects && !settings_.is_self_signed())))
+    X509_STORE_set_default_paths(authorities_.get());
   if (settings_.crl_file.empty()) return absl::OkStatus();
   absl::StatusOr<std::vector<RevocationListPtr>> lists = ReadRevocationLists(settings_.crl_file);
   if (!lists.ok()) return lists.status();
@@ -91,16 +89,21 @@ absl::Status TlsContext::LoadTrust() {
 absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string& cert_file,
                                                                const std::string& key_file, bool verifies,
                                                                bool is_server) {
-  const absl::StatusOr<std::vector<CertificatePtr>> chain = ReadCertificates(cert_file);
+  absl::StatusOr<Certificates> chain = ReadCertificates(cert_file);
   if (!chain.ok()) return chain.status();
   const absl::StatusOr<PrivateKeyPtr> key = ReadPrivateKey(key_file);
   if (!key.ok()) return key.status();
   X509* const own = chain->front().get();
-  if (X509_check_private_key(own, key->get()) != 1) {
+  const auto fits_key = [&key](const CertificatePtr& one) {
+    return X509_check_private_key(one.get(), key->get()) == 1;
+  };
+  if (const auto owner = std::ranges::find_if(*chain, fits_key); owner != chain->begin()) {
     ERR_clear_error();
-    return absl::InvalidArgumentError(absl::StrCat(key_file, " is not the key of ", cert_file));
+    return absl::InvalidArgumentError(
+        owner == chain->end() ? absl::StrCat(key_file, " is not the key of ", cert_file)
+                              : absl::StrCat("the certificate of ", key_file, " is not the first one in ",
+                                             cert_file, ": put it before its authorities"));
   }
-  certificate_expiry_ = std::min(certificate_expiry_, ExpiryOf(own));
   if (ExpiryOf(own) < absl::Now()) {
     return absl::InvalidArgumentError(absl::StrCat(cert_file, " expired on ",
                                                    absl::FormatTime("%F", ExpiryOf(own), absl::UTCTimeZone()),
@@ -114,6 +117,8 @@ absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string
   for (size_t i = 1; i < chain->size(); ++i) {
     if (SSL_CTX_add1_chain_cert(context, (*chain)[i].get()) != 1) return Unusable(cert_file);
   }
+  own_chains_.push_back(
+      {cert_file, *std::move(chain), is_server ? CertificateUse::kServer : CertificateUse::kClient});
   SSL_CTX_set_min_proto_version(context, ProtocolOf(settings_.min_version));
   SSL_CTX_set_max_proto_version(context, ProtocolOf(settings_.max_version));
   if (!settings_.cipher_list.empty() &&
@@ -133,7 +138,10 @@ absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string
   if (!verifies) return owned;
 
   SSL_CTX_set1_cert_store(context, authorities_.get());
-  SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  SSL_CTX_set_verify(context,
+                     SSL_VERIFY_PEER | (settings_.client_cert_optional ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT),
+                     nullptr);
+  if (settings_.client_cert_optional) NameAuthorities(context);
   SSL_CTX_set_cert_verify_callback(
       context,
       [](X509_STORE_CTX* verification, void* self) {
@@ -141,6 +149,16 @@ absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string
       },
       this);
   return owned;
+}
+
+// Without these names, a browser offers its user's unrelated certificates, and the handshake fails with them.
+void TlsContext::NameAuthorities(SSL_CTX* context) const {
+  constexpr int kMaxBytes = 16 << 10;  // Some clients refuse a handshake message above 32 KiB.
+  int bytes = 0;
+  for (const CertificatePtr& one : of_ca_file_)
+    bytes += i2d_X509_NAME(X509_get_subject_name(one.get()), nullptr);
+  if (bytes > kMaxBytes) return;
+  for (const CertificatePtr& one : of_ca_file_) SSL_CTX_add_client_CA(context, one.get());
 }
 
 SslPtr TlsContext::NewServer(int fd) const {
@@ -157,25 +175,33 @@ SslPtr TlsContext::NewClient(int fd, const std::string& host) const {
   X509_VERIFY_PARAM* expected = SSL_get0_param(ssl.get());
   X509_VERIFY_PARAM_set_hostflags(expected,
                                   X509_CHECK_FLAG_NEVER_CHECK_SUBJECT | X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  if (X509_VERIFY_PARAM_set1_ip_asc(expected, host.c_str()) == 1) return ssl;
-  const bool named = X509_VERIFY_PARAM_set1_host(expected, host.data(), host.size()) == 1 &&
-                     SSL_set_tlsext_host_name(ssl.get(), host.c_str()) == 1;
-  return named ? std::move(ssl) : nullptr;
+  if (!ExpectHost(expected, host)) return nullptr;
+  const bool is_address = X509_VERIFY_PARAM_get0_host(expected, 0) == nullptr;
+  return is_address || SSL_set_tlsext_host_name(ssl.get(), host.c_str()) == 1 ? std::move(ssl) : nullptr;
+}
+
+bool TlsContext::Verify(X509_STORE_CTX* verification) const {
+  const auto* ssl =
+      static_cast<const SSL*>(X509_STORE_CTX_get_ex_data(verification, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const ChainVerdict verdict = ApplyLists(
+      VerifyChain(verification, SSL_is_server(ssl) == 1 ? CertificateUse::kClient : CertificateUse::kServer));
+  X509_STORE_CTX_set_error(verification, verdict.error);
+  return verdict.ok();
+}
+
+ChainVerdict TlsContext::Judge(const Certificates& shown, CertificateUse use) const {
+  return ApplyLists(VerifyChain(authorities_.get(), shown, use));
 }
 
 // OpenSSL's own check of revocation refuses everybody if one authority's list is missing or outdated.
-bool TlsContext::Verify(X509_STORE_CTX* verification) const {
-  if (X509_verify_cert(verification) != 1) return false;
-  const STACK_OF(X509)* chain = X509_STORE_CTX_get0_chain(verification);
-  for (int i = 0; i < sk_X509_num(chain); ++i) {
-    if (!IsRevoked(sk_X509_value(chain, i))) continue;
-    X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
-    return false;
+ChainVerdict TlsContext::ApplyLists(ChainVerdict verdict) const {
+  if (!verdict.ok()) return verdict;
+  for (CertificatePtr& one : verdict.path) {
+    if (IsRevoked(one.get())) return {.error = X509_V_ERR_CERT_REVOKED, .culprit = std::move(one)};
   }
   // A member sends its log to the members that it calls, so their names must be allowed too.
-  if (IsAllowed(sk_X509_value(chain, 0))) return true;
-  X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REJECTED);
-  return false;
+  if (IsAllowed(verdict.path.front().get())) return verdict;
+  return {.error = X509_V_ERR_CERT_REJECTED, .culprit = std::move(verdict.path.front())};
 }
 
 bool TlsContext::IsRevoked(X509* certificate) const {
@@ -195,17 +221,9 @@ bool TlsContext::IsAllowed(X509* certificate) const {
 
 std::string TlsContext::WhyRefused(const ShownChain& chain) const {
   if (chain.certificates.empty() || (chain.of_server && settings_.is_self_signed())) return {};
-  STACK_OF(X509)* untrusted = sk_X509_new_null();
-  for (const CertificatePtr& certificate : chain.certificates) sk_X509_push(untrusted, certificate.get());
-  const OpenSslPtr<X509_STORE_CTX, X509_STORE_CTX_free> verification(X509_STORE_CTX_new());
-  const bool accepted =
-      X509_STORE_CTX_init(verification.get(), authorities_.get(), chain.certificates.front().get(),
-                          untrusted) == 1 &&
-      X509_STORE_CTX_set_default(verification.get(), chain.of_server ? "ssl_server" : "ssl_client") == 1 &&
-      Verify(verification.get());
-  sk_X509_free(untrusted);
-  ERR_clear_error();
-  return accepted ? "" : X509_verify_cert_error_string(X509_STORE_CTX_get_error(verification.get()));
+  const ChainVerdict verdict =
+      Judge(chain.certificates, chain.of_server ? CertificateUse::kServer : CertificateUse::kClient);
+  return verdict.ok() ? "" : X509_verify_cert_error_string(verdict.error);
 }
 
 bool TlsContext::HasOutdatedList() const {

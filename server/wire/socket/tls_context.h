@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/crypto/trust.h"
 #include "common/crypto/x509.h"
 #include "server/wire/socket/tls_settings.h"
 
@@ -27,6 +28,13 @@ struct ShownChain {
 
 ShownChain ChainOf(SSL* ssl);
 
+// What the member shows in one role.
+struct OwnChain {
+  std::string file;
+  Certificates certificates;
+  CertificateUse use;
+};
+
 class TlsContext {
  public:
   // Blocks. Fails unless all files are whole, the key fits and the certificate has not expired.
@@ -39,7 +47,13 @@ class TlsContext {
   // Returns why a handshake would refuse the chain now, or an empty string. Takes about 0.1 ms.
   std::string WhyRefused(const ShownChain& chain) const;
 
-  absl::Time certificate_expiry() const { return certificate_expiry_; }
+  // Applies the rules of a handshake, except for the host that a caller expects.
+  ChainVerdict Judge(const Certificates& shown, CertificateUse use) const;
+  bool IsRevoked(X509* certificate) const;
+
+  const TlsSettings& settings() const { return settings_; }
+  const std::vector<OwnChain>& own_chains() const { return own_chains_; }
+  X509_STORE* authorities() const { return authorities_.get(); }
   // The latest expiry among the trusted authorities. Infinite for the system's authorities.
   absl::Time authority_expiry() const { return authority_expiry_; }
   // True if a revocation list is past its next update. Such a list still counts.
@@ -53,16 +67,18 @@ class TlsContext {
   absl::Status LoadTrust();
   absl::StatusOr<ContextPtr> MakeContext(const std::string& cert_file, const std::string& key_file,
                                          bool verifies, bool is_server);
+  void NameAuthorities(SSL_CTX* context) const;
   bool Verify(X509_STORE_CTX* verification) const;
-  bool IsRevoked(X509* certificate) const;
+  ChainVerdict ApplyLists(ChainVerdict verdict) const;
   bool IsAllowed(X509* certificate) const;
 
   const TlsSettings settings_;
-  OpenSslPtr<X509_STORE, X509_STORE_free> authorities_;
+  Certificates of_ca_file_;
+  TrustStorePtr authorities_;
   std::vector<RevocationListPtr> revocation_lists_;
   ContextPtr server_;
   ContextPtr client_;
-  absl::Time certificate_expiry_ = absl::InfiniteFuture();
+  std::vector<OwnChain> own_chains_;
   absl::Time authority_expiry_ = absl::InfiniteFuture();
 };
 

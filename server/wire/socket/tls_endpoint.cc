@@ -18,6 +18,7 @@
 #include "common/lifetime.h"
 #include "common/worker_pool.h"
 #include "server/wire/socket/handshaker.h"
+#include "server/wire/socket/self_check.h"
 #include "server/wire/socket/tls_session.h"
 
 namespace cairn::wire {
@@ -51,15 +52,21 @@ absl::Status WriteSelfSigned(const TlsSettings& settings) {
 struct TlsFiles {
   std::string stamp;
   absl::StatusOr<std::shared_ptr<const TlsContext>> context;
+  SelfCheck check = {};
 };
 
-TlsFiles ReadTlsFiles(const TlsSettings& settings) {
+TlsFiles LoadAndCheck(const TlsSettings& settings) {
   TlsFiles files{StampOf(settings), TlsContext::Load(settings)};
-  const bool is_good =
-      files.context.ok() && (*files.context)->certificate_expiry() > absl::Now() + kRenewSelfSignedBefore;
+  if (files.context.ok()) files.check = SelfCheck(**files.context);
+  return files;
+}
+
+TlsFiles ReadTlsFiles(const TlsSettings& settings) {
+  TlsFiles files = LoadAndCheck(settings);
+  const bool is_good = files.context.ok() && files.check.expiry() > absl::Now() + kRenewSelfSignedBefore;
   if (!settings.is_self_signed() || is_good) return files;
   if (absl::Status status = WriteSelfSigned(settings); !status.ok()) return {files.stamp, status};
-  return {StampOf(settings), TlsContext::Load(settings)};
+  return LoadAndCheck(settings);
 }
 
 HandshakeLimits LimitsOf(const TlsSettings& settings) {
@@ -82,9 +89,10 @@ class ReloadingEndpoint final : public TlsEndpoint {
         log_(log),
         stamp_(std::move(files.stamp)),
         context_(*std::move(files.context)),
+        check_(std::move(files.check)),
         handshaker_(io, LimitsOf(settings), [this] { return context_; }),
         timer_(io) {
-    WarnOfOutdatedList();
+    WarnOfFilesInUse();
     ReloadLater();
   }
 
@@ -112,7 +120,7 @@ class ReloadingEndpoint final : public TlsEndpoint {
   void Reload() override {
     const bool must_read =
         !status_.reload_problem.empty() ||
-        (settings_.is_self_signed() && context_->certificate_expiry() < absl::Now() + kRenewSelfSignedBefore);
+        (settings_.is_self_signed() && check_.expiry() < absl::Now() + kRenewSelfSignedBefore);
     worker_.Post([this, known = must_read ? "" : stamp_, back = lifetime_.Guard([this](TlsFiles files) {
       OnFilesRead(std::move(files));
     })]() mutable {
@@ -132,7 +140,9 @@ class ReloadingEndpoint final : public TlsEndpoint {
     status.open_handshakes = handshaker_.open();
     status.running_handshakes = handshaker_.running();
     status.open_plain_connections = static_cast<size_t>(plain_token_.use_count() - 1);
-    status.certificate_expiry = context_->certificate_expiry();
+    status.certificate_problem = check_.Problem(absl::Now());
+    status.certificate_expiry = check_.expiry();
+    status.expiring_authority = check_.expiring_authority();
     status.authority_expiry = context_->authority_expiry();
     status.has_outdated_list = context_->HasOutdatedList();
     return status;
@@ -173,8 +183,9 @@ class ReloadingEndpoint final : public TlsEndpoint {
   }
 
   void OnFilesRead(TlsFiles files) {
-    if (!files.context.ok()) {
-      const std::string problem(files.context.status().message());
+    const std::string problem = files.context.ok() ? check_.WhyKeep(**files.context, files.check, absl::Now())
+                                                   : std::string(files.context.status().message());
+    if (!files.context.ok() || !problem.empty()) {
       if (std::exchange(status_.reload_problem, problem) == problem) return;
       return log_.Error("the new TLS files are not used, and the old ones stay in force",
                         {{"port", side_}, {"reason", problem}});
@@ -185,14 +196,16 @@ class ReloadingEndpoint final : public TlsEndpoint {
     ++status_.reloads;
     stamp_ = std::move(files.stamp);
     context_ = *std::move(files.context);
+    check_ = std::move(files.check);
     log_.Info("TLS files reloaded",
-              {{"port", side_},
-               {"expires", absl::FormatTime("%F", context_->certificate_expiry(), absl::UTCTimeZone())}});
-    WarnOfOutdatedList();
+              {{"port", side_}, {"expires", absl::FormatTime("%F", check_.expiry(), absl::UTCTimeZone())}});
+    WarnOfFilesInUse();
     RecheckSessions();
   }
 
-  void WarnOfOutdatedList() {
+  void WarnOfFilesInUse() {
+    if (const std::string problem = check_.Problem(absl::Now()); !problem.empty())
+      log_.Warn("others may refuse this member's certificate", {{"port", side_}, {"reason", problem}});
     if (!context_->HasOutdatedList()) return;
     log_.Warn("a revocation list is past its next update, and still counts", {{"file", settings_.crl_file}});
   }
@@ -235,6 +248,7 @@ class ReloadingEndpoint final : public TlsEndpoint {
   Logger& log_;
   std::string stamp_;
   std::shared_ptr<const TlsContext> context_;
+  SelfCheck check_;  // of context_
   const std::shared_ptr<TlsSession::Registry> registry_ = std::make_shared<TlsSession::Registry>();
   const std::shared_ptr<const void> plain_token_ = std::make_shared<char>();
   TlsStatus status_;

@@ -13,7 +13,8 @@ TlsSession::TlsSession(SslPtr ssl, const TlsSettings& settings, std::shared_ptr<
     : ssl_(std::move(ssl)),
       registry_(std::move(registry)),
       certificate_is_login_(settings.client_cert_auth),
-      others_need_login_(settings.others_need_login) {
+      others_need_login_(settings.others_need_login),
+      certificate_is_optional_(settings.client_cert_optional) {
   if (certificate() == nullptr) return;
   id_ = ++registry_->last_id;
   registry_->sessions.emplace(id_, this);

@@ -52,6 +52,7 @@ class TlsSession {
   X509* certificate() const { return ssl_ == nullptr ? nullptr : SSL_get0_peer_certificate(ssl_.get()); }
   bool certificate_is_login() const { return certificate_is_login_; }
   bool others_need_login() const { return others_need_login_; }
+  bool certificate_is_optional() const { return certificate_is_optional_; }
 
  private:
   boost::system::error_code LastError();
@@ -61,6 +62,7 @@ class TlsSession {
   uint64_t id_ = 0;
   const bool certificate_is_login_;
   const bool others_need_login_;
+  const bool certificate_is_optional_;
   bool failed_ = false;
   bool has_buffered_input_ = true;  // The handshake may have read ahead.
   bool read_needs_write_ = false;
