@@ -35,10 +35,12 @@ absl::Status CheckPemFile(const char* kind, const std::string& path, const char*
       absl::StrCat("the ", kind, " file ", path, " holds no ", label, " in PEM format"));
 }
 
-// Returns the host of "HOST:PORT" or "[ADDRESS]:PORT".
+// gRPC 1.51 passes only the host. "HOST:PORT" and "[ADDRESS]:PORT" work too.
 std::string HostOfTarget(grpc::string_ref target) {
-  const std::string text(target.begin(), target.end());
-  return text.starts_with('[') ? text.substr(1, text.find(']') - 1) : text.substr(0, text.rfind(':'));
+  std::string text(target.begin(), target.end());
+  if (text.starts_with('[')) return text.substr(1, text.find(']') - 1);
+  const size_t colon = text.find(':');
+  return colon == text.rfind(':') ? text.substr(0, colon) : text;
 }
 
 // Replaces gRPC's check of a member's certificate, which refuses some that etcd's clients accept. gRPC sends
@@ -63,13 +65,16 @@ class MemberVerifier final : public grpc::experimental::ExternalCertificateVerif
     const Certificates shown = ParseCertificates({chain.data(), chain.size()});
     const std::lock_guard lock(mutex_);
     ReloadAuthorities();
-    if (shown.empty() || !VerifyChain(authorities_.get(), shown, CertificateUse::kServer).ok())
-      return {grpc::StatusCode::UNAUTHENTICATED, "certificate verify failed"};
+    const ChainVerdict verdict = shown.empty()
+                                     ? ChainVerdict{.error = X509_V_ERR_UNSPECIFIED}
+                                     : VerifyChain(authorities_.get(), shown, CertificateUse::kServer);
+    if (!verdict.ok()) return {grpc::StatusCode::UNAUTHENTICATED, "certificate verify failed"};
     if (FitsHost(shown.front().get(), HostOfTarget(request->target_name()))) return grpc::Status::OK;
     // gRPC also accepts a host in the common name.
     grpc::Status status;
-    const bool is_done = by_host_name_.Verify(request, [](const grpc::Status& /*late*/) {}, &status);
-    return is_done ? status : grpc::Status(grpc::StatusCode::UNAUTHENTICATED, "Hostname Verification failed");
+    if (verdict.by_openssl && by_host_name_.Verify(request, [](const grpc::Status& /*late*/) {}, &status))
+      return status;
+    return {grpc::StatusCode::UNAUTHENTICATED, "Hostname Verification failed"};
   }
 
   // The old authorities stay in force while the file is missing or empty.

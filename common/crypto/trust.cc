@@ -1,5 +1,6 @@
 #include "common/crypto/trust.h"
 
+#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
@@ -12,6 +13,7 @@ namespace cairn {
 namespace {
 
 using VerificationPtr = OpenSslPtr<X509_STORE_CTX, X509_STORE_CTX_free>;
+using NameConstraintsPtr = OpenSslPtr<NAME_CONSTRAINTS, NAME_CONSTRAINTS_free>;
 
 // These two limit the work that a stranger's certificates can cause.
 constexpr size_t kMaxShownCertificates = 32;
@@ -91,8 +93,7 @@ class PathSearch {
   void Descend(X509* certificate) {
     path_.insert(path_.begin(), ShareCertificate(certificate));
     if (certificate == shown_.front().get()) {
-      Certificates& found = paths_.emplace_back();
-      for (const CertificatePtr& one : path_) found.push_back(ShareCertificate(one.get()));
+      paths_.push_back(ShareCertificates(path_));
     } else {
       for (const CertificatePtr& child : shown_) {
         if (Leads(certificate, child.get())) Descend(child.get());
@@ -129,10 +130,44 @@ int CheckStrength(const Certificates& path, size_t index, int min_bits) {
   const EVP_PKEY* key = X509_get0_pubkey(certificate);
   if (key == nullptr || EVP_PKEY_get_security_bits(key) < min_bits)
     return index == 0 ? X509_V_ERR_EE_KEY_TOO_SMALL : X509_V_ERR_CA_KEY_TOO_SMALL;
+  int has_own_curve = 0;  // The strength of such a key is only a claim.
+  EVP_PKEY_get_int_param(key, OSSL_PKEY_PARAM_EC_DECODED_FROM_EXPLICIT_PARAMS, &has_own_curve);
+  if (has_own_curve == 1) return X509_V_ERR_EC_KEY_EXPLICIT_PARAMS;
   if (index + 1 == path.size()) return X509_V_OK;  // Nothing rests on the signature of a trusted certificate.
   int bits = 0;
   const bool is_known = X509_get_signature_info(certificate, nullptr, nullptr, &bits, nullptr) == 1;
   return is_known && bits >= min_bits ? X509_V_OK : X509_V_ERR_CA_MD_TOO_WEAK;
+}
+
+NameConstraintsPtr NameConstraintsOf(const X509* authority) {
+  return NameConstraintsPtr(
+      static_cast<NAME_CONSTRAINTS*>(X509_get_ext_d2i(authority, NID_name_constraints, nullptr, nullptr)));
+}
+
+// NAME_CONSTRAINTS_check() compares only texts, so "*.svc" would pass an authority that excludes "m1.svc".
+bool CoversExcludedHost(const Certificates& path) {
+  for (size_t above = 1; above < path.size(); ++above) {
+    const NameConstraintsPtr constraints = NameConstraintsOf(path[above].get());
+    for (int i = 0; constraints != nullptr && i < sk_GENERAL_SUBTREE_num(constraints->excludedSubtrees);
+         ++i) {
+      const GENERAL_NAME* name = sk_GENERAL_SUBTREE_value(constraints->excludedSubtrees, i)->base;
+      if (name->type != GEN_DNS) continue;
+      const std::string host(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName)),
+                             ASN1_STRING_length(name->d.dNSName));
+      if (!host.empty() && FitsHost(path.front().get(), host)) return true;
+    }
+  }
+  return false;
+}
+
+// A file in OpenSSL's format "TRUSTED CERTIFICATE" can distrust a certificate. Only the stored copy says so.
+bool IsDistrusted(X509_STORE* store, const X509* certificate, CertificateUse use) {
+  const int trust = use == CertificateUse::kServer ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT;
+  return std::ranges::any_of(TrustedWithName(store, X509_get_subject_name(certificate)),
+                             [&](const CertificatePtr& stored) {
+                               return X509_cmp(stored.get(), certificate) == 0 &&
+                                      X509_check_trust(stored.get(), trust, 0) == X509_TRUST_REJECTED;
+                             });
 }
 
 // Checks that the authority at `index` may stand above the certificates before it.
@@ -141,8 +176,7 @@ int CheckAuthority(const Certificates& path, size_t index) {
   if (!MaySign(authority, /*is_trusted=*/index + 1 == path.size())) return X509_V_ERR_INVALID_CA;
   const auto max_below = X509_get_pathlen(authority);
   if (max_below >= 0 && std::cmp_greater(index - 1, max_below)) return X509_V_ERR_PATH_LENGTH_EXCEEDED;
-  const OpenSslPtr<NAME_CONSTRAINTS, NAME_CONSTRAINTS_free> constraints(
-      static_cast<NAME_CONSTRAINTS*>(X509_get_ext_d2i(authority, NID_name_constraints, nullptr, nullptr)));
+  const NameConstraintsPtr constraints = NameConstraintsOf(authority);
   for (size_t below = 0; constraints != nullptr && below < index; ++below) {
     const int error = NAME_CONSTRAINTS_check(path[below].get(), constraints.get());
     if (error != X509_V_OK) return error;
@@ -150,18 +184,15 @@ int CheckAuthority(const Certificates& path, size_t index) {
   return X509_V_OK;
 }
 
-ChainVerdict JudgePath(Certificates path, CertificateUse use, int min_bits) {
+ChainVerdict JudgePath(X509_STORE* store, Certificates path, CertificateUse use, int min_bits) {
   for (size_t i = 0; i < path.size(); ++i) {
     int error = CheckExtensions(path[i].get());
     if (error == X509_V_OK) error = CheckDatesAndUse(path[i].get(), use);
     if (error == X509_V_OK) error = CheckStrength(path, i, min_bits);
     if (error == X509_V_OK && i > 0) error = CheckAuthority(path, i);
+    if (error == X509_V_OK && IsDistrusted(store, path[i].get(), use)) error = X509_V_ERR_CERT_UNTRUSTED;
     if (error != X509_V_OK) return {.error = error, .culprit = std::move(path[i])};
   }
-  // A file of OpenSSL's trusted certificates can distrust an authority for one use.
-  const int trust = use == CertificateUse::kServer ? X509_TRUST_SSL_SERVER : X509_TRUST_SSL_CLIENT;
-  if (X509_check_trust(path.back().get(), trust, 0) == X509_TRUST_REJECTED)
-    return {.error = X509_V_ERR_CERT_UNTRUSTED, .culprit = std::move(path.back())};
   return {.path = std::move(path)};
 }
 
@@ -177,17 +208,17 @@ int CheckExpectedHost(X509_VERIFY_PARAM* parameters, X509* certificate) {
 ChainVerdict VerifyByRulesOfGo(X509_STORE_CTX* verification, CertificateUse use) {
   X509* const leaf = X509_STORE_CTX_get0_cert(verification);
   X509_VERIFY_PARAM* const parameters = X509_STORE_CTX_get0_param(verification);
-  const int level = std::clamp(X509_VERIFY_PARAM_get_auth_level(parameters), kMinSecurityLevel,
-                               static_cast<int>(kBitsOfSecurityLevel.size()) - 1);
+  X509_STORE* const store = X509_STORE_CTX_get0_store(verification);
+  const size_t level =
+      std::min<size_t>(X509_VERIFY_PARAM_get_auth_level(parameters), kBitsOfSecurityLevel.size() - 1);
   Certificates shown = ShareStack(X509_STORE_CTX_get0_untrusted(verification));
   shown.insert(shown.begin(), ShareCertificate(leaf));
 
-  std::vector<Certificates> paths = SignedPaths(X509_STORE_CTX_get0_store(verification), shown);
+  std::vector<Certificates> paths = SignedPaths(store, shown);
   ChainVerdict verdict = {.error = X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY,
                           .culprit = ShareCertificate(leaf)};
-  if (paths.empty() && IsSelfSigned(leaf)) verdict.error = X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
   for (Certificates& path : paths) {
-    verdict = JudgePath(std::move(path), use, kBitsOfSecurityLevel[level]);
+    verdict = JudgePath(store, std::move(path), use, kBitsOfSecurityLevel[level]);
     if (verdict.ok()) break;
   }
   if (!verdict.ok()) return verdict;
@@ -197,6 +228,13 @@ ChainVerdict VerifyByRulesOfGo(X509_STORE_CTX* verification, CertificateUse use)
 }
 
 }  // namespace
+
+Certificates ShareCertificates(const Certificates& all) {
+  Certificates shared;
+  shared.reserve(all.size());
+  for (const CertificatePtr& one : all) shared.push_back(ShareCertificate(one.get()));
+  return shared;
+}
 
 TrustStorePtr MakeTrustStore(const Certificates& authorities) {
   TrustStorePtr store(X509_STORE_new());
@@ -222,9 +260,15 @@ bool ExpectHost(X509_VERIFY_PARAM* parameters, const std::string& host) {
 }
 
 ChainVerdict VerifyChain(X509_STORE_CTX* verification, CertificateUse use) {
-  ChainVerdict verdict = X509_verify_cert(verification) == 1
-                             ? ChainVerdict{.path = ShareStack(X509_STORE_CTX_get0_chain(verification))}
-                             : VerifyByRulesOfGo(verification, use);
+  X509_VERIFY_PARAM* const parameters = X509_STORE_CTX_get0_param(verification);
+  X509_VERIFY_PARAM_set_auth_level(parameters,
+                                   std::max(X509_VERIFY_PARAM_get_auth_level(parameters), kMinSecurityLevel));
+  ChainVerdict verdict =
+      X509_verify_cert(verification) == 1
+          ? ChainVerdict{.path = ShareStack(X509_STORE_CTX_get0_chain(verification)), .by_openssl = true}
+          : VerifyByRulesOfGo(verification, use);
+  if (verdict.ok() && CoversExcludedHost(verdict.path))
+    verdict = {.error = X509_V_ERR_EXCLUDED_VIOLATION, .culprit = std::move(verdict.path.front())};
   ERR_clear_error();  // The errors of wrong signers would hide the verdict.
   X509_STORE_CTX_set_error(verification, verdict.error);
   return verdict;
@@ -239,7 +283,6 @@ ChainVerdict VerifyChain(X509_STORE* store, const Certificates& shown, Certifica
       X509_STORE_CTX_init(verification.get(), store, shown.front().get(), untrusted) == 1 &&
       X509_STORE_CTX_set_default(verification.get(),
                                  use == CertificateUse::kServer ? "ssl_server" : "ssl_client") == 1) {
-    X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(verification.get()), kMinSecurityLevel);
     verdict = VerifyChain(verification.get(), use);
   }
   sk_X509_free(untrusted);

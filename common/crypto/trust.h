@@ -35,9 +35,13 @@ struct ChainVerdict {
   int error = X509_V_OK;             // one of OpenSSL's X509_V_ERR_ codes
   CertificatePtr culprit = nullptr;  // the certificate that has the error
   Certificates path = {};            // ends with a trusted certificate; empty after an error
+  // Only then has a common name been checked against name constraints, so only then may it count as a host.
+  bool by_openssl = false;
 
   bool ok() const { return error == X509_V_OK; }
 };
+
+Certificates ShareCertificates(const Certificates& all);
 
 // Each certificate in the store is trusted by itself, also an intermediate one, as in etcd.
 TrustStorePtr MakeTrustStore(const Certificates& authorities);

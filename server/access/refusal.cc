@@ -6,7 +6,8 @@ RefusalText DescribeRefusal(const Route* route, const Refusal& refusal) {
   const ErrorInfo& info = InfoOf(refusal.error);
   const std::string text(info.text);
   const std::string with_next_step = text + ": " + std::string(info.next_step);
-  if (refusal.error == ClientError::kAuthRequired) return {info.code, with_next_step, refusal.error};
+  if (refusal.error == ClientError::kAuthRequired || refusal.error == ClientError::kCertificateRequired)
+    return {info.code, with_next_step, refusal.error};
   if (route != nullptr && route->dialect->has_fixed_texts) return {info.code, text, refusal.error};
   switch (refusal.error) {
     case ClientError::kPermissionDenied:

@@ -75,6 +75,21 @@ def _below_trusted_leaf(folder):
     return leaf.cert.read_bytes(), leaf.sign("leaf", [HOSTS, ANY_USAGE])
 
 
+def _below_version_1_root(folder):
+    root = _root(folder).reissue_as_version_1()
+    return root.cert.read_bytes(), root.sign("leaf", [HOSTS, ANY_USAGE])
+
+
+def version_1_leaf(root):
+    """Returns an Authority whose certificate has the root's subject and no extensions, so it looks like a root."""
+    return Authority(root.folder / "version-1" / root.folder.name, parent=root).reissue_as_version_1()
+
+
+def _below_version_1_leaf(folder):
+    root = _root(folder)
+    return root.cert.read_bytes(), version_1_leaf(root).sign("leaf", [HOSTS, ANY_USAGE, *NO_IDENTIFIERS])
+
+
 def _without_its_intermediate(folder):
     trusted, identity = _below_intermediate(*OF_AN_AUTHORITY)(folder)
     end = "-----END CERTIFICATE-----\n"
@@ -102,6 +117,7 @@ ACCEPTED = {
     "netscape-type": _leaf("nsCertType=email"),
     "common-name-outside-constraints": _leaf(of_root=[ONLY_EXAMPLE], name="web.shop"),
     "trusted-itself": _trusted_itself,
+    "version-1-root": _below_version_1_root,
 }
 
 REFUSED = {
@@ -117,6 +133,9 @@ REFUSED = {
     "authority-that-may-not-sign": _below_intermediate("basicConstraints=CA:TRUE", "keyUsage=digitalSignature"),
     "path-too-long": _below_intermediate(*OF_AN_AUTHORITY, of_root=["basicConstraints=CA:TRUE,pathlen:0"]),
     "address-outside-constraints": _leaf(ANY_USAGE, of_root=["nameConstraints=permitted;IP:10.0.0.0/255.0.0.0"]),
+    "name-outside-constraints": _leaf(ANY_USAGE, f"{HOSTS},DNS:web.shop", of_root=[ONLY_EXAMPLE]),
+    "below-a-version-1-leaf": _below_version_1_leaf,
+    "authority-with-own-curve": _below_intermediate(*OF_AN_AUTHORITY, key="explicit"),
     "unknown-critical-extension": _leaf(ANY_USAGE, UNKNOWN),
     "authority-with-unknown-extension": _below_intermediate(*OF_AN_AUTHORITY, UNKNOWN),
     "without-its-intermediate": _without_its_intermediate,
@@ -125,6 +144,7 @@ REFUSED = {
 
 # Some versions of etcd accept these.
 WEAK = {
+    "wildcard-over-excluded-host": _leaf(f"{HOSTS},DNS:*.svc", of_root=["nameConstraints=excluded;DNS:m1.svc"]),
     "sha-1": _leaf(ANY_USAGE, more=["-md", "sha1"]),
     "intermediate-with-sha-1": _below_intermediate(*OF_AN_AUTHORITY, more=["-md", "sha1"]),
     "small-key": _leaf(ANY_USAGE, key="weak"),

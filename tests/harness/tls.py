@@ -31,6 +31,7 @@ HTTPS_PORTS = ("client", "registry", "consul", "metrics")
 ROOT_PASSWORD = "root's password"
 
 _NEW_KEY = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"], "weak": ["rsa:1024"]}
+_NEW_KEY["explicit"] = [*_NEW_KEY["ec"], "-pkeyopt", "ec_param_enc:explicit"]
 _CONFIG = """
 [ca]
 default_ca = own
@@ -113,6 +114,18 @@ class Authority:
         if self._parent is not None:
             identity.cert.write_bytes(identity.cert.read_bytes() + self.cert.read_bytes())
         return identity
+
+    def reissue_as_version_1(self):
+        """Replaces the authority's certificate by one without extensions."""
+        # Newer versions of OpenSSL make version 3 unless they get this option.
+        usage = subprocess.run(["openssl", "req", "-help"], capture_output=True, text=True, check=False)
+        options = ["-x509v1"] if "-x509v1" in usage.stdout + usage.stderr else []
+        if self._parent is not None:
+            options += ["-CA", self._parent.cert, "-CAkey", self._parent.identity.key]
+        _openssl("req", "-x509", "-config", "/dev/null", *options, "-key", self.identity.key,
+                 "-subj", f"/CN={self.folder.name}", "-out", self.cert)  # fmt: skip
+        assert b"Version: 1 " in _openssl("x509", "-in", self.cert, "-noout", "-text")
+        return self
 
     def revoke(self, identity):
         _openssl("ca", "-config", self._config, "-revoke", identity.cert)

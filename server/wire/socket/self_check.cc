@@ -21,6 +21,18 @@ std::string DescribeMissingAuthority(const TlsContext& context, const OwnChain& 
   const X509_NAME* issuer = X509_get_issuer_name(path.back().get());
   const std::string start =
       absl::StrCat(own.file, " depends on the authority \"", DescribeName(issuer), "\"");
+  if (path.size() == 1 && IsSelfSigned(path.front().get())) {
+    return absl::StrCat(
+        own.file,
+        " is self-signed, and --peer-trusted-ca-file does not hold it: let the members' authority issue it");
+  }
+  Certificates top;
+  top.push_back(ShareCertificate(path.back().get()));
+  if (!SignedPaths(context.authorities(), top).empty()) {
+    return absl::StrCat(
+        own.file,
+        " depends on a certificate that may not sign others: use authorities with CA:TRUE and keyCertSign");
+  }
   if (ca_file.empty()) {
     return absl::StrCat(start,
                         ", which the system does not trust: set --peer-trusted-ca-file, or append a missing "
@@ -46,10 +58,6 @@ std::string DescribeMistake(const TlsContext& context, const OwnChain& own, int 
   switch (error) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
       return DescribeMissingAuthority(context, own);
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
-      return absl::StrCat(who,
-                          " is self-signed, and --peer-trusted-ca-file does not hold it: let the members' "
-                          "authority issue it");
     case X509_V_ERR_CERT_NOT_YET_VALID:
       return absl::StrCat(who, " is not valid before ",
                           absl::FormatTime("%F %T UTC", StartOf(culprit), absl::UTCTimeZone()),
@@ -95,6 +103,7 @@ SelfCheck::SelfCheck(const TlsContext& context) {
     if (settings.is_self_signed() || !is_shown) continue;
     settings.connects ? CheckForMembers(context, own) : CheckForClients(context, own);
   }
+  if (settings.connects) usable_until_ = expiry_;
 }
 
 // The CA file can hold an authority twice, with an old and a new date. The path that lives longest counts.
@@ -115,6 +124,7 @@ void SelfCheck::CheckForClients(const TlsContext& context, const OwnChain& own) 
   Certificates path = PathWithin(own.certificates);
   // Clients use their own copy of the root, which may be newer.
   if (path.size() > 1 && IsSelfSigned(path.back().get())) path.pop_back();
+  usable_until_ = EndOfPath(path);
   for (const CertificatePtr& one : path) Add(context, own, CheckDatesAndUse(one.get(), own.use), one.get());
 }
 
@@ -146,7 +156,7 @@ std::string SelfCheck::Problem(absl::Time now) const {
 
 std::string SelfCheck::WhyKeep(const TlsContext& new_context, const SelfCheck& of_new, absl::Time now) const {
   const auto is_revoked = [&](const CertificatePtr& one) { return new_context.IsRevoked(one.get()); };
-  if (expiry_ < now || std::ranges::any_of(relied_on_, is_revoked)) return {};
+  if (usable_until_ < now || std::ranges::any_of(relied_on_, is_revoked)) return {};
   for (const Mistake& added : of_new.mistakes_) {
     const auto is_same = [&](const Mistake& old) {
       return old.use == added.use && old.error == added.error && now < old.ends;

@@ -50,20 +50,36 @@ ShownChain ChainOf(SSL* ssl) {
 
 absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsSettings& settings) {
   std::shared_ptr<TlsContext> context(new TlsContext(settings));
-  if (absl::Status status = context->LoadTrust(); !status.ok()) return status;
-  absl::StatusOr<ContextPtr> made = context->MakeContext(
-      settings.cert_file, settings.key_file, settings.asks_for_certificates(), /*is_server=*/true);
-  if (!made.ok()) return made.status();
-  context->server_ = *std::move(made);
-  if (!settings.connects) return context;
-  const bool has_own_pair = !settings.client_cert_file.empty();
-  made = context->MakeContext(has_own_pair ? settings.client_cert_file : settings.cert_file,
+  absl::Status status = context->LoadTrust();
+  if (status.ok()) status = context->LoadOwn(settings.cert_file, settings.key_file, CertificateUse::kServer);
+  if (status.ok() && settings.connects) {
+    const bool has_own_pair = !settings.client_cert_file.empty();
+    status = context->LoadOwn(has_own_pair ? settings.client_cert_file : settings.cert_file,
                               has_own_pair ? settings.client_key_file : settings.key_file,
-                              !settings.is_self_signed(),
-                              /*is_server=*/false);
-  if (!made.ok()) return made.status();
-  context->client_ = *std::move(made);
+                              CertificateUse::kClient);
+  }
+  if (status.ok()) status = context->MakeContexts();
+  if (!status.ok()) return status;
   return context;
+}
+
+// The old lists stay, because the new file may lack those of an authority that this context still trusts.
+std::shared_ptr<const TlsContext> TlsContext::WithListsOf(const TlsContext& newer) const {
+  std::shared_ptr<TlsContext> copy(new TlsContext(settings_));
+  copy->revocation_lists_ = revocation_lists_;
+  for (const std::shared_ptr<X509_CRL>& list : newer.revocation_lists_) {
+    const auto is_same = [&list](const std::shared_ptr<X509_CRL>& old) {
+      return X509_CRL_match(old.get(), list.get()) == 0;
+    };
+    if (std::ranges::none_of(revocation_lists_, is_same)) copy->revocation_lists_.push_back(list);
+  }
+  if (copy->revocation_lists_.size() == revocation_lists_.size()) return nullptr;
+  copy->of_ca_file_ = ShareCertificates(of_ca_file_);
+  copy->authorities_ = authorities_;
+  copy->authority_expiry_ = authority_expiry_;
+  for (const OwnChain& own : own_chains_)
+    copy->own_chains_.push_back({own.file, ShareCertificates(own.certificates), own.key, own.use});
+  return copy->MakeContexts().ok() ? copy : nullptr;
 }
 
 absl::Status TlsContext::LoadTrust() {
@@ -82,16 +98,15 @@ absl::Status TlsContext::LoadTrust() {
   if (settings_.crl_file.empty()) return absl::OkStatus();
   absl::StatusOr<std::vector<RevocationListPtr>> lists = ReadRevocationLists(settings_.crl_file);
   if (!lists.ok()) return lists.status();
-  revocation_lists_ = *std::move(lists);
+  for (RevocationListPtr& list : *lists) revocation_lists_.emplace_back(std::move(list));
   return absl::OkStatus();
 }
 
-absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string& cert_file,
-                                                               const std::string& key_file, bool verifies,
-                                                               bool is_server) {
+absl::Status TlsContext::LoadOwn(const std::string& cert_file, const std::string& key_file,
+                                 CertificateUse use) {
   absl::StatusOr<Certificates> chain = ReadCertificates(cert_file);
   if (!chain.ok()) return chain.status();
-  const absl::StatusOr<PrivateKeyPtr> key = ReadPrivateKey(key_file);
+  absl::StatusOr<PrivateKeyPtr> key = ReadPrivateKey(key_file);
   if (!key.ok()) return key.status();
   X509* const own = chain->front().get();
   const auto fits_key = [&key](const CertificatePtr& one) {
@@ -109,16 +124,31 @@ absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const std::string
                                                    absl::FormatTime("%F", ExpiryOf(own), absl::UTCTimeZone()),
                                                    ": issue a new certificate"));
   }
+  own_chains_.push_back({cert_file, *std::move(chain), *std::move(key), use});
+  return absl::OkStatus();
+}
 
+absl::Status TlsContext::MakeContexts() {
+  for (const OwnChain& own : own_chains_) {
+    const bool is_server = own.use == CertificateUse::kServer;
+    absl::StatusOr<ContextPtr> made = MakeContext(
+        own, is_server ? settings_.asks_for_certificates() : !settings_.is_self_signed(), is_server);
+    if (!made.ok()) return made.status();
+    (is_server ? server_ : client_) = *std::move(made);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const OwnChain& own, bool verifies,
+                                                               bool is_server) {
   ContextPtr owned(SSL_CTX_new(TLS_method()));
   SSL_CTX* const context = owned.get();
-  if (SSL_CTX_use_certificate(context, own) != 1 || SSL_CTX_use_PrivateKey(context, key->get()) != 1)
-    return Unusable(cert_file);
-  for (size_t i = 1; i < chain->size(); ++i) {
-    if (SSL_CTX_add1_chain_cert(context, (*chain)[i].get()) != 1) return Unusable(cert_file);
+  if (SSL_CTX_use_certificate(context, own.certificates.front().get()) != 1 ||
+      SSL_CTX_use_PrivateKey(context, own.key.get()) != 1)
+    return Unusable(own.file);
+  for (size_t i = 1; i < own.certificates.size(); ++i) {
+    if (SSL_CTX_add1_chain_cert(context, own.certificates[i].get()) != 1) return Unusable(own.file);
   }
-  own_chains_.push_back(
-      {cert_file, *std::move(chain), is_server ? CertificateUse::kServer : CertificateUse::kClient});
   SSL_CTX_set_min_proto_version(context, ProtocolOf(settings_.min_version));
   SSL_CTX_set_max_proto_version(context, ProtocolOf(settings_.max_version));
   if (!settings_.cipher_list.empty() &&
@@ -205,7 +235,7 @@ ChainVerdict TlsContext::ApplyLists(ChainVerdict verdict) const {
 }
 
 bool TlsContext::IsRevoked(X509* certificate) const {
-  return std::ranges::any_of(revocation_lists_, [certificate](const RevocationListPtr& list) {
+  return std::ranges::any_of(revocation_lists_, [certificate](const std::shared_ptr<X509_CRL>& list) {
     X509_REVOKED* entry = nullptr;
     return X509_CRL_get0_by_cert(list.get(), &entry, certificate) == 1;
   });
@@ -227,7 +257,7 @@ std::string TlsContext::WhyRefused(const ShownChain& chain) const {
 }
 
 bool TlsContext::HasOutdatedList() const {
-  return std::ranges::any_of(revocation_lists_, [](const RevocationListPtr& list) {
+  return std::ranges::any_of(revocation_lists_, [](const std::shared_ptr<X509_CRL>& list) {
     const ASN1_TIME* next_update = X509_CRL_get0_nextUpdate(list.get());
     return next_update != nullptr && X509_cmp_current_time(next_update) < 0;
   });

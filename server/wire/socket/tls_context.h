@@ -32,6 +32,7 @@ ShownChain ChainOf(SSL* ssl);
 struct OwnChain {
   std::string file;
   Certificates certificates;
+  std::shared_ptr<EVP_PKEY> key;
   CertificateUse use;
 };
 
@@ -39,6 +40,9 @@ class TlsContext {
  public:
   // Blocks. Fails unless all files are whole, the key fits and the certificate has not expired.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Load(const TlsSettings& settings);
+
+  // Returns a copy that also has the revocation lists of `newer`, or null if `newer` has no further list.
+  std::shared_ptr<const TlsContext> WithListsOf(const TlsContext& newer) const;
 
   // The context must outlive the handshakes of these objects.
   SslPtr NewServer(int fd) const;
@@ -65,8 +69,9 @@ class TlsContext {
   explicit TlsContext(const TlsSettings& settings) : settings_(settings) {}
 
   absl::Status LoadTrust();
-  absl::StatusOr<ContextPtr> MakeContext(const std::string& cert_file, const std::string& key_file,
-                                         bool verifies, bool is_server);
+  absl::Status LoadOwn(const std::string& cert_file, const std::string& key_file, CertificateUse use);
+  absl::Status MakeContexts();
+  absl::StatusOr<ContextPtr> MakeContext(const OwnChain& own, bool verifies, bool is_server);
   void NameAuthorities(SSL_CTX* context) const;
   bool Verify(X509_STORE_CTX* verification) const;
   ChainVerdict ApplyLists(ChainVerdict verdict) const;
@@ -74,8 +79,8 @@ class TlsContext {
 
   const TlsSettings settings_;
   Certificates of_ca_file_;
-  TrustStorePtr authorities_;
-  std::vector<RevocationListPtr> revocation_lists_;
+  std::shared_ptr<X509_STORE> authorities_;
+  std::vector<std::shared_ptr<X509_CRL>> revocation_lists_;
   ContextPtr server_;
   ContextPtr client_;
   std::vector<OwnChain> own_chains_;

@@ -186,6 +186,7 @@ class ReloadingEndpoint final : public TlsEndpoint {
     const std::string problem = files.context.ok() ? check_.WhyKeep(**files.context, files.check, absl::Now())
                                                    : std::string(files.context.status().message());
     if (!files.context.ok() || !problem.empty()) {
+      if (files.context.ok()) TakeListsOf(**files.context);
       if (std::exchange(status_.reload_problem, problem) == problem) return;
       return log_.Error("the new TLS files are not used, and the old ones stay in force",
                         {{"port", side_}, {"reason", problem}});
@@ -200,6 +201,15 @@ class ReloadingEndpoint final : public TlsEndpoint {
     log_.Info("TLS files reloaded",
               {{"port", side_}, {"expires", absl::FormatTime("%F", check_.expiry(), absl::UTCTimeZone())}});
     WarnOfFilesInUse();
+    RecheckSessions();
+  }
+
+  // A mistake in a new certificate must not delay a revocation.
+  void TakeListsOf(const TlsContext& refused) {
+    std::shared_ptr<const TlsContext> stricter = context_->WithListsOf(refused);
+    if (stricter == nullptr) return;
+    context_ = std::move(stricter);
+    log_.Info("new revocation lists are in use beside the old TLS files", {{"port", side_}});
     RecheckSessions();
   }
 

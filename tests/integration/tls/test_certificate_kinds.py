@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 from harness import Api, Client, Cluster, despite_elections, find_server, wait_until
-from harness.certificate_kinds import ACCEPTED, ANY_USAGE, HOSTS, NO_IDENTIFIERS, WEAK, Kinds
+from harness.certificate_kinds import ACCEPTED, ANY_USAGE, HOSTS, NO_IDENTIFIERS, WEAK, Kinds, version_1_leaf
 from harness.tls import LOOPBACK, PATIENCE, Authority, TlsCluster, accepts, client_context, open_tls, pair_files
 
 # For each host: the alternative names that fit it, and those that do not.
@@ -59,8 +59,8 @@ def admits(cluster, port, identity):
 class Backend:
     """A TLS port that shows any certificate to its next caller."""
 
-    def __init__(self):
-        self._listener = socket.create_server(("127.0.0.1", 0))
+    def __init__(self, host="127.0.0.1"):
+        self._listener = socket.create_server((host, 0), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
         self._listener.settimeout(PATIENCE)
         self.port = self._listener.getsockname()[1]
 
@@ -99,6 +99,8 @@ def test_both_ports_accept_what_etcd_accepts(either, api, kinds):
         for port in ("client", "peer"):
             passing = kinds.passing(lambda identity, port=port: admits(cluster, port, identity))
             assert (passing - set(WEAK) if cluster.is_etcd else passing) == set(ACCEPTED), port
+        assert admits(cluster, "client", version_1_leaf(cluster.ca).identity)
+        assert not admits(cluster, "client", version_1_leaf(Authority(cluster.directory / "twin" / "ca")).identity)
 
 
 @pytest.mark.parametrize("host", HOST_NAMES)
@@ -153,9 +155,9 @@ def test_health_checks_trust_the_same_certificates_and_names(server, kinds, name
         assert [case[1:3] for case, verdict in zip(cases, verdicts, strict=True) if verdict != case[0]] == []
 
 
-def command_trusts(cli, trusted, identity):
-    with Backend() as backend:
-        command = [cli, f"--endpoints=https://127.0.0.1:{backend.port}", f"--cacert={trusted}", "get", "a"]
+def command_trusts(cli, trusted, identity, host="127.0.0.1"):
+    with Backend(host.strip("[]")) as backend:
+        command = [cli, f"--endpoints=https://{host}:{backend.port}", f"--cacert={trusted}", "get", "a"]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
             try:
                 return backend.is_trusted_with(identity)
@@ -168,6 +170,42 @@ def test_the_command_trusts_the_same_certificates(cli, kinds, named):
     authority, _ = named
     for hosts in (["127.0.0.2"], ["localhost"], []):
         assert not command_trusts(cli, authority.cert, authority.issue("m0", hosts)), hosts
+
+
+def test_the_command_takes_a_host_from_the_common_name_only_under_openssls_rules(cli, named):
+    authority, _ = named
+    assert command_trusts(cli, authority.cert, authority.issue("localhost"), "localhost")
+    assert not command_trusts(cli, authority.cert, authority.sign("localhost", [ANY_USAGE]), "localhost")
+
+
+def test_the_command_compares_a_whole_ipv6_address(cli, named):
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        pytest.skip("this machine has no IPv6 loopback address")
+    authority, _ = named
+    for address, is_trusted in (("::1", True), ("::2", False)):
+        identity = authority.sign("m0", [f"subjectAltName=IP:{address}", ANY_USAGE])
+        assert command_trusts(cli, authority.cert, identity, "[::1]") == is_trusted
+
+
+def test_the_command_obeys_a_ca_file_that_distrusts_an_intermediate(cli, named, tmp_path):
+    root, trusted = named[0], tmp_path / "trusted.crt"
+    middle = Authority(tmp_path / "middle", parent=root)
+    identity = middle.issue("m0", LOOPBACK)
+    assert command_trusts(cli, root.cert, identity)
+    distrust = ["openssl", "x509", "-in", middle.cert, "-addreject", "serverAuth"]
+    trusted.write_bytes(root.cert.read_bytes() + subprocess.run(distrust, capture_output=True, check=True).stdout)
+    assert not command_trusts(cli, trusted, identity)
+
+
+def test_a_calling_member_with_a_uri_must_still_fit_the_hosts_that_it_names(server, api):
+    with TlsCluster(server, members=2, api=api, start=False) as cluster:
+        for member in cluster.members:
+            calling = cluster.peer_ca.sign("m", ["subjectAltName=URI:spiffe://example/m,DNS:elsewhere.example"])
+            member.set_flags(peer_client_cert_file=calling.cert, peer_client_key_file=calling.key)
+            member.start()
+        wait_until(lambda: "does not name the host of any of its peer URLs" in cluster.logs(), PATIENCE, "the refusal")
 
 
 def test_a_revoked_certificate_with_its_authoritys_subject_is_refused(server, api):

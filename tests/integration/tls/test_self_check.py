@@ -16,6 +16,7 @@ from harness.tls import (
     TlsCluster,
     accepts,
     client_context,
+    exchange,
     open_tls,
     pair_files,
     whole_log,
@@ -101,9 +102,14 @@ def test_a_renewal_that_members_would_refuse_is_not_used(alone, cli):
         "does not name 127.0.0.1": authority.issue("m0", ["elsewhere.example"]),
         "none of the names in --peer-cert-allowed-cn": authority.issue("m9", LOOPBACK),
     }
+    no_authority = Authority(folder / "no-authority", extensions=["basicConstraints=CA:FALSE"])
     changes = {reason: pair_files("peer", identity) for reason, identity in renewals.items()}
     changes["is revoked in"] = pair_files("peer", revoked) | {"peer-ca.crl": authority.crl()}
     changes['authority "CN=peer-ca", which is neither'] = {"peer-ca.crt": alone.ca.cert.read_bytes()}
+    changes["depends on a certificate that may not sign"] = {
+        **pair_files("peer", issued_by("below-no-authority", parent=no_authority)),
+        "peer-ca.crt": no_authority.cert.read_bytes(),
+    }
     for reason, files in changes.items():
         assert_refused(alone, "peer", good | files, reason)
         assert served(alone, "peer", member.peer_identity) == member.peer_identity.der
@@ -145,6 +151,24 @@ def test_a_start_only_warns_and_the_same_mistake_blocks_no_renewal(alone, cli):
 
     install(alone, pair_files("peer", member.peer_identity))
     assert "may be refused" not in doctor(alone, cli)
+
+
+def test_a_refused_renewal_delays_no_revocation(alone):
+    member, (earlier, thief) = alone.members[0], (alone.ca.issue("root") for _ in range(2))
+    empty = alone.ca.crl()
+    alone.ca.revoke(earlier)
+    member.files.swap({"ca.crl": alone.ca.crl()})
+    alone.start()
+    early = pair_files("server", alone.ca.sign("m0", [HOSTS], more=FUTURE))
+    assert_refused(alone, "client", early | {"ca.crl": empty}, "is not valid before")
+    assert not accepts(member.ports["client"], alone.trusted, earlier)
+    with alone.https(0, identity=thief) as stolen:
+        assert exchange(stolen, "GET", "/version")[0] == 200
+        alone.ca.revoke(thief)
+        alone.install(0, {"ca.crl": alone.ca.crl()})
+        wait_until(lambda: alone.metric(0, "cairn_tls_revoked_connections_total", port="client"), PATIENCE, "the end")
+    assert not accepts(member.ports["client"], alone.trusted, thief)
+    assert served(alone, "client", alone.root) == member.server_identity.der
 
 
 def test_a_list_that_revokes_the_member_itself_comes_into_force(alone, cli):
