@@ -31,6 +31,7 @@ HTTPS_PORTS = ("client", "registry", "consul", "metrics")
 ROOT_PASSWORD = "root's password"
 
 _NEW_KEY = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"], "weak": ["rsa:1024"]}
+_NEW_KEY["explicit"] = [*_NEW_KEY["ec"], "-pkeyopt", "ec_param_enc:explicit"]
 _CONFIG = """
 [ca]
 default_ca = own
@@ -48,7 +49,8 @@ policy = names
 [names]
 commonName = supplied
 """
-_OF_AN_AUTHORITY = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign,cRLSign"]
+OF_AN_AUTHORITY = ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign,cRLSign"]
+EXPIRED = ["-enddate", "20210101000000Z"]
 
 
 def _openssl(*arguments):
@@ -78,9 +80,12 @@ class Identity:
 
 
 class Authority:
-    """A certificate authority in a new folder. With `parent` it is an intermediate one."""
+    """A certificate authority in a new folder. With `parent` it is an intermediate one.
 
-    def __init__(self, folder, key="ec", parent=None):
+    Its common name is the folder's name. `extensions` and `more` are as in `sign`.
+    """
+
+    def __init__(self, folder, key="ec", parent=None, extensions=OF_AN_AUTHORITY, more=()):
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True)
         self.identity = Identity(self.folder / "ca.crt", self.folder / "ca.key")
@@ -90,21 +95,37 @@ class Authority:
         (self.folder / "index").touch()
         (self.folder / "crlnumber").write_text("01\n")
         if parent is None:
-            self._sign(self.identity, self.folder.name, key, _OF_AN_AUTHORITY, more=["-selfsign"])
+            self._sign(self.identity, self.folder.name, key, extensions, ["-selfsign", *more])
         else:
-            parent._sign(self.identity, self.folder.name, key, _OF_AN_AUTHORITY)
+            parent._sign(self.identity, self.folder.name, key, extensions, more)
 
     def issue(self, name, hosts=(), usage="serverAuth,clientAuth", key=None, expired=False):
         """Makes a certificate with the common name `name`. The file also holds an intermediate authority."""
-        stem = f"{name}-{secrets.token_hex(4)}"
-        identity = Identity(self.folder / f"{stem}.crt", self.folder / f"{stem}.key")
         extensions = [f"extendedKeyUsage={usage}", "keyUsage=critical,digitalSignature,keyEncipherment"]
         if hosts:
             extensions.append("subjectAltName=" + ",".join(map(_alternative_name, hosts)))
-        self._sign(identity, name, key or self._key, extensions, ["-enddate", "20210101000000Z"] if expired else [])
+        return self.sign(name, extensions, key, EXPIRED if expired else [])
+
+    def sign(self, name, extensions, key=None, more=()):
+        """Like `issue`, with exactly these lines of extensions. `more` has further options of `openssl ca`."""
+        stem = f"{name}-{secrets.token_hex(4)}"
+        identity = Identity(self.folder / f"{stem}.crt", self.folder / f"{stem}.key")
+        self._sign(identity, name, key or self._key, extensions, more)
         if self._parent is not None:
             identity.cert.write_bytes(identity.cert.read_bytes() + self.cert.read_bytes())
         return identity
+
+    def reissue_as_version_1(self):
+        """Replaces the authority's certificate by one without extensions."""
+        # Newer versions of OpenSSL make version 3 unless they get this option.
+        usage = subprocess.run(["openssl", "req", "-help"], capture_output=True, text=True, check=False)
+        options = ["-x509v1"] if "-x509v1" in usage.stdout + usage.stderr else []
+        if self._parent is not None:
+            options += ["-CA", self._parent.cert, "-CAkey", self._parent.identity.key]
+        _openssl("req", "-x509", "-config", "/dev/null", *options, "-key", self.identity.key,
+                 "-subj", f"/CN={self.folder.name}", "-out", self.cert)  # fmt: skip
+        assert b"Version: 1 " in _openssl("x509", "-in", self.cert, "-noout", "-text")
+        return self
 
     def revoke(self, identity):
         _openssl("ca", "-config", self._config, "-revoke", identity.cert)
