@@ -1,7 +1,6 @@
 #include "storage/recovery/backup_file.h"
 
 #include <fcntl.h>
-#include <openssl/evp.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -11,10 +10,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
 #include "storage/disk/file_util.h"
 #include "storage/ports/coding.h"
 #include "storage/ports/snapshot_manifest.h"
+#include "storage/recovery/sha256.h"
 
 namespace cairn::storage {
 namespace {
@@ -24,28 +23,7 @@ constexpr uint32_t kFormat = 1;
 constexpr size_t kPrefixBytes = 16;  // magic, format, length of the manifest
 constexpr size_t kHeaderChecksumBytes = 8;
 constexpr size_t kMaxManifestBytes = 8 << 20;
-constexpr uint64_t kAlignment = 512;  // etcdctl takes a length of 32 behind a multiple of it for a checksum
-constexpr size_t kSha256Bytes = 32;
 constexpr size_t kReadBytes = 1 << 20;
-
-class Sha256 {
- public:
-  Sha256() : context_(EVP_MD_CTX_new()) {
-    CAIRN_CHECK(EVP_DigestInit_ex(context_.get(), EVP_sha256(), nullptr) == 1) << "no SHA-256 in OpenSSL";
-  }
-  void Add(std::string_view bytes) { EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size()); }
-  std::string Finish() {
-    std::string digest(kSha256Bytes, '\0');
-    EVP_DigestFinal_ex(context_.get(), reinterpret_cast<unsigned char*>(digest.data()), nullptr);
-    return digest;
-  }
-
- private:
-  struct Free {
-    void operator()(EVP_MD_CTX* context) const { EVP_MD_CTX_free(context); }
-  };
-  const std::unique_ptr<EVP_MD_CTX, Free> context_;
-};
 
 class Xxh3 {
  public:
@@ -73,7 +51,9 @@ std::string EncodeHeader(const SnapshotManifest& manifest) {
   return header.append(checksum, sizeof checksum);
 }
 
-uint64_t PaddingAfter(uint64_t bytes) { return (kAlignment - bytes % kAlignment) % kAlignment; }
+uint64_t PaddingAfter(uint64_t bytes) {
+  return (kSha256Alignment - bytes % kSha256Alignment) % kSha256Alignment;
+}
 
 absl::Status Damaged(const std::string& path, const std::string& what) {
   return absl::DataLossError(
@@ -164,8 +144,9 @@ class BackupFile {
   absl::Status ReadHeader() {
     std::string header;
     if (absl::Status status = Read(kPrefixBytes, &header); !status.ok() || !header.starts_with(kMagic)) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(path_, " is no backup made by cairn (a backup of etcd's has another form)"));
+      return absl::FailedPreconditionError(absl::StrCat(
+          path_,
+          " is no backup made by cairn and no snapshot of etcd, or it is cut short. Use another file"));
     }
     const uint32_t format = LoadLittle32(header.data() + 8);
     if (format > kFormat) {
@@ -267,6 +248,12 @@ class BackupFile {
 };
 
 }  // namespace
+
+bool BeginsLikeBackup(const std::string& path) {
+  const FileDescriptor file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  std::string magic(kMagic.size(), '\0');
+  return file.valid() && pread(file.get(), magic.data(), magic.size(), 0) > 0 && magic == kMagic;
+}
 
 absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::string& directory,
                                          const Progress& progress) {

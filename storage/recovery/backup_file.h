@@ -56,6 +56,9 @@ struct BackupInfo {
   std::string sha256;  // of all before it, as the file has it
 };
 
+// True if the file has the magic bytes of this form.
+bool BeginsLikeBackup(const std::string& path);
+
 // Checks the backup and durably writes its files into the empty `directory`, unless that is "". DATA_LOSS
 // means a damaged or incomplete file. FAILED_PRECONDITION means a newer or foreign format.
 absl::StatusOr<BackupInfo> ExtractBackup(const std::string& path, const std::string& directory,

@@ -29,6 +29,9 @@
 #include "storage/mvcc/state_rewrite.h"
 #include "storage/mvcc/store.h"
 #include "storage/ports/coding.h"
+#include "storage/ports/free_space.h"
+#include "storage/recovery/bolt_reader.h"
+#include "storage/recovery/etcd_import.h"
 #include "storage/recovery/inline_work.h"
 
 namespace cairn::storage {
@@ -339,6 +342,7 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
   Restored restored;
   restored.identity = cluster.identity;
   restored.keys = state.store->key_count();
+  const uint64_t live_bytes = state.store->live_bytes();
   state.store.reset();
   absl::Status status = RewriteForRestore(cluster.changes, state.engine.get());
   if (status.ok()) status = FlushNow(state.engine.get());
@@ -346,6 +350,10 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
   const absl::StatusOr<StateMeta> meta = ReadSnapshotMeta(*state.engine);
   if (!meta.ok()) return meta.status();
   restored.revision = meta->revision;
+  if (std::string warning = QuotaWarning(std::max(live_bytes, state.engine->disk_bytes()));
+      !warning.empty()) {
+    restored.warnings.push_back(std::move(warning));
+  }
   state.engine.reset();
   status = MakeLog(directory->raft_path(), *meta);
   if (status.ok()) status = SyncDirectory(directory->state_path(kFirstState));
@@ -363,6 +371,73 @@ absl::StatusOr<std::string> MakeDatabaseDirectory(const DataDir& directory) {
   if (error) return ErrnoStatus(error.value(), "making", path);
   return path;
 }
+
+// --- From a snapshot of etcd ---
+
+absl::Status WriteImport(const EtcdImport& checked, bool keep_auth, const std::string& database,
+                         const Progress& progress) {
+  RocksDbStateEngineOptions options;
+  options.path = database;
+  options.create = true;
+  options.post = kPostInline;
+  options.background_bytes_per_second = uint64_t{16} << 30;  // No client waits for this disk.
+  const absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine =
+      RocksDbStateEngine::Open(std::move(options));
+  if (!engine.ok()) return engine.status();
+  const auto write = [&engine](StateBatch& batch) {
+    for (;;) {
+      absl::Status status = (*engine)->Write(batch);
+      if (!absl::IsUnavailable(status)) return status;
+      if (status = FlushNow(engine->get()); !status.ok()) return status;
+    }
+  };
+  const absl::Status status = checked.Write(keep_auth, engine->get(), write, progress);
+  return status.ok() ? FlushNow(engine->get()) : status;
+}
+
+absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std::string& target,
+                                             const RestorePlan& plan, const Progress& progress) {
+  // The restore reads the file three times, and shows one bar.
+  const auto pass = [&progress](uint64_t number) -> Progress {
+    if (!progress) return nullptr;
+    return
+        [&progress, number](uint64_t done, uint64_t total) { progress((number * total + done) / 3, total); };
+  };
+  const absl::StatusOr<std::unique_ptr<BoltFile>> file = BoltFile::Open(path, pass(0));
+  if (!file.ok()) return file.status();
+  if (!(*file)->ends_with_sha256() && !plan.skip_hash_check) {
+    return absl::FailedPreconditionError(
+        absl::StrCat(path,
+                     " has no SHA-256 at its end. If it is the file member/snap/db of a stopped etcd, add "
+                     "--skip-hash-check. Otherwise it is cut short: save a new snapshot"));
+  }
+  const absl::StatusOr<EtcdImport> checked = EtcdImport::Check(**file, pass(1));
+  if (!checked.ok()) return checked.status();
+  absl::Status status = checked->CheckLimits(plan.keep_auth);
+  if (!status.ok()) return status;
+  const absl::StatusOr<NewCluster> cluster = Plan(plan, checked->seed());
+  if (!cluster.ok()) return cluster.status();
+
+  if (status = PrepareTarget(target); !status.ok()) return status;
+  ScratchDirectory building(BuildingPath(target));
+  if (status = building.Make(); !status.ok()) return status;
+  absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::Open(building.path(), cluster->identity);
+  if (!directory.ok()) return directory.status();
+  const absl::StatusOr<std::string> database = MakeDatabaseDirectory(**directory);
+  if (!database.ok()) return database.status();
+  if (status = WriteImport(*checked, plan.keep_auth, *database, pass(2)); !status.ok()) return status;
+  // Loading the state proves that a member can start on it.
+  absl::StatusOr<OpenedState> state = OpenState((*directory)->state_path(kFirstState));
+  if (!state.ok()) return state.status();
+  absl::StatusOr<Restored> restored =
+      FoundCluster(*std::move(state), *cluster, directory->get(), &building, target);
+  if (!restored.ok()) return restored;
+  const std::vector<std::string>& warnings = checked->contents().warnings;
+  restored->warnings.insert(restored->warnings.begin(), warnings.begin(), warnings.end());
+  return restored;
+}
+
+// --- From a survivor ---
 
 // A copy of the directory with all that is in it.
 absl::Status CopyDirectory(const std::string& from, const std::string& to, const Progress& progress) {
@@ -420,6 +495,16 @@ absl::Status ReplayLog(const std::string& raft_path, OpenedState* state, const P
 
 }  // namespace
 
+std::string QuotaWarning(uint64_t state_bytes) {
+  if (state_bytes <= kDefaultQuotaBytes / 5 * 4) return "";
+  constexpr uint64_t kGiB = uint64_t{1} << 30;
+  const uint64_t needed = (state_bytes + state_bytes / 2 + kGiB - 1) / kGiB * kGiB;
+  return absl::StrCat("the data takes ", state_bytes >> 20, " MiB, which is over 80 % of the default quota. ",
+                      "Start every member with --quota-backend-bytes=", needed, " or more");
+}
+
+bool IsEtcdSnapshot(const std::string& path) { return !BeginsLikeBackup(path) && BoltFile::Recognizes(path); }
+
 absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std::string& scratch,
                                              const Progress& progress) {
   ScratchDirectory directory(scratch);
@@ -445,6 +530,7 @@ absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::strin
   if (!target.ok()) return target.status();
   // First: a plan that is none says so before a long read. The seed follows below.
   absl::Status status = Plan(plan, 0).status();
+  if (status.ok() && IsEtcdSnapshot(path)) return RestoreEtcdSnapshot(path, *target, plan, progress);
   if (status.ok()) status = PrepareTarget(*target);
   if (!status.ok()) return status;
   ScratchDirectory building(BuildingPath(*target));

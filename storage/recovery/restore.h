@@ -37,14 +37,23 @@ struct RestorePlan {
   int64_t least_revision = 0;          // where revisions go on, unless the old cluster's are there already:
   int64_t revision_bump = kDefaultRevisionBump;  // then so far above them
   bool mark_compacted = true;                    // watches from revisions of the old cluster are cancelled
-  bool keep_auth = true;  // false: the new cluster has no users, and authentication is off
+  bool keep_auth = true;         // false: the new cluster has no users, and authentication is off
+  bool skip_hash_check = false;  // accepts a file of etcd that has no SHA-256 at its end
 };
 
 struct Restored {
   Identity identity;
   Revision revision;
   uint64_t keys = 0;
+  std::vector<std::string> warnings = {};
 };
+
+// Returns the warning for a state that fills more than 80 % of the default quota, or "".
+std::string QuotaWarning(uint64_t state_bytes);
+
+// True if the file has etcd's form, whoever wrote it. EtcdImport inspects such a file, and RestoreBackup
+// takes both forms.
+bool IsEtcdSnapshot(const std::string& path);
 
 // What a backup holds, found out by opening a copy of it in `scratch`, a directory that is made and removed.
 struct BackupContents {

@@ -5,3 +5,7 @@ cairn_test(storage_backup_test
   LINK cairn_recovery OpenSSL::Crypto
   LABELS unit sanitized threads)
 cairn_test(storage_verify_test SOURCES verify_test.cc torn_state_test.cc LINK cairn_recovery LABELS unit sanitized)
+cairn_test(etcd_files_test
+  SOURCES bolt_test.cc etcd_files_fuzz_test.cc etcd_files_test.cc
+  LINK cairn_etcd_files cairn_memory_engines
+  LABELS unit sanitized)

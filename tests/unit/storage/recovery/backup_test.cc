@@ -79,6 +79,12 @@ class BackupTest : public testing::Test {
   Level level_ = Level::kFirstRelease;  // of the member that MakeBackup copies
 };
 
+TEST(QuotaWarningTest, NamesALargerQuotaAboveEightyPercentOfTheDefault) {
+  EXPECT_EQ(QuotaWarning(uint64_t{1638} << 20), "");
+  EXPECT_THAT(QuotaWarning(uint64_t{1639} << 20), HasSubstr("--quota-backend-bytes=3221225472"));
+  EXPECT_THAT(QuotaWarning(uint64_t{5} << 30), HasSubstr("--quota-backend-bytes=8589934592"));
+}
+
 // What `etcdctl snapshot save` looks at.
 TEST_F(BackupTest, EndsWithTheSha256OfAllBeforeItBehindAMultipleOf512) {
   MakeBackup(100, 1000);
