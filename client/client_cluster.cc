@@ -22,6 +22,7 @@ class SnapshotReader {
                  absl::Duration silence)
       : silence_(silence) {
     AddToken(context_, token);
+    context_.AddMetadata("cairn-snapshot-format", "cairn");  // A proxy may replace the user agent.
     if (needs_leader) context_.AddMetadata("hasleader", "true");
     stream_ =
         endpoint.maintenance().PrepareAsyncSnapshot(&context_, etcdserverpb::SnapshotRequest(), &queue_);

@@ -134,6 +134,7 @@ def test_a_backup_by_the_released_program_restores_with_this_build(cairn, tmp_pa
     for endpoint in cairn.cluster.endpoints:  # Every member has the key after a linearizable read.
         assert members.cli(cairn.program, endpoint, ["get", "saved"])[0] == 0
     saved = cairn(f"snapshot save {tmp_path}/backup.db")
+    assert (tmp_path / "backup.db").read_bytes().startswith(b"CAIRNBAK"), "the released program reads only this form"
     new = members.program("cairn")
     code, output = members.cli(new, None, ["-o", "json", "snapshot", "status", f"{tmp_path}/backup.db"])
     assert code == 0

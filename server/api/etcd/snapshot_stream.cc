@@ -1,15 +1,18 @@
 #include "server/api/etcd/snapshot_stream.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/loop/ports.h"
 #include "storage/recovery/backup_file.h"
+#include "storage/recovery/etcd_export.h"
 
 namespace cairn::server {
 namespace {
@@ -18,6 +21,40 @@ constexpr size_t kPartBytes = 512 << 10;
 // So that the machine's other work goes on: a part at most so often is 250 MiB/s.
 constexpr absl::Duration kPartPause = absl::Milliseconds(2);
 
+constexpr std::string_view kSnapshotPath = "/etcdserverpb.Maintenance/Snapshot";
+
+enum class SnapshotForm : uint8_t {
+  kCairn,
+  kEtcd,
+  kByLevel,  // etcd's form once every member's build can restore that form
+};
+
+// Returns nullopt if the header names no form.
+std::optional<SnapshotForm> FormAskedBy(const rpc::Call& call) {
+  if (const std::optional<std::string_view> header = call.metadata().Find("cairn-snapshot-format")) {
+    if (*header == "cairn") return SnapshotForm::kCairn;
+    if (*header == "etcd") return SnapshotForm::kEtcd;
+    return std::nullopt;
+  }
+  // Released versions of the program `cairn` send no header, and read only cairn's form.
+  const bool is_cpp = call.metadata().Find("user-agent").value_or("").starts_with("grpc-c++");
+  return is_cpp ? SnapshotForm::kCairn : SnapshotForm::kByLevel;
+}
+
+struct SnapshotPart {
+  absl::StatusOr<std::string> bytes = std::string();  // empty while the file is being prepared
+  uint64_t remaining_bytes = 0;
+};
+
+template <typename Reader>
+std::function<SnapshotPart()> PartsOf(std::shared_ptr<storage::SnapshotSource> source) {
+  return [reader = std::make_shared<Reader>(std::move(source))] {
+    SnapshotPart part{reader->Next(kPartBytes)};
+    part.remaining_bytes = reader->remaining_bytes();
+    return part;
+  };
+}
+
 struct Limits {
   int under_way = 0;
 };
@@ -25,8 +62,8 @@ struct Limits {
 // One call. Outlives its handler when the client goes while a part is being read.
 class Transfer : public std::enable_shared_from_this<Transfer> {
  public:
-  Transfer(DoorContextPtr door, rpc::CallPtr call, std::shared_ptr<Limits> limits)
-      : door_(std::move(door)), call_(std::move(call)), limits_(std::move(limits)) {
+  Transfer(DoorContextPtr door, rpc::CallPtr call, SnapshotForm form, std::shared_ptr<Limits> limits)
+      : door_(std::move(door)), call_(std::move(call)), form_(form), limits_(std::move(limits)) {
     ++limits_->under_way;
   }
   ~Transfer() {
@@ -43,9 +80,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
           self->busy_ = false;
           if (self->closed_) return self->LetGo();
           if (!source.ok()) return self->Fail(source.status());
-          self->reader_ = std::make_unique<storage::BackupReader>(*std::move(source));
-          self->ArmStall();
-          self->ReadPart();
+          self->Begin(*std::move(source));
         });
   }
 
@@ -65,15 +100,23 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   }
 
  private:
-  struct Part {
-    absl::StatusOr<std::string> bytes = std::string();
-    uint64_t remaining_bytes = 0;
-  };
+  void Begin(std::shared_ptr<storage::SnapshotSource> source) {
+    const bool level_allows = source->manifest().level >= storage::Level::kEtcdSnapshots;
+    if (form_ == SnapshotForm::kEtcd && !level_allows) {
+      return Fail(absl::FailedPreconditionError(
+          "cairn: a snapshot in etcd's form needs feature level 8: finish the upgrade (cairn upgrade)"));
+    }
+    reader_ = form_ != SnapshotForm::kCairn && level_allows
+                  ? PartsOf<storage::EtcdExport>(std::move(source))
+                  : PartsOf<storage::BackupReader>(std::move(source));
+    ArmStall();
+    ReadPart();
+  }
 
   // Of the files, and of the place among those under way.
   void LetGo() {
     if (busy_) return;  // once that has ended
-    reader_.reset();
+    reader_ = nullptr;
     if (limits_ != nullptr) --std::exchange(limits_, nullptr)->under_way;
   }
 
@@ -85,21 +128,21 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
 
   void ReadPart() {
     next_at_ = std::max(next_at_, door_->kernel().loop().Now()) + kPartPause;
-    const auto part = std::make_shared<Part>();
+    const auto part = std::make_shared<SnapshotPart>();
     busy_ = true;
     // What runs off the loop must not hold the call, whose last handle goes on the loop.
-    door_->kernel().loop().Offload(
-        [reader = reader_.get(), part] {
-          part->bytes = reader->Next(kPartBytes);
-          part->remaining_bytes = reader->remaining_bytes();
-        },
-        [self = shared_from_this(), part] {
-          self->busy_ = false;
-          if (self->closed_) return self->LetGo();
-          if (!part->bytes.ok()) return self->Fail(part->bytes.status());
-          self->ready_ = std::move(*part);
-          self->SendPart();
-        });
+    door_->kernel().loop().Offload([reader = &reader_, part] { *part = (*reader)(); },
+                                   [self = shared_from_this(), part] {
+                                     self->busy_ = false;
+                                     if (self->closed_) return self->LetGo();
+                                     if (!part->bytes.ok()) return self->Fail(part->bytes.status());
+                                     if (part->bytes->empty()) {
+                                       self->ArmStall();
+                                       return self->ReadPartInTime();
+                                     }
+                                     self->ready_ = std::move(*part);
+                                     self->SendPart();
+                                   });
   }
 
   void SendPart() {
@@ -135,10 +178,11 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
 
   const DoorContextPtr door_;
   const rpc::CallPtr call_;
-  std::shared_ptr<Limits> limits_;                 // null once it has let go
-  std::unique_ptr<storage::BackupReader> reader_;  // used off the loop while a part is read
-  bool busy_ = false;                              // the snapshot is being taken, or a part read
-  std::optional<Part> ready_;                      // read, not sent yet
+  const SnapshotForm form_;
+  std::shared_ptr<Limits> limits_;        // null once it has let go
+  std::function<SnapshotPart()> reader_;  // used off the loop while a part is read
+  bool busy_ = false;                     // the snapshot is being taken, or a part read
+  std::optional<SnapshotPart> ready_;     // read, not sent yet
   std::unique_ptr<Timer> stall_;
   std::unique_ptr<Timer> next_read_;
   absl::Duration next_at_;  // when the next part may be read, on the loop's clock
@@ -170,17 +214,25 @@ class SnapshotStream final : public rpc::StreamHandler {
 
 void RegisterSnapshotStream(rpc::Server& server, const DoorContextPtr& door) {
   server.AddStream(
-      "/etcdserverpb.Maintenance/Snapshot", Rule::kClusterBackup,
+      kSnapshotPath, Rule::kClusterBackup,
       [door, limits = std::make_shared<Limits>()](rpc::CallPtr call) -> std::unique_ptr<rpc::StreamHandler> {
         if (door->Refused(*call, OnLearner::kServed)) return nullptr;
+        const std::optional<SnapshotForm> form = FormAskedBy(*call);
+        if (!form) {
+          call->Finish(GrpcCode::kInvalidArgument,
+                       "cairn: set the header cairn-snapshot-format to cairn or etcd");
+          return nullptr;
+        }
         if (limits->under_way >= door->options().max_snapshot_streams) {
           call->Finish(GrpcCode::kResourceExhausted,
                        "cairn: too many snapshots are being taken from this member (limit " +
                            std::to_string(door->options().max_snapshot_streams) + "): ask again later");
           return nullptr;
         }
-        return std::make_unique<SnapshotStream>(std::make_shared<Transfer>(door, std::move(call), limits));
+        return std::make_unique<SnapshotStream>(
+            std::make_shared<Transfer>(door, std::move(call), *form, limits));
       });
+  server.ShowUserAgent(kSnapshotPath);
 }
 
 }  // namespace cairn::server
