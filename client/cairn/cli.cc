@@ -19,6 +19,7 @@
 #include "client/cli/plan/plan_command.h"
 #include "client/endpoint.h"
 #include "client/offline/commands.h"
+#include "client/offline/etcdutl_options.h"
 #include "client/security/commands.h"
 #include "common/version.h"
 
@@ -70,6 +71,7 @@ void AddGlobalOptions(CLI::App& app, GlobalOptions* options, ConnectionSettings*
   app.add_option("-o,--output", options->output, "Form of the answer")
       ->check(CLI::IsMember({"table", "json"}))
       ->capture_default_str();
+  AddWriteOutOption(app);
 }
 
 void AddCompletionCommand(CLI::App& app, std::ostream& out) {
@@ -108,6 +110,7 @@ bool NeedsNoCluster(const CLI::App& app) {
 
 absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
                                                      const ConnectionSettings& flags, Streams streams) {
+  if (absl::Status status = ApplyWriteOut(app, &options); !status.ok()) return status;
   if (NeedsNoCluster(app)) {
     options.endpoints = flags.endpoints.value_or(std::string(kDefaultEndpoint));
   } else if (absl::Status status = ResolveConnection(flags, streams, &options); !status.ok()) {

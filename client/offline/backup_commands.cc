@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/offline/commands.h"
+#include "client/offline/etcd_status.h"
+#include "client/offline/etcdutl_options.h"
 #include "client/offline/plan.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
@@ -21,11 +23,13 @@ namespace {
 struct StatusArguments {
   std::string file;
   std::string scratch;
+  const CLI::App* command = nullptr;
 };
 
 struct RestoreArguments {
   std::string file;
   PlanArguments plan;
+  EtcdutlOptions etcdutl;
 };
 
 std::string ScratchOf(const StatusArguments& arguments) {
@@ -43,6 +47,8 @@ Json ToJson(const internal::MemberRecord& member) {
 }
 
 int Status(Session& session, const StatusArguments& arguments) {
+  const std::string write_out = WriteOutOf(*arguments.command);
+  if (storage::IsEtcdSnapshot(arguments.file)) return ShowEtcdSnapshot(session, arguments.file, write_out);
   absl::StatusOr<storage::BackupContents> contents;
   {
     Progress progress(session.progress());
@@ -51,6 +57,7 @@ int Status(Session& session, const StatusArguments& arguments) {
         [&](uint64_t done, uint64_t total) { progress.Bytes("reading", done, total); });
   }
   if (!contents.ok()) return session.Fail(contents.status());
+  if (!write_out.empty()) return ShowAsEtcdutl(session, *contents, write_out);
   const storage::SnapshotManifest& manifest = contents->info.manifest;
   if (session.json()) {
     Json members = Json::array();
@@ -87,8 +94,9 @@ int Status(Session& session, const StatusArguments& arguments) {
   return kExitOk;
 }
 
-int Restore(Session& session, const RestoreArguments& arguments) {
-  const absl::StatusOr<storage::RestorePlan> plan = arguments.plan.ToPlan();
+int Restore(Session& session, const RestoreArguments& given) {
+  RestoreArguments arguments = given;
+  const absl::StatusOr<storage::RestorePlan> plan = arguments.etcdutl.ToPlan(session, &arguments.plan);
   if (!plan.ok()) return session.FailUsage(plan.status());
   absl::StatusOr<storage::Restored> restored;
   {
@@ -108,15 +116,19 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
   auto status_arguments = std::make_shared<StatusArguments>();
   CLI::App* status = snapshot.add_subcommand("status", "Show what a backup holds, and that it is whole");
   status->footer(
-      "Reads all of it, and opens a copy that is removed again: beside the file, or where --scratch says.\n\n"
-      "Example:\n  cairn snapshot status backup.db");
+      "Reads the whole file, which is a backup of cairn or a snapshot of etcd. For cairn's form, it opens a "
+      "temporary copy\n"
+      "beside the file, or where --scratch says. -w prints the fields of etcdutl.\n\n"
+      "Examples:\n  cairn snapshot status backup.db\n  cairn snapshot status etcd.db -w table");
+  status_arguments->command = status;
   status->add_option("file", status_arguments->file, "The backup")->required();
   status->add_option("--scratch", status_arguments->scratch, "A folder with as much room as the file takes")
       ->check(CLI::ExistingDirectory);
   Runs(status, action, status_arguments, Status);
 
   auto restore_arguments = std::make_shared<RestoreArguments>();
-  CLI::App* restore = snapshot.add_subcommand("restore", "Make a member's data directory from a backup");
+  CLI::App* restore = snapshot.add_subcommand(
+      "restore", "Make a member's data directory from a backup, or from a snapshot of etcd");
   restore->footer(
       "The new cluster has the keys, leases, users and roles of the backup. It has other ids and other "
       "members, and\nclients must log in again. --without-auth drops the users and roles.\nRevisions go on "
@@ -130,7 +142,8 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
       "    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\\n"
       "    --restored-at 2027-01-31T12:00:00Z");
   restore->add_option("file", restore_arguments->file, "The backup")->required();
-  restore_arguments->plan.AddTo(*restore, /*required=*/true);
+  restore_arguments->plan.AddTo(*restore, /*required=*/false);
+  restore_arguments->etcdutl.AddTo(*restore);
   Runs(restore, action, restore_arguments, Restore);
 }
 

@@ -69,10 +69,10 @@ absl::StatusOr<storage::RestorePlan> PlanArguments::ToPlan() const {
                      " is before there were clusters to restore: set the clock, or say what time it is"));
   }
   plan.name = name;
-  plan.token = absl::StrCat(token, " ", absl::ToUnixNanos(time));
+  plan.token = timeless ? token : absl::StrCat(token, " ", absl::ToUnixNanos(time));
   if (bump_revision.has_value()) {
     plan.revision_bump = *bump_revision;
-  } else {
+  } else if (!timeless) {
     plan.least_revision = LeastRevisionAt(time);
   }
   plan.mark_compacted = !keep_watches;
@@ -102,7 +102,7 @@ absl::StatusOr<storage::RestorePlan> PlanArguments::ToPlan() const {
     return absl::InvalidArgumentError(
         absl::StrCat("--name: ", name, " is not in --initial-cluster, which must name all members"));
   }
-  if (plan.members.size() > 1 && restored_at.empty()) {
+  if (plan.members.size() > 1 && restored_at.empty() && !timeless) {
     return absl::InvalidArgumentError(
         absl::StrCat("--restored-at: the directories of several members must agree on it: give each of them "
                      "--restored-at ",
@@ -115,6 +115,7 @@ void PrintRestored(Session& session, const PlanArguments& arguments, const std::
                    const storage::Restored& restored) {
   const std::string cluster = FormatId(restored.identity.cluster_id);
   const std::string member = FormatId(restored.identity.member_id.value());
+  for (const std::string& warning : restored.warnings) session.Note(warning);
   if (session.json()) {
     return session.PrintJson({{"data_dir", arguments.data_dir},
                               {"cluster_id", cluster},

@@ -26,6 +26,8 @@ struct PlanArguments {
   std::optional<int64_t> bump_revision;  // none = past all that can have been written by then
   bool keep_watches = false;
   bool without_auth = false;
+  // As in etcdutl, the time has no part in the new cluster's ids and revisions.
+  bool timeless = false;
 
   // `required`: the options must be given; else it is for the command to ask for them.
   void AddTo(CLI::App& command, bool required);
