@@ -3,7 +3,9 @@
 
 That is the version which go.mod pins. If Go cannot build it, FOLDER/etcd is a link to the installed etcd.
 
-usage: tests/reference/build.py FOLDER
+usage: tests/reference/build.py FOLDER [etcdutl]
+
+With `etcdutl`, it builds FOLDER/etcdutl instead, and exits with 77 if Go is too old.
 """
 
 import os
@@ -29,13 +31,27 @@ def numbers(version):
     return [int(number) for number in re.findall(r"\d+", version)[:2]]
 
 
-def build(program):
-    """Returns why the program could not be built, or None."""
+def missing_go() -> str | None:
     needed = pinned(r"^go (\S+)")
     if shutil.which("go") is None or numbers(go("version").stdout) < numbers(needed):
         return f"it needs Go {needed} or later in PATH"
-    built = go("build", "-mod=readonly", "-buildvcs=false", "-o", program, ".")
+    return None
+
+
+def build(program, package="."):
+    """Returns why the program could not be built, or None."""
+    if problem := missing_go():
+        return problem
+    built = go("build", "-mod=readonly", "-buildvcs=false", "-o", program, package)
     return f"go build failed:\n{built.stderr}" if built.returncode else None
+
+
+def build_etcdutl(folder: str) -> int:
+    problem = build(pathlib.Path(folder).resolve() / "etcdutl", "./etcdutl")
+    if problem is None:
+        return 0
+    print(f"There is no etcdutl, because {problem}.", file=sys.stderr)
+    return 77 if missing_go() else 1
 
 
 def main(folder):
@@ -58,4 +74,6 @@ def main(folder):
 
 
 if __name__ == "__main__":
+    if sys.argv[2:] == ["etcdutl"]:
+        sys.exit(build_etcdutl(sys.argv[1]))
     sys.exit(main(sys.argv[1]) if len(sys.argv) == 2 else __doc__)
