@@ -116,9 +116,8 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
   auto status_arguments = std::make_shared<StatusArguments>();
   CLI::App* status = snapshot.add_subcommand("status", "Show what a backup holds, and that it is whole");
   status->footer(
-      "Reads the whole file, which is a backup of cairn or a snapshot of etcd. For cairn's form, it opens a "
-      "temporary copy\n"
-      "beside the file, or where --scratch says. -w prints the fields of etcdutl.\n\n"
+      "Reads the whole file, which is a backup of cairn or a snapshot of etcd. For cairn's form, it opens\n"
+      "a temporary copy beside the file, or where --scratch says. -w prints the fields of etcdutl.\n\n"
       "Examples:\n  cairn snapshot status backup.db\n  cairn snapshot status etcd.db -w table");
   status_arguments->command = status;
   status->add_option("file", status_arguments->file, "The backup")->required();

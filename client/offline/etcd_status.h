@@ -11,8 +11,7 @@
 
 namespace cairn::client {
 
-// Checks the whole file, and notes what would stop its restore. An empty `write_out` selects cairn's own
-// output.
+// Checks the whole file, and notes what would stop its restore. Without `write_out`, the output is cairn's.
 int ShowEtcdSnapshot(Session& session, const std::string& path, const std::string& write_out);
 
 int ShowAsEtcdutl(Session& session, const storage::BackupContents& backup, const std::string& write_out);

@@ -106,9 +106,8 @@ absl::StatusOr<storage::RestorePlan> EtcdutlOptions::ToPlan(Session& session,
 
   if (arguments->timeless) {
     session.Note(
-        "without --restored-at, another restore of this file gets the same ids and revisions. Give each "
-        "restore a "
-        "new --initial-cluster-token, and give a repeated restore a larger --bump-revision");
+        "without --restored-at, another restore of this file gets the same ids and revisions. "
+        "Give each restore a new --initial-cluster-token, and a repeated restore a larger --bump-revision");
   }
   if (!wal_dir.empty()) session.Note("--wal-dir is ignored: the log lies in the data directory");
   if (memory_map_bytes) session.Note("--initial-memory-map-size is ignored: cairn maps no file into memory");

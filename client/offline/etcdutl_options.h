@@ -21,8 +21,8 @@ namespace cairn::client {
 void AddWriteOutOption(CLI::App& app);
 // Returns the value of -w, or "". `command` is the program or one of its commands.
 std::string WriteOutOf(const CLI::App& command);
-// Makes -w json select JSON. INVALID_ARGUMENT for other commands than `snapshot`, whose output is not
-// etcdctl's.
+// Makes -w json select JSON. Returns INVALID_ARGUMENT for other commands than `snapshot`, because scripts
+// would expect the output of etcdctl.
 absl::Status ApplyWriteOut(const CLI::App& app, GlobalOptions* options);
 
 // The further options of `snapshot restore`.

@@ -1,6 +1,7 @@
 #include "storage/recovery/etcd_export.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <map>
 #include <set>
@@ -19,8 +20,7 @@
 namespace cairn::storage {
 namespace {
 
-// The bytes of events that one call reads. Making pages takes small steps, because those pages wait in
-// memory.
+// The bytes that one call handles. Making pages takes small steps, because those pages wait in memory.
 constexpr size_t kPreparingStepBytes = 4 << 20;
 constexpr size_t kMakingStepBytes = 384 << 10;
 
@@ -71,37 +71,48 @@ bool ParseAuthRow(std::string_view value, google::protobuf::MessageLite* record)
 }  // namespace
 
 // Finds the events below the compact revision that no read can see. cairn removes these events late, and
-// removes puts before tombstones. etcd counts a key's version from its rows, so it must not get such
-// leftovers.
+// removes puts before tombstones. etcd counts a key's version from its rows, so such leftovers would give
+// the key a wrong version.
 class EtcdExport::DeadEventSearch {
  public:
   DeadEventSearch(const StateEngine& engine, Revision compact)
       : events_(engine, compact), compact_(compact) {}
 
-  bool done() const { return events_.done(); }
+  bool done() const { return sorted_ == shards_.size(); }
+  std::vector<bool> TakeDead() { return std::move(dead_); }
 
   absl::Status Step() {
-    return events_.Step(kPreparingStepBytes, [this](const StoredEvent& event) {
-      keys_.emplace_back(etcd::HashKey(event.space, event.view.key), keys_.size());
+    absl::Status status = events_.Step(kPreparingStepBytes, [this](const StoredEvent& event) {
+      const etcd::KeyHash key = etcd::HashKey(event.space, event.view.key);
+      shards_[key.first % shards_.size()].emplace_back(key, events_seen_++);
       // Watches can still ask for every event of the compact revision itself.
       if (event.position.main < compact_) dead_.push_back(event.view.is_delete);
       return absl::OkStatus();
     });
-  }
-
-  std::vector<bool> Finish() {
-    std::ranges::sort(keys_);
-    for (size_t next = 1; next < keys_.size(); ++next) {
-      const auto& [key, number] = keys_[next - 1];
-      if (key == keys_[next].first && number < dead_.size()) dead_[number] = true;
+    if (!status.ok() || !events_.done()) return status;
+    for (size_t bytes = 0; bytes < kPreparingStepBytes && !done(); ++sorted_) {
+      bytes += shards_[sorted_].size() * sizeof(Shard::value_type);
+      MarkReplaced(std::move(shards_[sorted_]));
     }
-    return std::move(dead_);
+    return absl::OkStatus();
   }
 
  private:
+  using Shard = std::deque<std::pair<etcd::KeyHash, size_t>>;  // keys with their events' numbers
+
+  void MarkReplaced(Shard shard) {
+    std::ranges::sort(shard);
+    for (size_t next = 1; next < shard.size(); ++next) {
+      const auto& [key, number] = shard[next - 1];
+      if (key == shard[next].first && number < dead_.size()) dead_[number] = true;
+    }
+  }
+
   EventSteps events_;
   const Revision compact_;
-  std::deque<std::pair<etcd::KeyHash, size_t>> keys_;  // with the event's number
+  size_t events_seen_ = 0;
+  std::array<Shard, 64> shards_;  // Shards keep each sort short.
+  size_t sorted_ = 0;
   std::vector<bool> dead_;
 };
 
@@ -312,7 +323,7 @@ absl::Status EtcdExport::Advance() {
     case Stage::kSearching:
       status = search_->Step();
       if (!status.ok() || !search_->done()) break;
-      dead_ = search_->Finish();
+      dead_ = search_->TakeDead();
       search_.reset();
       walk_ = std::make_unique<Walk>(*engine_, manifest, dead_);
       stage_ = Stage::kCounting;

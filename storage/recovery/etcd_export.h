@@ -3,8 +3,10 @@
 // The file's head names its last page, so the export walks over the state twice: it first counts the pages,
 // and then makes them. Before that, it finds the compacted events that the state still holds.
 //
-// Thread safety: one thread at a time; Next blocks for some milliseconds.
-// Memory:        24 bytes for each event up to the compact revision, until the counting begins.
+// Thread safety: one thread at a time. Next and the destructor block. One call handles a few MiB of events,
+//                or all leases, users and roles.
+// Memory:        24 bytes for each event up to the compact revision, until the counting begins. At the end,
+//                the pages of all leases, users and roles.
 #ifndef CAIRN_STORAGE_RECOVERY_ETCD_EXPORT_H_
 #define CAIRN_STORAGE_RECOVERY_ETCD_EXPORT_H_
 

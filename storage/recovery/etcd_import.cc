@@ -66,6 +66,26 @@ absl::Status CheckStorageVersion(const BoltFile& file, const std::string& versio
                    kNewestStorageVersion.second, ". Use a newer cairn, or downgrade etcd first"));
 }
 
+// etcd can store one range several times. cairn would revoke only the first copy.
+internal::RoleRecord RoleWithUnitedPermissions(const internal::EtcdRoleRow& row) {
+  internal::RoleRecord role;
+  auto& permissions = *role.mutable_permissions();
+  std::map<std::pair<std::string_view, std::string_view>, authpb::Permission*> by_range;
+  for (const authpb::Permission& permission : row.permissions()) {
+    if (!authpb::Permission::Type_IsValid(permission.permtype())) continue;  // etcd ignores it too.
+    authpb::Permission*& united = by_range[{permission.key(), permission.range_end()}];
+    if (united == nullptr) {
+      united = permissions.Add();
+      *united = permission;
+    } else if (united->permtype() != permission.permtype()) {
+      united->set_permtype(authpb::Permission::READWRITE);
+    }
+  }
+  std::stable_sort(permissions.pointer_begin(), permissions.pointer_end(),
+                   [](const auto* a, const auto* b) { return a->key() < b->key(); });
+  return role;
+}
+
 }  // namespace
 
 // One change of a key.
@@ -176,12 +196,10 @@ absl::StatusOr<EtcdImport> EtcdImport::Check(const BoltFile& file, const Progres
   }
   EtcdImport checked(file);
   if (!file.ends_with_sha256()) {
-    checked.contents_.warnings.push_back(
-        absl::StrCat(file.path(),
-                     " has no SHA-256, so damage can stay unnoticed. If the file comes from the data "
-                     "directory of an etcd that "
-                     "was killed or was behind its cluster, it lacks acknowledged writes. Prefer: etcdctl "
-                     "snapshot save FILE"));
+    checked.contents_.warnings.push_back(absl::StrCat(
+        file.path(),
+        " has no SHA-256, so damage can stay unnoticed. The file of an etcd that was killed or was behind "
+        "its cluster lacks acknowledged writes. Prefer a file from: etcdctl snapshot save FILE"));
   }
   absl::Status status = checked.ReadMeta();
   if (status.ok()) status = checked.CheckSeal();
@@ -212,13 +230,11 @@ absl::Status EtcdImport::ReadMeta() {
 // Decides whether the bucket `cairn` still belongs to etcd's buckets.
 absl::Status EtcdImport::CheckSeal() {
   if (!file_->HasBucket(etcd::kCairnBucket)) return absl::OkStatus();
-  const std::string anonymous = std::string(etcd::kMetaRows).append(kRolePrefix).append(kAnonymousRole);
   std::optional<etcd::Seal> stored;
   etcd::Seal found;
   absl::Status status =
       ForEachRow(*file_, etcd::kCairnBucket, [&](std::string_view key, std::string_view value) {
         if (key == etcd::kSealRow) stored = etcd::Seal::Decode(value);
-        if (key == anonymous) cairn_wrote_anonymous_ = true;
         found.Add(etcd::kCairnBucket, key, value);
         return absl::OkStatus();
       });
@@ -239,8 +255,7 @@ absl::Status EtcdImport::CheckSeal() {
   }
   if (stored->data_hash != found.data_hash) {
     contents_.warnings.emplace_back(
-        "etcd has changed this data since cairn saved it, so cairn's own part of the file is outdated and is "
-        "ignored: "
+        "etcd has changed this data since cairn saved it, so these parts are outdated and ignored: "
         "services, configurations, Consul's sessions and flags, grants and fixed tokens. Create them again");
     return absl::OkStatus();
   }
@@ -355,17 +370,17 @@ absl::Status EtcdImport::AddRole(std::string_view name, std::string_view value) 
     auth_offenders_.push_back(absl::StrCat("role ", QuotedInMessage(name), " ", why));
   };
   if (!IsUtf8(name)) refuse("has a name that is not UTF-8");
-  if (row.permissions_size() > kMaxRightsOfRole) {
-    refuse(absl::StrCat("has ", row.permissions_size(), " permissions (limit ", kMaxRightsOfRole, ")"));
+  const internal::RoleRecord role = RoleWithUnitedPermissions(row);
+  if (role.permissions_size() > kMaxRightsOfRole) {
+    refuse(absl::StrCat("has ", role.permissions_size(), " permissions (limit ", kMaxRightsOfRole, ")"));
   }
-  if (name == kAnonymousRole && !row.permissions().empty() && !cairn_wrote_anonymous_) {
+  // Such a permission covers no key in etcd, but would begin at the first key in cairn.
+  if (!role.permissions().empty() && role.permissions(0).key().empty()) {
+    refuse("has a permission with an empty key");
+  }
+  if (name == kAnonymousRole && !role.permissions().empty()) {
     refuse("would give its permissions to callers without a login, so it needs another name");
   }
-  internal::RoleRecord role;
-  auto& permissions = *role.mutable_permissions();
-  permissions = row.permissions();
-  std::stable_sort(permissions.pointer_begin(), permissions.pointer_end(),
-                   [](const auto* a, const auto* b) { return a->key() < b->key(); });
   auth_rows_.emplace(std::string(kRolePrefix).append(name), role.SerializeAsString());
   return absl::OkStatus();
 }

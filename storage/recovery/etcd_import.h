@@ -77,7 +77,6 @@ class EtcdImport {
 
   const BoltFile* file_;
   EtcdContents contents_;
-  bool cairn_wrote_anonymous_ = false;
   LeaseTable leases_;
   std::set<int64_t> lent_;                        // by the id that etcd sees
   std::map<std::string, std::string> auth_rows_;  // of the family `meta`

@@ -44,6 +44,7 @@ int64_t OtherLeaseId(int64_t id) { return ~id; }
 void Seal::Add(std::string_view bucket, std::string_view key, std::string_view value) {
   const bool is_own = bucket == kCairnBucket;
   if (is_own ? key == kSealRow : std::ranges::count(kDataBuckets, bucket) == 0) return;
+  if (bucket == kKeyBucket && value.empty()) return;  // The row only raises the revision.
   uint64_t hash = 0;
   for (const std::string_view part : {bucket, key, value}) {
     hash = XXH3_64bits_withSeed(part.data(), part.size(), hash);

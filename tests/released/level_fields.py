@@ -21,6 +21,9 @@ NOT_STORED = {
     "cairn.internal.ConsulEntry",
     "cairn.internal.ConsulOpError",
     "cairn.internal.ConsulResult",
+    "cairn.internal.EtcdLeaseRow",  # Only the files of etcd's snapshots hold these rows.
+    "cairn.internal.EtcdRoleRow",
+    "cairn.internal.EtcdUserRow",
     "cairn.internal.LogSegment",  # Members never read the files of a backup folder.
     "cairn.internal.LogSegment.Entry",
     "cairn.internal.LogSegment.Moment",

@@ -67,7 +67,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
     ++limits_->under_way;
   }
   ~Transfer() {
-    busy_ = false;
+    busy_ = exports_ = false;  // The loop may be ending.
     LetGo();
   }
 
@@ -106,9 +106,9 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
       return Fail(absl::FailedPreconditionError(
           "cairn: a snapshot in etcd's form needs feature level 8: finish the upgrade (cairn upgrade)"));
     }
-    reader_ = form_ != SnapshotForm::kCairn && level_allows
-                  ? PartsOf<storage::EtcdExport>(std::move(source))
-                  : PartsOf<storage::BackupReader>(std::move(source));
+    exports_ = form_ != SnapshotForm::kCairn && level_allows;
+    reader_ = exports_ ? PartsOf<storage::EtcdExport>(std::move(source))
+                       : PartsOf<storage::BackupReader>(std::move(source));
     ArmStall();
     ReadPart();
   }
@@ -116,6 +116,10 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   // Of the files, and of the place among those under way.
   void LetGo() {
     if (busy_) return;  // once that has ended
+    if (std::exchange(exports_, false)) {
+      // An unfinished export closes a database, which blocks.
+      door_->kernel().loop().Offload([reader = std::move(reader_)]() mutable { reader = nullptr; }, [] {});
+    }
     reader_ = nullptr;
     if (limits_ != nullptr) --std::exchange(limits_, nullptr)->under_way;
   }
@@ -186,6 +190,7 @@ class Transfer : public std::enable_shared_from_this<Transfer> {
   std::unique_ptr<Timer> stall_;
   std::unique_ptr<Timer> next_read_;
   absl::Duration next_at_;  // when the next part may be read, on the loop's clock
+  bool exports_ = false;    // reader_ makes etcd's form
   bool started_ = false;
   bool closed_ = false;
 };

@@ -119,6 +119,32 @@ TEST(EtcdImportTest, UsersAndRolesBeyondTheLimitsAreNamed) {
       0u);
 }
 
+TEST(EtcdImportTest, APermissionNeverGrantsMoreThanInEtcd) {
+  internal::EtcdRoleRow role;
+  role.set_name("app");
+  const auto add = [&role](authpb::Permission::Type type, const char* key, const char* end) {
+    authpb::Permission& permission = *role.add_permissions();
+    permission.set_permtype(type);
+    permission.set_key(key);
+    permission.set_range_end(end);
+  };
+  add(authpb::Permission::READ, "a", "");
+  add(authpb::Permission::READ, "a", "b");
+  add(authpb::Permission::WRITE, "a", "b");
+  add(authpb::Permission::READ, "a", "");
+  EtcdFileBuilder file;
+  file.buckets["authRoles"]["app"] = role.SerializeAsString();
+  const auto state = ImportedState::From(BoltBytes(file.buckets)).value();
+  const auto& united = state->store->auth().FindRole("app")->permissions();
+  ASSERT_EQ(united.size(), 2) << "one revocation must remove a range";
+  EXPECT_EQ(united[0].permtype(), authpb::Permission::READ);
+  EXPECT_EQ(united[1].permtype(), authpb::Permission::READWRITE);
+
+  add(authpb::Permission::READ, "", "z");
+  file.buckets["authRoles"]["app"] = role.SerializeAsString();
+  EXPECT_THAT(RefusalOf(file), HasSubstr("role \"app\" has a permission with an empty key"));
+}
+
 // etcd would take the first put after a tombstone for version 1.
 TEST(EtcdExportTest, CompactedEventsThatAreStillStoredAreLeftOut) {
   EtcdFileBuilder file;
@@ -151,6 +177,8 @@ TEST(EtcdExportTest, TheBucketOfANewerCairnIsRefused) {
   const std::string bytes = Exported(ImportedState::From(BoltBytes(file.buckets)).value()).value();
   file.buckets = BoltScratch().Read(bytes).value();
   EXPECT_TRUE(ImportedState::From(BoltBytes(file.buckets)).value()->contents.from_cairn);
+  file.buckets["key"][file.NextKey(1000, /*is_tombstone=*/false)] = "";
+  EXPECT_TRUE(ImportedState::From(BoltBytes(file.buckets)).value()->contents.from_cairn) << "after a bump";
   std::string& seal = file.buckets["cairn"]["seal"];
   StoreLittle32(seal.data() + 4, NumberOf(kNewestLevel) + 1);
   EXPECT_THAT(RefusalOf(file), HasSubstr(absl::StrCat("level ", NumberOf(kNewestLevel) + 1)));
