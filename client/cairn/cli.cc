@@ -20,6 +20,7 @@
 #include "client/endpoint.h"
 #include "client/migrate/commands.h"
 #include "client/offline/commands.h"
+#include "client/offline/etcdutl_options.h"
 #include "client/security/commands.h"
 #include "common/version.h"
 
@@ -71,6 +72,7 @@ void AddGlobalOptions(CLI::App& app, GlobalOptions* options, ConnectionSettings*
   app.add_option("-o,--output", options->output, "Form of the answer")
       ->check(CLI::IsMember({"table", "json"}))
       ->capture_default_str();
+  AddWriteOutOption(app);
 }
 
 void AddCompletionCommand(CLI::App& app, std::ostream& out) {
@@ -109,6 +111,7 @@ bool NeedsNoCluster(const CLI::App& app) {
 
 absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
                                                      const ConnectionSettings& flags, Streams streams) {
+  if (absl::Status status = ApplyWriteOut(app, &options); !status.ok()) return status;
   if (NeedsNoCluster(app)) {
     options.endpoints = flags.endpoints.value_or(std::string(kDefaultEndpoint));
   } else if (absl::Status status = ResolveConnection(flags, streams, &options); !status.ok()) {
