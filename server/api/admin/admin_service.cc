@@ -208,6 +208,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.disk = disk;
   measured.engine_refuses = kernel.GetStats().engine_refuses;
   if (options.registry != nullptr) measured.degraded_services = options.registry->degraded_services();
+  if (options.backups) measured.backups = options.backups();
   if (options.security) {
     const SecurityState state = options.security();
     measured.security = JudgeSecurity(measured.self.value(), state);

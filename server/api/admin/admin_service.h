@@ -9,6 +9,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "proto/cairn/v1/admin.pb.h"
@@ -30,8 +31,9 @@ struct AdminOptions {
   std::string name;  // of this member
   std::string data_dir;
   absl::Duration election_timeout = absl::Seconds(1);
-  std::function<SecurityState()> security;  // may be unset
-  const Registry* registry = nullptr;       // may be null
+  std::function<SecurityState()> security;                      // may be unset
+  const Registry* registry = nullptr;                           // may be null
+  std::function<std::vector<v1::Finding>()> backups = nullptr;  // may be unset
 };
 
 // The message lacks what only the leader knows.

@@ -330,6 +330,8 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeAlarms();
   findings.JudgeIntegrity();
   findings.JudgeServices();
+  for (const Finding& one : measured.backups)
+    findings.Add(one.severity(), one.check(), {}, one.text(), one.next_step());
   for (const Finding& one : measured.security) {
     findings.Add(one.severity(), one.check(), raft::NodeId(one.member_id()), one.text(), one.next_step());
   }

@@ -33,6 +33,7 @@ struct Measurements {
   bool engine_refuses = false;
   size_t degraded_services = 0;
   std::vector<v1::Finding> security;  // from JudgeSecurity() and JudgeMoveToTls()
+  std::vector<v1::Finding> backups;   // from JudgeBackups()
 };
 
 // One finding at least for each thing looked at: OK where there is nothing to say. The worst come first.

@@ -2,6 +2,8 @@
 #include "server/api/shared/protocol.h"
 
 #include "server/api/admin/admin_service.h"
+#include "server/api/admin/backup_reports.h"
+#include "server/api/admin/log_stream.h"
 #include "server/api/admin/overview_service.h"
 #include "server/api/admin/upgrade_service.h"
 
@@ -16,13 +18,15 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .data_dir = context.options.data_dir,
                            .election_timeout = context.options.election_timeout,
                            .security = context.security,
-                           .registry = &context.registry};
+                           .registry = &context.registry,
+                           .backups = [&context] { return JudgeBackups(context.kernel, context.member); }};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(server, admin, context.queries,
                           RegisterUpgradeService(server, context.kernel, context.queries, context.upgrades),
                           [&listeners] { return listeners.Requests(); });
-  return nullptr;
+  RegisterBackupReports(server, context.kernel);
+  return RegisterLogStream(server, context.kernel);
 }
 
 }  // namespace

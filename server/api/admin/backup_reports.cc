@@ -1,0 +1,139 @@
+#include "server/api/admin/backup_reports.h"
+
+#include <utility>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/strings/str_cat.h"
+#include "common/format_id.h"
+#include "storage/tables/backups/backup_rules.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kMaxPlaceBytes = 256;
+constexpr int64_t kShortestWarnAfterS = 2;
+constexpr int64_t kLongestWarnAfterS = 86'400;
+
+absl::StatusOr<internal::BackupRecords> ReadBackups(Kernel& kernel, const Caller& caller) {
+  const auto value = kernel.FindSystem(caller, storage::kBackupRecordsKey);
+  if (!value.ok()) return value.status();
+  return storage::ParseBackupRecords(*value);
+}
+
+template <typename Response>
+void AnswerBackupCall(rpc::Call& call, ClientError error, const Response& response) {
+  if (error == ClientError::kOk) return call.Respond(response);
+  call.Finish(InfoOf(error).code, InfoOf(error).text);
+}
+
+// `backup` is null if the cluster does not know the id. `count` is the number of backups that it knows.
+using OnBackupFound = absl::AnyInvocable<void(const internal::BackupRecord* backup, int count)>;
+
+// Reads the record linearizably. Ends the call if that fails.
+void FindBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id, OnBackupFound found) {
+  kernel.LinearizableBarrier(
+      call->caller(), [&kernel, call, id, found = std::move(found)](ClientError error) mutable {
+        if (error != ClientError::kOk) return call->Finish(InfoOf(error).code, InfoOf(error).text);
+        const absl::StatusOr<internal::BackupRecords> records = ReadBackups(kernel, call->caller());
+        if (!records.ok())
+          return call->Finish(GrpcCode::kUnavailable, "cairn: this member cannot read the list of backups");
+        for (const internal::BackupRecord& backup : records->backups()) {
+          if (backup.id() == id) return found(&backup, records->backups_size());
+        }
+        found(nullptr, records->backups_size());
+      });
+}
+
+void StartBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBackupRequest& request) {
+  internal::Command command;
+  internal::BackupRecord& start = *command.mutable_backup()->mutable_start();
+  start.set_id(request.id());
+  start.set_place(request.place());
+  start.set_warn_after_s(request.warn_after_s());
+  kernel.Propose(call->caller(), std::move(command), [call](storage::Result&& result) {
+    AnswerBackupCall(*call, result.error, v1::ReportBackupResponse());
+  });
+}
+
+void ReportBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBackupRequest& request) {
+  if (request.id() == 0 || request.place().empty() || request.place().size() > kMaxPlaceBytes ||
+      request.warn_after_s() < kShortestWarnAfterS || request.warn_after_s() > kLongestWarnAfterS) {
+    return call->Finish(
+        GrpcCode::kInvalidArgument,
+        absl::StrCat("cairn: a report needs an id, a place of 1 to ", kMaxPlaceBytes,
+                     " bytes, and warn_after_s from ", kShortestWarnAfterS, " to ", kLongestWarnAfterS));
+  }
+  FindBackup(
+      kernel, call, request.id(), [&kernel, call, request](const internal::BackupRecord* backup, int count) {
+        if (backup == nullptr && count >= storage::kMaxBackupRecords) {
+          return call->Finish(GrpcCode::kFailedPrecondition,
+                              absl::StrCat("cairn: the cluster knows ", count,
+                                           " backups already: remove stopped ones with cairn backup end"));
+        }
+        if (backup == nullptr || backup->lease() == 0 || backup->place() != request.place() ||
+            backup->warn_after_s() != request.warn_after_s()) {
+          return StartBackup(kernel, call, request);
+        }
+        // A renewal adds no revision.
+        kernel.LeaseKeepAlive(call->caller(), storage::LeaseId(backup->lease()),
+                              [&kernel, call, request](LeaseTime time) {
+                                const bool has_expired = time.error == ClientError::kOk && time.ttl_s <= 0;
+                                if (has_expired) return StartBackup(kernel, call, request);
+                                AnswerBackupCall(*call, time.error, v1::ReportBackupResponse());
+                              });
+      });
+}
+
+void EndBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id) {
+  FindBackup(kernel, call, id, [&kernel, call, id](const internal::BackupRecord* backup, int /*count*/) {
+    if (backup == nullptr) {
+      return call->Finish(GrpcCode::kNotFound,
+                          absl::StrCat("cairn: the cluster knows no backup ", FormatId(id),
+                                       ": cairn doctor names the stopped ones"));
+    }
+    v1::EndBackupResponse response;
+    response.set_place(backup->place());
+    internal::Command command;
+    command.mutable_backup()->set_end(id);
+    kernel.Propose(call->caller(), std::move(command), [call, response](storage::Result&& result) {
+      AnswerBackupCall(*call, result.error, response);
+    });
+  });
+}
+
+}  // namespace
+
+void RegisterBackupReports(rpc::Server& server, Kernel& kernel) {
+  server.AddUnary<v1::ReportBackupRequest>(
+      "/cairn.v1.Admin/ReportBackup", Rule::kRoot,
+      [&kernel](const rpc::CallPtr& call, v1::ReportBackupRequest& request) {
+        ReportBackup(kernel, call, request);
+      });
+  server.AddUnary<v1::EndBackupRequest>("/cairn.v1.Admin/EndBackup", Rule::kRoot,
+                                        [&kernel](const rpc::CallPtr& call, v1::EndBackupRequest& request) {
+                                          EndBackup(kernel, call, request.id());
+                                        });
+}
+
+std::vector<v1::Finding> JudgeBackups(Kernel& kernel, const Caller& caller) {
+  std::vector<v1::Finding> findings;
+  // The check "integrity" reports an unreadable record.
+  const absl::StatusOr<internal::BackupRecords> records = ReadBackups(kernel, caller);
+  if (!records.ok()) return findings;
+  for (const internal::BackupRecord& backup : records->backups()) {
+    if (backup.lease() != 0) continue;
+    v1::Finding& finding = findings.emplace_back();
+    finding.set_severity(v1::Finding::WARNING);
+    finding.set_check("backup");
+    finding.set_text(absl::StrCat("the continuous backup in ", backup.place(),
+                                  " has stopped: it has not been up to date for more than ",
+                                  absl::FormatDuration(absl::Seconds(backup.warn_after_s()))));
+    finding.set_next_step(
+        absl::StrCat("read the output of cairn backup run there, and start it again; if it was ended on "
+                     "purpose, run cairn backup end ",
+                     FormatId(backup.id())));
+  }
+  return findings;
+}
+
+}  // namespace cairn::server
