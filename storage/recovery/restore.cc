@@ -99,6 +99,8 @@ absl::StatusOr<OpenedState> OpenState(const std::string& path) {
   // The store hears of its own flushes by kPostInline, on the engine's thread: there must be none.
   store_options.flush_work = std::numeric_limits<uint64_t>::max();
   store_options.flush_bytes = std::numeric_limits<uint64_t>::max();
+  // A transaction in the log has passed the cluster's --max-txn-ops, which a restore does not know.
+  store_options.max_txn_ops = std::numeric_limits<int>::max();
   absl::StatusOr<std::unique_ptr<Store>> store =
       Store::Open(store_options, state.engine.get(), state.blobs.get(), kOffloadInline);
   if (absl::IsDataLoss(store.status())) {
@@ -114,6 +116,16 @@ absl::Status FlushNow(RocksDbStateEngine* engine) {
   std::promise<absl::Status> done;
   engine->Flush([&done](absl::Status status) { done.set_value(std::move(status)); });
   return done.get_future().get();
+}
+
+absl::Status ApplyNow(std::span<const raft::Entry> entries, OpenedState* state) {
+  Outcome outcome;
+  state->store->Apply(entries, &outcome);
+  for (;;) {
+    absl::Status status = state->store->Commit();
+    if (!absl::IsUnavailable(status)) return status;
+    if (status = FlushNow(state->engine.get()); !status.ok()) return status;
+  }
 }
 
 absl::Status AppendNow(RocksDbLogStore* log, LogWrite write) {
@@ -404,14 +416,7 @@ absl::Status ReplayLog(const std::string& raft_path, OpenedState* state, const P
     absl::StatusOr<std::vector<raft::Entry>> entries =
         (*log)->Entries(next, end, std::numeric_limits<size_t>::max());
     if (!entries.ok()) return entries.status();
-    Outcome outcome;
-    state->store->Apply(*entries, &outcome);
-    absl::Status status = state->store->Commit();
-    if (absl::IsUnavailable(status)) {
-      status = FlushNow(state->engine.get());
-      if (status.ok()) status = state->store->Commit();
-    }
-    if (!status.ok()) return status;
+    if (absl::Status status = ApplyNow(*entries, state); !status.ok()) return status;
     next = entries->back().index + 1;
     progress(next - applied - 1, last - applied);
   }
@@ -440,7 +445,8 @@ absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std:
 }
 
 absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::string& data_dir,
-                                       const RestorePlan& plan, const Progress& progress) {
+                                       const RestorePlan& plan, const Progress& progress,
+                                       const LogReplay* replay) {
   const absl::StatusOr<std::string> target = FindTarget(data_dir);
   if (!target.ok()) return target.status();
   // First: a plan that is none says so before a long read. The seed follows below.
@@ -454,7 +460,7 @@ absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::strin
   fs::create_directory(files, error);
   const absl::StatusOr<BackupInfo> info = ExtractBackup(path, files, progress);
   if (!info.ok()) return info.status();
-  const absl::StatusOr<NewCluster> cluster = Plan(plan, info->manifest.id);
+  const absl::StatusOr<NewCluster> cluster = Plan(plan, replay != nullptr ? replay->seed : info->manifest.id);
   if (!cluster.ok()) return cluster.status();
   absl::StatusOr<std::unique_ptr<DataDir>> directory = DataDir::Open(building.path(), cluster->identity);
   if (!directory.ok()) return directory.status();
@@ -463,7 +469,10 @@ absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::strin
   if (std::rename(files.c_str(), database->c_str()) != 0) return ErrnoStatus(errno, "renaming", files);
   absl::StatusOr<OpenedState> state = OpenState((*directory)->state_path(kFirstState));
   if (!state.ok()) return state.status();
-  if (status = CheckLoaded(*state->store, info->manifest); !status.ok()) return status;
+  status = CheckLoaded(*state->store, info->manifest);
+  if (status.ok() && replay != nullptr)
+    status = replay->run(*state->store, [&state](auto entries) { return ApplyNow(entries, &*state); });
+  if (!status.ok()) return status;
   return FoundCluster(*std::move(state), *cluster, directory->get(), &building, *target);
 }
 

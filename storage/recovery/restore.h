@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,12 +56,24 @@ struct BackupContents {
 absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std::string& scratch,
                                              const Progress& progress);
 
+class Store;
+
+// Changes a backup's state before the new cluster is made of it.
+struct LogReplay {
+  // Applies and commits the next entries.
+  using Apply = std::function<absl::Status(std::span<const raft::Entry> entries)>;
+
+  uint64_t seed = 0;  // of the new ids; stands for the resulting state
+  std::function<absl::Status(const Store& store, const Apply& apply)> run;
+};
+
 // Makes the data directory `data_dir`, which must not exist or be empty (a new volume, say), or hold what a
 // restore that was cut short has left. A member starts on it only when it is complete. Made by root, it
 // belongs to the owner of the directory that was there, else of the one around it. INVALID_ARGUMENT: the
 // plan; else what is wrong with backup or disk.
 absl::StatusOr<Restored> RestoreBackup(const std::string& path, const std::string& data_dir,
-                                       const RestorePlan& plan, const Progress& progress);
+                                       const RestorePlan& plan, const Progress& progress,
+                                       const LogReplay* replay = nullptr);
 
 // The same from the directory of a stopped member whose cluster has lost its quorum. All entries of its log
 // are taken as committed: nobody is left to say which were. The old directory stays as it is.

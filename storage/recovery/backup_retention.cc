@@ -1,0 +1,67 @@
+#include "storage/recovery/backup_retention.h"
+
+#include <unistd.h>
+
+#include <cerrno>
+#include <span>
+#include <vector>
+
+#include "storage/disk/file_util.h"
+#include "storage/recovery/backup_file.h"
+#include "storage/recovery/backup_folder.h"
+
+namespace cairn::storage {
+namespace {
+
+// `base` belongs to the last of `chains`. Bases come before their segments, so that a crash leaves no base
+// without its log.
+std::vector<std::string> FilesBefore(std::span<const Chain> chains, const BaseFile& base) {
+  std::vector<std::string> files;
+  for (const Chain& chain : chains) {
+    const bool is_own = &chain == &chains.back();
+    for (const BaseFile& older : chain.bases) {
+      if (&older == &base) break;
+      files.push_back(older.path);
+    }
+    size_t count = 0;
+    for (const SegmentFile& segment : chain.segments) {
+      if (is_own && (segment.last > base.index || (segment.last == base.index && segment.time >= base.time)))
+        break;
+      ++count;
+    }
+    // The last of these segments can hold the only moment from before the base's time.
+    if (is_own && count > 0) --count;
+    for (size_t i = 0; i < count; ++i) files.push_back(chain.segments[i].path);
+  }
+  return files;
+}
+
+absl::Status RemoveBackupFiles(const std::vector<std::string>& files, std::span<const Chain> emptied) {
+  for (const std::string& file : files) {
+    if (unlink(file.c_str()) != 0 && errno != ENOENT) return ErrnoStatus(errno, "removing", file);
+  }
+  // A chain's folder stays if it holds other files.
+  for (const Chain& chain : emptied) rmdir(chain.path.c_str());
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
+                              std::set<std::string>* damaged_bases) {
+  const absl::StatusOr<std::vector<Chain>> listed = ListChains(folder);
+  if (!listed.ok()) return listed.status();
+  for (std::span<const Chain> chains = *listed; !chains.empty(); chains = chains.first(chains.size() - 1)) {
+    const std::vector<BaseFile>& bases = chains.back().bases;
+    for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
+      if (base->time > oldest_kept || damaged_bases->contains(base->path)) continue;
+      const std::vector<std::string> files = FilesBefore(chains, *base);
+      if (files.empty() || ExtractBackup(base->path, "", nullptr).ok())
+        return RemoveBackupFiles(files, chains.first(chains.size() - 1));
+      damaged_bases->insert(base->path);
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace cairn::storage

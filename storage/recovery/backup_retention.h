@@ -1,0 +1,24 @@
+// Removes the files of a continuous backup that no kept moment needs.
+//
+// Thread safety:    none; the call blocks. It may run beside the writer of segments.
+// Survives a crash: every kept moment. The next call removes the rest.
+#ifndef CAIRN_STORAGE_RECOVERY_BACKUP_RETENTION_H_
+#define CAIRN_STORAGE_RECOVERY_BACKUP_RETENTION_H_
+
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+
+namespace cairn::storage {
+
+// Keeps the newest sound base from before `oldest_kept`, and everything after that base. An old chain
+// therefore stays until a later chain is older than `oldest_kept`. Files with other names always stay.
+// `damaged_bases` collects the paths of bases that failed their check, so that each is read only once.
+absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
+                              std::set<std::string>* damaged_bases);
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_RECOVERY_BACKUP_RETENTION_H_
