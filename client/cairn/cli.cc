@@ -162,6 +162,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddRoleCommands(app, &action);
   AddMaintenanceCommands(app, &action);
   AddSnapshotCommands(app, &action);
+  AddContinuousBackupCommands(app, &action);
   AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);
   AddVerifyCommand(app, &action);

@@ -17,7 +17,8 @@ cairn_library(cairn_cli COLD
           service/service_changes.cc service/service_commands.cc backup/snapshot_command.cc backup/snapshot_file.cc
           keys/txn_command.cc keys/txn_syntax.cc keys/txn_tokens.cc upgrade/upgrade_commands.cc
           upgrade/upgrade_finish.cc upgrade/upgrade_status.cc upgrade/upgrade_view.cc upgrade/upgrade_wait.cc
-          keys/watch_command.cc
+          keys/watch_command.cc backup/backup_command.cc backup/backup_run.cc backup/copy_log.cc backup/keep_bases.cc
+          backup/log_call.cc backup/send_reports.cc
   LINK cairn_cli_files cairn_doctor cairn_offline OpenSSL::Crypto)
 
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.

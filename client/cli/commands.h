@@ -26,6 +26,8 @@ void AddUpgradeCommands(CLI::App& app, Action* action);      // upgrade status, 
 // service register, deregister, drain, status, list, discover, watch
 void AddServiceCommands(CLI::App& app, Action* action);
 void AddConfigCommands(CLI::App& app, Action* action);  // config get, set, publish, rollout start, …
+// backup run, end
+void AddContinuousBackupCommands(CLI::App& app, Action* action);
 
 // Accepts an id in hexadecimal digits only.
 CLI::Validator IsId();

@@ -1,4 +1,4 @@
 # The commands that work on files and need no cluster.
 cairn_library(cairn_offline COLD
-  SOURCES backup_commands.cc plan.cc recovery.cc survey_commands.cc
-  LINK cairn_recovery cairn_terminal)
+  SOURCES backup_commands.cc folder_commands.cc plan.cc recovery.cc survey_commands.cc
+  LINK cairn_point_in_time cairn_terminal)

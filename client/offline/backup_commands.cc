@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/offline/commands.h"
+#include "client/offline/folder_commands.h"
 #include "client/offline/plan.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
@@ -25,6 +26,7 @@ struct StatusArguments {
 
 struct RestoreArguments {
   std::string file;
+  PointArguments point;
   PlanArguments plan;
 };
 
@@ -43,6 +45,7 @@ Json ToJson(const internal::MemberRecord& member) {
 }
 
 int Status(Session& session, const StatusArguments& arguments) {
+  if (IsFolder(arguments.file)) return ShowBackupFolder(session, arguments.file);
   absl::StatusOr<storage::BackupContents> contents;
   {
     Progress progress(session.progress());
@@ -90,6 +93,8 @@ int Status(Session& session, const StatusArguments& arguments) {
 int Restore(Session& session, const RestoreArguments& arguments) {
   const absl::StatusOr<storage::RestorePlan> plan = arguments.plan.ToPlan();
   if (!plan.ok()) return session.FailUsage(plan.status());
+  if (IsFolder(arguments.file) || arguments.point.given())
+    return RestoreBackupFolder(session, arguments.file, arguments.point, arguments.plan, *plan);
   absl::StatusOr<storage::Restored> restored;
   {
     Progress progress(session.progress());
@@ -110,7 +115,8 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
   status->footer(
       "Reads all of it, and opens a copy that is removed again: beside the file, or where --scratch says.\n\n"
       "Example:\n  cairn snapshot status backup.db");
-  status->add_option("file", status_arguments->file, "The backup")->required();
+  status->add_option("file", status_arguments->file, "The backup, or the folder of cairn backup run")
+      ->required();
   status->add_option("--scratch", status_arguments->scratch, "A folder with as much room as the file takes")
       ->check(CLI::ExistingDirectory);
   Runs(status, action, status_arguments, Status);
@@ -129,7 +135,9 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
       "  cairn snapshot restore backup.db --data-dir m2.cairn --name m2 \\\n"
       "    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\\n"
       "    --restored-at 2027-01-31T12:00:00Z");
-  restore->add_option("file", restore_arguments->file, "The backup")->required();
+  restore->add_option("file", restore_arguments->file, "The backup, or the folder of cairn backup run")
+      ->required();
+  restore_arguments->point.AddTo(*restore);
   restore_arguments->plan.AddTo(*restore, /*required=*/true);
   Runs(restore, action, restore_arguments, Restore);
 }

@@ -86,6 +86,8 @@ integration_test(damage_long storage/test_damage.py TIMEOUT 1800)
 set_property(TEST integration_damage_long APPEND PROPERTY LABELS long)
 set_property(TEST integration_damage_long APPEND PROPERTY ENVIRONMENT CAIRN_DAMAGES=1000 CAIRN_FIRST_DAMAGE=100)
 integration_test(quota storage/test_quota.py)
+integration_test(continuous_backup storage/test_continuous_backup.py TIMEOUT 600)
+set_tests_properties(integration_continuous_backup PROPERTIES COST 100) # It mostly waits, so it starts early.
 add_library(failing_syncs MODULE storage/failing_syncs.cc) # preloaded by test_failed_sync.py
 set_target_properties(failing_syncs PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(failed_sync storage/test_failed_sync.py)

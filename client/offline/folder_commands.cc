@@ -1,0 +1,145 @@
+#include "client/offline/folder_commands.h"
+
+#include <filesystem>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+#include "storage/recovery/backup_folder.h"
+#include "storage/recovery/point_in_time.h"
+
+namespace cairn::client {
+namespace {
+
+using storage::FormatMoment;
+
+// Draws ten lines a second at most.
+storage::PointProgress ShowOn(Progress& progress) {
+  return [&progress, next_at = absl::InfinitePast()](const std::string& doing) mutable {
+    if (absl::Now() < next_at) return;
+    next_at = absl::Now() + absl::Milliseconds(100);
+    progress.Text(doing);
+  };
+}
+
+Json FolderToJson(const std::string& folder, const storage::FolderContents& contents) {
+  Json periods = Json::array();
+  for (const storage::RestorablePeriod& period : contents.periods) {
+    periods.push_back({{"from", FormatMoment(period.first.time)},
+                       {"to", FormatMoment(period.last.time)},
+                       {"first_revision", period.first.revision},
+                       {"last_revision", period.last.revision},
+                       {"cluster_id", FormatId(period.cluster_id)}});
+  }
+  return {{"folder", folder},
+          {"bytes", contents.bytes},
+          {"bases", contents.bases},
+          {"periods", std::move(periods)},
+          {"problems", contents.problems}};
+}
+
+void PrintFolder(Session& session, const std::string& folder, const storage::FolderContents& contents) {
+  session.out() << folder << (contents.problems.empty() ? " is whole: " : " is damaged: ")
+                << FormatBytes(static_cast<int64_t>(contents.bytes)) << ", " << contents.bases
+                << (contents.bases == 1 ? " base" : " bases") << "\n\n";
+  Table table({"RESTORABLE FROM", "TO", ">FIRST REVISION", ">LAST REVISION", "CLUSTER"});
+  for (const storage::RestorablePeriod& period : contents.periods) {
+    table.Add({FormatMoment(period.first.time), FormatMoment(period.last.time),
+               absl::StrCat(period.first.revision), absl::StrCat(period.last.revision),
+               FormatId(period.cluster_id)});
+  }
+  if (table.empty()) {
+    session.out() << "Nothing can be restored: the folder has no sound base with its log.\n";
+  } else {
+    table.Print(session.out());
+  }
+  if (!contents.problems.empty()) session.out() << '\n';
+  for (const std::string& problem : contents.problems) session.out() << Printable(problem) << '\n';
+}
+
+absl::StatusOr<storage::RestorePoint> PointOf(const PointArguments& arguments) {
+  storage::RestorePoint point;
+  point.revision = arguments.revision;
+  if (!arguments.time.has_value()) return point;
+  absl::Time time;
+  if (!absl::ParseTime(absl::RFC3339_full, *arguments.time, &time, nullptr)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--until: ", Quoted(*arguments.time),
+        " is not a time with a zone: write it like 2027-01-31T12:00:00Z or 2027-01-31T13:00:00+01:00"));
+  }
+  point.time = time;
+  return point;
+}
+
+std::string DescribePoint(const storage::RestoredPoint& point, bool by_revision) {
+  std::string text = absl::StrCat("restored cluster ", FormatId(point.old_cluster_id),
+                                  " as it was at revision ", point.moment.revision);
+  if (by_revision) return text;
+  absl::StrAppend(&text, ", at ", FormatMoment(point.moment.time));
+  if (point.next.has_value()) {
+    absl::StrAppend(&text, "; the backup's next state has revision ", point.next->revision, ", at ",
+                    FormatMoment(point.next->time));
+  }
+  return text;
+}
+
+}  // namespace
+
+void PointArguments::AddTo(CLI::App& command) {
+  CLI::Option* until = command.add_option(
+      "--until", time,
+      "With the folder of cairn backup run: restore the state of this time, as 2027-01-31T12:00:00Z");
+  command
+      .add_option("--until-revision", revision,
+                  "With such a folder: restore no change after this revision. Without both options, the "
+                  "newest state is restored")
+      ->excludes(until);
+}
+
+bool IsFolder(const std::string& path) {
+  std::error_code error;
+  return std::filesystem::is_directory(path, error);
+}
+
+int ShowBackupFolder(Session& session, const std::string& folder) {
+  absl::StatusOr<storage::FolderContents> contents;
+  {
+    Progress progress(session.progress());
+    contents = storage::InspectFolder(folder, ShowOn(progress));
+  }
+  if (!contents.ok()) return session.Fail(contents.status());
+  if (session.json()) {
+    session.PrintJson(FolderToJson(folder, *contents));
+  } else {
+    PrintFolder(session, folder, *contents);
+  }
+  return contents->problems.empty() && !contents->periods.empty() ? kExitOk : kExitNo;
+}
+
+int RestoreBackupFolder(Session& session, const std::string& folder, const PointArguments& point,
+                        const PlanArguments& arguments, const storage::RestorePlan& plan) {
+  if (!IsFolder(folder)) {
+    return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
+        folder, " is not a folder: --until and --until-revision need the folder of cairn backup run")));
+  }
+  const absl::StatusOr<storage::RestorePoint> until = PointOf(point);
+  if (!until.ok()) return session.FailUsage(until.status());
+  absl::StatusOr<storage::RestoredPoint> result;
+  {
+    Progress progress(session.progress());
+    result = storage::RestoreFolder(folder, *until, arguments.data_dir, plan, ShowOn(progress));
+  }
+  if (!result.ok()) return session.Fail(result.status());
+  session.Note(DescribePoint(*result, point.revision.has_value()));
+  // The newest state changes while the backup runs, so the other members need its time.
+  const std::string option = point.revision.has_value()
+                                 ? absl::StrCat("--until-revision ", *point.revision)
+                                 : "--until " + point.time.value_or(FormatMoment(result->moment.time));
+  PrintRestored(session, arguments, "the same folder with " + option, result->restored);
+  return kExitOk;
+}
+
+}  // namespace cairn::client
