@@ -1,7 +1,7 @@
 # The rules of `cmake --install`. Each component becomes one Debian package (CairnPackages.cmake):
 #
 #   server   cairnd with its unit, settings and man page
-#   cli      cairn with the agent's unit and settings, shell completion and man pages
+#   cli      cairn with the units of agent and backup, the agent's settings, shell completion and man pages
 #   dev      the C++ client library
 
 include(CMakePackageConfigHelpers)
@@ -70,6 +70,7 @@ cairn_install_deploy_file(server settings cairnd.yaml)
 install(TARGETS cairn COMPONENT cli)
 install(DIRECTORY ${cairn_manuals}/man1 TYPE MAN COMPONENT cli)
 cairn_install_deploy_file(cli unit cairn-agent.service)
+cairn_install_deploy_file(cli unit cairn-backup.service)
 cairn_install_deploy_file(cli settings agent.yaml)
 cairn_install_deploy_file(cli example cairn-agent-files.conf)
 

@@ -54,10 +54,10 @@ install_packages() {
 check_units() {
   echo "== Checking the units"
   # The program only warns about an unknown setting, so it must print nothing.
-  succeeds systemd-analyze verify "$unit" /usr/lib/systemd/system/cairn-agent.service
+  succeeds systemd-analyze verify "$unit" /usr/lib/systemd/system/cairn-{agent,backup}.service
   [ -z "$output" ] || fail "systemd-analyze verify: $output"
   [ "$(systemctl is-enabled cairnd)" = disabled ] || fail "the installation enabled cairnd"
-  succeeds systemctl enable cairnd cairn-agent
+  succeeds systemctl enable cairnd cairn-agent cairn-backup
 }
 
 check_manuals() {
@@ -138,6 +138,7 @@ check_removal() {
   succeeds apt-get remove -y cairn-server cairn libcairn-dev
   expect "stop cairnd.service" cat systemctl.log
   expect "stop cairn-agent.service" cat systemctl.log
+  expect "stop cairn-backup.service" cat systemctl.log
   [ -f /etc/cairn/cairnd.yaml ] || fail "the removal deleted the settings"
   expect "data is still in /var/lib/cairn" apt-get purge -y cairn-server cairn
   left=$(find /etc /usr -name 'cairn*' -o -name 'libcairn*' -o -name _cairn)

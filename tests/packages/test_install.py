@@ -12,6 +12,7 @@ COMPONENTS = {
         "bin/cairn",
         "etc/cairn/agent.yaml",
         "lib/systemd/system/cairn-agent.service",
+        "lib/systemd/system/cairn-backup.service",
         "share/bash-completion/completions/cairn",
         "share/cairn/cairn-agent-files.conf",
         "share/fish/vendor_completions.d/cairn.fish",
