@@ -170,14 +170,14 @@ def test_everything_comes_back_as_it_was(single, cli, backup):
             "users": client("user", "list"),
             "role": client("role", "get", "ann"),
             "instances": client.json("service", "discover", "web")["instances"],
-            "config": client("config", "get", "shop", "port", "--value-only"),
+            "config": client("config", "get", "acme/prod/shop", "port", "--value-only"),
         }
 
     lease = root.json("lease", "grant", FOREVER)["lease"]
     root("put", "leased", "2", "--lease", lease)
     root.add_user("ann", "ann/")
     root("service", "register", "web", "10.0.0.7:80", "--id", "web-1")
-    root("config", "set", "shop", "port", "8080")
+    root("config", "set", "acme/prod/shop", "port", "8080")
     # The default limit is 128 operations, and the restore is not told of the cluster's limit.
     with caller_of(single) as caller:
         caller.log_in("root", root.variables["CAIRN_PASSWORD"])
@@ -189,7 +189,7 @@ def test_everything_comes_back_as_it_was(single, cli, backup):
     root("lease", "revoke", lease)
     root("user", "delete", "ann")
     root("service", "register", "web", "10.0.0.8:80", "--id", "web-2")
-    root("config", "set", "shop", "port", "1")
+    root("config", "set", "acme/prod/shop", "port", "1")
     after = state_of(root)
     assert all(before[name] != after[name] for name in before if name != "role")
     backup.catch_up()
