@@ -94,8 +94,8 @@ void PointArguments::AddTo(CLI::App& command) {
       "With the folder of cairn backup run: restore the state of this time, as 2027-01-31T12:00:00Z");
   command
       .add_option("--until-revision", revision,
-                  "With such a folder: restore no change after this revision. Without both options, the "
-                  "newest state is restored")
+                  "With such a folder: restore the last state that has no higher revision. Without both "
+                  "options, the newest state is restored")
       ->excludes(until);
 }
 
@@ -135,7 +135,7 @@ int RestoreBackupFolder(Session& session, const std::string& folder, const Point
   if (!result.ok()) return session.Fail(result.status());
   session.Note(DescribePoint(*result, point.revision.has_value()));
   // The newest state changes while the backup runs, so the other members need its time.
-  const std::string option = point.revision.has_value()
+  const std::string option = point.revision.has_value() && result->next.has_value()
                                  ? absl::StrCat("--until-revision ", *point.revision)
                                  : "--until " + point.time.value_or(FormatMoment(result->moment.time));
   PrintRestored(session, arguments, "the same folder with " + option, result->restored);

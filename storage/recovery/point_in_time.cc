@@ -152,11 +152,9 @@ class PointReplay {
 
   // Applies the entries up to `index`.
   absl::Status RunTo(uint64_t index) {
-    absl::Status status = CheckHashes();
-    while (status.ok() && applied() < index) {
+    absl::Status status;
+    while (status.ok() && applied() < index)
       status = applied() < segment_.last_index() ? ApplyUpTo(index) : ReadOn(index);
-      if (status.ok()) status = CheckHashes();
-    }
     return status;
   }
 
@@ -164,11 +162,14 @@ class PointReplay {
     return {time, applied(), store_.revision().value(), store_.state_hash()};
   }
 
+  // The hash is a chain, so one comparison covers all earlier entries. Earlier moments are not compared,
+  // because a member that was corrupt for a while has sent right entries with wrong hashes.
   absl::Status Expect(uint64_t state_hash) const {
     if (store_.state_hash() == state_hash) return absl::OkStatus();
-    return absl::DataLossError(
-        absl::StrCat("the replay of ", source_.chain.path, " differs at entry ", applied(),
-                     " from the state that the cluster had: restore an earlier moment"));
+    return absl::DataLossError(absl::StrCat(
+        "the replayed state differs from the recorded one at entry ", applied(),
+        ". A corrupt member may have supplied that moment or the base: restore another moment, or move ",
+        source_.base.path, " away so that an older base is used"));
   }
 
  private:
@@ -182,16 +183,13 @@ class PointReplay {
     absl::StatusOr<std::optional<LogSegment>> read = reader_.Next();
     if (!read.ok()) return read.status();
     segment_ = std::move(*read).value_or(LogSegment());
-    next_moment_ = 0;
     if (segment_.cluster_id() == store_.cluster_id()) return absl::OkStatus();
     return absl::DataLossError(absl::StrCat(source_.chain.path, " does not continue the log of cluster ",
                                             FormatId(store_.cluster_id()), " behind entry ", applied()));
   }
 
-  // Stops at the next moment, so that its hash can be checked.
   absl::Status ApplyUpTo(uint64_t goal) {
-    uint64_t last = std::min({goal, segment_.last_index(), applied() + kBatchEntries});
-    if (next_moment_ < segment_.moments_size()) last = std::min(last, segment_.moments(next_moment_).index());
+    const uint64_t last = std::min({goal, segment_.last_index(), applied() + kBatchEntries});
     std::vector<raft::Entry> entries;
     for (uint64_t index = applied() + 1; index <= last; ++index) {
       const int at = segment_.entries_size() - 1 - static_cast<int>(segment_.last_index() - index);
@@ -200,23 +198,12 @@ class PointReplay {
     return apply_(entries);
   }
 
-  absl::Status CheckHashes() {
-    for (; next_moment_ < segment_.moments_size(); ++next_moment_) {
-      const LogSegment::Moment& moment = segment_.moments(next_moment_);
-      if (moment.index() > applied()) break;
-      if (moment.index() < applied()) continue;
-      if (absl::Status status = Expect(moment.state_hash()); !status.ok()) return status;
-    }
-    return absl::OkStatus();
-  }
-
   const RestoreSource& source_;
   const Store& store_;
   const LogReplay::Apply& apply_;
   const PointProgress& progress_;
   SegmentReader reader_;
   LogSegment segment_;
-  int next_moment_ = 0;
 };
 
 // Opens the base in `data_dir` and calls `run`. An error of `run` leaves nothing behind.

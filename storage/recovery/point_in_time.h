@@ -1,6 +1,6 @@
 // Restores a cluster as it was at a past moment, from the folder of a continuous backup.
 //
-// The log is replayed offline, so no lease expires meanwhile. The state hash is checked at every moment.
+// The log is replayed offline, so no lease expires meanwhile. The result must have the recorded hash.
 //
 // Thread safety: free functions; all block. They only read the folder, and may run beside the backup.
 #ifndef CAIRN_STORAGE_RECOVERY_POINT_IN_TIME_H_

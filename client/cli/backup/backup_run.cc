@@ -59,7 +59,7 @@ void Trouble::Set(const absl::Status& status) {
   if (!is_news && SteadyTime() - noted_at_ < absl::Minutes(1)) return;
   noted_at_ = SteadyTime();
   const bool is_full = status.message().find("No space left") != absl::string_view::npos;
-  const std::string step = is_full ? "make room on the disk, or lower --keep" : NextStep(status);
+  const std::string step = is_full ? "make room on the disk" : NextStep(status);
   run_.Note(absl::StrCat("the backup cannot ", task_,
                          ", and keeps trying: ", absl::StripPrefix(status.message(), "cairn: "),
                          step.empty() ? "" : "; next: ", step));

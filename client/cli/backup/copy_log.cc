@@ -20,9 +20,12 @@ namespace {
 
 constexpr absl::Duration kSegmentInterval = absl::Seconds(1);
 constexpr size_t kSegmentBytes = 16 << 20;
+constexpr int64_t kLongestReorderingMs = 2000;
 // A member sends ten messages a second. The limit on silence grows, so that a slow link makes progress too.
 constexpr absl::Duration kShortestSilence = absl::Milliseconds(1500);
 constexpr absl::Duration kLongestSilence = absl::Seconds(24);
+// A member that does not answer may still continue the chain. The chain waits this long for such a member.
+constexpr absl::Duration kChainPatience = absl::Seconds(15);
 
 // The received log, until it is on the disk.
 class ChainWriter {
@@ -38,6 +41,7 @@ class ChainWriter {
       absl::StatusOr<internal::LogSegment> segment = storage::ReadSegment(*file);
       if (!segment.ok()) continue;
       pending_ = *std::move(segment);
+      if (!pending_.moments().empty()) last_ms_ = pending_.moments().rbegin()->unix_ms();
       ClearPending();
       writer_.emplace(chain.path, chain.segments.back().time);
       break;
@@ -137,7 +141,10 @@ class ChainWriter {
     stored.set_index(moment.index());
     stored.set_revision(moment.revision());
     stored.set_state_hash(moment.state_hash());
-    stored.set_unix_ms(now_ms - static_cast<int64_t>(moment.age_ms()));
+    // Delays must not reorder the times, so that a time names one moment. Only a clock that is set back can.
+    const int64_t time_ms = now_ms - static_cast<int64_t>(moment.age_ms());
+    last_ms_ = time_ms <= last_ms_ && last_ms_ - time_ms < kLongestReorderingMs ? last_ms_ + 1 : time_ms;
+    stored.set_unix_ms(last_ms_);
   }
 
   absl::Status Write() {
@@ -160,6 +167,7 @@ class ChainWriter {
   std::optional<storage::SegmentWriter> writer_;
   internal::LogSegment pending_;  // It keeps the position when its entries have been written.
   size_t pending_bytes_ = 0;
+  int64_t last_ms_ = 0;  // of the last moment
   uint64_t bytes_ = 0;
   absl::Duration written_at_ = -absl::InfiniteDuration();
   absl::Duration up_to_date_at_ = -absl::InfiniteDuration();
@@ -185,6 +193,7 @@ class LogCopier {
   void AskAllMembers() {
     EndpointPool& endpoints = client_->endpoints();
     absl::Status lost_position;
+    size_t lost_at = 0;  // members
     absl::Status refusal;
     absl::Status failure;
     received_ = false;
@@ -195,13 +204,17 @@ class LogCopier {
       if (fatal_.ok()) fatal_ = chain_.Flush();
       if (!fatal_.ok() || !run_.Sleep(kFirstBackoff) || received_) return;
       const bool is_lost = chain_.has_position() && (absl::IsOutOfRange(end) || absl::IsAborted(end));
+      if (is_lost) ++lost_at;
       if (!end.ok()) (is_lost ? lost_position : IsRefusal(end) ? refusal : failure) = end;
     }
-    if (!lost_position.ok()) return chain_.EndChain(lost_position);
+    lost_since_ = lost_at == 0 ? absl::InfiniteDuration() : std::min(lost_since_, SteadyTime());
+    if (lost_at == endpoints.size() || SteadyTime() - lost_since_ > kChainPatience)
+      return chain_.EndChain(lost_position);
+    failure.Update(lost_position);
     if (absl::IsUnimplemented(refusal))
       refusal =
           absl::FailedPreconditionError("a continuous backup needs a newer cairnd: upgrade the members");
-    if (!refusal.ok() && !has_followed_) {
+    if (!refusal.ok() && !has_followed_ && lost_at == 0) {
       fatal_ = refusal;
     } else if (!refusal.ok()) {
       trouble_.Set(refusal);
@@ -254,6 +267,7 @@ class LogCopier {
 
   void OnMessage(const Endpoint& endpoint, const v1::FollowLogResponse& message) {
     received_ = has_followed_ = true;
+    lost_since_ = absl::InfiniteDuration();
     if (message.up_to_date()) silence_ = kShortestSilence;
     trouble_.Set(absl::OkStatus());
     if (std::exchange(followed_cluster_, message.end().cluster_id()) == message.end().cluster_id()) return;
@@ -267,6 +281,7 @@ class LogCopier {
   Trouble trouble_{run_, "follow the cluster"};
   absl::Status fatal_;
   absl::Duration silence_ = kShortestSilence;
+  absl::Duration lost_since_ = absl::InfiniteDuration();  // since when members refuse the position
   uint64_t followed_cluster_ = 0;
   bool received_ = false;  // in this round of the members
   bool has_followed_ = false;

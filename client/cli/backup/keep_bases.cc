@@ -43,6 +43,7 @@ class BaseKeeper {
       const absl::Status saved = SaveBase();
       if (absl::IsCancelled(saved)) continue;
       base_trouble_.Set(saved);
+      if (!saved.ok()) client_->endpoints().MoveOnFrom(client_->endpoints().current());
       pause_ =
           saved.ok() ? absl::ZeroDuration() : std::clamp(2 * pause_, absl::Seconds(1), kLongestBasePause);
       retry_at_ = SteadyTime() + pause_;
@@ -106,8 +107,10 @@ class BaseKeeper {
 
   void Tidy() {
     tidy_at_ = SteadyTime() + std::min({base_every_, keep_, absl::Minutes(1)});
+    // A clock that jumps ahead must not make every file look old.
+    const absl::Time now = std::min(absl::Now(), steady_origin_ + SteadyTime());
     const size_t known_damage = damaged_bases_.size();
-    tidy_trouble_.Set(storage::RemoveOldBackups(run_.folder().path(), absl::Now() - keep_, &damaged_bases_));
+    tidy_trouble_.Set(storage::RemoveOldBackups(run_.folder().path(), now - keep_, &damaged_bases_));
     if (damaged_bases_.size() > known_damage)
       run_.Note(
           "a base is damaged, so the backup keeps the files before it; cairn snapshot status names the base");
@@ -181,6 +184,7 @@ class BaseKeeper {
   BackupRun& run_;
   const absl::Duration base_every_;
   const absl::Duration keep_;
+  const absl::Time steady_origin_ = absl::Now() - SteadyTime();
   const std::unique_ptr<Client> client_ = run_.NewClient();
   Trouble base_trouble_{run_, "save a base"};
   Trouble tidy_trouble_{run_, "remove old files"};

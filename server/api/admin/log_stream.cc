@@ -18,8 +18,9 @@ constexpr absl::Duration kLogInterval = absl::Milliseconds(100);
 constexpr absl::Duration kCatchUpPause = absl::Milliseconds(2);
 // A stream keeps the log from being cut, so a client that reads nothing loses its stream.
 constexpr absl::Duration kLogStallLimit = absl::Seconds(10);
-// A member that has no leader for longer may miss writes, so the client must ask another member.
-constexpr absl::Duration kLongestStateAge = absl::Milliseconds(500);
+// A member that is cut off, or whose disk stalls, misses writes without knowing it. Only a linearizable
+// barrier shows that. After this time without one, the client must ask another member.
+constexpr absl::Duration kLongestBarrier = absl::Seconds(1);
 
 std::optional<LogPosition> PositionOf(const v1::FollowLogRequest& request) {
   if (!request.has_after()) return std::nullopt;
@@ -106,8 +107,7 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
 
     const storage::StoreStatus& store = kernel_.store_status();
     const bool has_all = part->end.index == store.applied_index();
-    const absl::Duration age = kernel_.StateAge();
-    const bool up_to_date = has_all && age == absl::ZeroDuration();
+    const bool up_to_date = std::exchange(is_confirmed_, false) && has_all;
     if (up_to_date)
       part->moments.push_back({part->end.index, store.revision(), kernel_.GetIntegrity().state_hash, now});
     v1::FollowLogResponse response = ResponseOf(*part, now);
@@ -117,7 +117,21 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
     // Sending can end the call, so the timer is set first.
     SendAfter(has_all ? kLogInterval : kCatchUpPause);
     call_->Send(response);
-    if (has_all && age > kLongestStateAge) Fail(StatusOf(ClientError::kNoLeader));
+    if (closed_) return;
+    if (!asked_at_.has_value()) return Confirm(now);
+    if (has_all && now - *asked_at_ > kLongestBarrier)
+      Fail(absl::UnavailableError("cairn: this member is behind its cluster, or has no quorum"));
+  }
+
+  void Confirm(absl::Duration now) {
+    asked_at_ = now;
+    kernel_.LinearizableBarrier(call_->caller(), [weak = weak_from_this()](ClientError error) {
+      const std::shared_ptr<LogTransfer> self = weak.lock();
+      if (self == nullptr) return;
+      if (error != ClientError::kOk) return self->Fail(StatusOf(error));
+      self->asked_at_.reset();
+      self->is_confirmed_ = true;
+    });
   }
 
   void Fail(const absl::Status& status) {
@@ -132,6 +146,9 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
   std::shared_ptr<LogFollower> follower_;
   std::unique_ptr<Timer> timer_;
   absl::Duration sent_at_;
+  std::optional<absl::Duration> asked_at_;  // of the barrier that is under way
+  bool is_confirmed_ =
+      true;  // A barrier has ended since the last message. Kernel::FollowLog passes the first.
   bool started_ = false;
   bool waits_for_client_ = false;
   bool closed_ = false;

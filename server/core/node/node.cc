@@ -203,8 +203,9 @@ void Node::FollowLog(const Caller& caller, std::optional<LogPosition> after, Fol
   reads_.Barrier([this, caller, after, done = std::move(done)](ClientError error) mutable {
     if (error == ClientError::kOk) error = rights_.Check(caller, storage::Need{storage::Need::Kind::kRoot});
     if (error != ClientError::kOk) return done(StatusOf(error));
-    rights_.audit().Record({caller, "follow the log"});
-    done(feed_.Follow(after));
+    absl::StatusOr<std::shared_ptr<LogFollower>> follower = feed_.Follow(after);
+    if (follower.ok()) rights_.audit().Record({caller, "follow the log"});
+    done(std::move(follower));
   });
 }
 

@@ -182,7 +182,7 @@ def test_everything_comes_back_as_it_was(single, cli, backup):
     with caller_of(single) as caller:
         caller.log_in("root", root.variables["CAIRN_PASSWORD"])
         caller.KV.Txn(success=[{"request_put": {"key": b"txn/%d" % i}} for i in range(200)])
-    root("compact", root.json("put", "in-base", "3")["header"]["revision"], "--yes")
+    root("compact", root.json("put", "in-base", "3")["header"]["revision"])
     before, good = state_of(root), backup.catch_up()
 
     root("del", "--prefix", "txn/")
@@ -341,6 +341,21 @@ def test_a_backup_that_reads_nothing_loses_its_hold_on_the_log_and_starts_a_new_
     assert "does not cover that point" in backup.restore("--until", in_the_gap, code=1)
 
 
+def test_a_member_that_cannot_confirm_its_state_sends_the_backup_away(server):
+    # The member keeps its leader for the whole test, as it does when only its disk stalls.
+    with Cluster(server, flags=["--election-timeout=50000"]) as cluster:
+        leader = cluster.leader()
+        with Caller(cluster.endpoints[leader - 1]) as caller:
+            messages = caller.Admin.FollowLog.stream()
+            assert next(messages).up_to_date
+            cluster.members[leader].pause()
+            with pytest.raises(grpc.RpcError, match="behind its cluster"):
+                for message in messages:
+                    last = message
+            assert not last.up_to_date and not last.moments
+            assert caller.Maintenance.Status().leader
+
+
 def test_a_member_serves_four_backups(single):
     with caller_of(single) as caller:
         streams = [caller.Admin.FollowLog.stream() for _ in range(4)]
@@ -376,6 +391,18 @@ def test_another_cluster_at_the_same_address_starts_a_new_period(single, cli, ba
     assert (periods[0]["cluster_id"] == periods[1]["cluster_id"]) == same_id
     assert backup.keys_at("--until", old) == {"old"}
     assert backup.keys_at() == {"new"}
+
+
+def test_one_foreign_address_does_not_end_the_chain_while_the_cluster_restarts(single, server, cli, backup):
+    with Cluster(server, members=1) as foreign:
+        backup.start(Cairn(cli, "--endpoints", f"{single.endpoints[0]},{foreign.endpoints[0]}"))
+        single.members[0].kill()
+        backup.wait_for("keeps trying: this member belongs to cluster")
+        single.start()
+        put(single, "after-the-restart")
+        backup.catch_up()
+    assert len(backup.status()["periods"]) == 1
+    assert ": 1 keys at" in backup.restore()
 
 
 @pytest.mark.parametrize(("harm", "message"), [("damage", "is damaged"), ("remove", "a segment is missing")])
