@@ -166,6 +166,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddRoleCommands(app, &action);
   AddMaintenanceCommands(app, &action);
   AddSnapshotCommands(app, &action);
+  AddContinuousBackupCommands(app, &action);
   AddMigrateCommands(app, &action);
   AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);

@@ -10,6 +10,7 @@
 #include "client/offline/commands.h"
 #include "client/offline/etcd_status.h"
 #include "client/offline/etcdutl_options.h"
+#include "client/offline/folder_commands.h"
 #include "client/offline/plan.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
@@ -28,6 +29,7 @@ struct StatusArguments {
 
 struct RestoreArguments {
   std::string file;
+  PointArguments point;
   PlanArguments plan;
   EtcdutlOptions etcdutl;
 };
@@ -47,6 +49,7 @@ Json ToJson(const internal::MemberRecord& member) {
 }
 
 int Status(Session& session, const StatusArguments& arguments) {
+  if (IsFolder(arguments.file)) return ShowBackupFolder(session, arguments.file);
   const std::string write_out = WriteOutOf(*arguments.command);
   if (storage::IsEtcdSnapshot(arguments.file)) return ShowEtcdSnapshot(session, arguments.file, write_out);
   absl::StatusOr<storage::BackupContents> contents;
@@ -98,6 +101,8 @@ int Restore(Session& session, const RestoreArguments& given) {
   RestoreArguments arguments = given;
   const absl::StatusOr<storage::RestorePlan> plan = arguments.etcdutl.ToPlan(session, &arguments.plan);
   if (!plan.ok()) return session.FailUsage(plan.status());
+  if (IsFolder(arguments.file) || arguments.point.given())
+    return RestoreBackupFolder(session, arguments.file, arguments.point, arguments.plan, *plan);
   absl::StatusOr<storage::Restored> restored;
   {
     Progress progress(session.progress());
@@ -120,7 +125,8 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
       "a temporary copy beside the file, or where --scratch says. -w prints the fields of etcdutl.\n\n"
       "Examples:\n  cairn snapshot status backup.db\n  cairn snapshot status etcd.db -w table");
   status_arguments->command = status;
-  status->add_option("file", status_arguments->file, "The backup")->required();
+  status->add_option("file", status_arguments->file, "The backup, or the folder of cairn backup run")
+      ->required();
   status->add_option("--scratch", status_arguments->scratch, "A folder with as much room as the file takes")
       ->check(CLI::ExistingDirectory);
   Runs(status, action, status_arguments, Status);
@@ -140,7 +146,9 @@ void AddBackupCommands(CLI::App& snapshot, Action* action) {
       "  cairn snapshot restore backup.db --data-dir m2.cairn --name m2 \\\n"
       "    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\\n"
       "    --restored-at 2027-01-31T12:00:00Z");
-  restore->add_option("file", restore_arguments->file, "The backup")->required();
+  restore->add_option("file", restore_arguments->file, "The backup, or the folder of cairn backup run")
+      ->required();
+  restore_arguments->point.AddTo(*restore);
   restore_arguments->plan.AddTo(*restore, /*required=*/false);
   restore_arguments->etcdutl.AddTo(*restore);
   Runs(restore, action, restore_arguments, Restore);
