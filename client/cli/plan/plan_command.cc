@@ -16,7 +16,7 @@
 namespace cairn::client {
 namespace {
 
-struct PlanArguments {
+struct CapacityArguments {
   RegistrySize size;
   std::string ttl = "15s";
   std::string poll = "5s";
@@ -36,7 +36,7 @@ std::string Saved(double with_watches, double with_polling) {
   return with_polling > 0 ? absl::StrFormat("%.0f %%", (1 - with_watches / with_polling) * 100) : "-";
 }
 
-int Plan(Session& session, const PlanArguments& arguments) {
+int Plan(Session& session, const CapacityArguments& arguments) {
   RegistrySize size = arguments.size;
   for (const auto& [text, seconds] :
        {std::pair(&arguments.ttl, &size.ttl_s), std::pair(&arguments.poll, &size.poll_interval_s)}) {
@@ -77,7 +77,7 @@ int Plan(Session& session, const PlanArguments& arguments) {
 }  // namespace
 
 void AddPlanCommand(CLI::App& app, Action* action) {
-  auto arguments = std::make_shared<PlanArguments>();
+  auto arguments = std::make_shared<CapacityArguments>();
   RegistrySize& size = arguments->size;
   CLI::App* command = app.add_subcommand("plan", "What a registry and configurations of a certain size need");
   command->footer(
