@@ -47,9 +47,10 @@ def test_without_authentication_only_a_certificate_gives_access(optional, cli):
     api, auth = optional.api, Api("proto/etcd/auth.proto")
     assert optional.ask(0, "PUT", "/kv/a", "secret")[0] == 201
     for port, target in READS.items():
+        reason = "Permission denied" if port == "consul" else NEEDS_CERTIFICATE  # Consul's clients expect that text.
         for headers in ({}, basic("root", "guessed"), {"authorization": "Bearer guessed"}):
             status, text = optional.ask(0, "GET", target, headers=headers, port=port, identity=None)
-            assert status == 403 and NEEDS_CERTIFICATE in text.decode(), (port, headers)
+            assert status == 403 and reason in text.decode(), (port, headers)
     with optional.connect(0, None) as client, optional.connect(0, None, auth) as users:
         for token in (None, "guessed"):
             assert NEEDS_CERTIFICATE in refusal(client.KV.Range, api.RangeRequest(key=b"a"), token)

@@ -39,7 +39,7 @@ def doctor(cluster, cli):
     files = [f"--cacert={cluster.trusted}", f"--cert={cluster.root.cert}", f"--key={cluster.root.key}"]
     command = [cli, f"--endpoints=https://{cluster.endpoints[0]}", "--timeout=60s", *files, "doctor"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
-    assert "certificate" in done.stdout, done
+    assert "\nOK " in done.stdout, done  # The member has answered.
     return " ".join(done.stdout.split())
 
 
