@@ -86,7 +86,7 @@ class Backup:
                 end = parse_time(self.status(code=None)["periods"][-1]["to"])
                 return end > time and end
 
-            time = wait_until(later_end, SECONDS, "the backup to catch up", every=0.25)
+            time = wait_until(later_end, SECONDS, "the backup to catch up", every=0.5)
         return time.isoformat()
 
     def restore(self, *options, code=0):
