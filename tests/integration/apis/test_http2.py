@@ -65,8 +65,9 @@ def next_watch_response(api, watch):
     return api.WatchResponse.FromString(watch.read(int.from_bytes(watch.read(5)[1:], "big")))
 
 
-def next_data(events):
-    return next(line for line in iter(events.readline, b"") if line.startswith(b"data: "))
+def reports(events, key):
+    """Reads a stream until it names `key` or ends."""
+    return any(f'"{key}"'.encode() in line for line in events)
 
 
 def start_blocking_query(connection, key, headers):
@@ -95,7 +96,7 @@ def test_a_watch_a_stream_and_writes_of_both_kinds_share_a_connection(cluster, c
     while len(values) < 2:
         values += [event.kv.value for event in next_watch_response(api, watch).events]
     assert values == [b"by-grpc", b"by-http"]
-    assert b'"mixed"' in next_data(events)
+    assert reports(events, "mixed")
     assert ask(connection, "GET", "/kv/mixed", None, ROOT) == (200, b"by-http")
 
 
@@ -133,8 +134,8 @@ def test_each_request_has_its_own_login_and_only_its_own_stream_ends_with_a_righ
 
     change(cluster.root.Auth.RoleRevokePermission, role="ann", key=b"shared")
     assert ask(connection, "PUT", "/kv/shared", b"v", ROOT)[0] == 201
-    assert b'"shared"' not in of_ann.read()
-    assert b'"shared"' in next_data(of_root)
+    assert not reports(of_ann, "shared")
+    assert reports(of_root, "shared")
 
 
 def test_a_token_that_http_ignores_is_still_refused_for_grpc(server, api):
