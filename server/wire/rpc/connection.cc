@@ -220,7 +220,7 @@ int Connection::OnFrame(const nghttp2_frame& frame) {
   const bool end_stream = (frame.hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   switch (frame.hd.type) {
     case NGHTTP2_HEADERS:
-      if (Stream* stream = Find(frame.hd.stream_id)) stream->OnHeadersComplete(end_stream);
+      if (Stream* stream = std::exchange(headers_stream_, nullptr)) stream->OnHeadersComplete(end_stream);
       return 0;
     case NGHTTP2_DATA:
       if (end_stream) {

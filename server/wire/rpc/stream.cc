@@ -194,9 +194,12 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
   }
   if (headers_complete_) return true;  // trailers of the client: gRPC gives them no meaning
   header_bytes_ += name.size() + value.size() + kFieldOverheadBytes;
+  // Only the rules above read these two fields. A flood of them still meets the limit.
+  const size_t limit = connection_->core().options.max_header_list_bytes;
+  if ((name == ":scheme" || name == "te") && header_bytes_ <= limit) return true;
   if (http_ == nullptr) OnGrpcHeader(name, value);
   if (http_ != nullptr) return http_->OnHeader(name, value, header_bytes_);
-  return header_bytes_ <= connection_->core().options.max_header_list_bytes * kHeaderFloodFactor;
+  return header_bytes_ <= limit * kHeaderFloodFactor;
 }
 
 void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
@@ -206,6 +209,7 @@ void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
     ExpectHttp();  // HTTP has its own limit.
     return;
   }
+  if (name == ":authority") return connection_->early_fields().Add(name, value);
   if (name == ":path") {
     method_ = connection_->core().router.Find(value);
     if (method_ == nullptr && !ExpectHttp()) RefuseUnknownPath(value);
@@ -226,7 +230,6 @@ void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
     has_content_type_ = true;
     return;
   }
-  if (name == ":scheme") return;
   if (!has_content_type_) connection_->early_fields().Add(name, value);
   if (name == "token") {
     token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.

@@ -1,5 +1,6 @@
 """etcd's v2 keys API: each answer beside that of etcd's own, and what only a cluster and two APIs on one store show."""
 
+import http.client
 import json
 import re
 import shutil
@@ -27,7 +28,8 @@ class Answer:
 
 def ask(member, method, path, fields=None, timeout=30):
     """Fields stand in the query of a GET or DELETE, else in the body."""
-    connection = http_connection(member.endpoint, timeout=timeout)
+    is_etcd = str(member.command[0]).endswith("/etcd")  # Without TLS, etcd serves its routes only over HTTP/1.1.
+    connection = (http.client.HTTPConnection if is_etcd else http_connection)(member.endpoint, timeout=timeout)
     form = urllib.parse.urlencode(fields or {})
     try:
         if method in ("GET", "DELETE"):
