@@ -33,7 +33,7 @@ struct MetricsSources {
   const SyncStats* syncs = nullptr;
   std::shared_ptr<const HealthStats> health;
   std::string data_dir;
-  // Returns the HTTP/1.1 servers, each with the name of its port.
+  // Returns the HTTP servers, each with the name of its port.
   std::function<std::vector<std::pair<std::string, const HttpServer*>>()> http = {};
   // What other parts add.
   std::vector<std::function<void(MetricFamilies*)>> more = {};

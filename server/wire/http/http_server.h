@@ -65,7 +65,7 @@ struct HttpStats {
   size_t buffered_bytes = 0;  // as max_buffered_bytes counts
   uint64_t connections_taken = 0;
   uint64_t requests = 0;            // that were well formed
-  uint64_t requests_malformed = 0;  // answered with an error, then closed
+  uint64_t requests_malformed = 0;  // refused before their end
   // By the status' first digit; streams when they begin.
   std::array<uint64_t, 6> answers{};
 };
