@@ -2,7 +2,6 @@
 
 import base64
 import json
-import tarfile
 import types
 
 import grpc
@@ -185,10 +184,10 @@ def test_the_header_or_else_the_user_agent_chooses_the_form(saved, cli, tmp_path
 
 
 def test_a_cluster_below_level_8_sends_what_older_builds_restore(server, cli, new_cluster, tmp_path):
-    with tarfile.open(SOURCE_ROOT / "tests/released/7910003/data/backup.tar.xz") as archive:
-        (tmp_path / "backup.db").write_bytes(archive.extractfile("backup.db").read())
     cluster = new_cluster(server, flags=["--finish-upgrades-after=never"])
-    cluster.restore(cli, tmp_path / "backup.db")
+    # A restored cluster would rise to the newest level at once, so the member starts on a released directory.
+    run("tar", "-xf", SOURCE_ROOT / "tests/released/7910003/data/one-stopped.tar.xz", "-C", cluster.directory)
+    cluster.members[0].set_flags(name="s1", data_dir=cluster.directory / "s1", initial_cluster=None)
     cluster.start()
     assert form_for(cluster) == "cairn"
     assert form_for(cluster, "etcd") == "FAILED_PRECONDITION"

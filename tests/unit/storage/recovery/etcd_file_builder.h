@@ -152,6 +152,7 @@ class ImportedState : public SnapshotSource {
     status = checked->Write(
         keep_auth, &state->engine, [&state](StateBatch& batch) { return state->engine.Write(batch); },
         nullptr);
+    state->engine.Flush([](const absl::Status&) {});  // An export opens a second engine on the disk.
     // A file that has passed its checks must load.
     if (!status.ok()) return absl::InternalError(status.message());
     absl::StatusOr<std::unique_ptr<Store>> store =
