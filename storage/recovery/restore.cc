@@ -353,8 +353,7 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
                                       ScratchDirectory* building, const std::string& data_dir) {
   Restored restored;
   restored.identity = cluster.identity;
-  restored.keys = state.store->key_count();
-  const uint64_t live_bytes = state.store->live_bytes();
+  if (state.store != nullptr) restored.keys = state.store->key_count();
   state.store.reset();
   absl::Status status = RewriteForRestore(cluster.changes, state.engine.get());
   if (status.ok()) status = FlushNow(state.engine.get());
@@ -362,8 +361,7 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
   const absl::StatusOr<StateMeta> meta = ReadSnapshotMeta(*state.engine);
   if (!meta.ok()) return meta.status();
   restored.revision = meta->revision;
-  if (std::string warning = QuotaWarning(std::max(live_bytes, state.engine->disk_bytes()));
-      !warning.empty()) {
+  if (std::string warning = QuotaWarning(state.engine->disk_bytes()); !warning.empty()) {
     restored.warnings.push_back(std::move(warning));
   }
   state.engine.reset();
@@ -386,15 +384,15 @@ absl::StatusOr<std::string> MakeDatabaseDirectory(const DataDir& directory) {
 
 // --- From a snapshot of etcd ---
 
-absl::Status WriteImport(const EtcdImport& checked, bool keep_auth, const std::string& database,
-                         const Progress& progress) {
+// The state gets no store, because building the index would cost as much as the member's first start.
+absl::StatusOr<OpenedState> WriteImport(const EtcdImport& checked, bool keep_auth,
+                                        const std::string& database, const Progress& progress) {
   RocksDbStateEngineOptions options;
   options.path = database;
   options.create = true;
   options.post = kPostInline;
   options.background_bytes_per_second = uint64_t{16} << 30;  // No client waits for this disk.
-  const absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine =
-      RocksDbStateEngine::Open(std::move(options));
+  absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> engine = RocksDbStateEngine::Open(std::move(options));
   if (!engine.ok()) return engine.status();
   const auto write = [&engine](StateBatch& batch) {
     for (;;) {
@@ -403,8 +401,13 @@ absl::Status WriteImport(const EtcdImport& checked, bool keep_auth, const std::s
       if (status = FlushNow(engine->get()); !status.ok()) return status;
     }
   };
-  const absl::Status status = checked.Write(keep_auth, engine->get(), write, progress);
-  return status.ok() ? FlushNow(engine->get()) : status;
+  absl::Status status = checked.Write(keep_auth, engine->get(), write, progress);
+  // The next write must find room in memory.
+  if (status.ok()) status = FlushNow(engine->get());
+  if (!status.ok()) return status;
+  OpenedState state;
+  state.engine = *std::move(engine);
+  return state;
 }
 
 absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std::string& target,
@@ -437,13 +440,15 @@ absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std:
   if (!directory.ok()) return directory.status();
   const absl::StatusOr<std::string> database = MakeDatabaseDirectory(**directory);
   if (!database.ok()) return database.status();
-  if (status = WriteImport(*checked, plan.keep_auth, *database, pass(2)); !status.ok()) return status;
-  // Loading the state proves that a member can start on it.
-  absl::StatusOr<OpenedState> state = OpenState((*directory)->state_path(kFirstState));
+  // The directory for checkpoints must get the member's owner too.
+  status = FileBlobStore::Open((*directory)->state_path(kFirstState) + "/index").status();
+  if (!status.ok()) return status;
+  absl::StatusOr<OpenedState> state = WriteImport(*checked, plan.keep_auth, *database, pass(2));
   if (!state.ok()) return state.status();
   absl::StatusOr<Restored> restored =
       FoundCluster(*std::move(state), *cluster, directory->get(), &building, target);
   if (!restored.ok()) return restored;
+  restored->keys = checked->contents().keys;
   const std::vector<std::string>& warnings = checked->contents().warnings;
   restored->warnings.insert(restored->warnings.begin(), warnings.begin(), warnings.end());
   return restored;

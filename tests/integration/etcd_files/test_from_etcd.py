@@ -90,6 +90,7 @@ def test_three_members_restored_by_the_lines_for_etcd_form_one_cluster(saved, se
     target = new_cluster(server, members=3)
     done = target.restore(cli, saved.path, "--bump-revision=1000", "--mark-compacted", "--without-auth")
     assert "new --initial-cluster-token" in done.stderr
+    assert f"{len(saved.present['keys'])} keys at revision {saved.revision + 1000}" in done.stdout
     target.start()
     assert [revision_of(caller) for caller in target.callers] == [saved.revision + 1000] * 3
     assert all(keys_of(caller) == saved.present["keys"] for caller in target.callers)
