@@ -165,8 +165,8 @@ absl::StatusOr<std::unique_ptr<DataDir>> DataDir::Open(const std::string& path, 
   if (HoldsEtcdData(path)) {
     return absl::FailedPreconditionError(
         absl::StrCat(path,
-                     " holds the data of an etcd member: restore a snapshot of etcd into another directory "
-                     "with cairn snapshot restore"));
+                     " holds the data of an etcd member: use an empty --data-dir, and restore a snapshot "
+                     "of etcd into it with cairn snapshot restore"));
   }
   std::error_code error;
   if (!fs::exists(path, error)) {

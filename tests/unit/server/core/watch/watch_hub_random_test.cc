@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <random>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -157,6 +158,7 @@ class RandomRun {
     WatchStreamId id = 0;
     FakeSink sink;
     std::map<int64_t, WatcherModel> watchers;
+    std::set<int64_t> compacted;  // The client may still cancel each of these watches once.
     std::vector<WatchCreateRequest> creating;
     bool progress_asked = false;
   };
@@ -299,6 +301,7 @@ class RandomRun {
       const int64_t start =
           request.start_revision() == 0 ? response.header().revision() + 1 : request.start_revision();
       ASSERT_TRUE(stream.watchers.emplace(id, WatcherModel(request, start)).second) << "id twice";
+      stream.compacted.erase(id);
       return;
     }
     if (id == -1) {
@@ -310,12 +313,14 @@ class RandomRun {
       }
       return;
     }
+    if (response.canceled() && response.compact_revision() == 0 && stream.compacted.erase(id) > 0) return;
     const auto found = stream.watchers.find(id);
     ASSERT_NE(found, stream.watchers.end()) << "a response for a watch that is not there";
     WatcherModel& watcher = found->second;
     if (response.canceled()) {
       if (response.compact_revision() != 0) {
         ++counts_->compacted;
+        stream.compacted.insert(id);
         ASSERT_EQ(response.header().revision(), 0);
         ASSERT_EQ(response.compact_revision(), store_.compact_revision().value());
         ASSERT_LT(watcher.start(), response.compact_revision());
