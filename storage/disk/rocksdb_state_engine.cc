@@ -11,6 +11,7 @@
 #include "rocksdb/cache.h"
 #include "rocksdb/convenience.h"
 #include "rocksdb/listener.h"
+#include "rocksdb/slice_transform.h"
 #include "rocksdb/table.h"
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
@@ -284,6 +285,9 @@ absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> RocksDbStateEngine::Open(
   std::vector<rocksdb::ColumnFamilyDescriptor> families = {
       {rocksdb::kDefaultColumnFamilyName, FamilyOptions(options, cache)}};
   for (const char* name : kFamilyNames) families.emplace_back(name, FamilyOptions(options, cache));
+  // Every commit rewrites the rows `state` and `families`. A hint for each saves a search of the memtable.
+  families[1 + static_cast<size_t>(Family::kMeta)].options.memtable_insert_with_hint_prefix_extractor.reset(
+      rocksdb::NewFixedPrefixTransform(2));
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Options db_options = DatabaseOptions(options);
