@@ -12,7 +12,7 @@ namespace cairn::server {
 // Returns FAILED_PRECONDITION, with the commands that bring the data along, in two cases:
 // - The data directory is an etcd member's.
 // - --data-dir is not set, cairn's default directory is unused, and etcd's default directory has data or is
-// unreadable.
+//   unreadable.
 absl::Status CheckForEtcdData(const Options& options);
 
 }  // namespace cairn::server

@@ -23,6 +23,8 @@ from harness.cluster import free_port
 PATIENCE = 120  # Seconds. This limit only ends a wait that hangs.
 LONG_TEXT = 4000  # Longer texts are recorded by their length and SHA-256.
 ANY = "(any)"  # Stands for a value that differs from run to run.
+# The archives that hold a backup, and the backup's name in each. Only format version 7 and later have the last two.
+BACKUPS = {"backup": "backup.db", "backup-for-etcd": "for-etcd.db", "backup-folder": "continuous"}
 
 
 class Failure(Exception):
@@ -171,10 +173,10 @@ class Agent(Process):
         return self.wait_for(known, "the agent's services and file")
 
 
-def restore_backup(cairn, release, folder, peer_port):
+def restore_backup(cairn, release, archive, folder, peer_port):
     """Restores a release's backup as the data directory `folder`/r1."""
-    archives.unpack(release / "data" / "backup.tar.xz", folder)
-    command = [cairn, "snapshot", "restore", "backup.db", "--data-dir", "r1", "--name", "r1"]
+    archives.unpack(release / "data" / f"{archive}.tar.xz", folder)
+    command = [cairn, "snapshot", "restore", BACKUPS[archive], "--data-dir", "r1", "--name", "r1"]
     command += ["--initial-cluster", f"r1=http://127.0.0.1:{peer_port}", "--initial-cluster-token", "released"]
     done = subprocess.run(command, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
     if done.returncode != 0:

@@ -17,7 +17,7 @@ import members
 import programs
 from members import Agent, Failure, Member, ask, cli, differences, request
 
-CASES = ("three-stopped", "three-killed", "one-stopped", "one-killed", "backup", "agent")
+CASES = ("three-stopped", "three-killed", "one-stopped", "one-killed", *members.BACKUPS, "agent")
 
 
 class Case:
@@ -32,7 +32,7 @@ class Case:
 
     def run(self):
         try:
-            {"backup": self.open_backup, "agent": self.open_agent}.get(self.name, self.open_cluster)()
+            {"backup": self.open_backup, "agent": self.open_agent}.get(self.name.split("-")[0], self.open_cluster)()
             for process in reversed(self.running):
                 if (code := process.stop()) != 0:
                     self.problems.append(f"{process.name} exited with {code} on SIGTERM: {process.last_log_line()}")
@@ -62,7 +62,7 @@ class Case:
 
     def open_backup(self):
         port = self.expected["peers"]["s1"]
-        members.restore_backup(self.cairn, self.release, self.folder, port)
+        members.restore_backup(self.cairn, self.release, self.name, self.folder, port)
         self.start({"r1": port})
         questions = self.expected["clusters"]["three"]["questions"]
         self.compare([question for question in questions if question["restored"]], self.running[0])
@@ -124,6 +124,9 @@ def main(names):
     failed = False
     for commit, expected in answers.items():
         for name in names or CASES:
+            # released_checksums notices an archive that was removed.
+            if not (programs.HERE / commit / "data" / f"{name}.tar.xz").exists():
+                continue
             with tempfile.TemporaryDirectory(prefix="cairn-released-") as folder:
                 case = Case(programs.HERE / commit, expected, name, pathlib.Path(folder).resolve())
                 case.run()

@@ -131,11 +131,9 @@ void AddContinuousBackupCommands(CLI::App& app, Action* action) {
   auto run_arguments = std::make_shared<BackupRunArguments>();
   CLI::App* run = backup->add_subcommand("run", "Copy every change into a folder, until ended");
   run->footer(
-      "Saves a base, which is a backup of the whole store, and then the cluster's log once a second. "
-      "Continues\n"
-      "where it stopped. Needs role root. List all members in --endpoints, so that the backup outlives each "
-      "of\n"
-      "them. cairn snapshot status and cairn snapshot restore read the folder.\n\n"
+      "Saves a base, which is a backup of the whole store, and then the cluster's log once a second.\n"
+      "Continues where it stopped. Needs role root. List all members in --endpoints, so that the backup\n"
+      "outlives each of them. cairn snapshot status and cairn snapshot restore read the folder.\n\n"
       "Example:\n"
       "  cairn backup run /backup/cairn --keep 7d");
   run->add_option("folder", run_arguments->folder, "Where to keep the backup; created if missing")

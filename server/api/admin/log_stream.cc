@@ -147,8 +147,8 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
   std::unique_ptr<Timer> timer_;
   absl::Duration sent_at_;
   std::optional<absl::Duration> asked_at_;  // of the barrier that is under way
-  bool is_confirmed_ =
-      true;  // A barrier has ended since the last message. Kernel::FollowLog passes the first.
+  // A barrier has ended since the last message. Kernel::FollowLog passes the first barrier.
+  bool is_confirmed_ = true;
   bool started_ = false;
   bool waits_for_client_ = false;
   bool closed_ = false;

@@ -1,8 +1,7 @@
 // One request on an HTTP/2 stream. Internal to server/wire/http.
 //
 // Thread safety: the loop's thread.
-// Lifetime:      shared. It uses `peer` until it calls `on_end`, which happens once. It can outlive its
-// stream.
+// Lifetime:      shared, and can outlive its stream. It uses `peer` until its one call of `on_end`.
 #ifndef CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
 #define CAIRN_SERVER_WIRE_HTTP_HTTP2_REQUEST_H_
 

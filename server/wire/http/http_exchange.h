@@ -5,8 +5,7 @@
 // requests, and Http2Request for a single one.
 //
 // Thread safety: the loop's thread.
-// Lifetime:      shared. Replies hold it weakly, and do nothing after Abort() or after their request has
-// ended.
+// Lifetime:      shared. Replies hold it weakly, and do nothing after Abort() or the end of their request.
 #ifndef CAIRN_SERVER_WIRE_HTTP_HTTP_EXCHANGE_H_
 #define CAIRN_SERVER_WIRE_HTTP_HTTP_EXCHANGE_H_
 

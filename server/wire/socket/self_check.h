@@ -49,8 +49,8 @@ class SelfCheck {
   std::vector<Mistake> mistakes_;
   Certificates relied_on_;
   absl::Time expiry_ = absl::InfiniteFuture();
-  absl::Time usable_until_ =
-      absl::InfiniteFuture();  // like expiry_, but without a root that clients may have renewed
+  // Like expiry_, but without a root that clients may have renewed.
+  absl::Time usable_until_ = absl::InfiniteFuture();
   std::string expiring_authority_;
 };
 
