@@ -45,7 +45,7 @@ absl::StatusOr<bool> IsAuthEnabled(Client& client) {
   if (status.ok()) return status->enabled();
   if (!absl::IsUnimplemented(status.status())) return status.status();
   // etcd 3.4 has no AuthStatus. Its refusal of a login without a name tells the state.
-  const absl::Status login = AskAuth(client, &EtcdAuth::Authenticate).status();
+  absl::Status login = AskAuth(client, &EtcdAuth::Authenticate).status();
   const std::string refusal(login.message());
   if (refusal == InfoOf(ClientError::kAuthNotEnabled).text) return false;
   if (login.ok() || refusal == InfoOf(ClientError::kAuthFailed).text) return true;

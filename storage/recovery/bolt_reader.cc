@@ -60,7 +60,7 @@ bool IsSoundMetaPage(std::string_view page) {
 
 BoltCursor::BoltCursor(const BoltFile& file, std::string_view bucket) : file_(file) {
   if (bucket.empty()) return;
-  if (const uint64_t root = LoadLittle64(bucket.data()); root != 0) {
+  if (const uint64_t root = LoadLittle64(&bucket.front()); root != 0) {
     visited_.resize(file_.pages_);
     Descend(root);
   } else {

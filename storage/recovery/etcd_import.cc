@@ -318,7 +318,7 @@ absl::Status EtcdImport::ReadAuth() {
           state.set_enabled(value[0] == 1);
         } else if (key == etcd::kAuthRevisionRow) {
           if (value.size() != 8) return file_->Damaged("its auth revision is no number");
-          state.set_revision(std::max<uint64_t>(LoadBig64(value.data()), 1));
+          state.set_revision(std::max<uint64_t>(LoadBig64(&value.front()), 1));
         }
         return absl::OkStatus();
       });
@@ -513,12 +513,11 @@ absl::StatusOr<uint32_t> EtcdStatusHash(const BoltFile& file) {
   boost::crc_optimal<32, 0x1EDC6F41, 0xFFFFFFFF, 0xFFFFFFFF, true, true> crc;
   for (const std::string& bucket : file.BucketNames()) {
     crc.process_bytes(bucket.data(), bucket.size());
-    const absl::Status status =
-        ForEachRow(file, bucket, [&crc](std::string_view key, std::string_view value) {
-          crc.process_bytes(key.data(), key.size());
-          crc.process_bytes(value.data(), value.size());
-          return absl::OkStatus();
-        });
+    absl::Status status = ForEachRow(file, bucket, [&crc](std::string_view key, std::string_view value) {
+      crc.process_bytes(key.data(), key.size());
+      crc.process_bytes(value.data(), value.size());
+      return absl::OkStatus();
+    });
     if (!status.ok()) return status;
   }
   return crc.checksum();

@@ -27,7 +27,7 @@ std::string EncodeRevisionKey(const RevisionKey& key) {
 std::optional<RevisionKey> DecodeRevisionKey(std::string_view bytes) {
   const bool is_tombstone = bytes.size() == kRevisionKeyBytes + 1 && bytes.back() == 't';
   if ((bytes.size() != kRevisionKeyBytes && !is_tombstone) || bytes[8] != '_') return std::nullopt;
-  const uint64_t main = LoadBig64(bytes.data());
+  const uint64_t main = LoadBig64(&bytes.front());
   const uint64_t sub = LoadBig64(bytes.data() + 9);
   if (main > kLargestRevision || sub > std::numeric_limits<uint32_t>::max()) return std::nullopt;
   return RevisionKey{{Revision(static_cast<int64_t>(main)), static_cast<int64_t>(sub)}, is_tombstone};
@@ -64,7 +64,7 @@ std::string Seal::Encode() const {
 std::optional<Seal> Seal::Decode(std::string_view bytes) {
   if (bytes.size() < 4) return std::nullopt;
   Seal seal;
-  seal.format = LoadLittle32(bytes.data());
+  seal.format = LoadLittle32(&bytes.front());
   if (seal.format > kFormat) return seal;
   if (seal.format == 0 || bytes.size() != kSealBytes) return std::nullopt;
   seal.level = static_cast<Level>(LoadLittle32(bytes.data() + 4));

@@ -233,7 +233,7 @@ absl::StatusOr<BackupMoment> FindLastEntryWithin(int64_t revision, const Restore
     const absl::Status checked = log.Expect(next.state_hash);
     return checked.ok() ? absl::CancelledError("the trial is over") : checked;
   };
-  const absl::Status end = RestoreSourceWith(source, data_dir, plan, progress, search).status();
+  absl::Status end = RestoreSourceWith(source, data_dir, plan, progress, search).status();
   if (!absl::IsCancelled(end)) return end;
   return found;
 }

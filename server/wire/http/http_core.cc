@@ -30,8 +30,8 @@ bool HttpCore::MakeRoom() {
   TellLimit(kTooManyConnections);
   const auto idle = std::ranges::find_if(connections, [](const auto& one) { return !one->serving(); });
   if (idle == connections.end()) return false;
-  const std::shared_ptr<HttpConnection> held = *idle;
-  held->Close();
+  // The copy keeps the connection alive while Close() removes it from the list.
+  std::shared_ptr<HttpConnection>(*idle)->Close();
   return true;
 }
 

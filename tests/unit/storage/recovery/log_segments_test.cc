@@ -38,8 +38,10 @@ class LogSegmentsTest : public ::testing::Test {
   static absl::Status ReadAll(SegmentReader* reader) {
     for (uint64_t index = reader->index();;) {
       const auto read = reader->Next();
-      if (!read.ok() || !read->has_value()) return read.status();
-      for (const auto& entry : (*read)->entries()) EXPECT_EQ(entry.data(), std::to_string(++index));
+      if (!read.ok()) return read.status();
+      const auto& segment = *read;
+      if (!segment.has_value()) return absl::OkStatus();
+      for (const auto& entry : segment->entries()) EXPECT_EQ(entry.data(), std::to_string(++index));
       EXPECT_EQ(index, reader->index());
     }
   }
