@@ -98,6 +98,18 @@ Targets WhomToAsk(Session& session, const ClusterView& view) {
   return view.linearizable || one_is_known ? targets : EndpointsGiven(session);
 }
 
+// A member that has just started has not published its URLs yet, but it may answer at a given endpoint.
+Targets WithGivenEndpoints(Targets targets, std::future<std::vector<MemberFacts>>& given) {
+  if (std::ranges::none_of(targets, [](const auto& target) { return target.second.empty(); })) return targets;
+  for (const MemberFacts& answer : given.get()) {
+    for (auto& [member, endpoint] : targets) {
+      if (endpoint.empty() && answer.answers() && answer.status.header().member_id() == member.id())
+        endpoint = answer.endpoint;
+    }
+  }
+  return targets;
+}
+
 std::vector<MemberFacts> AskAll(const Session& session, const ClusterView& view, const Targets& targets) {
   std::vector<std::future<MemberFacts>> asked;
   for (const auto& [member, endpoint] : targets) {
@@ -192,7 +204,9 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
   }
   progress.Text(facts.view.linearizable ? "asking each member"
                                         : "no answer through a quorum; asking each member");
-  facts.members = view.ok() ? AskAll(session, facts.view, WhomToAsk(session, facts.view)) : given.get();
+  facts.members = view.ok()
+                      ? AskAll(session, facts.view, WithGivenEndpoints(WhomToAsk(session, facts.view), given))
+                      : given.get();
   facts.strangers = FindStrangers(session, facts);
   // Without a quorum nobody could tell.
   if (facts.view.linearizable) {

@@ -457,6 +457,22 @@ TEST_F(DoctorCommandTest, OfAClusterThatHasNotBegunTheEndpointsGivenAreAsked) {
   EXPECT_THAT(out_, Not(HasSubstr("m1")));
 }
 
+TEST_F(DoctorCommandTest, AMemberThatHasPublishedNoUrlIsAskedAtTheGivenEndpoint) {
+  member_.on_member_list = [](const auto&, etcdserverpb::MemberListResponse* response) {
+    for (const uint64_t id : {1, 2}) response->add_members()->set_id(id);
+    return grpc::Status::OK;
+  };
+  member_.on_status = [](const auto&, etcdserverpb::StatusResponse* response) {
+    response->mutable_header()->set_member_id(2);
+    response->set_leader(2);
+    return grpc::Status::OK;
+  };
+  const Json json = RunJson({"doctor"});
+  EXPECT_EQ(json["members"][0]["answers"], false);
+  EXPECT_EQ(json["members"][1]["answers"], true);
+  EXPECT_EQ(json["members"][1]["endpoint"], member_.address());
+}
+
 TEST_F(DoctorCommandTest, AMemberAnswersForItselfAlone) {
   member_.on_member_list = [this](const auto&, etcdserverpb::MemberListResponse* response) {
     for (const uint64_t id : {1, 2}) {
