@@ -31,6 +31,7 @@ enum class QueryKind : uint32_t {
   // From feature level kOwners on, these two replace kConfigReport and kConfigTakeBack for a known caller.
   kConfigReportOfUser = 10,    // an internal.UserReport; a cairn.v1.ReportConfigResponse
   kConfigTakeBackOfUser = 11,  // an internal.UserReport; nothing
+  kXdsStatus = 12,             // the request of the xDS status call; the response of that member alone
 };
 
 class MemberQueries {
