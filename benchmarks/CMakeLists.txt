@@ -18,6 +18,9 @@ if(CAIRN_TESTS)
   add_test(NAME backup_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup --smoke)
   set_tests_properties(backup_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
+  add_test(NAME eureka_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/eureka --smoke)
+  set_tests_properties(eureka_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
+    ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME core_loop_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/core-loop --smoke)
   set_tests_properties(core_loop_smoke PROPERTIES TIMEOUT 120 LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")

@@ -219,10 +219,10 @@ class Cluster:
                 self.processes[i].wait()
 
     def resident_bytes(self):
-        return [_resident_bytes(pid) for pid in self.pids]
+        return [resident_bytes_of(pid) for pid in self.pids]
 
     def cpu_seconds(self):
-        return sum(_cpu_seconds(pid) for pid in self.pids)
+        return sum(cpu_seconds_of(pid) for pid in self.pids)
 
     def syncs(self):
         count = 0
@@ -238,11 +238,11 @@ def _many_files():
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
-def _resident_bytes(pid):
+def resident_bytes_of(pid):
     status = pathlib.Path(f"/proc/{pid}/status").read_text()
     return int(re.search(r"VmRSS:\s+(\d+) kB", status).group(1)) << 10
 
 
-def _cpu_seconds(pid):
+def cpu_seconds_of(pid):
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
