@@ -37,7 +37,10 @@ WRONG_PASSWORD = ("INVALID_ARGUMENT", "etcdserver: authentication failed, invali
 WATCH_NO_LOGIN = "rpc error: code = InvalidArgument desc = etcdserver: user name is empty"
 WATCH_DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
-_PROTOS = "etcd/rpc etcd/auth etcd/lock etcd/election cairn/v1/access cairn/v1/admin cairn/v1/registry cairn/v1/config"
+_PROTOS = """
+    etcd/rpc etcd/auth etcd/lock etcd/election
+    cairn/v1/access cairn/v1/admin cairn/v1/registry cairn/v1/config cairn/v1/xds
+"""
 
 
 @functools.cache
