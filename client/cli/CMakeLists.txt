@@ -24,6 +24,6 @@ cairn_library(cairn_cli COLD
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
 set(cairn_precompiled messages)
 cairn_library(cairn_cli_files COLD
-  SOURCES config/config_diff.cc config/config_documents.cc config/config_text.cc config/line_files.cc replace_file.cc
-          config/rollout_syntax.cc config/tree_files.cc
+  SOURCES config/config_diff.cc config/config_documents.cc config/config_text.cc replace_file.cc
+          config/rollout_syntax.cc
   LINK cairn_text cairn_formats)

@@ -6,14 +6,14 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/config/line_files.h"
-#include "client/cli/config/tree_files.h"
 #include "common/formats/document.h"
 #include "common/formats/env_reader.h"
 #include "common/formats/json_reader.h"
+#include "common/formats/line_files.h"
 #include "common/formats/problem.h"
 #include "common/formats/properties_reader.h"
 #include "common/formats/tree_builder.h"
+#include "common/formats/tree_files.h"
 #include "common/formats/yaml_reader.h"
 
 namespace cairn::client {
@@ -83,8 +83,8 @@ v1::ConfigItem ItemOfValue(const Node& value) {
     item.set_format(v1::CONFIG_FORMAT_TEXT);
     item.set_value(value.text);
   } else {
-    item.set_format(IsJson(value) ? v1::CONFIG_FORMAT_JSON : v1::CONFIG_FORMAT_YAML);
-    item.set_value(WriteCompact(value));
+    item.set_format(formats::IsJson(value) ? v1::CONFIG_FORMAT_JSON : v1::CONFIG_FORMAT_YAML);
+    item.set_value(formats::WriteCompact(value));
   }
   return item;
 }
@@ -198,11 +198,11 @@ Node TreeOf(const ConfigItems& items) {
 // True if `read` is what an export to JSON makes of `stored`, such as 31 of the YAML item 0x1F.
 bool IsSameInJson(const v1::ConfigItem& stored, const v1::ConfigItem& read) {
   return stored.format() == v1::CONFIG_FORMAT_YAML && read.format() == v1::CONFIG_FORMAT_JSON &&
-         WriteJson(TypedValue(stored)) == WriteJson(TypedValue(read));
+         formats::WriteJson(TypedValue(stored)) == formats::WriteJson(TypedValue(read));
 }
 
-KeyValues PairsOf(const ConfigItems& items) {
-  KeyValues pairs;
+formats::KeyValues PairsOf(const ConfigItems& items) {
+  formats::KeyValues pairs;
   for (const auto& [key, item] : items) {
     if (!item.hidden()) pairs.emplace_back(key, item.value());
   }
@@ -271,13 +271,13 @@ ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat
 std::string WriteDocument(const ConfigItems& items, FileFormat format) {
   switch (format) {
     case FileFormat::kYaml:
-      return WriteYaml(TreeOf(items));
+      return formats::WriteYaml(TreeOf(items));
     case FileFormat::kJson:
-      return WriteJson(TreeOf(items));
+      return formats::WriteJson(TreeOf(items));
     case FileFormat::kProperties:
-      return WriteProperties(PairsOf(items));
+      return formats::WriteProperties(PairsOf(items));
     case FileFormat::kEnv:
-      return WriteEnv(PairsOf(items));
+      return formats::WriteEnv(PairsOf(items));
   }
   return "";
 }

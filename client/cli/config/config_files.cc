@@ -20,10 +20,10 @@
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_documents.h"
 #include "client/cli/config/config_text.h"
-#include "client/cli/config/line_files.h"
 #include "client/cli/replace_file.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
+#include "common/formats/line_files.h"
 
 namespace cairn::client {
 namespace {
@@ -369,7 +369,7 @@ int Export(Session& session, const ExportArguments& arguments) {
     items = *std::move(renamed);
   }
   for (const auto& [key, item] : items) {
-    if (*format != FileFormat::kEnv || IsEnvKey(key)) continue;
+    if (*format != FileFormat::kEnv || formats::IsEnvKey(key)) continue;
     return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
         "a .env file cannot hold the key ", Printable(key), ": add --env-names, or choose another format")));
   }

@@ -10,8 +10,8 @@
 
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
-#include "client/cli/config/line_files.h"
 #include "client/cli/config/rollout_syntax.h"
+#include "common/formats/line_files.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -192,8 +192,8 @@ TEST(ConfigDocumentsTest, PropertiesAreWrittenInAscii) {
 }
 
 TEST(ConfigDocumentsTest, SomeKeysDoNotFitIntoAnEnvFile) {
-  for (const char* key : {"a b", "a=b", "#a", "a\"b"}) EXPECT_FALSE(IsEnvKey(key)) << key;
-  for (const char* key : {"_A", "db.host", "größe", "a[0]"}) EXPECT_TRUE(IsEnvKey(key)) << key;
+  for (const char* key : {"a b", "a=b", "#a", "a\"b"}) EXPECT_FALSE(formats::IsEnvKey(key)) << key;
+  for (const char* key : {"_A", "db.host", "größe", "a[0]"}) EXPECT_TRUE(formats::IsEnvKey(key)) << key;
 }
 
 // --- There and back ---

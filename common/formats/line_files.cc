@@ -1,4 +1,4 @@
-#include "client/cli/config/line_files.h"
+#include "common/formats/line_files.h"
 
 #include <cstdint>
 
@@ -6,14 +6,14 @@
 #include "absl/strings/str_format.h"
 #include "common/formats/text.h"
 
-namespace cairn::client {
+namespace cairn::formats {
 namespace {
 
 std::string EscapedProperty(std::string_view text, bool is_key) {
   std::string out;
   bool leading = true;
   while (!text.empty()) {
-    const uint32_t c = formats::TakeCharacter(&text);
+    const uint32_t c = TakeCharacter(&text);
     if (c == '\\' || (is_key && (c == ' ' || c == '=' || c == ':' || c == '#' || c == '!')) ||
         (leading && c == ' ')) {
       out.push_back('\\');
@@ -69,7 +69,7 @@ std::string WriteProperties(const KeyValues& pairs) {
 
 bool IsEnvKey(std::string_view key) {
   return key.find_first_of(" \t'\"=") == std::string_view::npos && !key.starts_with('#') &&
-         !key.starts_with(formats::kByteOrderMark);
+         !key.starts_with(kByteOrderMark);
 }
 
 std::string WriteEnv(const KeyValues& pairs) {
@@ -78,4 +78,4 @@ std::string WriteEnv(const KeyValues& pairs) {
   return out;
 }
 
-}  // namespace cairn::client
+}  // namespace cairn::formats

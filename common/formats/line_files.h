@@ -1,15 +1,15 @@
-// Writes Java's properties and .env files. The readers in common/formats read the same pairs back.
+// Writes Java's properties and .env files. The readers of this folder read the same pairs back.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_
-#define CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_
+#ifndef CAIRN_COMMON_FORMATS_LINE_FILES_H_
+#define CAIRN_COMMON_FORMATS_LINE_FILES_H_
 
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-namespace cairn::client {
+namespace cairn::formats {
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
@@ -20,6 +20,6 @@ std::string WriteProperties(const KeyValues& pairs);
 bool IsEnvKey(std::string_view key);
 std::string WriteEnv(const KeyValues& pairs);
 
-}  // namespace cairn::client
+}  // namespace cairn::formats
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_LINE_FILES_H_
+#endif  // CAIRN_COMMON_FORMATS_LINE_FILES_H_

@@ -1,4 +1,4 @@
-#include "client/cli/config/tree_files.h"
+#include "common/formats/tree_files.h"
 
 #include <algorithm>
 #include <array>
@@ -14,10 +14,8 @@
 #include "common/formats/yaml_guard.h"
 #include "nlohmann/json.hpp"
 
-namespace cairn::client {
+namespace cairn::formats {
 namespace {
-
-using formats::Node;
 
 // --- YAML ---
 
@@ -39,18 +37,18 @@ std::string YamlString(const std::string& text) {
   std::string out = "\"";
   size_t spaces = 0;
   for (std::string_view rest = text; !rest.empty();) {
-    const uint32_t c = formats::TakeCharacter(&rest);
+    const uint32_t c = TakeCharacter(&rest);
     spaces = c == ' ' ? spaces + 1 : 0;
     const size_t escape = c < 0x80 ? kEscaped.find(static_cast<char>(c)) : std::string_view::npos;
     if (escape != std::string_view::npos) {
       out += {'\\', kLetters[escape]};
-    } else if (c < 0x20 || (c >= 0x7f && c <= 0xa0) || spaces > formats::kMaxYamlRun) {
+    } else if (c < 0x20 || (c >= 0x7f && c <= 0xa0) || spaces > kMaxYamlRun) {
       absl::StrAppendFormat(&out, "\\x%02x", c);
       spaces = 0;
     } else if (c == 0x2028 || c == 0x2029 || c == 0xfeff || c == 0xfffe || c == 0xffff) {
       absl::StrAppendFormat(&out, "\\u%04x", c);
     } else {
-      formats::AppendUtf8(c, &out);
+      AppendUtf8(c, &out);
     }
   }
   return out + '"';
@@ -89,7 +87,7 @@ std::string ConvertedNumber(const Node& number) {
   const std::string& text = number.text;
   const size_t first = text.find_first_not_of("+-");
   const bool has_leading_zero = text[first] == '0' && absl::ascii_isdigit(text[first + 1]);
-  const std::optional<std::string> spelling = formats::JsonSpelling(number);
+  const std::optional<std::string> spelling = JsonSpelling(number);
   return spelling.has_value() && !has_leading_zero ? *spelling : JsonString(text);
 }
 
@@ -101,7 +99,7 @@ void AppendJson(const Node& node, const std::string& line_start, std::string* ou
   } else if (node.kind == Node::Kind::kNumber) {
     *out += compact ? node.text : ConvertedNumber(node);
   } else if (!node.IsMap() && !node.IsList()) {
-    *out += formats::JsonSpelling(node).value_or("null");
+    *out += JsonSpelling(node).value_or("null");
   } else {
     const std::string deeper = compact ? "" : line_start + "  ";
     *out += node.IsMap() ? '{' : '[';
@@ -136,8 +134,8 @@ std::string WriteCompact(const Node& node) {
 }
 
 bool IsJson(const Node& node) {
-  if (node.kind == Node::Kind::kNumber) return formats::JsonSpelling(node) == node.text;
+  if (node.kind == Node::Kind::kNumber) return JsonSpelling(node) == node.text;
   return std::all_of(node.children.begin(), node.children.end(), IsJson);
 }
 
-}  // namespace cairn::client
+}  // namespace cairn::formats
