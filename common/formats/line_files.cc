@@ -59,10 +59,10 @@ std::string EnvValue(std::string_view value) {
 
 }  // namespace
 
-std::string WriteProperties(const KeyValues& pairs) {
+std::string WriteProperties(const KeyValues& pairs, const char* separator) {
   std::string out;
   for (const auto& [key, value] : pairs) {
-    absl::StrAppend(&out, EscapedProperty(key, true), " = ", EscapedProperty(value, false), "\n");
+    absl::StrAppend(&out, EscapedProperty(key, true), separator, EscapedProperty(value, false), "\n");
   }
   return out;
 }

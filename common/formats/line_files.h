@@ -14,7 +14,7 @@ namespace cairn::formats {
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
 // Writes only ASCII, with \u escapes, because Java reads these files as ISO 8859-1.
-std::string WriteProperties(const KeyValues& pairs);
+std::string WriteProperties(const KeyValues& pairs, const char* separator = " = ");
 
 // A .env file has no escapes in keys, so it cannot hold every key.
 bool IsEnvKey(std::string_view key);

@@ -7,8 +7,10 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/formats/several_documents.h"
 #include "common/formats/text.h"
 #include "common/formats/tree_builder.h"
 #include "common/utf8.h"
@@ -73,9 +75,10 @@ std::optional<std::string> UnescapeProperty(std::string_view text) {
 
 class PropertiesParser {
  public:
-  // `text` and `tree` are borrowed.
-  PropertiesParser(std::string_view text, Source source, TreeBuilder* tree)
-      : rest_(text), source_(source), tree_(*tree) {}
+  // The arguments are borrowed. `earlier` gets all documents but the last. If it is null, the parser reads
+  // only the first document.
+  PropertiesParser(std::string_view text, Source source, TreeBuilder* tree, std::vector<Node>* earlier)
+      : rest_(text), source_(source), tree_(*tree), earlier_(earlier) {}
 
   void Run() {
     tree_.Open(MakeNode(Node::Kind::kMap, {1, 1}));
@@ -123,6 +126,13 @@ class PropertiesParser {
     return joined;
   }
 
+  bool BeginDocument() {
+    tree_.Close();
+    earlier_->push_back(tree_.TakeRoot());
+    ruler_line_ = 0;
+    return tree_.Open(MakeNode(Node::Kind::kMap, {std::exchange(separator_line_, 0), 1}));
+  }
+
   bool ReadPair(std::string_view first_line, Position position) {
     const std::string joined = TakeContinued(first_line);
     const std::string_view pair = joined;
@@ -144,6 +154,7 @@ class PropertiesParser {
     }
     // This key shows that the author meant the line to separate documents.
     if (separator_line_ == 0 && key->starts_with("spring.config.activate.")) separator_line_ = ruler_line_;
+    if (separator_line_ != 0 && earlier_ != nullptr && !BeginDocument()) return false;
     if (separator_line_ != 0) {
       return source_ != Source::kFile ||
              tree_.Fail(Problem::Kind::kSecondDocument, {separator_line_, 1},
@@ -157,21 +168,36 @@ class PropertiesParser {
   std::string_view rest_;
   const Source source_;
   TreeBuilder& tree_;
+  std::vector<Node>* const earlier_;
   int line_ = 0;
   bool has_pairs_ = false;
-  int separator_line_ = 0;  // where the first document ends
+  int separator_line_ = 0;  // where the current document ends
   int ruler_line_ = 0;      // the last "#---" within a longer comment
 };
 
-}  // namespace
-
-absl::StatusOr<Node> ReadProperties(std::string_view bytes, Source source, Problem* problem) {
+absl::StatusOr<Node> ParseProperties(std::string_view bytes, Source source, std::vector<Node>* earlier,
+                                     Problem* problem) {
   const bool is_file = source == Source::kFile;
   const std::optional<std::string> converted = is_file ? FromLatin1(bytes) : std::nullopt;
   const Text text = DecodeText(converted.has_value() ? *converted : bytes, source);
   TreeBuilder tree({.source = source, .has_replacements = text.has_replacements, .last_key_wins = !is_file});
-  PropertiesParser(text.utf8, source, &tree).Run();
+  PropertiesParser(text.utf8, source, &tree, earlier).Run();
   return tree.Finish(problem);
+}
+
+}  // namespace
+
+absl::StatusOr<Node> ReadProperties(std::string_view bytes, Source source, Problem* problem) {
+  return ParseProperties(bytes, source, /*earlier=*/nullptr, problem);
+}
+
+absl::StatusOr<std::vector<Node>> ReadPropertiesDocuments(std::string_view bytes, Source source,
+                                                          Problem* problem) {
+  std::vector<Node> documents;
+  absl::StatusOr<Node> last = ParseProperties(bytes, source, &documents, problem);
+  if (!last.ok()) return last.status();
+  documents.push_back(*std::move(last));
+  return documents;
 }
 
 }  // namespace cairn::formats

@@ -85,6 +85,8 @@ bool TreeBuilder::FailInValue(Problem::Kind kind, Position position, const std::
   return Fail(kind, position, absl::StrCat(cause, " (in ", Shown(absl::StrJoin(path, ".")), ")"));
 }
 
+Node TreeBuilder::TakeRoot() { return std::exchange(root_, Node()); }
+
 absl::StatusOr<Node> TreeBuilder::Finish(Problem* problem) {
   if (!problem_.has_value()) return std::move(root_);
   if (problem != nullptr) *problem = *problem_;

@@ -46,6 +46,8 @@ class TreeBuilder {
   // Like Fail, and names the key whose value is being read.
   bool FailInValue(Problem::Kind kind, Position position, const std::string& cause);
 
+  // Ends a document and returns it. The next document shares its limits.
+  Node TakeRoot();
   // `problem` may be null.
   absl::StatusOr<Node> Finish(Problem* problem);
 

@@ -15,6 +15,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/formats/several_documents.h"
 #include "common/formats/text.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/yaml_guard.h"
@@ -79,11 +80,13 @@ std::string CauseOf(const std::string& message) {
 
 class YamlParser {
  public:
-  // `text` and `budget` are borrowed. `sloppy` allows lines within brackets at any indentation.
-  YamlParser(const Text& text, Source source, bool sloppy, AliasBudget* budget)
+  // `text` and `budget` are borrowed. `several` allows further documents. `sloppy` allows lines within
+  // brackets at any indentation.
+  YamlParser(const Text& text, Source source, bool several, bool sloppy, AliasBudget* budget)
       : text_(text.utf8),
         size_(text_.size()),
         source_(source),
+        several_(several),
         sloppy_(sloppy),
         budget_(*budget),
         tree_({.source = source, .has_replacements = text.has_replacements}) {
@@ -91,7 +94,7 @@ class YamlParser {
     if (!text_.ends_with('\n')) text_.push_back('\n');
   }
 
-  absl::StatusOr<Node> Run(Problem* problem) {
+  absl::StatusOr<std::vector<Node>> Run(Problem* problem) {
     fy_diag_cfg diagnostics_options;
     fy_diag_cfg_default(&diagnostics_options);
     diagnostics_options.fp = nullptr;
@@ -122,7 +125,10 @@ class YamlParser {
       tree_.Fail(Problem::Kind::kSecondDocument, *second_document_,
                  "it holds several documents; one is read: split the file at this line");
     }
-    return tree_.Finish(problem);
+    absl::StatusOr<Node> last = tree_.Finish(problem);
+    if (!last.ok()) return last.status();
+    documents_.push_back(*std::move(last));
+    return std::move(documents_);
   }
 
   bool failed_at_closing_bracket() const { return failed_at_closing_bracket_; }
@@ -169,7 +175,7 @@ class YamlParser {
     if (const Position position = PositionOf(fy_event_start_mark(event)); position.line > 0) {
       last_position_ = position;
     }
-    // A second document is only checked for its syntax.
+    // A second document that is not allowed is only checked for its syntax.
     if (second_document_.has_value()) return true;
     switch (event->type) {
       case FYET_DOCUMENT_START:
@@ -194,8 +200,14 @@ class YamlParser {
                           fy_token_scalar_style(event->scalar.value) == FYSS_PLAIN &&
                           TextOfScalar(event->scalar.value).empty();
     if (is_empty && source_ == Source::kFile) return false;
-    if (has_root_) second_document_ = document_start_;
-    return !std::exchange(has_root_, true);
+    if (!std::exchange(has_root_, true)) return true;
+    if (!several_) {
+      second_document_ = document_start_;
+      return false;
+    }
+    documents_.push_back(tree_.TakeRoot());
+    anchor_names_.clear();
+    return true;
   }
 
   bool HandleNode(fy_event* event) {
@@ -325,9 +337,11 @@ class YamlParser {
   std::string text_;
   const size_t size_;  // of the text without an added line end
   const Source source_;
+  const bool several_;
   const bool sloppy_;
   AliasBudget& budget_;
   TreeBuilder tree_;
+  std::vector<Node> documents_;  // those before the current one
 
   std::vector<Level> levels_;
   std::vector<Step> recorded_;
@@ -343,15 +357,37 @@ class YamlParser {
 };
 
 // The first release accepted an unclosed quote, and a last line without its colon.
-std::optional<Node> ReadStoredYaml(Text text, AliasBudget* budget) {
+std::optional<std::vector<Node>> ReadStoredYaml(Text text, AliasBudget* budget) {
   const std::string start = text.utf8.substr(0, text.utf8.find_last_not_of(" \t\n") + 1);
   for (const std::string& repaired : {std::string(text.utf8), start + '"', start + '\'', start + ':'}) {
     text.utf8 = repaired;
-    absl::StatusOr<Node> document =
-        YamlParser(text, Source::kStoredItem, /*sloppy=*/true, budget).Run(nullptr);
-    if (document.ok()) return *std::move(document);
+    absl::StatusOr<std::vector<Node>> documents =
+        YamlParser(text, Source::kStoredItem, /*several=*/true, /*sloppy=*/true, budget).Run(nullptr);
+    if (documents.ok()) return *std::move(documents);
   }
   return std::nullopt;
+}
+
+absl::StatusOr<std::vector<Node>> ParseYaml(AliasBudget* budget, std::string_view bytes, Source source,
+                                            bool several, Problem* problem) {
+  // YAML's own rules allow UTF-16 and further byte order marks, so items are decoded like files.
+  const Text text = DecodeText(bytes, Source::kFile);
+  std::optional<Problem> unsafe = FindUnsafeYaml(text.utf8);
+  // A stored item has passed the limits already.
+  if (!unsafe.has_value() && source != Source::kStoredItem) unsafe = FindOversizedYaml(text.utf8);
+  if (unsafe.has_value()) {
+    if (problem != nullptr) *problem = *unsafe;
+    return unsafe->ToStatus();
+  }
+  YamlParser parser(text, source, several, /*sloppy=*/false, budget);
+  absl::StatusOr<std::vector<Node>> documents = parser.Run(problem);
+  if (documents.ok() || budget->exhausted()) return documents;
+  if (source == Source::kStoredItem) {
+    if (std::optional<std::vector<Node>> repaired = ReadStoredYaml(text, budget)) return *std::move(repaired);
+  } else if (parser.failed_at_closing_bracket()) {
+    return YamlParser(text, source, several, /*sloppy=*/true, budget).Run(problem);
+  }
+  return documents;
 }
 
 }  // namespace
@@ -363,24 +399,15 @@ absl::StatusOr<Node> ReadYaml(std::string_view bytes, Source source, Problem* pr
 
 absl::StatusOr<Node> ReadYamlWithin(AliasBudget* budget, std::string_view bytes, Source source,
                                     Problem* problem) {
-  // YAML's own rules allow UTF-16 and further byte order marks, so items are decoded like files.
-  const Text text = DecodeText(bytes, Source::kFile);
-  std::optional<Problem> unsafe = FindUnsafeYaml(text.utf8);
-  // A stored item has passed the limits already.
-  if (!unsafe.has_value() && source != Source::kStoredItem) unsafe = FindOversizedYaml(text.utf8);
-  if (unsafe.has_value()) {
-    if (problem != nullptr) *problem = *unsafe;
-    return unsafe->ToStatus();
-  }
-  YamlParser parser(text, source, /*sloppy=*/false, budget);
-  absl::StatusOr<Node> document = parser.Run(problem);
-  if (document.ok() || budget->exhausted()) return document;
-  if (source == Source::kStoredItem) {
-    if (std::optional<Node> repaired = ReadStoredYaml(text, budget)) return *std::move(repaired);
-  } else if (parser.failed_at_closing_bracket()) {
-    return YamlParser(text, source, /*sloppy=*/true, budget).Run(problem);
-  }
-  return document;
+  absl::StatusOr<std::vector<Node>> documents =
+      ParseYaml(budget, bytes, source, /*several=*/source != Source::kFile, problem);
+  if (!documents.ok()) return documents.status();
+  return std::move(documents->front());
+}
+
+absl::StatusOr<std::vector<Node>> ReadYamlDocuments(AliasBudget* budget, std::string_view bytes,
+                                                    Source source, Problem* problem) {
+  return ParseYaml(budget, bytes, source, /*several=*/true, problem);
 }
 
 }  // namespace cairn::formats

@@ -54,10 +54,6 @@ absl::Status RefusalOf(cairn::v1::ConfigFormat format, const formats::Problem& p
       return absl::InvalidArgumentError(
           absl::StrCat("has more than ", kMaxDocumentTextBytes,
                        " bytes of texts with its aliases written out: use fewer"));
-    case formats::Problem::Kind::kSecondDocument:
-      return absl::InvalidArgumentError(absl::StrCat("has a second YAML document in line ",
-                                                     problem.position.line,
-                                                     ": one is allowed, use several items"));
     default:
       break;
   }

@@ -1,0 +1,48 @@
+// Spring Boot's rules for a file with several documents: which documents apply, and how they are merged.
+//
+// Thread safety: pure functions. A LayerMerge has none.
+#ifndef CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
+#define CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
+
+#include <cstddef>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/formats/document.h"
+
+namespace cairn::formats {
+
+// The profile that is active if no other is named.
+inline constexpr char kDefaultProfile[] = "default";
+
+// Returns the documents that apply to `profiles`, in their order and without their conditions.
+//
+// A condition is spring.config.activate.on-profile or the older spring.profiles. It lists expressions such as
+// "prod & !(eu | us)", of which one must hold. A document with spring.config.activate.on-cloud-platform never
+// applies. `named`, unless it is null, gets each profile that a condition names.
+//
+// INVALID_ARGUMENT: an expression is malformed.
+absl::StatusOr<std::vector<Node>> SelectDocuments(std::vector<Node> documents,
+                                                  const std::vector<std::string>& profiles,
+                                                  std::set<std::string>* named = nullptr);
+
+// Decides which keys remain when layers of flat properties are merged. The strongest layer comes first. A
+// list is never merged: the strongest layer with `hosts` or `hosts[N]…` supplies all of it.
+class LayerMerge {
+ public:
+  // Returns true if the current layer's value for `key` belongs in the result.
+  bool Takes(std::string_view key);
+  void NextLayer() { ++layer_; }
+
+ private:
+  std::map<std::string, size_t> owners_;  // the layer of each key or list
+  size_t layer_ = 0;
+};
+
+}  // namespace cairn::formats
+
+#endif  // CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
