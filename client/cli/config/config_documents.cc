@@ -2,16 +2,20 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/formats/document.h"
 #include "common/formats/env_reader.h"
 #include "common/formats/json_reader.h"
 #include "common/formats/line_files.h"
 #include "common/formats/problem.h"
 #include "common/formats/properties_reader.h"
+#include "common/formats/several_documents.h"
+#include "common/formats/spring_profiles.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
 #include "common/formats/yaml_reader.h"
@@ -48,21 +52,25 @@ absl::Status Bad(formats::Position position, const std::string& cause) {
   return formats::Problem{formats::Problem::Kind::kContent, position, cause}.ToStatus();
 }
 
-absl::StatusOr<Node> ReadTree(std::string_view text, FileFormat format) {
-  if (format == FileFormat::kProperties) return formats::ReadProperties(text);
-  if (format == FileFormat::kEnv) return formats::ReadEnv(text);
-  const bool is_yaml = format == FileFormat::kYaml;
-  formats::Problem problem;
-  absl::StatusOr<Node> root =
-      (is_yaml ? formats::ReadYaml : formats::ReadJson)(text, formats::Source::kFile, &problem);
-  if (!root.ok()) {
-    if (problem.kind != formats::Problem::Kind::kSyntax) return root;
-    return absl::InvalidArgumentError(
-        absl::StrCat("no well-formed ", is_yaml ? "YAML, " : "JSON, ", root.status().message()));
+absl::Status ReadingError(const formats::Problem& problem, FileFormat format) {
+  const std::string message(problem.ToStatus().message());
+  if (problem.kind == formats::Problem::Kind::kSecondDocument) {
+    return absl::InvalidArgumentError(message + ", or choose a Spring profile with --profile NAME");
   }
-  if (root->IsMap() || (is_yaml && root->IsNull())) return root;
-  return Bad(root->position, is_yaml ? "the document has to be a mapping: KEY: VALUE"
-                                     : "the document has to be an object: {\"KEY\": VALUE, …}");
+  if (problem.kind != formats::Problem::Kind::kSyntax || !HasTypes(format)) return problem.ToStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("no well-formed ", format == FileFormat::kYaml ? "YAML, " : "JSON, ", message));
+}
+
+absl::StatusOr<Node> ReadTree(std::string_view text, FileFormat format) {
+  if (format == FileFormat::kEnv) return formats::ReadEnv(text);
+  const auto read = format == FileFormat::kYaml   ? formats::ReadYaml
+                    : format == FileFormat::kJson ? formats::ReadJson
+                                                  : formats::ReadProperties;
+  formats::Problem problem;
+  absl::StatusOr<Node> root = read(text, formats::Source::kFile, &problem);
+  if (!root.ok()) return ReadingError(problem, format);
+  return root;
 }
 
 // A scalar such as `!secret x` stands for another value, which cairn cannot know.
@@ -92,8 +100,21 @@ v1::ConfigItem ItemOfValue(const Node& value) {
 class Flattener {
  public:
   // The dots in the keys of properties and .env files are not literal: there, they are the way to nest.
-  explicit Flattener(FileFormat format) : nests_(HasTypes(format)) {}
+  explicit Flattener(FileFormat format) : format_(format) {}
 
+  // The limit on the bytes of keys holds for all calls together.
+  absl::StatusOr<ConfigItems> Flatten(const Node& root) {
+    const bool is_yaml = format_ == FileFormat::kYaml;
+    if (!root.IsMap() && !(is_yaml && root.IsNull())) {
+      return Bad(root.position, is_yaml ? "the document has to be a mapping: KEY: VALUE"
+                                        : "the document has to be an object: {\"KEY\": VALUE, …}");
+    }
+    lines_.clear();
+    if (absl::Status status = AddChildren(root, "", {}); !status.ok()) return status;
+    return std::exchange(items_, {});
+  }
+
+ private:
   // `prefix` is empty or ends with a dot. `prefix_dots` are its literal dots.
   absl::Status AddChildren(const Node& map, const std::string& prefix, const Dots& prefix_dots) {
     for (const Node& child : map.children) {
@@ -104,7 +125,7 @@ class Flattener {
       }
       const std::string key = prefix + child.key;
       Dots dots = prefix_dots;
-      for (size_t i = prefix.size(); nests_ && i < key.size(); ++i) {
+      for (size_t i = prefix.size(); HasTypes(format_) && i < key.size(); ++i) {
         if (key[i] == kSeparator) dots.push_back(static_cast<uint32_t>(i));
       }
       absl::Status status = child.IsMap() && !child.children.empty()
@@ -115,9 +136,6 @@ class Flattener {
     return absl::OkStatus();
   }
 
-  ConfigItems Take() { return std::move(items_); }
-
- private:
   absl::Status Add(const Node& value, const std::string& key, const Dots& dots) {
     if (key.empty()) return Bad(value.key_position, "a key is empty");
     if (const Node* tagged = FindTaggedScalar(value)) {
@@ -135,7 +153,7 @@ class Flattener {
     return absl::OkStatus();
   }
 
-  const bool nests_;
+  const FileFormat format_;
   ConfigItems items_;
   std::map<std::string, int> lines_;  // by key
   size_t key_bytes_ = 0;
@@ -242,9 +260,44 @@ bool HasTypes(FileFormat format) { return format == FileFormat::kYaml || format 
 absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat format) {
   const absl::StatusOr<Node> root = ReadTree(text, format);
   if (!root.ok()) return root.status();
-  Flattener items(format);
-  if (absl::Status status = items.AddChildren(*root, "", {}); !status.ok()) return status;
-  return items.Take();
+  return Flattener(format).Flatten(*root);
+}
+
+absl::StatusOr<ConfigItems> ReadProfiles(std::string_view text, FileFormat format,
+                                         const std::vector<std::string>& profiles) {
+  if (format != FileFormat::kYaml && format != FileFormat::kProperties) {
+    return absl::InvalidArgumentError("only YAML and properties files have profiles: leave out --profile");
+  }
+  formats::AliasBudget aliases;
+  formats::Problem problem;
+  absl::StatusOr<std::vector<Node>> documents =
+      format == FileFormat::kYaml
+          ? formats::ReadYamlDocuments(&aliases, text, formats::Source::kFile, &problem)
+          : formats::ReadPropertiesDocuments(text, formats::Source::kFile, &problem);
+  if (!documents.ok()) return ReadingError(problem, format);
+  std::set<std::string> named = {formats::kDefaultProfile};
+  const absl::StatusOr<std::vector<Node>> selected =
+      formats::SelectDocuments(*std::move(documents), profiles, &named);
+  if (!selected.ok()) return selected.status();
+  // A mistyped profile would silently import only the common documents.
+  for (const std::string& profile : profiles) {
+    if (named.contains(profile)) continue;
+    return absl::InvalidArgumentError(absl::StrCat("no document names the profile \"",
+                                                   formats::Shown(profile), "\": use one of ",
+                                                   formats::Shown(absl::StrJoin(named, ", "))));
+  }
+  Flattener flattener(format);
+  formats::LayerMerge merge;
+  ConfigItems merged;
+  for (auto document = selected->rbegin(); document != selected->rend(); ++document) {
+    absl::StatusOr<ConfigItems> items = flattener.Flatten(*document);
+    if (!items.ok()) return items.status();
+    for (auto& [key, item] : *items) {
+      if (merge.Takes(key)) merged.emplace(key, std::move(item));
+    }
+    merge.NextLayer();
+  }
+  return merged;
 }
 
 ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat format) {

@@ -45,6 +45,12 @@ using ConfigItems = std::map<std::string, v1::ConfigItem>;  // by key
 // 200,000 values.
 absl::StatusOr<ConfigItems> ReadDocument(std::string_view text, FileFormat format);
 
+// Like ReadDocument, for a YAML or properties file with Spring Boot's profiles. Merges the documents that
+// apply to `profiles`, and a later document wins. INVALID_ARGUMENT also for a profile other than "default"
+// that the file does not name.
+absl::StatusOr<ConfigItems> ReadProfiles(std::string_view text, FileFormat format,
+                                         const std::vector<std::string>& profiles);
+
 // Hidden items are left out where the format has no null.
 std::string WriteDocument(const ConfigItems& items, FileFormat format);
 

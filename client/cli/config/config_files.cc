@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "client/cli/commands.h"
 #include "client/cli/config/config_arguments.h"
@@ -90,6 +91,7 @@ absl::StatusOr<Known> ReadDraft(ConfigClient& config, const std::string& name_sp
 struct ImportArguments {
   EditArguments edit;
   std::string file, format, prefix;
+  std::optional<std::string> profile;
   bool replace = false;
 };
 
@@ -199,7 +201,9 @@ int Import(Session& session, const ImportArguments& arguments) {
   if (!format.ok()) return session.FailUsage(format.status());
   const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
   if (!text.ok()) return session.FailUsage(text.status());
-  absl::StatusOr<ConfigItems> read = ReadDocument(*text, *format);
+  absl::StatusOr<ConfigItems> read =
+      arguments.profile.has_value() ? ReadProfiles(*text, *format, absl::StrSplit(*arguments.profile, ','))
+                                    : ReadDocument(*text, *format);
   if (!read.ok()) {
     return session.FailUsage(
         absl::InvalidArgumentError(absl::StrCat(arguments.file == "-" ? "standard input" : arguments.file,
@@ -254,12 +258,16 @@ void AddImport(CLI::App& config, Action* action) {
       "  cairn config import acme/prod/shop shop.yaml --dry-run\n"
       "  cairn config import acme/prod/shop shop.yaml -m 'from the old system'\n"
       "  cairn config import acme/prod/shop db.properties --prefix db. --replace\n"
+      "  cairn config import acme/prod/shop application.yml --profile prod\n"
       "  cairn config import acme/prod/shop shop.json --draft next\n"
       "  ssh old cat .env | cairn config import acme/prod/shop - --format env");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
   command->add_option("file", arguments->file, "The file; - is standard input")->required();
   AddFormat(*command, &arguments->format);
   command->add_option("--prefix", arguments->prefix, "Put before each key");
+  command->add_option(
+      "--profile", arguments->profile,
+      "Merge the documents that Spring Boot reads for this profile, or for several with commas");
   command->add_flag("--replace", arguments->replace,
                     "Also remove the items (with the prefix) that are not in the file");
   AddEdit(*command, &arguments->edit);
