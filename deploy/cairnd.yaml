@@ -22,6 +22,8 @@ listen-consul-urls:
 # listen-client-http-urls:
 # etcd's API as JSON under /v3/. The console needs it for keys.
 # enable-grpc-gateway: true
+# A port for Spring Cloud Config's clients, for example http://127.0.0.1:8888.
+# listen-spring-config-urls:
 
 # --- Cluster ---
 # Where the other members reach this one; must be what initial-cluster says.

@@ -27,7 +27,7 @@ from .waiting import despite_elections
 
 PATIENCE = 60
 LOOPBACK = ("127.0.0.1", "localhost")
-HTTPS_PORTS = ("client", "registry", "consul", "metrics")
+HTTPS_PORTS = ("client", "registry", "consul", "spring-config", "metrics")
 ROOT_PASSWORD = "root's password"
 
 _NEW_KEY = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"], "weak": ["rsa:1024"]}
@@ -286,7 +286,7 @@ class TlsCluster(Cluster):
             "ca.crt": self.ca.cert.read_bytes(), "peer-ca.crt": self.peer_ca.cert.read_bytes(),
             "ca.crl": self.ca.crl("DER"), "peer-ca.crl": self.peer_ca.crl("DER"),
         })  # fmt: skip
-        ports = member.ports = {name: free_port() for name in ("registry", "consul", "metrics", "probes")}
+        ports = member.ports = {name: free_port() for name in (*HTTPS_PORTS, "probes") if name != "client"}
         for name in ("client", "peer"):
             ports[name] = int(member.flag(f"listen-{name}-urls").rpartition(":")[2])
         member.set_flags(
@@ -300,6 +300,7 @@ class TlsCluster(Cluster):
             member.set_flags(
                 listen_registry_urls=f"https://127.0.0.1:{ports['registry']}",
                 listen_consul_urls=f"https://127.0.0.1:{ports['consul']}",
+                listen_spring_config_urls=f"https://127.0.0.1:{ports['spring-config']}",
             )
 
     def _identity(self, identity):

@@ -11,6 +11,7 @@ endfunction()
 
 client_test(etcdctl)
 client_test(python_etcd3)
+client_test(cloud_config_client)
 client_test(node_etcd3)
 client_test(go_clientv3)
 needs_packages(client_node_etcd3 client_go_clientv3)

@@ -64,6 +64,7 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "grpc-keepalive-timeout",
                                             "listen-client-http-urls",
                                             "listen-metrics-urls",
+                                            "listen-spring-config-urls",
                                             "log-outputs",
                                             "max-concurrent-streams",
                                             "warning-unary-request-duration"};

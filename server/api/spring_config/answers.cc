@@ -1,0 +1,103 @@
+#include "server/api/spring_config/answers.h"
+
+#include <xxhash.h>
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "common/formats/line_files.h"
+#include "common/formats/tree_builder.h"
+#include "common/formats/tree_files.h"
+#include "proto/cairn/v1/config.pb.h"
+#include "server/api/spring_config/nested_document.h"
+#include "server/api/spring_config/placeholders.h"
+#include "server/api/spring_config/property_sources.h"
+
+namespace cairn::server::spring {
+namespace {
+
+using formats::Node;
+
+struct ReadSources {
+  std::vector<std::string> names;
+  std::vector<Properties> properties;  // for each name
+  std::string versions;                // of all these sources
+};
+
+HttpResponse JsonDocument(std::string body) {
+  HttpResponse response = HttpResponse::Text(200, std::move(body));
+  response.content_type = "application/json";
+  return response;
+}
+
+// The result is valid until `parent` gets another child.
+Node& AddChild(Node& parent, std::string key, Node::Kind kind, std::string text = "") {
+  Node& child = parent.children.emplace_back(formats::MakeNode(kind, {}, std::move(text)));
+  child.key = std::move(key);
+  return child;
+}
+
+HttpResponse EnvironmentAnswer(const ConfigRequest& request, ReadSources sources) {
+  using Kind = Node::Kind;
+  Node root = formats::MakeNode(Kind::kMap, {});
+  AddChild(root, "name", Kind::kString, absl::StrJoin(request.applications, ","));
+  Node& profiles = AddChild(root, "profiles", Kind::kList);
+  for (const std::string& profile : request.profiles) AddChild(profiles, "", Kind::kString, profile);
+  AddChild(root, "label", request.label.has_value() ? Kind::kString : Kind::kNull,
+           request.label.value_or(""));
+  AddChild(root, "version", Kind::kString,
+           absl::StrFormat("%016x", XXH3_64bits(sources.versions.data(), sources.versions.size())));
+  AddChild(root, "state", Kind::kNull);
+  Node& list = AddChild(root, "propertySources", Kind::kList);
+  for (size_t i = 0; i < sources.names.size(); ++i) {
+    Node& source = AddChild(list, "", Kind::kMap);
+    AddChild(source, "name", Kind::kString, sources.names[i]);
+    Node& values = AddChild(source, "source", Kind::kMap);
+    for (auto& [key, property] : sources.properties[i])
+      AddChild(values, key, property.kind, std::move(property.text));
+  }
+  return JsonDocument(formats::WriteCompact(root) + '\n');
+}
+
+absl::StatusOr<HttpResponse> MergedAnswer(const ConfigRequest& request, std::vector<Properties> layers) {
+  absl::StatusOr<Properties> merged = MergeLayers(std::move(layers));
+  if (request.resolves_placeholders) merged = ResolvePlaceholders(*std::move(merged));
+  if (!merged.ok()) return merged.status();
+  if (request.form == ConfigRequest::Form::kProperties) {
+    formats::KeyValues pairs;
+    pairs.reserve(merged->size());
+    for (auto& [key, property] : *merged) pairs.emplace_back(key, std::move(property.text));
+    return HttpResponse::Text(200, formats::WriteProperties(pairs, ": "));
+  }
+  const absl::StatusOr<Node> root = NestProperties(*merged);
+  if (!root.ok()) return root.status();
+  if (request.form == ConfigRequest::Form::kYaml) return HttpResponse::Text(200, formats::WriteYaml(*root));
+  return JsonDocument(formats::WriteCompact(*root) + '\n');
+}
+
+}  // namespace
+
+absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
+                                         const std::vector<FetchedSource>& sources) {
+  SourceReader reader(request.profiles);
+  ReadSources read;
+  for (const FetchedSource& source : sources) {
+    v1::GetConfigResponse config;
+    if (!config.ParseFromString(source.config)) {
+      return absl::DataLossError(
+          absl::StrCat("this member cannot read ", source.name.name_space, ": use another"));
+    }
+    absl::StatusOr<Properties> properties = reader.Read(source.name.name_space, config);
+    if (!properties.ok()) return properties.status();
+    if (properties->empty()) continue;
+    read.names.push_back(source.name.shown);
+    read.properties.push_back(*std::move(properties));
+    absl::StrAppend(&read.versions, source.name.name_space, " ", config.version(), "\n");
+  }
+  if (request.form == ConfigRequest::Form::kEnvironment) return EnvironmentAnswer(request, std::move(read));
+  return MergedAnswer(request, std::move(read.properties));
+}
+
+}  // namespace cairn::server::spring

@@ -1,0 +1,27 @@
+// Writes the answers of Spring Cloud Config.
+//
+// Thread safety: a pure function. It can take a second, so it does not run on the core loop.
+#ifndef CAIRN_SERVER_API_SPRING_CONFIG_ANSWERS_H_
+#define CAIRN_SERVER_API_SPRING_CONFIG_ANSWERS_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "server/api/spring_config/config_request.h"
+#include "server/wire/http/http_message.h"
+
+namespace cairn::server::spring {
+
+struct FetchedSource {
+  SourceName name;
+  std::string config;  // an encoded cairn.v1.GetConfigResponse
+};
+
+// The strongest source comes first.
+absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
+                                         const std::vector<FetchedSource>& sources);
+
+}  // namespace cairn::server::spring
+
+#endif  // CAIRN_SERVER_API_SPRING_CONFIG_ANSWERS_H_

@@ -1,0 +1,47 @@
+// What a path of Spring Cloud Config asks for, and the namespaces that answer it.
+//
+// Thread safety: value types and pure functions.
+#ifndef CAIRN_SERVER_API_SPRING_CONFIG_CONFIG_REQUEST_H_
+#define CAIRN_SERVER_API_SPRING_CONFIG_CONFIG_REQUEST_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+
+namespace cairn::server::spring {
+
+inline constexpr size_t kMaxProfiles = 16;
+inline constexpr size_t kMaxApplications = 8;
+
+struct ConfigRequest {
+  // An environment lists the sources. The other forms are one merged document.
+  enum class Form : uint8_t { kEnvironment, kYaml, kJson, kProperties };
+
+  Form form = Form::kEnvironment;
+  std::string tenant;
+  std::vector<std::string> applications;  // A later one is stronger.
+  std::vector<std::string> profiles;      // A later one is stronger.
+  std::optional<std::string> label;
+  bool resolves_placeholders = true;
+};
+
+// `path` has no leading slash. NOT_FOUND: the API has no such path. INVALID_ARGUMENT: the tenant's name is
+// invalid, or the path has too many names or is not UTF-8.
+absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path);
+
+struct SourceName {
+  std::string name_space;
+  std::string shown;  // the name of the property source
+};
+
+// The strongest source comes first. A name that no namespace can have gives no source.
+std::vector<SourceName> SourcesOf(const ConfigRequest& request);
+
+}  // namespace cairn::server::spring
+
+#endif  // CAIRN_SERVER_API_SPRING_CONFIG_CONFIG_REQUEST_H_

@@ -1,0 +1,178 @@
+// The API of Spring Cloud Config Server, on ports of its own. docs/spring-config.md describes it.
+#include "server/api/shared/protocol.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "common/lifetime.h"
+#include "server/api/spring_config/answers.h"
+#include "server/api/spring_config/config_request.h"
+#include "server/api/spring_config/property_sources.h"
+#include "server/core/kernel/client_status.h"
+#include "server/core/kernel/fresh_reads.h"
+#include "server/services/config/config.h"
+#include "server/wire/http/http_error.h"
+#include "server/wire/rpc/request_worker.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr Setting kSpringConfigPort{
+    .name = "listen-spring-config-urls",
+    .group = kMemberGroup,
+    .placeholder = "URLS",
+    .default_value = "",
+    .description =
+        "Addresses to serve Spring Cloud Config's API on, like http://127.0.0.1:8888; none: not opened",
+    .scheme = "http",
+    .serves = "Spring Cloud Config's clients"};
+
+constexpr Dialect kSpringConfigDialect{.name = "spring-config"};
+
+constexpr char kSpringPathHint[] =
+    "ask for /TENANT/APP/PROFILES[/LABEL] or /TENANT[/LABEL]/APP-PROFILES.yml, .json or .properties";
+// A request takes about this much memory beside its sources while it waits for the worker.
+constexpr size_t kSpringCallBytes = 8 << 10;
+
+// "[::1]:40312" gives "::1".
+std::string HostOfSpringPeer(const std::string& peer) {
+  const std::string host = peer.substr(0, peer.rfind(':'));
+  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
+}
+
+class SpringConfigApi final : public Api {
+ public:
+  SpringConfigApi(const ApiContext& context, Listeners& listeners)
+      : kernel_(context.kernel),
+        config_(context.config),
+        leader_is_lost_(context.LeaderIsLostCheck()),
+        worker_(listeners.loop().io()) {}
+
+  void ServeConfig(const HttpRequest& http, HttpReply reply) {
+    absl::StatusOr<spring::ConfigRequest> request = spring::ParseConfigPath(http.below);
+    if (!request.ok()) return reply(JsonError(request.status(), kSpringPathHint));
+    const std::string* resolves = http.Query("resolvePlaceholders");
+    request->resolves_placeholders = resolves == nullptr || !absl::EqualsIgnoreCase(*resolves, "false");
+    auto call = std::make_unique<Call>(*std::move(request), http.peer, std::move(reply));
+    if (leader_is_lost_()) return ReadLocally(std::move(call));
+    const Caller caller = call->reply.caller();
+    kernel_.LinearizableBarrier(caller,
+                                lifetime_.Guard([this, call = std::move(call)](ClientError error) mutable {
+                                  if (error == ClientError::kOk) return FetchNext(std::move(call));
+                                  // A member that knows a leader is only behind, so the client should ask
+                                  // another member.
+                                  if (kernel_.leader()) return call->reply(JsonError(StatusOf(error)));
+                                  ReadLocally(std::move(call));
+                                }));
+  }
+
+  void AddMetrics(MetricFamilies* out) const override {
+    out->Counter("cairn_spring_config_answers_total",
+                 "Configurations that were served to Spring Cloud Config's clients.", answers_);
+    out->Counter("cairn_spring_config_stale_answers_total",
+                 "Configurations that were served to Spring Cloud Config's clients without a leader.",
+                 stale_answers_);
+  }
+
+ private:
+  struct Call {
+    Call(spring::ConfigRequest asked, std::string from, HttpReply to)
+        : request(std::move(asked)),
+          names(spring::SourcesOf(request)),
+          peer(std::move(from)),
+          reply(std::move(to)) {}
+
+    spring::ConfigRequest request;
+    std::vector<spring::SourceName> names;
+    std::string peer;
+    HttpReply reply;
+    std::optional<uint64_t> stale_ms;  // set if no leader has confirmed the read
+    std::vector<spring::FetchedSource> sources;
+    size_t bytes = 0;  // of `sources`
+    HttpResponse answer;
+  };
+
+  void ReadLocally(std::unique_ptr<Call> call) {
+    call->stale_ms = StateAgeMs(kernel_);
+    FetchNext(std::move(call));
+  }
+
+  // The barrier is over, so each read uses this member's state. Such a read calls back at once, unless the
+  // member is loading its data or the caller lacks the right. All sources therefore show one revision.
+  void FetchNext(std::unique_ptr<Call> call) {
+    if (call->bytes > spring::kMaxAnswerBytes) return call->reply(JsonError(spring::AnswerTooLarge()));
+    if (call->sources.size() == call->names.size()) return AnswerOnWorker(std::move(call));
+    v1::GetConfigRequest get;
+    get.set_namespace_(call->names[call->sources.size()].name_space);
+    get.mutable_read()->set_stale(true);
+    get.mutable_client()->set_id(HostOfSpringPeer(call->peer));
+    if (const std::optional<std::string>& label = call->request.label; label.has_value())
+      (*get.mutable_client()->mutable_labels())["spring-label"] = *label;
+    const Caller caller = call->reply.caller();
+    std::string peer = call->peer;
+    config_.GetEncoded(
+        caller, std::move(get), std::move(peer),
+        lifetime_.Guard([this, call = std::move(call)](absl::StatusOr<std::string> config) mutable {
+          if (!config.ok()) return call->reply(JsonError(config.status()));
+          call->bytes += config->size();
+          call->sources.push_back({call->names[call->sources.size()], *std::move(config)});
+          FetchNext(std::move(call));
+        }));
+  }
+
+  // The second callback owns the call, so that the reply stays on the loop.
+  void AnswerOnWorker(std::unique_ptr<Call> owned) {
+    Call* call = owned.get();
+    worker_.Run(
+        kSpringCallBytes + call->bytes,
+        [call]() -> absl::Status {
+          absl::StatusOr<HttpResponse> answer = spring::WriteAnswer(call->request, call->sources);
+          if (!answer.ok()) return answer.status();
+          call->answer = *std::move(answer);
+          return absl::OkStatus();
+        },
+        [this, owned = std::move(owned)](const absl::Status& status) { Finish(*owned, status); });
+  }
+
+  void Finish(Call& call, const absl::Status& status) {
+    if (absl::IsFailedPrecondition(status)) return call.reply(JsonError(status, "publish a corrected item"));
+    if (!status.ok()) return call.reply(JsonError(status));
+    ++answers_;
+    if (call.stale_ms.has_value()) {
+      ++stale_answers_;
+      call.answer.headers.emplace_back("x-cairn-stale-ms", std::to_string(*call.stale_ms));
+    }
+    call.reply(std::move(call.answer));
+  }
+
+  Kernel& kernel_;
+  Config& config_;
+  const std::function<bool()> leader_is_lost_;
+  uint64_t answers_ = 0;
+  uint64_t stale_answers_ = 0;
+  // Large puts would wait behind these requests on the member's shared worker. The thread starts on first
+  // use.
+  rpc::RequestWorker worker_;
+  Lifetime lifetime_;
+};
+
+std::unique_ptr<Api> StartSpringConfig(const ApiContext& context, Listeners& listeners) {
+  auto api = std::make_unique<SpringConfigApi>(context, listeners);
+  listeners.AddHttpPort(kSpringConfigPort)
+      .Add("GET", "/*", Rule::kConfigRead, std::bind_front(&SpringConfigApi::ServeConfig, api.get()));
+  return api;
+}
+
+}  // namespace
+
+extern const Protocol kSpringConfigProtocol{
+    .settings = {&kSpringConfigPort, 1}, .dialect = &kSpringConfigDialect, .start = StartSpringConfig};
+
+}  // namespace cairn::server

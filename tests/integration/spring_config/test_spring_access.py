@@ -1,0 +1,79 @@
+"""Logins, rights, the audit log and TLS."""
+
+import json
+
+import pytest
+from harness.auth import DENIED, basic, fixed_token, grant, revoke, secured
+from harness.tls import TlsCluster, enable_auth
+from harness.waiting import wait_until
+from spring_tenant import Tenant
+
+SOURCES = ["acme/prod/shop", "acme/prod/application", "acme/default/shop", "acme/default/application"]
+
+
+@pytest.fixture(scope="module")
+def audit_log(tmp_path_factory):
+    return tmp_path_factory.mktemp("audit") / "audit.jsonl"
+
+
+@pytest.fixture(scope="module")
+def acme(server, audit_log):
+    with secured(server, flags=[f"--audit-log={audit_log}", "--audit-reads"]) as cluster:
+        tenant = Tenant(cluster, "acme")
+        tenant.publish("prod/shop", {"password": "Value-Qx7"})
+        yield tenant
+
+
+def add_reader(acme, name):
+    acme.cluster.user(name)
+    for source in SOURCES:
+        grant(acme.cluster.root, name, "config read", source)
+    return basic(name)
+
+
+def test_a_client_logs_in_with_a_password_or_a_token(acme):
+    password = add_reader(acme, "ann")
+    token = {"Authorization": f"Bearer {fixed_token(acme.cluster.root, 'ann')}"}
+    for login in (password, token):
+        assert acme.json("shop-prod.json", headers=login) == {"password": "Value-Qx7"}
+    for login in ({}, basic("ann", "wrong")):
+        status, headers, _ = acme.ask("shop/prod", headers=login)
+        assert status == 401 and headers["WWW-Authenticate"].startswith("Basic")
+
+
+def test_each_source_needs_the_right_even_if_it_does_not_exist(acme):
+    login = add_reader(acme, "bob")
+    for source in SOURCES:
+        revoke(acme.cluster.root, "bob", "config read", source)
+        for path in ("shop/prod", "shop-prod.yml"):
+            status, message = acme.refusal(path, headers=login)
+            assert status == 403 and f'config read on "{source}"' in message
+        grant(acme.cluster.root, "bob", "config read", source)
+        assert acme.ask("shop/prod", headers=login)[0] == 200
+    for path in ("shop/prod,eu", "cart/prod"):
+        assert acme.refusal(path, headers=login)[0] == 403
+    assert Tenant(acme.cluster, "other").refusal("shop/prod", headers=login)[0] == 403
+
+
+def test_the_audit_log_has_reads_and_refusals_and_no_values(acme, audit_log):
+    login = add_reader(acme, "eve")
+    acme.text("shop/prod", headers=login, source=7)
+    acme.refusal("cart/test", headers=login, source=7)
+    wait_until(lambda: "acme/test/cart" in audit_log.read_text(), 60, "the refusal in the audit log")
+    events = [json.loads(line) for line in audit_log.read_text().splitlines()]
+    events = [event for event in events if event["address"] == "127.0.0.7" and event["target"] != "log in"]
+    assert {(event["user"], event["api"], event["call"]) for event in events} == {("eve", "spring-config", "GET /*")}
+    expected = [(f'config read on "{source}"', "ok") for source in SOURCES]
+    expected.append(('config read on "acme/test/cart"', DENIED[1]))
+    assert [(event["target"], event["result"]) for event in events] == expected
+    assert "Value-Qx7" not in audit_log.read_text()
+
+
+def test_a_certificate_is_a_login_over_tls(server):
+    with TlsCluster(server, members=1) as cluster:
+        publication = {"namespace": "acme/prod/shop", "edit": {"set": [{"key": "a", "value": "1"}]}}
+        assert cluster.ask(0, "POST", "/v1/config/publish", json.dumps(publication))[0] == 200
+        enable_auth(cluster.endpoints[0], cluster.credentials(), {"ann": b"a"})
+        target = "/acme/shop-prod.properties"
+        assert cluster.ask(0, "GET", target, port="spring-config") == (200, b"a: 1\n")
+        assert cluster.ask(0, "GET", target, port="spring-config", identity=cluster.ca.issue("ann"))[0] == 403
