@@ -48,6 +48,8 @@ class Endpoint {
   cairn::v1::Admin::Stub& admin() const { return *admin_; }
   cairn::v1::Registry::Stub& registry() const { return *registry_; }
   cairn::v1::Config::Stub& config() const { return *config_; }
+  // For the stubs of other services.
+  const std::shared_ptr<grpc::Channel>& channel() const { return channel_; }
 
   // Waits until the connection stands. False: it failed or `deadline` passed; nothing was sent.
   bool Connect(Deadline deadline) const;

@@ -22,6 +22,7 @@
 #include "client/offline/commands.h"
 #include "client/offline/etcdutl_options.h"
 #include "client/security/commands.h"
+#include "client/xds/commands.h"
 #include "common/version.h"
 
 namespace cairn::client {
@@ -157,6 +158,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddLeaseCommands(app, &action);
   AddServiceCommands(app, &action);
   AddConfigCommands(app, &action);
+  AddXdsCommands(app, &action);
   agent::AddAgentCommand(app, &action);
   AddClusterCommands(app, &action);
   AddMemberCommands(app, &action);
