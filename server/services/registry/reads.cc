@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/absl_view.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "server/core/kernel/ask_members.h"
@@ -166,6 +167,14 @@ void RegistryService::Visit(const RegistryScope& scope,
         }
         return true;
       });
+}
+
+CatalogInstancePtr RegistryService::FindInstance(std::string_view name_space, std::string_view service,
+                                                 std::string_view id) const {
+  const CatalogService* found = catalog_.Find(name_space, service);
+  if (found == nullptr) return nullptr;
+  const auto instance = found->instances.find(ToAbsl(id));
+  return instance == found->instances.end() ? nullptr : instance->second;
 }
 
 // --- Subscribers ---

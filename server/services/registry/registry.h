@@ -30,6 +30,8 @@
 
 namespace cairn::server {
 
+struct CatalogInstance;
+
 // What a held read waits for: a change of one service, of the list of services of a namespace, or of all.
 struct RegistryScope {
   std::string name_space;  // empty = all namespaces
@@ -110,6 +112,10 @@ class Registry {
   // Those of a namespace that are on one node, by service and id, without a look at the others.
   virtual void VisitNode(const std::string& name_space, const std::string& node,
                          const std::function<bool(const cairn::v1::Instance& instance)>& visit) const = 0;
+  // Returns null if the catalog lacks the instance. The result never changes, so the caller may keep it.
+  virtual std::shared_ptr<const CatalogInstance> FindInstance(std::string_view name_space,
+                                                              std::string_view service,
+                                                              std::string_view id) const = 0;
 
   // The revision of the last change within the scope, also of what was removed; never goes back, and is at
   // least 1. For blocking queries: changes elsewhere do not move it.

@@ -120,6 +120,8 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                  const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
     catalog_.VisitNode(name_space, node, visit);
   }
+  CatalogInstancePtr FindInstance(std::string_view name_space, std::string_view service,
+                                  std::string_view id) const override;
   storage::Revision ChangedAt(const RegistryScope& scope) const override;
   std::unique_ptr<Wait> WaitForChange(const RegistryScope& scope, storage::Revision after,
                                       absl::Duration timeout,

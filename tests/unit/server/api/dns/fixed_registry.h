@@ -55,6 +55,10 @@ class FixedRegistry final : public Registry {
       if (!visit(instance)) return;
     }
   }
+  std::shared_ptr<const CatalogInstance> FindInstance(std::string_view, std::string_view,
+                                                      std::string_view) const override {
+    return nullptr;
+  }
   void VisitNode(const std::string& name_space, const std::string& node,
                  const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
     Visit({name_space, ""}, [&](const cairn::v1::Instance& instance) {

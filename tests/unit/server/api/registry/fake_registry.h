@@ -302,6 +302,10 @@ class FakeRegistry final : public Registry {
     }
   }
 
+  std::shared_ptr<const CatalogInstance> FindInstance(std::string_view, std::string_view,
+                                                      std::string_view) const override {
+    return nullptr;
+  }
   void VisitNode(const std::string& name_space, const std::string& node,
                  const std::function<bool(const Instance& instance)>& visit) const override {
     for (const auto& [key, instance] : instances_) {
