@@ -11,7 +11,7 @@ build_packages=(
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev libcrypt-dev zlib1g-dev libgoogle-perftools-dev
   libldns-dev libcli11-dev libfyaml-dev libspdlog-dev nlohmann-json3-dev libxxhash-dev prometheus-cpp-dev
-  libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev
+  libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev libexpat1-dev
 )
 quick_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev

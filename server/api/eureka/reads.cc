@@ -1,0 +1,204 @@
+#include "server/api/eureka/reads.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/names/names.h"
+#include "server/wire/http/http_error.h"
+
+namespace cairn::server::eureka {
+namespace {
+
+constexpr size_t kMaxAnswers = 256;
+constexpr size_t kMaxAnswerBytes = 4 << 20;  // of all cached answers together
+constexpr size_t kFirstRenderBudget = 256;
+// The view is freed after this many retention times without a read, at the earliest.
+constexpr int kIdleRetentions = 3;
+
+bool AcceptsGzip(const HttpRequest& request) {
+  const std::string* header = request.Header("accept-encoding");
+  if (header == nullptr) return false;
+  for (const absl::string_view offer : absl::StrSplit(*header, ',')) {
+    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(offer, ';');
+    if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(parts.first), "gzip")) continue;
+    double quality = 0;
+    return !absl::SimpleAtod(absl::StripPrefix(absl::StripAsciiWhitespace(parts.second), "q="), &quality) ||
+           quality > 0;
+  }
+  return false;
+}
+
+std::string WithoutFinalSlash(std::string_view path) {
+  if (path.ends_with('/')) path.remove_suffix(1);
+  return std::string(path);
+}
+
+}  // namespace
+
+std::pair<std::string, std::string> SplitAppAndId(std::string_view path) {
+  const size_t slash = path.find('/');
+  if (slash == std::string_view::npos) return {std::string(path), ""};
+  return {std::string(path.substr(0, slash)), WithoutFinalSlash(path.substr(slash + 1))};
+}
+
+Reads::Reads(const ApiContext& context, absl::Duration delta_retention)
+    : context_(context), loop_(context.kernel.loop()), delta_retention_(delta_retention) {}
+
+void Reads::GetApplications(const HttpRequest& request, HttpReply reply) {
+  Begin({.subject = Subject::kApplications}, request, std::move(reply));
+}
+
+void Reads::GetDelta(const HttpRequest& request, HttpReply reply) {
+  Begin({.subject = Subject::kDelta}, request, std::move(reply));
+}
+
+void Reads::GetApplication(const HttpRequest& request, HttpReply reply) {
+  const auto [app, id] = SplitAppAndId(request.below);
+  if (app.empty()) return reply(EmptyResponse(404));
+  Begin({.subject = id.empty() ? Subject::kApplication : Subject::kInstance,
+         .application = absl::AsciiStrToUpper(app),
+         .name = id},
+        request, std::move(reply));
+}
+
+void Reads::GetInstance(const HttpRequest& request, HttpReply reply) {
+  Begin({.subject = Subject::kInstance, .name = WithoutFinalSlash(request.below)}, request, std::move(reply));
+}
+
+void Reads::GetVip(const HttpRequest& request, HttpReply reply) {
+  Begin({.subject = Subject::kVip, .name = WithoutFinalSlash(request.below)}, request, std::move(reply));
+}
+
+void Reads::GetSecureVip(const HttpRequest& request, HttpReply reply) {
+  Begin({.subject = Subject::kSecureVip, .name = WithoutFinalSlash(request.below)}, request,
+        std::move(reply));
+}
+
+void Reads::Begin(Question question, const HttpRequest& request, HttpReply reply) {
+  ++reads_;
+  const std::string* accept = request.Header("accept");
+  question.format = accept != nullptr && absl::StrContains(*accept, "json") ? Format::kJson : Format::kXml;
+  question.gzip = AcceptsGzip(request);
+  // A list needs no right beyond the rule of its route.
+  const bool is_list = question.application.empty();
+  Refresh({std::move(question), std::move(reply), kFirstRenderBudget, is_list});
+}
+
+// Both calls of the registry fail while this member's catalog is incomplete. An incomplete list would make
+// clients drop instances.
+void Reads::Refresh(Call call) {
+  v1::ListServicesRequest request;
+  request.mutable_read()->set_stale(true);
+  if (view_.has_value() && view_->IsCurrent()) {
+    return context_.registry.Barrier(
+        context_.member, request.read(),
+        lifetime_.Guard(
+            [this, call = std::move(call)](const absl::StatusOr<v1::RegistryHeader>& header) mutable {
+              if (!header.ok()) return call.reply(JsonError(503, header.status(), ""));
+              Answer(std::move(call));
+            }));
+  }
+  context_.registry.ListServices(
+      context_.member, std::move(request),
+      lifetime_.Guard(
+          [this, call = std::move(call)](const absl::StatusOr<v1::ListServicesResponse>& services) mutable {
+            if (!services.ok()) return call.reply(JsonError(503, services.status(), ""));
+            Update(*services);
+            Answer(std::move(call));
+          }));
+}
+
+void Reads::Update(const v1::ListServicesResponse& services) {
+  if (!view_.has_value() || !view_->IsOfCatalog()) {
+    view_.emplace(context_.registry, delta_retention_);
+    FreeViewWhenIdle();
+  }
+  view_->Update(services, loop_.Now());
+  ForgetAnswers();
+}
+
+// The caller needs the right on one of the application's services.
+void Reads::Authorize(Call call) {
+  const auto need_of = [](const std::string& service) {
+    return storage::Need::Service(internal::SERVICE_READ, kDefaultNamespace, service);
+  };
+  const Caller caller = call.reply.caller();
+  std::string service = absl::AsciiStrToLower(call.question.application);
+  if (const auto found = view_->applications().find(call.question.application);
+      found != view_->applications().end()) {
+    const std::vector<std::string>& services = found->second.services;
+    const auto allowed = std::ranges::find_if(
+        services, [&](const std::string& one) { return context_.kernel.Allows(caller, need_of(one)); });
+    if (allowed != services.end()) service = *allowed;
+  }
+  context_.kernel.Authorize(
+      caller, {storage::OwnedNeed(need_of(service))},
+      lifetime_.Guard([this, call = std::move(call)](const absl::Status& status) mutable {
+        if (!status.ok()) return call.reply(JsonError(status));
+        call.is_authorized = true;
+        Refresh(std::move(call));
+      }));
+}
+
+void Reads::Answer(Call call) {
+  was_read_ = true;
+  if (!call.is_authorized) return Authorize(std::move(call));
+  if (view_->Expire(loop_.Now())) ForgetAnswers();
+  const Visible visible = context_.kernel.VisibleTo(call.reply.caller(), internal::SERVICE_READ);
+  // Only a new answer can tell that role `anonymous` has made it longer.
+  const auto cached = visible.UsesAnonymous() ? answers_.end() : answers_.find({call.question, visible.id()});
+  if (cached != answers_.end()) return call.reply(cached->second);
+  RenderBudget budget{call.max_rendered};
+  std::optional<HttpResponse> answer = ComposeAnswer(*view_, call.question, visible, &budget);
+  rendered_ += budget.rendered;
+  if (!answer.has_value()) {
+    // The budget grows, so the call ends even if pages keep changing.
+    call.max_rendered += kFirstRenderBudget / 4;
+    return loop_.Post(
+        lifetime_.Guard([this, call = std::move(call)]() mutable { Refresh(std::move(call)); }));
+  }
+  Remember(call.question, visible, *answer);
+  call.reply(*std::move(answer));
+}
+
+void Reads::Remember(const Question& question, const Visible& visible, const HttpResponse& answer) {
+  const size_t bytes = question.application.size() + question.name.size() + answer.body.size();
+  if (bytes > kMaxAnswerBytes / 2 || visible.UsesAnonymous()) return;
+  if (answers_.size() >= kMaxAnswers || answer_bytes_ + bytes > kMaxAnswerBytes) ForgetAnswers();
+  answers_.emplace(std::pair(question, visible.id()), answer);
+  answer_bytes_ += bytes;
+}
+
+void Reads::ForgetAnswers() {
+  answers_.clear();
+  answer_bytes_ = 0;
+}
+
+void Reads::FreeViewWhenIdle() {
+  was_read_ = false;
+  idle_timer_ = loop_.After(kIdleRetentions * delta_retention_, [this] {
+    if (was_read_) return FreeViewWhenIdle();
+    view_.reset();
+    ForgetAnswers();
+  });
+}
+
+void Reads::AddMetrics(MetricFamilies* out) const {
+  out->Counter("cairn_eureka_reads_total", "Reads of lists, applications and instances through Eureka's API.",
+               reads_);
+  out->Counter("cairn_eureka_rendered_instances_total",
+               "Instances that Eureka's API has written as JSON or XML.", rendered_);
+  out->Gauge("cairn_eureka_view_instances",
+             "Instances that Eureka's API tracks for its lists, with recently removed ones.",
+             view_.has_value() ? view_->instances() : 0);
+  out->Gauge("cairn_eureka_cache_bytes", "Size of the answers and compressed parts that Eureka's API keeps.",
+             answer_bytes_ + (view_.has_value() ? view_->part_bytes() : 0));
+}
+
+}  // namespace cairn::server::eureka

@@ -1,0 +1,77 @@
+// Eureka's reads. They use this member's data, also without a quorum. The first read builds the view, and the
+// view is freed when reads stop.
+//
+// Thread safety: the core loop's thread.
+// Lifetime:      the context outlives it.
+#ifndef CAIRN_SERVER_API_EUREKA_READS_H_
+#define CAIRN_SERVER_API_EUREKA_READS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "common/lifetime.h"
+#include "server/api/eureka/answer.h"
+#include "server/api/eureka/view.h"
+#include "server/api/shared/protocol.h"
+#include "server/loop/ports.h"
+
+namespace cairn::server::eureka {
+
+class Reads {
+ public:
+  Reads(const ApiContext& context, absl::Duration delta_retention);
+
+  void GetApplications(const HttpRequest& request, HttpReply reply);
+  void GetDelta(const HttpRequest& request, HttpReply reply);
+  // Serves "APP" and "APP/ID".
+  void GetApplication(const HttpRequest& request, HttpReply reply);
+  void GetInstance(const HttpRequest& request, HttpReply reply);
+  void GetVip(const HttpRequest& request, HttpReply reply);
+  void GetSecureVip(const HttpRequest& request, HttpReply reply);
+
+  void AddMetrics(MetricFamilies* out) const;
+
+ private:
+  struct Call {
+    Question question;
+    HttpReply reply;
+    size_t max_rendered;  // instances in one iteration of the loop
+    bool is_authorized;
+  };
+
+  void Begin(Question question, const HttpRequest& request, HttpReply reply);
+  // Brings the view up to date, and then answers.
+  void Refresh(Call call);
+  void Update(const v1::ListServicesResponse& services);
+  void Authorize(Call call);
+  void Answer(Call call);
+  void Remember(const Question& question, const Visible& visible, const HttpResponse& answer);
+  void ForgetAnswers();
+  void FreeViewWhenIdle();
+
+  const ApiContext& context_;
+  Loop& loop_;
+  const absl::Duration delta_retention_;
+  std::optional<View> view_;
+  // The answers of the view in its current state, by question and Visible::id().
+  std::map<std::pair<Question, uint64_t>, HttpResponse> answers_;
+  size_t answer_bytes_ = 0;
+  bool was_read_ = false;  // since idle_timer_ was set
+  std::unique_ptr<Timer> idle_timer_;
+  uint64_t reads_ = 0;
+  uint64_t rendered_ = 0;
+  Lifetime lifetime_;
+};
+
+// Splits "APP" or "APP/ID", with or without a final slash. An id may contain slashes.
+std::pair<std::string, std::string> SplitAppAndId(std::string_view path);
+
+}  // namespace cairn::server::eureka
+
+#endif  // CAIRN_SERVER_API_EUREKA_READS_H_

@@ -1,0 +1,326 @@
+#include "server/api/eureka/writes.h"
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "common/message_text.h"
+#include "common/names/names.h"
+#include "common/utf8.h"
+#include "server/api/eureka/answer.h"
+#include "server/api/eureka/reads.h"
+#include "server/api/eureka/registration.h"
+#include "server/core/kernel/client_status.h"
+#include "server/services/registry/catalog.h"
+#include "server/services/registry/registry.h"
+#include "server/wire/http/http_error.h"
+
+namespace cairn::server::eureka {
+namespace {
+
+constexpr int kMaxAttempts = 20;
+
+// The instance that a path names.
+struct Target {
+  CatalogInstancePtr Find(const Registry& registry) const {
+    return registry.FindInstance(kDefaultNamespace, service, id);
+  }
+  void CopyTo(v1::InstanceId* out) const {
+    out->set_service(service);
+    out->set_id(id);
+  }
+
+  std::string service;
+  std::string id;
+  std::string resource = {};  // "status", "metadata" or empty
+};
+
+Target TargetOf(const Registry& registry, const std::string& path) {
+  auto [app, id] = SplitAppAndId(path);
+  Target target{absl::AsciiStrToLower(app), std::move(id)};
+  for (const std::string_view suffix : {"/status", "/metadata"}) {
+    // The server has decoded "%2F", so the suffix may be a part of the id.
+    if (!target.id.ends_with(suffix) || target.Find(registry) != nullptr) continue;
+    target.id.resize(target.id.size() - suffix.size());
+    target.resource = suffix.substr(1);
+    break;
+  }
+  return target;
+}
+
+// Clients try another member after 503. They register again only after 404.
+HttpResponse WriteFailure(const absl::Status& status) {
+  if (absl::IsNotFound(status)) return EmptyResponse(404);
+  const bool is_unavailable =
+      absl::IsDeadlineExceeded(status) || absl::IsAborted(status) || absl::IsCancelled(status);
+  return is_unavailable ? JsonError(503, status, "") : JsonError(status);
+}
+
+// Returns true if the client knows a later form of the instance than the registry.
+bool IsOutdated(const CatalogInstance& stored, int64_t client_timestamp) {
+  const int64_t timestamp = DirtyTimestamp(stored.shown);
+  return timestamp != 0 && timestamp < client_timestamp;
+}
+
+void RenewLease(Registry& registry, const Target& target, HttpReply reply) {
+  v1::HeartbeatRequest request;
+  target.CopyTo(request.add_heartbeats()->mutable_instance());
+  const Caller caller = reply.caller();
+  registry.Heartbeat(
+      caller, std::move(request),
+      [reply = std::move(reply)](const absl::StatusOr<v1::HeartbeatResponse>& response) mutable {
+        if (!response.ok()) return reply(WriteFailure(response.status()));
+        reply(EmptyResponse(response->not_found().empty() ? 200 : 404));
+      });
+}
+
+// A write that depends on the instance's current form. Each pending step keeps the object alive.
+class Change : public std::enable_shared_from_this<Change> {
+ public:
+  Change(const ApiContext& context, Target target, HttpReply reply)
+      : context_(context),
+        registry_(context.registry),
+        target_(std::move(target)),
+        reply_(std::move(reply)) {}
+
+  void Register(Registration registration) {
+    success_ = 204;
+    may_create_ = true;
+    Run([this, registration = std::move(registration)](const CatalogInstance* stored) {
+      const int64_t timestamp = DirtyTimestamp(registration.instance);
+      if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return Succeed();
+      const bool has_override = stored != nullptr && OverrideOf(stored->shown).has_value();
+      Replace(stored, registration.instance, has_override ? std::nullopt : registration.overridden);
+    });
+  }
+
+  void Renew(int64_t client_timestamp) {
+    Run([this, client_timestamp](const CatalogInstance* stored) {
+      if (IsOutdated(*stored, client_timestamp)) return reply_(EmptyResponse(404));
+      RenewLease(registry_, target_, std::move(reply_));
+    });
+  }
+
+  void Remove() {
+    Run([this](const CatalogInstance* /*stored*/) {
+      v1::DeregisterRequest request;
+      target_.CopyTo(request.add_instances());
+      registry_.Deregister(reply_.caller(), std::move(request),
+                           Then<v1::DeregisterResponse>([this](const auto& response) {
+                             reply_(EmptyResponse(response.not_found().empty() ? 200 : 404));
+                           }));
+    });
+  }
+
+  // nullopt removes the override.
+  void Override(std::optional<InstanceStatus> status) {
+    Run([this, status](const CatalogInstance* /*stored*/) { SetOverride(status); });
+  }
+
+  void AddMetadata(const std::vector<std::pair<std::string, std::string>>& pairs) {
+    Run([this, pairs](const CatalogInstance* stored) {
+      // A registration would start the lease again.
+      if (stored->shown.expired()) return reply_(EmptyResponse(404));
+      v1::Instance instance = stored->whole();
+      instance.set_state(stored->reported);
+      for (v1::Check& check : *instance.mutable_checks()) {
+        if (check.has_ttl()) check.clear_begin_state();
+      }
+      for (const auto& [key, value] : pairs) SetMetadata(key, value, &instance);
+      Replace(stored, std::move(instance), std::nullopt);
+    });
+  }
+
+ private:
+  using Step = std::function<void(const CatalogInstance* stored)>;
+
+  // Returns a callback that answers an error, and otherwise calls `next`.
+  template <typename Response, typename Next>
+  Registry::Done<Response> Then(Next next) {
+    return [self = shared_from_this(), next = std::move(next)](const absl::StatusOr<Response>& response) {
+      if (!response.ok()) return self->reply_(WriteFailure(response.status()));
+      next(*response);
+    };
+  }
+
+  // Calls `step` with the instance as it is after a linearizable barrier, if the caller may write it.
+  // `stored` is null only for a registration.
+  void Run(Step step) {
+    step_ = std::move(step);
+    Attempt();
+  }
+
+  void Attempt() {
+    if (++attempts_ > kMaxAttempts)
+      return reply_(WriteFailure(absl::UnavailableError("other requests keep changing this instance")));
+    if (may_create_ || target_.Find(registry_) != nullptr) {
+      return registry_.Barrier(context_.member, {},
+                               Then<v1::RegistryHeader>([this](const auto& /*header*/) { Authorize(); }));
+    }
+    registry_.ListServices(context_.member, {}, Then<v1::ListServicesResponse>([this](const auto& services) {
+                             FindService(services);
+                             Authorize();
+                           }));
+  }
+
+  // Another API may have registered the instance under a name with capitals.
+  void FindService(const v1::ListServicesResponse& services) {
+    for (const v1::ServiceSummary& summary : services.services()) {
+      const std::string& name = summary.service();
+      if (!absl::EqualsIgnoreCase(name, target_.service)) continue;
+      const storage::Need need = storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, name);
+      // The last match wins, as in the view.
+      if (registry_.FindInstance(kDefaultNamespace, name, target_.id) != nullptr &&
+          context_.kernel.Allows(reply_.caller(), need))
+        target_.service = name;
+    }
+  }
+
+  void Authorize() {
+    registry_.AuthorizeWrite(reply_.caller(), "", target_.service,
+                             [self = shared_from_this()](const absl::Status& status) {
+                               if (!status.ok()) return self->reply_(WriteFailure(status));
+                               const CatalogInstancePtr stored = self->target_.Find(self->registry_);
+                               if (stored == nullptr && !self->may_create_)
+                                 return self->reply_(EmptyResponse(404));
+                               self->step_(stored.get());
+                             });
+  }
+
+  // A registration without `if_unchanged` would end a drain.
+  void Replace(const CatalogInstance* stored, v1::Instance instance,
+               std::optional<InstanceStatus> overridden) {
+    v1::RegisterRequest request;
+    request.set_if_unchanged(true);
+    instance.set_generation(stored == nullptr ? 0 : stored->shown.generation());
+    *request.add_instances() = std::move(instance);
+    registry_.Register(reply_.caller(), std::move(request),
+                       Then<v1::RegisterResponse>([this, overridden](const auto& response) {
+                         const v1::RegisterResult& result = response.results(0);
+                         const absl::Status status(static_cast<absl::StatusCode>(result.code()),
+                                                   result.error());
+                         if (absl::IsNotFound(status) || status == StatusOf(ClientError::kInstanceReplaced))
+                           return Attempt();
+                         if (!status.ok()) return reply_(WriteFailure(status));
+                         overridden.has_value() ? SetOverride(overridden) : Succeed();
+                       }));
+  }
+
+  // The drain ends last, so the instance never shows a state between the old and the new override.
+  void SetOverride(std::optional<InstanceStatus> status) {
+    if (status == InstanceStatus::kOutOfService) return SetDrain(/*cancel=*/false, "");
+    v1::SetStatusRequest request;
+    target_.CopyTo(request.mutable_instance());
+    if (status.has_value()) request.set_state(StateOf(*status));
+    const std::string note = status == InstanceStatus::kUnknown ? kUnknownNote : "";
+    request.set_note(note);
+    registry_.SetStatus(reply_.caller(), std::move(request),
+                        Then<v1::SetStatusResponse>([this, note](const auto& response) {
+                          response.instance().draining() ? SetDrain(/*cancel=*/true, note) : Succeed();
+                        }));
+  }
+
+  void SetDrain(bool cancel, const std::string& note) {
+    v1::DrainRequest request;
+    target_.CopyTo(request.mutable_instance());
+    request.set_cancel(cancel);
+    request.set_note(note);
+    registry_.Drain(reply_.caller(), std::move(request),
+                    Then<v1::DrainResponse>([this](const auto& /*response*/) { Succeed(); }));
+  }
+
+  void Succeed() { reply_(EmptyResponse(success_)); }
+
+  const ApiContext& context_;
+  Registry& registry_;
+  Target target_;
+  HttpReply reply_;
+  Step step_;
+  int success_ = 200;
+  bool may_create_ = false;
+  int attempts_ = 0;
+};
+
+HttpResponse BadRequest(const std::string& why) { return JsonError(absl::InvalidArgumentError(why)); }
+
+// Without a leader, a write would only wait for its time limit.
+bool RefuseWithoutLeader(const ApiContext& context, HttpReply& reply) {
+  if (!LeaderIsLost(context.kernel, context.options.election_timeout)) return false;
+  reply(JsonError(absl::UnavailableError("this member has no leader")));
+  return true;
+}
+
+void PutHeartbeat(const ApiContext& context, Target target, const HttpRequest& request, HttpReply reply) {
+  int64_t timestamp = 0;
+  const std::string* given = request.Query("lastDirtyTimestamp");
+  if (given != nullptr && !given->empty() && !absl::SimpleAtoi(*given, &timestamp))
+    return reply(BadRequest("lastDirtyTimestamp is not a whole number"));
+  const CatalogInstancePtr stored = target.Find(context.registry);
+  if (stored != nullptr && !IsOutdated(*stored, timestamp))
+    return RenewLease(context.registry, target, std::move(reply));
+  // This member may not have applied the client's last registration yet.
+  std::make_shared<Change>(context, std::move(target), std::move(reply))->Renew(timestamp);
+}
+
+void PutStatus(const ApiContext& context, Target target, const HttpRequest& request, HttpReply reply) {
+  const std::string* value = request.Query("value");
+  const std::optional<InstanceStatus> status = value == nullptr ? std::nullopt : ParseStatus(*value);
+  if (!status.has_value())
+    return reply(BadRequest("?value= must be UP, DOWN, STARTING, OUT_OF_SERVICE or UNKNOWN"));
+  std::make_shared<Change>(context, std::move(target), std::move(reply))->Override(status);
+}
+
+void PutMetadata(const ApiContext& context, Target target, const HttpRequest& request, HttpReply reply) {
+  for (const auto& [key, value] : request.query) {
+    if (!IsUtf8(key) || !IsUtf8(value))
+      return reply(BadRequest(absl::StrCat("the metadata ", QuotedInMessage(key), " is not UTF-8")));
+    if (IsHiddenKey(key))
+      return reply(BadRequest(absl::StrCat("the metadata key ", QuotedInMessage(key), " is reserved")));
+  }
+  std::make_shared<Change>(context, std::move(target), std::move(reply))->AddMetadata(request.query);
+}
+
+}  // namespace
+
+void Writes::Post(const HttpRequest& request, HttpReply reply) {
+  const auto [app, id] = SplitAppAndId(request.below);
+  if (!id.empty()) return reply(BadRequest("the path of a registration ends with the application's name"));
+  absl::StatusOr<Registration> registration = ParseRegistration(app, request.body);
+  if (!registration.ok()) return reply(JsonError(registration.status()));
+  if (RefuseWithoutLeader(context_, reply)) return;
+  ++registrations_;
+  Target target{registration->instance.service(), registration->instance.id()};
+  std::make_shared<Change>(context_, std::move(target), std::move(reply))->Register(*std::move(registration));
+}
+
+void Writes::Put(const HttpRequest& request, HttpReply reply) {
+  if (RefuseWithoutLeader(context_, reply)) return;
+  Target target = TargetOf(context_.registry, request.below);
+  if (target.resource == "status") return PutStatus(context_, std::move(target), request, std::move(reply));
+  if (target.resource == "metadata")
+    return PutMetadata(context_, std::move(target), request, std::move(reply));
+  ++heartbeats_;
+  PutHeartbeat(context_, std::move(target), request, std::move(reply));
+}
+
+void Writes::Delete(const HttpRequest& request, HttpReply reply) {
+  if (RefuseWithoutLeader(context_, reply)) return;
+  const Target target = TargetOf(context_.registry, request.below);
+  if (target.resource == "metadata")
+    return reply(BadRequest("metadata cannot be deleted: register the instance again"));
+  const auto change = std::make_shared<Change>(context_, target, std::move(reply));
+  target.resource.empty() ? change->Remove() : change->Override(std::nullopt);
+}
+
+void Writes::AddMetrics(MetricFamilies* out) const {
+  out->Counter("cairn_eureka_registrations_total", "Registrations through Eureka's API.", registrations_);
+  out->Counter("cairn_eureka_heartbeats_total", "Heartbeats through Eureka's API.", heartbeats_);
+}
+
+}  // namespace cairn::server::eureka
