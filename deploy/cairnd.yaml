@@ -72,6 +72,12 @@ dns-ttl: 1s
 # Answers a second over UDP to one source network. 0: no limit.
 dns-rate-limit: 1000
 
+# --- Eureka ---
+# Where Eureka's API is served, for example http://127.0.0.1:8761. Nothing: not opened.
+# listen-eureka-urls:
+# How long a delta shows a change. Keep it above the time between a client's fetches.
+# eureka-delta-retention: 3m
+
 # --- Health checks ---
 # Loopback and link-local networks that checks may go to all the same, like 127.0.0.0/8,::1.
 check-allow-cidr:

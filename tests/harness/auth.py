@@ -176,7 +176,7 @@ def open_ports(cluster):
     """Gives each member a port for each HTTP API. `member.ports` has their endpoints by name."""
     for member in cluster.members:
         member.ports = {"client": member.endpoint}
-        for name in ("registry", "consul", "spring-config", "metrics"):
+        for name in ("registry", "consul", "eureka", "spring-config", "metrics"):
             member.ports[name] = f"127.0.0.1:{free_port()}"
             member.command.append(f"--listen-{name}-urls=http://{member.ports[name]}")
 

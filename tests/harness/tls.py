@@ -27,7 +27,7 @@ from .waiting import despite_elections
 
 PATIENCE = 60
 LOOPBACK = ("127.0.0.1", "localhost")
-HTTPS_PORTS = ("client", "registry", "consul", "spring-config", "metrics")
+HTTPS_PORTS = ("client", "registry", "consul", "eureka", "spring-config", "metrics")
 ROOT_PASSWORD = "root's password"
 
 _NEW_KEY = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"], "weak": ["rsa:1024"]}
@@ -301,6 +301,7 @@ class TlsCluster(Cluster):
                 listen_registry_urls=f"https://127.0.0.1:{ports['registry']}",
                 listen_consul_urls=f"https://127.0.0.1:{ports['consul']}",
                 listen_spring_config_urls=f"https://127.0.0.1:{ports['spring-config']}",
+                listen_eureka_urls=f"https://127.0.0.1:{ports['eureka']}",
             )
 
     def _identity(self, identity):

@@ -153,7 +153,7 @@ def routes_of(port):
     return [(rule, call) for listed_port, rule, call in LISTED if listed_port == port and rule != "request"]
 
 
-@pytest.mark.parametrize("port", ["client", "registry", "consul", "spring-config", "metrics"])
+@pytest.mark.parametrize("port", ["client", "registry", "consul", "eureka", "spring-config", "metrics"])
 def test_a_route_refuses_the_callers_that_its_rule_excludes(cluster, callers, port):
     endpoint = cluster.members[0].ports[port]
     assert routes_of(port)

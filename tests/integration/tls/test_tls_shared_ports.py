@@ -41,6 +41,7 @@ def test_only_the_tls_connection_has_a_certificate_as_its_login(cluster, port):
     target, plain_status = {
         "consul": ("/v1/catalog/services", 403),
         "spring-config": ("/acme/shop/prod", 401),
+        "eureka": ("/eureka/apps", 401),
         "metrics": ("/metrics", 200),
     }.get(port, ("/v1/registry/services", 401))
     assert cluster.ask(0, "GET", target, port=port)[0] == 200
