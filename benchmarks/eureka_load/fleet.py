@@ -6,14 +6,15 @@ import gzip
 import itertools
 import json
 import math
+import re
 import time
 from collections.abc import Callable, Coroutine
 
-from .connections import CONNECTIONS, Connections
+from .connections import Connections
 
 INSTANCES_PER_APPLICATION = 20
+REGISTRATIONS_AT_ONCE = 16
 # Until its measurement, a system gets one delta fetch in this many, because its deltas still list every instance.
-# That is enough calls for the JVM to compile the code for deltas.
 WARM_UP_FETCH_DIVISOR = 5
 DIRTY_TIMESTAMP = 1_700_000_000_000
 # Eureka's response cache hides a registration for 30 s. One that stays hidden for this long is lost.
@@ -28,6 +29,7 @@ class Load:
     clients: int
     interval: float  # seconds between an instance's heartbeats, and between a client's fetches
     churn: float  # replaced instances a second
+    connections: int  # to each member, at most
     full_fetches: bool
 
 
@@ -87,8 +89,9 @@ class Fleet:
 
     def __init__(self, load: Load, ports: list[int], tasks: asyncio.TaskGroup) -> None:
         self.window: Window | None = None
+        self.warming_up = True
         self._load = load
-        self._members = [Connections(port) for port in ports]
+        self._members = [Connections(port, load.connections) for port in ports]
         self._tasks = tasks
         self._instances: dict[int, Instance] = {}  # by slot; a replacement takes the slot of its predecessor
         self._registered_at = math.inf
@@ -108,7 +111,8 @@ class Fleet:
                 await self._register(slot, self._new_instance(slot))
 
         last = load.instances - 1
-        await asyncio.gather(*(register(range(first, last, CONNECTIONS)) for first in range(CONNECTIONS)))
+        step = REGISTRATIONS_AT_ONCE
+        await asyncio.gather(*(register(range(first, last, step)) for first in range(step)))
         await register(range(last, load.instances))
         self._registered_at = time.monotonic()
         self._repeat(load.clients / load.interval, self._fetch_delta)
@@ -140,6 +144,15 @@ class Fleet:
         self.window = Window()
         return self.window
 
+    def close_window(self) -> None:
+        """Ends the measurement, and checks by the last deltas' hash codes that no instance has expired."""
+        assert self.window
+        for delta in self.window.deltas.values():
+            code = json.loads(gzip.decompress(delta))["applications"]["apps__hashcode"]
+            if not (up := re.fullmatch(r"UP_(\d+)_", code)) or int(up[1]) < self._load.instances:
+                raise RuntimeError(f"the hash code is {code}, but {self._load.instances} instances are up")
+        self.window = None
+
     def _repeat(self, per_second: float, action: Callable[[int], Coroutine[None, None, None]]) -> None:
         """Starts each action on time, also if earlier ones still wait for their answers."""
 
@@ -157,10 +170,11 @@ class Fleet:
         self._schedules.append(self._tasks.create_task(schedule()))
 
     async def _call(
-        self, turn: int, method: str, path: str, body: bytes = b"", excused: Callable[[], bool] = lambda: False
+        self, caller: int, method: str, path: str, body: bytes = b"", excused: Callable[[], bool] = lambda: False
     ) -> bytes:
-        member = self._members[turn % len(self._members)]
-        status, answer = await member.call(method, path, body)
+        """A caller is a slot or the client with the same number. It always calls the same member."""
+        member = self._members[caller % len(self._members)]
+        status, answer = await member.call(caller // len(self._members), method, path, body)
         if status not in (200, 204) and not (status == 404 and excused()):
             raise RuntimeError(f"{method} {path} on port {member.port} got {status}: {answer[:300]!r}")
         if self.window:
@@ -194,10 +208,11 @@ class Fleet:
 
     async def _fetch_delta(self, turn: int) -> None:
         window = self.window
-        if window is None and turn % WARM_UP_FETCH_DIVISOR:
+        if self.warming_up and turn % WARM_UP_FETCH_DIVISOR:
             return
-        member = turn % len(self._members)
-        delta = await self._call(member, "GET", "apps/delta")
+        client = turn % self._load.clients
+        member = client % len(self._members)
+        delta = await self._call(client, "GET", "apps/delta")
         now = time.monotonic()
         if window is None:
             return
