@@ -39,6 +39,7 @@ set(messages proto/etcd/auth.proto proto/etcd/authpb.proto proto/etcd/election.p
     proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/overview.proto
     proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto
     proto/internal/etcd_rows.proto
+    proto/xds/envoy.proto
     proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 

@@ -126,6 +126,10 @@ void AddReflection(Server& server) {
   const std::string v1alpha =
       grpc::reflection::v1alpha::ServerReflectionRequest::descriptor()->file()->package();
   std::vector<std::string> names = server.ServiceNames();
+  // Tools such as grpcurl ask for the description of every listed service, and fail if one is missing.
+  std::erase_if(names, [](const std::string& name) {
+    return DescriptorPool::generated_pool()->FindServiceByName(name) == nullptr;
+  });
   for (const std::string& package : {v1, v1alpha}) names.push_back(package + ".ServerReflection");
   const auto services = std::make_shared<const std::vector<std::string>>(std::move(names));
   for (const std::string& package : {v1, v1alpha}) {

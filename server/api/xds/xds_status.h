@@ -1,0 +1,37 @@
+// cairn.v1.Xds. The answering member asks the others over the peer connections.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_API_XDS_XDS_STATUS_H_
+#define CAIRN_SERVER_API_XDS_XDS_STATUS_H_
+
+#include <string>
+
+#include "proto/cairn/v1/xds.pb.h"
+#include "server/api/shared/protocol.h"
+#include "server/api/xds/xds_server.h"
+#include "server/wire/rpc/call.h"
+
+namespace cairn::server {
+
+class XdsStatus {
+ public:
+  XdsStatus(const ApiContext& context, XdsServer& server);
+  ~XdsStatus();
+  XdsStatus(const XdsStatus&) = delete;
+  XdsStatus& operator=(const XdsStatus&) = delete;
+
+  void Get(rpc::CallPtr call, const v1::GetXdsStatusRequest& request);
+
+ private:
+  // Returns a serialized cairn.v1.XdsMember.
+  std::string OwnAnswer(v1::GetXdsStatusRequest request);
+  void AddClients(const v1::GetXdsStatusRequest& request, v1::XdsMember* out) const;
+  void AddServices(const v1::GetXdsStatusRequest& request, v1::XdsMember* out);
+
+  const ApiContext& context_;
+  XdsServer& server_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_API_XDS_XDS_STATUS_H_
