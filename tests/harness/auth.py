@@ -91,10 +91,13 @@ class Method:
 class Caller:
     """A connection to one member, with each service as an attribute. Every call carries `token`, if that is set."""
 
-    def __init__(self, endpoint, token=None):
+    def __init__(self, endpoint, token=None, credentials=None):
         self.endpoint = endpoint
         self.token = token
-        self.channel = grpc.insecure_channel(endpoint, options=CHANNEL_OPTIONS)
+        if credentials is None:
+            self.channel = grpc.insecure_channel(endpoint, options=CHANNEL_OPTIONS)
+        else:
+            self.channel = grpc.secure_channel(endpoint, credentials, options=CHANNEL_OPTIONS)
         for api in apis():
             for name, service in api.services.items():
                 methods = {method.name: Method(self, api, method) for method in service.methods}

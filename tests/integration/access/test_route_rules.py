@@ -119,7 +119,7 @@ def test_a_method_refuses_the_callers_that_its_rule_excludes(callers, path, rule
         for caller, reason in zip(callers, reasons, strict=True):
             answer = first_response(caller, path)
             assert (answer.created, answer.canceled, answer.watch_id, answer.cancel_reason) == (True, True, -1, reason)
-    elif path.startswith("/cairn."):
+    elif path.startswith(("/cairn.", "/envoy.")):
         # cairn's own APIs add the next step or the missing right to etcd's text.
         assert stranger[0] == "UNAUTHENTICATED" and stranger[1].startswith(NO_LOGIN[1]), stranger
         assert bad_token[0] == "UNAUTHENTICATED" and bad_token[1].startswith(BAD_TOKEN[1]), bad_token

@@ -1,0 +1,62 @@
+"""A proxyless gRPC program. It reads one JSON command from each line, and prints how many calls got each outcome.
+
+An outcome is the backend's name or the name of an error code. GRPC_XDS_BOOTSTRAP_CONFIG names the members.
+"""
+
+import collections
+import functools
+import json
+import sys
+import threading
+
+import grpc
+
+PATIENCE_SECONDS = 60
+
+
+@functools.cache
+def channel_to(service):
+    return grpc.insecure_channel(f"xds:///{service}")
+
+
+def call(service, method="Name", metadata=None):
+    stub = channel_to(service).unary_unary(f"/test.Backend/{method}")
+    try:
+        return stub(b"", timeout=PATIENCE_SECONDS, metadata=list((metadata or {}).items())).decode()
+    except grpc.RpcError as error:
+        return error.code().name
+
+
+class Commands:
+    def __init__(self):
+        self._stopping = threading.Event()
+        self._outcomes = collections.Counter()
+        self._thread = None
+
+    def calls(self, count, **arguments):
+        return collections.Counter(call(**arguments) for _ in range(count))
+
+    def start(self, **arguments):
+        """Makes calls in the background until `stop`."""
+
+        def run():
+            while not self._stopping.is_set():
+                self._outcomes[call(**arguments)] += 1
+
+        self._stopping.clear()
+        self._outcomes.clear()
+        self._thread = threading.Thread(target=run, daemon=True)
+        self._thread.start()
+        return {}
+
+    def stop(self):
+        self._stopping.set()
+        self._thread.join()
+        return self._outcomes
+
+
+if __name__ == "__main__":
+    commands = Commands()
+    for line in sys.stdin:
+        fields = json.loads(line)
+        print(json.dumps(getattr(commands, fields.pop("command"))(**fields)), flush=True)
