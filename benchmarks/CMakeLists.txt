@@ -13,6 +13,9 @@ if(CAIRN_TESTS)
   add_test(NAME config_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/config --smoke)
   set_tests_properties(registry_load_smoke config_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
+  add_test(NAME xds_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/xds --smoke)
+  set_tests_properties(xds_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
+    ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME migration_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/migration --smoke --dir ${CMAKE_BINARY_DIR}/migration_smoke)
   set_tests_properties(migration_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks")
   add_test(NAME backup_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/backup --smoke)

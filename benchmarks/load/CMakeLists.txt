@@ -18,6 +18,7 @@ cairn_program(cairn-load
     registry.cc
     result.cc
     streams.cc
+    xds.cc
   LINK
     cairn_malloc
     cairn_load_client

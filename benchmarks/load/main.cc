@@ -62,6 +62,7 @@ int main(int argc, char** argv) {
       {"config-publish", RunConfigPublish},
       {"config-watch", RunConfigWatch},
       {"dns-srv", RunDnsSrv},
+      {"xds-change", RunXdsChange},
       {"enable-auth", RunEnableAuth},
       {"login", RunLogin},
       {"login-wrong", RunLogin},
@@ -80,7 +81,7 @@ int main(int argc, char** argv) {
   app.add_option("--connections", options.connections, "Spread over the endpoints in turn")
       ->check(CLI::PositiveNumber);
   app.add_option("--outstanding", options.outstanding, "Calls under way at any time, over all connections");
-  app.add_option("--streams", options.streams, "watch: spread over the connections in turn");
+  app.add_option("--streams", options.streams, "watch, xds-change: spread over the connections in turn");
   app.add_option("--watchers", options.watchers, "watch: spread over the streams in turn");
   app.add_option("--rate", options.rate,
                  "watch, paced: puts a second; watch: 0 = full speed, -1 = none: only hold the watches; "

@@ -50,6 +50,18 @@ double OwnCpuSeconds() {
   return TimevalSeconds(usage.ru_utime) + TimevalSeconds(usage.ru_stime);
 }
 
+double AnonymousBytes(const std::vector<pid_t>& pids) {
+  double pages = 0;
+  for (pid_t pid : pids) {
+    double mapped = 0;
+    double resident = 0;
+    double of_files = 0;
+    std::ifstream(absl::StrCat("/proc/", pid, "/statm")) >> mapped >> resident >> of_files;
+    pages += resident - of_files;
+  }
+  return pages * static_cast<double>(sysconf(_SC_PAGESIZE));
+}
+
 void Meter::Open() {
   open_ = true;
   opened_at_ = Clock::now();

@@ -19,6 +19,9 @@ namespace cairn::load {
 double CpuSeconds(const std::vector<pid_t>& pids);
 // Of this process.
 double OwnCpuSeconds();
+// Resident bytes of the processes' heaps and stacks. Pages of files do not count, because cairn unmaps most
+// of its code some seconds after its start.
+double AnonymousBytes(const std::vector<pid_t>& pids);
 
 // Counts operations and their times while it is open.
 class Meter {

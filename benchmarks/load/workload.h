@@ -64,6 +64,10 @@ absl::Status RunConfigWatch(const Options& options, Meter& meter);
 // dns-srv: SRV questions over UDP to the first endpoint, about `keys` services named service-0, service-1, ….
 absl::Status RunDnsSrv(const Options& options, Meter& meter);
 
+// xds-change: `streams` ADS streams on `connections` subscribe to a service of `keys` instances. One instance
+// changes its address `operations` times. Prints a dot for each change on the standard error.
+absl::Status RunXdsChange(const Options& options, Meter& meter);
+
 // Returns a session token for `user` from the first endpoint.
 absl::StatusOr<std::string> LogIn(const Options& options);
 // enable-auth: adds `root` and `user`, both with `password`, and turns authentication on. `user` may read and
