@@ -308,6 +308,7 @@ bool Connection::Fill() {
   return size >= 0;
 }
 
+// Always takes the whole frame, because other sessions overwrite `frame_header`.
 int Connection::OnSendData(Stream& stream, const uint8_t* frame_header, size_t length) {
   constexpr size_t kHttp2FrameHeaderBytes = 9;
   core_->write_buffer.append(reinterpret_cast<const char*>(frame_header), kHttp2FrameHeaderBytes);

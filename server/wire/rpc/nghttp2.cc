@@ -1,11 +1,43 @@
 #include "server/wire/rpc/nghttp2.h"
 
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <utility>
+
 #include "common/check.h"
 #include "server/wire/rpc/connection.h"
 #include "server/wire/rpc/server.h"
 
 namespace cairn::rpc {
+
+// nghttp2 gives each new session a buffer for one outgoing frame, which an idle connection would keep. One
+// call of nghttp2_session_mem_send fills that buffer and returns all of it, so the sessions can share one.
+// CONTINUATION frames wait for later calls, in further buffers of the same size that are not shared.
+// A version of nghttp2 that asks for another size shares nothing.
+struct SharedFrameBuffer {
+  std::array<uint8_t, 9 + 1 + (16 << 10)> bytes;  // header, length of padding, payload
+  bool offered = false;                           // to the session that is being created
+};
+
 namespace {
+
+void* SessionMalloc(size_t size, void*) { return std::malloc(size); }
+
+void* SessionCalloc(size_t count, size_t size, void*) { return std::calloc(count, size); }
+
+void* SessionRealloc(void* block, size_t size, void* user) {
+  auto& shared = *static_cast<SharedFrameBuffer*>(user);
+  CAIRN_CHECK(block != shared.bytes.data()) << "nghttp2 resizes the shared frame buffer";
+  if (block == nullptr && size == shared.bytes.size() && std::exchange(shared.offered, false))
+    return shared.bytes.data();
+  return std::realloc(block, size);
+}
+
+void SessionFree(void* block, void* user) {
+  if (block != nullptr && block != static_cast<SharedFrameBuffer*>(user)->bytes.data()) std::free(block);
+}
 
 Connection& Of(void* user_data) { return *static_cast<Connection*>(user_data); }
 
@@ -43,7 +75,8 @@ int OnSendData(nghttp2_session*, nghttp2_frame*, const uint8_t* frame_header, si
 
 }  // namespace
 
-Http2Settings::Http2Settings(const ServerOptions& options) {
+Http2Settings::Http2Settings(const ServerOptions& options)
+    : frame_buffer_(std::make_unique<SharedFrameBuffer>()) {
   CAIRN_CHECK(nghttp2_session_callbacks_new(&callbacks_) == 0) << "out of memory";
   nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks_, &rpc::OnBeginHeaders);
   nghttp2_session_callbacks_set_on_header_callback(callbacks_, &rpc::OnHeader);
@@ -68,7 +101,11 @@ Http2Settings::~Http2Settings() {
 
 SessionPtr Http2Settings::NewSession(void* connection) const {
   nghttp2_session* session = nullptr;
-  CAIRN_CHECK(nghttp2_session_server_new2(&session, callbacks_, connection, option_) == 0) << "out of memory";
+  nghttp2_mem memory = {frame_buffer_.get(), &SessionMalloc, &SessionFree, &SessionCalloc, &SessionRealloc};
+  frame_buffer_->offered = true;
+  CAIRN_CHECK(nghttp2_session_server_new3(&session, callbacks_, connection, option_, &memory) == 0)
+      << "out of memory";
+  frame_buffer_->offered = false;
   return SessionPtr(session);
 }
 

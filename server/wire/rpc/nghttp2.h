@@ -11,6 +11,7 @@
 namespace cairn::rpc {
 
 struct ServerOptions;
+struct SharedFrameBuffer;
 
 struct SessionDeleter {
   void operator()(nghttp2_session* session) const { nghttp2_session_del(session); }
@@ -25,12 +26,16 @@ class Http2Settings {
   Http2Settings(const Http2Settings&) = delete;
   Http2Settings& operator=(const Http2Settings&) = delete;
 
-  // A session whose callbacks get `connection` as user data.
+  // A session whose callbacks get `connection` as user data. It must not outlive this object.
+  // All sessions encode their frames in one buffer. So the caller must copy what nghttp2_session_mem_send
+  // returns before another session sends, and no callback may make a session send. The callback for DATA
+  // must not return NGHTTP2_ERR_WOULDBLOCK, which would leave a frame's header in the buffer.
   SessionPtr NewSession(void* connection) const;
 
  private:
   nghttp2_session_callbacks* callbacks_ = nullptr;
   nghttp2_option* option_ = nullptr;
+  const std::unique_ptr<SharedFrameBuffer> frame_buffer_;
 };
 
 // A field whose bytes outlive the frame (literals, strings of the stream).

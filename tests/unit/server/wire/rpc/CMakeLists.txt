@@ -4,6 +4,7 @@ cairn_test(rpc_unit
     framing_test.cc
     keepalive_test.cc
     metadata_test.cc
+    nghttp2_test.cc
     output_queue_test.cc
     request_rules_test.cc
     request_worker_test.cc

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -136,6 +137,41 @@ std::string CallWith(uint32_t stream, std::vector<nghttp2_nv> fields, std::strin
 std::string CallTo(std::string_view path, uint32_t stream, std::string_view message) {
   return Frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, stream, RequestHeaders(path)) +
          Frame(NGHTTP2_DATA, NGHTTP2_FLAG_END_STREAM, stream, Framed(message));
+}
+
+// All sessions encode frames in one buffer. These answers need CONTINUATION frames and exceed the sockets'
+// buffers, so each connection pauses within a header block while the other one sends.
+TEST_F(ServerTest, ConnectionsThatPauseWithinHeadersGetOnlyTheirOwnBytes) {
+  static constexpr size_t kValueBytes = 40'000;
+  constexpr uint32_t kCalls = 200;
+  Start();
+  server_->AddUnary(kLarge, Rule::kOpen, [](const CallPtr& call, std::string_view request) {
+    call->AddHeader("filler", std::string(kValueBytes, request[0]));
+    call->Respond(std::string());
+  });
+  struct Caller {
+    tcp::socket socket;
+    char letter;  // Its Huffman code is longer than a byte, so HPACK sends it unchanged.
+    std::string received;
+    size_t letters = 0;
+  };
+  Caller callers[] = {{Connect(), '{', ""}, {Connect(), '}', ""}};
+  for (Caller& caller : callers) {
+    std::string calls = Opening();
+    for (uint32_t i = 0; i < kCalls; ++i) calls += CallTo(kLarge, 2 * i + 1, std::string(1, caller.letter));
+    Write(caller.socket, calls);
+  }
+  RunUntil([&] { return server_->stats().messages_sent == size_t{2} * kCalls; });
+  RunUntil([&] {
+    for (Caller& caller : callers) {
+      const size_t before = caller.received.size();
+      Drain(caller.socket, &caller.received);
+      caller.letters += std::ranges::count(std::string_view(caller.received).substr(before), caller.letter);
+    }
+    return std::min(callers[0].letters, callers[1].letters) >= kCalls * kValueBytes;
+  });
+  EXPECT_EQ(callers[0].received.find("}}}}"), std::string::npos);
+  EXPECT_EQ(callers[1].received.find("{{{{"), std::string::npos);
 }
 
 // grpc-go before 1.34, and so Debian's etcdctl, for an endpoint given as a URL.
