@@ -16,6 +16,7 @@ foreach(folder
     server/api/keys
     server/api/metrics
     server/api/registry
+    server/api/spring_config
     server/api/v2keys
     server/core/guard
     server/core/lease

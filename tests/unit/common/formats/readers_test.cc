@@ -10,6 +10,7 @@
 #include "common/formats/env_reader.h"
 #include "common/formats/json_reader.h"
 #include "common/formats/properties_reader.h"
+#include "common/formats/several_documents.h"
 #include "common/formats/text.h"
 #include "common/formats/yaml_guard.h"
 #include "common/formats/yaml_reader.h"
@@ -49,6 +50,15 @@ std::string Properties(std::string_view text, Source source = Source::kFile) {
   return Outcome(ReadProperties(text, source));
 }
 std::string Env(std::string_view text) { return Outcome(ReadEnv(text)); }
+
+std::string Outcomes(const absl::StatusOr<std::vector<Node>>& documents) {
+  if (!documents.ok()) return std::string(documents.status().message());
+  return absl::StrJoin(*documents, " | ", [](std::string* out, const Node& root) { *out += Outline(root); });
+}
+std::string YamlDocuments(std::string_view text, Source source) {
+  AliasBudget budget;
+  return Outcomes(ReadYamlDocuments(&budget, text, source));
+}
 
 std::string Times(size_t count, const std::string& text) {
   std::string all;
@@ -149,10 +159,27 @@ TEST(YamlTest, OneKeyTwiceIsRefusedWithBothLines) {
   EXPECT_EQ(Yaml("1: a\n'1': b\n", Source::kItem), "{1: 'b'}");
 }
 
-TEST(YamlTest, ASecondDocumentIsRefusedUnlessAFileLeavesItEmpty) {
+TEST(YamlTest, AFileWithASecondDocumentIsRefusedUnlessThatIsEmpty) {
   EXPECT_THAT(Yaml("a: 1\n---\nb: 2\n"), AllOf(StartsWith("line 2"), HasSubstr("several documents")));
   EXPECT_EQ(Yaml("---\n# header\n---\na: 1\n---\n# end\n"), "{a: 1}");
-  EXPECT_THAT(Yaml("a: 1\n---\n", Source::kItem), HasSubstr("several documents"));
+}
+
+TEST(YamlTest, EachDocumentOfAnItemIsCheckedAndTheFirstIsReturned) {
+  EXPECT_EQ(Yaml("a: 1\n---\n", Source::kItem), "{a: 1}");
+  EXPECT_EQ(Yaml("a: 1\n---\na: 2\n", Source::kItem), "{a: 1}");
+  EXPECT_THAT(Yaml("a: 1\n---\nb: 1\nb: 2\n", Source::kItem),
+              AllOf(StartsWith("line 4"), HasSubstr("twice")));
+  EXPECT_THAT(Yaml("a: &x 1\n---\nb: *x\n", Source::kItem), HasSubstr("has no anchor"));
+}
+
+TEST(YamlTest, AllDocumentsAreReadWithinTheLimitsOfOne) {
+  const std::string text = "a: &x 1\nb: *x\n---\n---\n- &x 2\n- *x\n...\n---\nc: [\n  3\n]\n";
+  EXPECT_EQ(YamlDocuments(text, Source::kItem), "{a: 1, b: 1} | null | [2, 2] | {c: [3]}");
+  EXPECT_EQ(YamlDocuments(text, Source::kStoredItem), "{a: 1, b: 1} | null | [2, 2] | {c: [3]}");
+  EXPECT_EQ(YamlDocuments(text, Source::kFile), "{a: 1, b: 1} | [2, 2] | {c: [3]}");
+  EXPECT_EQ(YamlDocuments("", Source::kFile), "null");
+  const std::string half = "---\n" + Times(kMaxValues / 2, "- 1\n");
+  EXPECT_THAT(YamlDocuments(half + half, Source::kItem), HasSubstr("more than 200000 values"));
 }
 
 TEST(YamlTest, MergeKeysFillInWhatIsMissing) {
@@ -291,6 +318,16 @@ TEST(PropertiesTest, DocumentsAreNeverMerged) {
   for (const char* text : {"#---\na=1\nb=2\n#---\n", "a=1\n#----\nb=2\n", "a=1\n#---\n# pool\n#---\nb=2\n"}) {
     EXPECT_EQ(Properties(text), "{a: '1', b: '2'}") << text;
   }
+}
+
+TEST(PropertiesTest, AllDocumentsAreRead) {
+  const std::string text =
+      "#---\na=1\n#---\na=2\nb=2\n!---\n! prod\nspring.config.activate.on-profile=p\n#---\n";
+  for (const Source source : {Source::kFile, Source::kStoredItem}) {
+    EXPECT_EQ(Outcomes(ReadPropertiesDocuments(text, source)),
+              "{a: '1'} | {a: '2', b: '2'} | {spring.config.activate.on-profile: 'p'}");
+  }
+  EXPECT_THAT(Outcomes(ReadPropertiesDocuments("a=1\n#---\nb=1\nb=2\n", Source::kFile)), HasSubstr("twice"));
 }
 
 TEST(PropertiesTest, OneKeyTwiceIsRefusedOnlyInAFile) {

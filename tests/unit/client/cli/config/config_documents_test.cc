@@ -59,6 +59,36 @@ ConfigItems Items(const std::vector<std::pair<std::string, std::string>>& values
 
 // --- Trees ---
 
+TEST(ConfigProfilesTest, TheDocumentsOfAProfileAreMergedOverTheCommonOnes) {
+  const std::string yaml =
+      "db: {host: a, port: 1}\nhosts: [a, b]\n---\nspring.config.activate.on-profile: prod\ndb.host: "
+      "p\nhosts: [c]\n"
+      "---\nspring.profiles: eu\ndb: {host: e}\n";
+  EXPECT_THAT(
+      Shown(ReadProfiles(yaml, FileFormat::kYaml, {"prod"}).value()),
+      ElementsAre(Pair("db.host", "text:p"), Pair("db.port", "json:1"), Pair("hosts", "json:[\"c\"]")));
+  EXPECT_EQ(ReadProfiles(yaml, FileFormat::kYaml, {"default"}).value().at("db.host").value(), "a");
+  EXPECT_EQ(ReadProfiles(yaml, FileFormat::kYaml, {"eu", "prod"}).value().at("db.host").value(), "e");
+
+  const std::string properties =
+      "h[0]=a\nh[1]=b\nx=1\n#---\nspring.config.activate.on-profile=prod\nh[0]=c\n";
+  EXPECT_THAT(Shown(ReadProfiles(properties, FileFormat::kProperties, {"prod"}).value()),
+              ElementsAre(Pair("h[0]", "text:c"), Pair("x", "text:1")));
+}
+
+TEST(ConfigProfilesTest, RefusalsSayWhatToDo) {
+  const auto refusal = [](const std::string& text, FileFormat format) {
+    return std::string(ReadProfiles(text, format, {"prod"}).status().message());
+  };
+  EXPECT_THAT(refusal("a: 1\n---\nspring.profiles: eu | us\n", FileFormat::kYaml),
+              HasSubstr("use one of default, eu, us"));
+  EXPECT_THAT(refusal("spring.profiles: prod\n---\n- a\n", FileFormat::kYaml),
+              HasSubstr("has to be a mapping"));
+  EXPECT_THAT(refusal("a: 1\n---\nb: [\n", FileFormat::kYaml), HasSubstr("no well-formed YAML"));
+  EXPECT_THAT(refusal("{}", FileFormat::kJson), HasSubstr("leave out --profile"));
+  EXPECT_THAT(ErrorOf("a=1\n#---\na=2\n", FileFormat::kProperties), HasSubstr("--profile NAME"));
+}
+
 TEST(ConfigDocumentsTest, ATreeOfYamlIsLaidFlat) {
   EXPECT_THAT(
       Read("db:\n  host: x.example\n  port: 5432\n  tls: true\n  old: ~\nname: 'shop'\n", FileFormat::kYaml),

@@ -107,11 +107,11 @@ TEST(ValidationTest, PropertiesHaveCharactersInTwoHalvesAsJavaWritesThem) {
   }
 }
 
-TEST(ValidationTest, WhatFollowsTheFirstDocumentOfYamlIsRefused) {
+TEST(ValidationTest, EachYamlDocumentIsCheckedAndTheFirstIsTheValue) {
   const auto refusal = [](const std::string& text) {
     return Refusal(ParseDocument(cairn::v1::CONFIG_FORMAT_YAML, text).status());
   };
-  EXPECT_THAT(refusal("a: 1\n---\nb: 2\n"), HasSubstr("second YAML document in line 2"));
+  EXPECT_EQ(ParseDocument(cairn::v1::CONFIG_FORMAT_YAML, "a: 1\n---\nb: 2\n").value().dump(), R"({"a":1})");
   EXPECT_THAT(refusal("a: 1\n---\nb: [\n"), HasSubstr("no well-formed YAML"));
   for (const char* one : {"", "# nothing\n", "---\na: 1\n", "a: 1\n...\n", "%YAML 1.2\n---\na: 1\n"}) {
     EXPECT_EQ(refusal(one), "") << one;

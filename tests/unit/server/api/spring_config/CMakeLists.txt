@@ -1,0 +1,1 @@
+cairn_test(spring_config_test SOURCES merged_documents_test.cc LINK cairn_spring_config LABELS unit sanitized)
