@@ -93,6 +93,10 @@ absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
     if (!properties.ok()) return properties.status();
     if (properties->empty()) continue;
     read.names.push_back(source.name.shown);
+    // Spring asks for the profile "default" first, and that answer replaces later sources of the same name.
+    if (reader.depends_on_profiles()) {
+      absl::StrAppend(&read.names.back(), " (for ", absl::StrJoin(request.profiles, " "), ")");
+    }
     read.properties.push_back(*std::move(properties));
     absl::StrAppend(&read.versions, source.name.name_space, " ", config.version(), "\n");
   }

@@ -86,6 +86,7 @@ absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
   // The namespace's own items beat inherited ones. Within each half, single items beat the files.
   constexpr size_t kHalf = 1 + kFileItems.size();
   std::vector<Properties> layers(2 * kHalf);
+  named_profiles_.clear();
   for (const v1::ConfigItem& item : config.items()) {
     const absl::StatusOr<std::vector<Node>> documents = DocumentsOf(item);
     if (!documents.ok()) {
@@ -111,7 +112,7 @@ absl::StatusOr<std::vector<Node>> SourceReader::DocumentsOf(const v1::ConfigItem
         is_yaml ? formats::ReadYamlDocuments(&aliases_, item.value(), formats::Source::kStoredItem)
                 : formats::ReadPropertiesDocuments(item.value(), formats::Source::kStoredItem);
     if (!all.ok()) return all;
-    return formats::SelectDocuments(*std::move(all), profiles_);
+    return formats::SelectDocuments(*std::move(all), profiles_, &named_profiles_);
   }
   absl::StatusOr<Node> only = OnlyDocumentOf(item);
   if (!only.ok()) return only.status();

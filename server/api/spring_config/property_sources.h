@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,8 @@ class SourceReader {
 
   // FAILED_PRECONDITION: an item cannot be read. INVALID_ARGUMENT: the request exceeds a limit.
   absl::StatusOr<Properties> Read(const std::string& name_space, const v1::GetConfigResponse& config);
+  // True if other profiles could give the last source other properties.
+  bool depends_on_profiles() const { return !named_profiles_.empty(); }
 
  private:
   absl::StatusOr<std::vector<formats::Node>> DocumentsOf(const v1::ConfigItem& item);
@@ -50,6 +53,7 @@ class SourceReader {
   bool Flatten(const formats::Node& node, const std::string& key, Properties* out);
 
   const std::vector<std::string> profiles_;
+  std::set<std::string> named_profiles_;  // by the conditions in the last source
   formats::AliasBudget aliases_;
   size_t bytes_ = 0;
   size_t values_ = 0;

@@ -108,9 +108,10 @@ def test_a_yaml_file_is_stored_as_it_is_and_served_by_profile(tenant, tmp_path):
     tenant.config("set", "default/shop", "application.yml", "--file", tmp_path / "application.yml")
     assert tenant.config("get", "default/shop", "application.yml", "--value-only").rstrip() == FILE.rstrip()
     common = {"server.port": 8081, "hosts[0]": "a", "hosts[1]": "b"}
-    assert tenant.sources("shop/default") == {"default/shop": common}
-    assert tenant.sources("shop/staging") == {"default/shop": {"server.port": 8082, "hosts[0]": "c"}}
-    assert tenant.sources("shop/staging,eu") == {"default/shop": common | {"region": "eu"}}
+    # Spring asks twice and keeps one source of each name, so other content needs another name.
+    assert tenant.sources("shop/default") == {"default/shop (for default)": common}
+    assert tenant.sources("shop/staging") == {"default/shop (for staging)": {"server.port": 8082, "hosts[0]": "c"}}
+    assert tenant.sources("shop/staging,eu") == {"default/shop (for staging eu)": common | {"region": "eu"}}
 
 
 def test_single_items_beat_a_properties_file_which_beats_a_yaml_file(tenant):
