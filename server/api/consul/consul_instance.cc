@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/address.hpp"
 #include "common/absl_view.h"
+#include "common/peer_host.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/known_fields.h"
@@ -166,9 +167,7 @@ ConsulCaller NodeAt(std::string_view host) {
 }  // namespace
 
 ConsulCaller CallerOf(std::string_view peer, std::string_view member_address) {
-  std::string_view host = peer.substr(0, peer.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
-  ConsulCaller caller = NodeAt(host);
+  ConsulCaller caller = NodeAt(HostOfPeer(peer));
   const bool is_local = Url{.host = caller.address}.IsLoopback();
   return is_local && !member_address.empty() ? NodeAt(member_address) : caller;
 }

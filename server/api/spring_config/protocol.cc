@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "common/lifetime.h"
+#include "common/peer_host.h"
 #include "server/api/spring_config/answers.h"
 #include "server/api/spring_config/config_request.h"
 #include "server/api/spring_config/property_sources.h"
@@ -40,12 +41,6 @@ constexpr char kSpringPathHint[] =
     "ask for /TENANT/APP/PROFILES[/LABEL] or /TENANT[/LABEL]/APP-PROFILES.yml, .json or .properties";
 // A request takes about this much memory beside its sources while it waits for the worker.
 constexpr size_t kSpringCallBytes = 8 << 10;
-
-// "[::1]:40312" gives "::1".
-std::string HostOfSpringPeer(const std::string& peer) {
-  const std::string host = peer.substr(0, peer.rfind(':'));
-  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-}
 
 class SpringConfigApi final : public Api {
  public:
@@ -112,7 +107,7 @@ class SpringConfigApi final : public Api {
     v1::GetConfigRequest get;
     get.set_namespace_(call->names[call->sources.size()].name_space);
     get.mutable_read()->set_stale(true);
-    get.mutable_client()->set_id(HostOfSpringPeer(call->peer));
+    get.mutable_client()->set_id(std::string(HostOfPeer(call->peer)));
     if (const std::optional<std::string>& label = call->request.label; label.has_value())
       (*get.mutable_client()->mutable_labels())["spring-label"] = *label;
     const Caller caller = call->reply.caller();

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "absl/strings/str_cat.h"
+#include "common/peer_host.h"
 #include "server/services/config/limits.h"
 #include "xxhash.h"
 
@@ -23,10 +24,8 @@ ConfigIdentity ConfigIdentity::Of(const cairn::v1::ConfigClientIdentity& client,
   identity.id = client.id();
   identity.labels.insert(client.labels().begin(), client.labels().end());
   identity.zone = client.zone();
-  std::string_view host = peer_address.substr(0, peer_address.rfind(':'));
-  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
   boost::system::error_code failed;
-  const auto address = boost::asio::ip::make_address(std::string(host), failed);
+  const auto address = boost::asio::ip::make_address(std::string(HostOfPeer(peer_address)), failed);
   if (!failed) identity.address = address;
   return identity;
 }
