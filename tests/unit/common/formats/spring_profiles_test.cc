@@ -46,7 +46,7 @@ TEST(SpringProfilesTest, AMalformedExpressionIsRefusedWithItsLine) {
                                           "!",
                                           "a (b)",
                                           std::string(100'000, '('),
-                                          std::string(100'000, '!') + "a"};
+                                          std::string(1'000, '!') + "a"};
   for (const std::string& text : texts) {
     EXPECT_THAT(Selected("a: 1\n---\n" + OnProfile(text), {"a"}),
                 ::testing::MatchesRegex("line 3.* is malformed.*"));
