@@ -4,6 +4,7 @@
 #ifndef CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
 #define CAIRN_COMMON_FORMATS_SPRING_PROFILES_H_
 
+#include <array>
 #include <cstddef>
 #include <map>
 #include <set>
@@ -18,6 +19,10 @@ namespace cairn::formats {
 
 // The profile that is active if no other is named.
 inline constexpr char kDefaultProfile[] = "default";
+
+// The files that Spring Boot loads, strongest first.
+inline constexpr std::array<std::string_view, 3> kSpringFiles = {"application.properties", "application.yml",
+                                                                 "application.yaml"};
 
 // Returns the documents that apply to `profiles`, in their order and without their conditions.
 //

@@ -1,7 +1,6 @@
 #include "server/api/spring_config/property_sources.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -20,10 +19,6 @@ namespace cairn::server::spring {
 namespace {
 
 using formats::Node;
-
-// These items hold a whole file, so their keys are no prefix. Spring Boot ranks the files in this order.
-constexpr std::array<std::string_view, 3> kFileItems = {"application.properties", "application.yml",
-                                                        "application.yaml"};
 
 // Only a plain integer stays a number. A JSON parser would change the text of 1.10 or of 0644.
 Property PropertyOf(const Node& leaf) {
@@ -84,7 +79,7 @@ Properties MergeLayers(std::vector<Properties> layers) {
 absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
                                               const v1::GetConfigResponse& config) {
   // The namespace's own items beat inherited ones. Within each half, single items beat the files.
-  constexpr size_t kHalf = 1 + kFileItems.size();
+  constexpr size_t kHalf = 1 + formats::kSpringFiles.size();
   std::vector<Properties> layers(2 * kHalf);
   named_profiles_.clear();
   for (const v1::ConfigItem& item : config.items()) {
@@ -94,12 +89,13 @@ absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
                                                         name_space,
                                                         " cannot be served: ", documents.status().message()));
     }
-    const auto file = std::ranges::find(kFileItems, std::string_view(item.key()));
-    const bool is_file = file != kFileItems.end() && std::ranges::all_of(*documents, [](const Node& root) {
-                           return root.IsMap() || root.IsNull();
-                         });
+    // The key of a whole file is no prefix.
+    const auto file = std::ranges::find(formats::kSpringFiles, std::string_view(item.key()));
+    const bool is_file =
+        file != formats::kSpringFiles.end() &&
+        std::ranges::all_of(*documents, [](const Node& root) { return root.IsMap() || root.IsNull(); });
     const size_t layer = (item.from().empty() ? 0 : kHalf) +
-                         (is_file ? 1 + static_cast<size_t>(file - kFileItems.begin()) : 0);
+                         (is_file ? 1 + static_cast<size_t>(file - formats::kSpringFiles.begin()) : 0);
     if (!FlattenDocuments(*documents, is_file ? "" : item.key(), &layers[layer])) return AnswerTooLarge();
   }
   return MergeLayers(std::move(layers));

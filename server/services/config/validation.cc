@@ -5,9 +5,13 @@
 #include <new>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/formats/several_documents.h"
+#include "common/formats/spring_profiles.h"
 #include "common/utf8.h"
 #include "nlohmann/json.hpp"
 #include "re2/re2.h"
@@ -191,6 +195,22 @@ std::string PathOf(const std::vector<std::string>& context) {
   return path.empty() ? "the release" : path;
 }
 
+// One malformed condition in a shared file would keep all Spring applications of a tenant from starting.
+absl::Status CheckSpringConditions(const ConfigItem& item) {
+  const bool is_yaml = item.format() == cairn::v1::CONFIG_FORMAT_YAML;
+  const bool has_documents = is_yaml || item.format() == cairn::v1::CONFIG_FORMAT_PROPERTIES;
+  if (!has_documents || std::ranges::count(formats::kSpringFiles, std::string_view(item.key())) == 0)
+    return absl::OkStatus();
+  formats::AliasBudget aliases;
+  absl::StatusOr<std::vector<formats::Node>> documents =
+      is_yaml ? formats::ReadYamlDocuments(&aliases, item.value(), formats::Source::kItem)
+              : formats::ReadPropertiesDocuments(item.value(), formats::Source::kItem);
+  if (documents.ok()) documents = formats::SelectDocuments(*std::move(documents), {});
+  if (documents.ok()) return absl::OkStatus();
+  return absl::InvalidArgumentError(
+      absl::StrCat("item ", item.key(), " is no valid file for Spring: ", documents.status().message()));
+}
+
 absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
   if (item.hidden()) return absl::OkStatus();
   switch (item.format()) {
@@ -201,7 +221,7 @@ absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
       break;
   }
   const absl::Status status = ParseDocument(item.format(), item.value(), aliases).status();
-  if (status.ok()) return status;
+  if (status.ok()) return CheckSpringConditions(item);
   if (aliases->exhausted()) return absl::InvalidArgumentError(TooManyAliases());
   return absl::Status(status.code(), absl::StrCat("item ", item.key(), " ", std::string(status.message())));
 }

@@ -96,10 +96,25 @@ def test_items_that_flatten_beyond_the_limits_get_400(tenant, items):
     assert status == 400 and "16 MiB or 200000 values" in message
 
 
-def test_a_malformed_profile_expression_names_its_item_and_line(tenant):
-    tenant.publish("default/shop", {"application.yml": ("yaml", "a: 1\n---\nspring.profiles: a & b | c\n")})
+@pytest.mark.parametrize(
+    ("key", "text"),
+    [
+        ("application.yml", "a: 1\n---\nspring.profiles: a & b | c\n"),
+        ("application.yaml", "a: 1\n---\nspring.config.activate.on-profile: !prod\n"),
+        ("application.properties", "a=1\n#---\nspring.config.activate.on-profile=(a\n"),
+    ],
+)
+def test_a_spring_file_with_a_malformed_profile_expression_cannot_be_published(tenant, tmp_path, key, text):
+    (tmp_path / key).write_text(text)
+    refusal = tenant.config("set", "default/application", key, "--file", tmp_path / key, code=1)
+    assert f"item {key} is no valid file for Spring: line 3" in refusal
+    assert tenant.sources("shop/prod") == {}
+
+
+def test_a_malformed_profile_expression_in_another_item_gets_409_with_its_line(tenant):
+    tenant.publish("default/shop", {"other": ("yaml", "a: 1\n---\nspring.profiles: a & b | c\n")})
     status, message = tenant.refusal("shop/prod")
-    assert status == 409 and f'"application.yml" of {tenant.name}/default/shop' in message and "line 3" in message
+    assert status == 409 and f'"other" of {tenant.name}/default/shop' in message and "line 3" in message
 
 
 def test_bad_requests_get_a_clear_error(tenant):
