@@ -237,7 +237,9 @@ def register(caller, *arguments, **fields):
 
 def configure(caller, service, namespace="default", **items):
     """Publishes xDS settings. A dict becomes JSON, None removes an item, and hash_header names hash-header."""
-    values = {key.replace("_", "-"): json.dumps(item) if isinstance(item, dict) else item for key, item in items.items()}
+    values = {
+        key.replace("_", "-"): json.dumps(item) if isinstance(item, dict) else item for key, item in items.items()
+    }
     edit = {
         "set": [{"key": key, "value": value} for key, value in values.items() if value is not None],
         "remove": [key for key, value in values.items() if value is None],

@@ -10,11 +10,14 @@
 namespace cairn::server {
 namespace {
 
+constexpr Dialect kXdsDialect{"xds"};
+
 class XdsApi final : public Api {
  public:
   XdsApi(const ApiContext& context, rpc::Server& grpc) : server_(context), status_(context, server_) {
     grpc.AddStream("/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources",
                    Rule::kServiceRead, std::bind_front(&XdsServer::Open, &server_));
+    grpc.UseDialect(kCairnDialect);
     grpc.AddUnary<v1::GetXdsStatusRequest>("/cairn.v1.Xds/GetXdsStatus", Rule::kClusterRead,
                                            std::bind_front(&XdsStatus::Get, &status_));
   }
@@ -33,6 +36,6 @@ std::unique_ptr<Api> StartXds(const ApiContext& context, Listeners& listeners) {
 
 }  // namespace
 
-extern const Protocol kXdsProtocol{.start = StartXds};
+extern const Protocol kXdsProtocol{.dialect = &kXdsDialect, .start = StartXds};
 
 }  // namespace cairn::server

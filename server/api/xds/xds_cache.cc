@@ -21,9 +21,12 @@ bool XdsFollower::Renew() {
   Loop& loop = context_.kernel.loop();
   wait_ = registry.WaitForChange(scope_, registry.ChangedAt(scope_), absl::InfiniteDuration(),
                                  [this, &loop, since = loop.Now()](bool changed) {
-                                   if (changed || loop.Now() - since >= kPollInterval) return Expire();
-                                   // The registry has refused the wait, and would refuse the next one too.
-                                   poll_ = loop.After(kPollInterval, [this] { Expire(); });
+                                   // The registry may have refused the wait, and would then refuse the next
+                                   // one too.
+                                   const absl::Duration pause =
+                                       since + (changed ? min_interval_ : kPollInterval) - loop.Now();
+                                   if (pause <= absl::ZeroDuration()) return Expire();
+                                   poll_ = loop.After(pause, [this] { Expire(); });
                                  });
   return true;
 }
@@ -45,6 +48,8 @@ XdsService::XdsService(XdsCache& cache, const XdsServiceName& name)
 
 // The watch has no client id, so a rollout takes effect on all members when it completes.
 absl::Status XdsService::WatchSettings() {
+  const uint64_t rebuilds = cache_.context_.registry.rebuilds();
+  if (std::exchange(rebuilds_, rebuilds) != rebuilds) ForgetSettings();
   if (has_settings_ || watch_ != nullptr) return absl::OkStatus();
   v1::WatchConfigRequest request;
   request.set_namespace_("xds/" + name_.Cluster());
@@ -82,10 +87,14 @@ bool XdsService::OnResponse(std::shared_ptr<const std::string> response) {
   return true;
 }
 
-void XdsService::OnEnd(absl::Status why) {
+void XdsService::ForgetSettings() {
   watch_.reset();
   arriving_.reset();
   has_settings_ = false;
+}
+
+void XdsService::OnEnd(absl::Status why) {
+  ForgetSettings();
   cache_.on_end_(why);
 }
 
@@ -150,21 +159,17 @@ std::shared_ptr<const std::vector<std::string>> XdsNamespace::ReadServices() {
 // --- Subscriptions ---
 
 absl::StatusOr<XdsService*> XdsCache::Subscribe(const XdsServiceName& name, XdsType type,
-                                                XdsSubscriber& subscriber) {
+                                                XdsSubscriber& subscriber, size_t max_services) {
   const std::string cluster = name.Cluster();
-  if (services_.size() >= xds_limits::kServices && !services_.contains(cluster)) {
+  if (services_.size() >= max_services && !services_.contains(cluster)) {
     if (!has_unused()) {
-      return absl::ResourceExhaustedError(absl::StrCat("the xDS clients of this member use ",
-                                                       xds_limits::kServices,
+      return absl::ResourceExhaustedError(absl::StrCat("the xDS clients of this member use ", max_services,
                                                        " services already: use another member"));
     }
     DropUnused();
   }
   XdsService& service = services_.try_emplace(cluster, *this, name).first->second;
-  if (absl::Status status = service.WatchSettings(); !status.ok()) {
-    services_.erase(cluster);  // A service without a watch has no subscribers.
-    return status;
-  }
+
   service.unlink();
   (type == XdsType::kEndpoints ? service.follower_.subscribers() : service.other_subscribers_)
       .push_back(subscriber);

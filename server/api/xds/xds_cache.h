@@ -12,9 +12,11 @@
 #include <memory>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "boost/intrusive/list.hpp"
 #include "server/api/shared/protocol.h"
 #include "server/api/xds/xds_resources.h"
@@ -43,7 +45,10 @@ class XdsSubscriber : public XdsHook<XdsSubscriber> {
 // Tells subscribers once that what was read from a part of the registry is outdated.
 class XdsFollower {
  public:
-  XdsFollower(const ApiContext& context, RegistryScope scope) : context_(context), scope_(std::move(scope)) {}
+  // A change is told `min_interval` after the last read at the earliest.
+  XdsFollower(const ApiContext& context, RegistryScope scope,
+              absl::Duration min_interval = absl::ZeroDuration())
+      : context_(context), scope_(std::move(scope)), min_interval_(min_interval) {}
 
   // Returns true if the caller must read the scope again, in this turn. The registry must be ready.
   bool Renew();
@@ -55,6 +60,7 @@ class XdsFollower {
  private:
   const ApiContext& context_;
   const RegistryScope scope_;
+  const absl::Duration min_interval_;
   XdsList<XdsSubscriber> subscribers_;
   bool is_current_ = false;
   uint64_t rebuilds_ = 0;
@@ -76,6 +82,9 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
   XdsService(XdsCache& cache, const XdsServiceName& name);
 
   const XdsServiceName& name() const { return name_; }
+  // Call it before Get. After a snapshot it waits for the settings again, because the member may have read
+  // the new instances but not yet the new configurations.
+  absl::Status WatchSettings();
   // The calls below need this. Subscribers are told when it becomes true.
   bool has_settings() const { return has_settings_; }
   const XdsSettings& settings() const { return settings_; }
@@ -89,7 +98,7 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
  private:
   friend class XdsCache;
 
-  absl::Status WatchSettings();
+  void ForgetSettings();
   bool OnResponse(std::shared_ptr<const std::string> response) override;
   void OnEnd(absl::Status why) override;
   XdsResource GetEndpoints(const std::string& resource, XdsClientKind kind, const std::string& zone);
@@ -101,6 +110,7 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
   std::unique_ptr<TableWatch> watch_;
   std::unique_ptr<XdsSettings> arriving_;  // while a change has further parts
   bool has_settings_ = false;
+  uint64_t rebuilds_ = 0;  // of the registry, when the watch began
   XdsSettings settings_;
   XdsInstances instances_;
   // The flag in each key is true for a name without a namespace.
@@ -113,13 +123,16 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
 class XdsNamespace {
  public:
   XdsNamespace(const ApiContext& context, const std::string& name)
-      : registry_(context.registry), follower_(context, {name, ""}) {}
+      : registry_(context.registry), follower_(context, {name, ""}, kMinInterval) {}
 
   // Sorted. The pointer changes only with the list.
   std::shared_ptr<const std::vector<std::string>> ReadServices();
 
  private:
   friend class XdsCache;
+
+  // A read visits every instance, and any change of one outdates it.
+  static constexpr absl::Duration kMinInterval = absl::Milliseconds(100);
 
   const Registry& registry_;
   XdsFollower follower_;
@@ -133,7 +146,8 @@ class XdsCache {
       : context_(context), on_end_(std::move(on_end)) {}
 
   // The results are valid until Unsubscribe.
-  absl::StatusOr<XdsService*> Subscribe(const XdsServiceName& name, XdsType type, XdsSubscriber& subscriber);
+  absl::StatusOr<XdsService*> Subscribe(const XdsServiceName& name, XdsType type, XdsSubscriber& subscriber,
+                                        size_t max_services);
   XdsNamespace& Subscribe(const std::string& name_space, XdsSubscriber& subscriber);
   void Unsubscribe(XdsService& service, XdsSubscriber& subscriber);
   void Unsubscribe(XdsNamespace& name_space, XdsSubscriber& subscriber);

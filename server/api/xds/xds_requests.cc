@@ -53,6 +53,10 @@ std::string AgentOfClient(const xds::Node& node) {
   return agent;
 }
 
+std::string KeyOfCaller(const Caller& caller) {
+  return caller.user().empty() ? std::string(caller.address()) : "user " + std::string(caller.user());
+}
+
 absl::Status TooManyNames() {
   return absl::ResourceExhaustedError(absl::StrCat("an xDS stream may have ", xds_limits::kNames,
                                                    " names of one type: subscribe to fewer services"));
@@ -76,7 +80,10 @@ absl::Status ParseDiscoveryRequest(std::string_view message, xds::DiscoveryReque
 }  // namespace
 
 XdsStream::XdsStream(XdsServer& server, rpc::CallPtr call)
-    : server_(server), call_(std::move(call)), connected_unix_ms_(absl::ToUnixMillis(absl::Now())) {}
+    : server_(server),
+      call_(std::move(call)),
+      connected_unix_ms_(absl::ToUnixMillis(absl::Now())),
+      caller_bytes_(server.caller_bytes().try_emplace(KeyOfCaller(call_->caller())).first) {}
 
 void XdsStream::OnMessage(std::string_view message) {
   if (ended_) return;
@@ -170,8 +177,11 @@ void XdsStream::ReadNames(XdsType type, const xds::DiscoveryRequest& request) {
 // `place` is the name that follows the new one. Returns null if a limit has ended the stream.
 XdsStream::Name* XdsStream::AddName(Names& names, Names::iterator place, std::string_view text,
                                     XdsType type) {
+  // Only a listing can get here, because a request with too many names is refused as a whole.
   if (names.size() >= xds_limits::kNames) {
-    End(TooManyNames());
+    End(absl::ResourceExhaustedError(
+        absl::StrCat("the client may read more than ", xds_limits::kNames,
+                     " services of its namespace: use a smaller namespace, or a narrower role")));
     return nullptr;
   }
   if (!Charge(xds_limits::NameCost(text.size()))) return nullptr;
@@ -183,22 +193,28 @@ XdsStream::Name* XdsStream::AddName(Names& names, Names::iterator place, std::st
 
 XdsStream::Names::iterator XdsStream::EraseName(Names& names, Names::iterator name) {
   if (name->second.service != nullptr) server_.cache().Unsubscribe(*name->second.service, name->second);
-  const size_t cost = xds_limits::NameCost(name->first.size());
-  charged_bytes_ -= cost;
-  server_.stats().held_bytes -= cost;
+  Refund(xds_limits::NameCost(name->first.size()));
   return names.erase(name);
 }
 
 bool XdsStream::Charge(size_t bytes) {
-  if (server_.stats().held_bytes + bytes > xds_limits::kHeldBytes) {
+  const size_t limit = xds_limits::ShareOf(xds_limits::kHeldBytes, caller_bytes_->second + bytes);
+  if (server_.stats().held_bytes + bytes > limit) {
     End(absl::ResourceExhaustedError(
-        absl::StrCat("the xDS streams of this member hold ", xds_limits::kHeldBytes >> 20,
+        absl::StrCat("the xDS streams of this member hold ", limit >> 20,
                      " MiB already: use another member, or subscribe to fewer services")));
     return false;
   }
   charged_bytes_ += bytes;
+  caller_bytes_->second += bytes;
   server_.stats().held_bytes += bytes;
   return true;
+}
+
+void XdsStream::Refund(size_t bytes) {
+  charged_bytes_ -= bytes;
+  caller_bytes_->second -= bytes;
+  server_.stats().held_bytes -= bytes;
 }
 
 // The stream ends when it has answered the requests.
@@ -229,7 +245,8 @@ void XdsStream::Close() {
   for (Topic& each : topics_) {
     while (!each.names.empty()) EraseName(each.names, each.names.begin());
   }
-  server_.stats().held_bytes -= charged_bytes_;
+  Refund(charged_bytes_);
+  if (caller_bytes_->second == 0) server_.caller_bytes().erase(caller_bytes_);
   server_.Remove(*this);
 }
 

@@ -38,10 +38,14 @@ void XdsStream::Review() {
 void XdsStream::Serve(absl::Duration until) {
   if (!call_->writable()) return;
   if (std::exchange(needs_review_, false)) {
+    has_forbidden_ = false;
     for (Topic& each : topics_) {
       for (auto& [text, name] : each.names) MarkDue(name);
     }
-    if (listing_ != nullptr) listing_->visible.reset();
+    if (listing_ != nullptr) {
+      listing_->visible.reset();
+      for (auto& [text, name] : listing_->clusters) MarkDue(name);
+    }
   }
   const bool is_done = UpdateListing() && ServeWholeList(XdsType::kListener, until) &&
                        ServeWholeList(XdsType::kCluster, until) && ServeChanges(XdsType::kEndpoints, until) &&
@@ -90,25 +94,38 @@ bool XdsStream::UpdateListing() {
   return true;
 }
 
-// Gives the name its service, if the client may read that.
+// Makes the name's service follow its settings, if the client may read the service.
 bool XdsStream::Resolve(Name& name) {
-  if (name.service != nullptr || name.type == XdsType::kRoutes) return true;
+  if (name.service == nullptr && name.type != XdsType::kRoutes && !Subscribe(name)) return false;
+  if (name.service == nullptr) return true;
+  const absl::Status watching = name.service->WatchSettings();
+  if (!watching.ok()) End(watching);
+  return watching.ok();
+}
+
+bool XdsStream::Subscribe(Name& name) {
   const std::optional<XdsServiceName> parsed = XdsServiceName::Parse(*name.text);
   if (!parsed.has_value()) return true;
+  Kernel& kernel = server_.kernel();
   const Caller caller = call_->caller();
   const storage::Need need =
       storage::Need::Service(internal::SERVICE_READ, parsed->name_space, parsed->service);
-  // Only the first refusal is counted and audited.
-  if (name.is_forbidden && !server_.kernel().Allows(caller, need)) return true;
+  // Check() audits a refusal, and Allows() does not.
+  const bool audits_refusal = !name.is_forbidden && refusals_ < xds_limits::kAuditedRefusals;
   const size_t kept_rights = caller.call_rights()->reads.size();
-  name.is_forbidden = !server_.kernel().Check(caller, need).ok();
-  has_forbidden_ |= name.is_forbidden;
-  if (name.is_forbidden) return true;
+  name.is_forbidden = !((audits_refusal || kernel.Allows(caller, need)) && kernel.Check(caller, need).ok());
+  if (name.is_forbidden) {
+    has_forbidden_ = true;
+    if (audits_refusal) ++refusals_;
+    return true;
+  }
   // The call keeps the right after the client has dropped the name.
   if (caller.call_rights()->reads.size() > kept_rights &&
-      !Charge(xds_limits::KeptRightCost(name.text->size())))
+      !Charge(xds_limits::KeptRightCost(name.text->size()))) {
     return false;
-  const absl::StatusOr<XdsService*> service = server_.cache().Subscribe(*parsed, name.type, name);
+  }
+  const absl::StatusOr<XdsService*> service = server_.cache().Subscribe(
+      *parsed, name.type, name, xds_limits::ShareOf(xds_limits::kServices, caller_bytes_->second));
   if (!service.ok()) {
     End(service.status());
     return false;
@@ -213,7 +230,9 @@ bool XdsStream::RemoveLeavingClusters() {
   if (listing_ == nullptr || !listing_->has_leaving) return true;
   Names& clusters = listing_->clusters;
   // The routes wait for the settings of a new service, and still use the leaving clusters.
-  const auto is_awaited = [](const auto& entry) { return entry.second.last.bytes == nullptr; };
+  const auto is_awaited = [](const auto& entry) {
+    return entry.second.service != nullptr && !entry.second.service->has_settings();
+  };
   if (std::ranges::any_of(clusters, is_awaited)) return false;
   listing_->has_leaving = false;
   for (auto name = clusters.begin(); name != clusters.end();)

@@ -43,6 +43,8 @@ class XdsServer {
   // --- For the streams ---
   void Schedule(XdsStream& stream);
   void Remove(XdsStream& stream);
+  // A stream must erase its caller's entry when that falls to 0.
+  XdsCallerBytes& caller_bytes() { return caller_bytes_; }
   // Writes a log line about a client, unless there were too many.
   void Warn(std::string_view message, std::string_view id, std::string_view address, std::string_view type,
             std::string_view reason);
@@ -64,6 +66,7 @@ class XdsServer {
   XdsList<XdsStream, XdsOpen> streams_;
   XdsList<XdsStream, XdsDue> due_;
   XdsStats stats_;
+  XdsCallerBytes caller_bytes_;
   LogLimiter log_limiter_;
   std::unique_ptr<Timer> poll_timer_;
   uint64_t rebuilds_ = 0;         // of the registry, at the last poll

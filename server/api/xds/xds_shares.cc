@@ -121,6 +121,7 @@ PriorityLevels LevelsOf(const XdsInstances& all, const XdsSettings& settings, Xd
     size_t level = 0;
     for (const auto& [rank, tier] : tiers) level = AddTier(tier, share, policy, zone, level, &levels);
   }
+  levels.resize(std::min(levels.size(), xds_limits::kPriorities));
   return levels;
 }
 

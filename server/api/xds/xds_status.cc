@@ -88,6 +88,12 @@ bool XdsStream::Uses(const std::string& name_space, const std::string& service) 
 
 bool XdsStream::is_rejecting() const { return std::ranges::any_of(topics_, &Topic::is_rejected); }
 
+int XdsStream::rank() const {
+  if (is_rejecting()) return 0;
+  if (has_forbidden_) return 1;
+  return last_nack_ != nullptr ? 2 : 3;
+}
+
 void XdsStream::Describe(v1::XdsClient* out) const {
   out->set_id(id_);
   out->set_agent(agent_);
@@ -162,7 +168,7 @@ void XdsStatus::AddClients(const v1::GetXdsStatusRequest& request, v1::XdsMember
   }
   out->set_client_count(static_cast<uint32_t>(selected.size()));
   out->set_rejecting_count(static_cast<uint32_t>(std::ranges::count_if(selected, &XdsStream::is_rejecting)));
-  std::ranges::stable_partition(selected, &XdsStream::has_nack);
+  std::ranges::stable_sort(selected, {}, &XdsStream::rank);
   selected.resize(std::min<size_t>(selected.size(), request.limit()));
   size_t bytes = 0;
   for (const XdsStream* stream : selected) {

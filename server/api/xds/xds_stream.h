@@ -30,6 +30,9 @@ namespace cairn::server {
 
 class XdsServer;
 
+// What the streams of each caller hold. A caller is a user, or else an IP address.
+using XdsCallerBytes = std::map<std::string, size_t>;
+
 // Tags of lists.
 struct XdsOpen;
 struct XdsDue;
@@ -56,7 +59,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   // --- For the status (xds_status.cc) ---
   // An empty `service` stands for every service of the namespace.
   bool Uses(const std::string& name_space, const std::string& service) const;
-  bool has_nack() const { return last_nack_ != nullptr; }
+  int rank() const;  // Streams with a lower rank are listed first.
   bool is_rejecting() const;
   void Describe(v1::XdsClient* out) const;
 
@@ -110,6 +113,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   void ReadNames(XdsType type, const xds::DiscoveryRequest& request);
   Name* AddName(Names& names, Names::iterator place, std::string_view text, XdsType type);
   Names::iterator EraseName(Names& names, Names::iterator name);
+  void Refund(size_t bytes);
   void DropListing();
   void Close();
 
@@ -117,6 +121,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   void MarkDue(XdsType type, const std::string& text, bool repeat);
   bool UpdateListing();
   bool Resolve(Name& name);
+  bool Subscribe(Name& name);
   XdsResource ResourceOf(const Name& name);
   XdsResource RoutesOf(const Name& name);
   bool ServeWholeList(XdsType type, absl::Duration until);
@@ -128,6 +133,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   XdsServer& server_;
   const rpc::CallPtr call_;
   const int64_t connected_unix_ms_;
+  const XdsCallerBytes::iterator caller_bytes_;
   std::array<Topic, kXdsTypeCount> topics_;
   std::unique_ptr<Listing> listing_;
   std::string id_;
@@ -137,6 +143,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   std::unique_ptr<v1::XdsNack> last_nack_;
   uint64_t nacks_ = 0;
   size_t charged_bytes_ = 0;
+  uint32_t refusals_ = 0;  // that the audit log has got
   XdsClientKind kind_ = XdsClientKind::kGrpc;
   bool has_node_ = false;
   bool has_forbidden_ = false;

@@ -166,7 +166,10 @@ def test_grpc_passes_through(root, envoy, name):
 
 
 def test_updates_continue_when_envoys_member_is_killed(server, envoy_program, cli, port):
-    with AuthCluster(server, 3) as cluster, Envoy(envoy_program, cli, "--endpoints", ",".join(cluster.endpoints)) as envoy:
+    with (
+        AuthCluster(server, 3) as cluster,
+        Envoy(envoy_program, cli, "--endpoints", ",".join(cluster.endpoints)) as envoy,
+    ):
         register(cluster.root, "web", "a", port["a"])
         envoy.wait_for("web", "a")
         (serving,) = (i for i, member in enumerate(cluster.root.Xds.GetXdsStatus().members) if member.clients)

@@ -1,20 +1,40 @@
 """The limits of docs/limits.md, and streams that do not read."""
 
+import functools
 import struct
 
 import http2
 import pytest
-from assignments import names, ports, shares
+from assignments import names, shares
 from harness import wait_until
-from harness.auth import AuthCluster, metric_total
-from harness.xds import ADS, CDS, EDS, PATIENCE_SECONDS, Ads, decode, discovery_request, instance, register, register_all
+from harness.auth import EVERYTHING, change, metric_total, secured
+from harness.xds import (
+    ADS,
+    CDS,
+    EDS,
+    PATIENCE_SECONDS,
+    discovery_request,
+    envoy_type,
+    instance,
+    register,
+    register_all,
+    unpack,
+)
 
 
 @pytest.fixture(scope="module")
 def single(server):
-    """A member without the streams of other files."""
-    with AuthCluster(server) as running:
+    """A member without the streams of other files. It has users, and also lets everybody else do everything."""
+    with secured(server) as running:
+        change(running.root.Auth.RoleAdd, name="anonymous")
+        change(running.root.Access.AddGrant, **EVERYTHING)
         yield running
+
+
+@pytest.fixture(scope="module")
+def login(single):
+    """Returns the token of a user."""
+    return functools.cache(lambda user: single.user(user).token)
 
 
 @pytest.fixture(autouse=True)
@@ -75,72 +95,105 @@ def test_a_wildcard_may_have_10000_services(root, connect, name):
     stream = connect(user_agent_name="envoy", cluster=name)
     stream.request(CDS)
     code, text = stream.end()
-    assert code == "RESOURCE_EXHAUSTED" and "10000 names of one type" in text
+    assert code == "RESOURCE_EXHAUSTED" and "10000 services of its namespace" in text
 
 
-def test_a_member_follows_25000_services(single, connect):
-    first, second, third, late = (connect() for _ in range(4))
-    for stream, prefix, count in ((first, "a", 10_000), (second, "b", 10_000), (third, "c", 5000)):
-        stream.request(EDS, numbered(prefix, count))
-    wait_for_gauge(single, "cairn_xds_services", 25_000)
-    assert names(late.ask(EDS, ["a00000"])) == ["a00000"]
-    late.request(EDS, ["one more"])
-    code, text = late.end()
-    assert code == "RESOURCE_EXHAUSTED" and "25000 services" in text
-    third.close()
-    wait_for_gauge(single, "cairn_xds_services", 20_000)
+def refusal(stream, wanted):
+    stream.request(EDS, wanted)
+    code, text = stream.end()
+    assert code == "RESOURCE_EXHAUSTED", text
+    return text
+
+
+def test_a_member_follows_24000_services_and_keeps_a_quarter_for_small_callers(single, connect, login):
+    large, small = login("large"), login("small")
+    for prefix in "ab":
+        connect(token=large).request(EDS, numbered(prefix, 9000))
+    wait_for_gauge(single, "cairn_xds_services", 18_000)
+    assert "18000 services" in refusal(connect(token=large), ["one more"])
+    holder = connect(token=small)
+    holder.request(EDS, numbered("c", 6000))
+    wait_for_gauge(single, "cairn_xds_services", 24_000)
+    assert "24000 services" in refusal(connect(), ["one more"])
+    assert names(connect().ask(EDS, ["a00000"])) == ["a00000"]
+    holder.close()
+    wait_for_gauge(single, "cairn_xds_services", 18_000)
     assert names(connect().ask(EDS, ["one more"])) == ["one more"]
 
 
-def test_streams_and_names_hold_256_mib_at_most(single, connect):
-    long_names = numbered("x" * 252, 7500)
+def test_streams_hold_256_mib_and_keep_a_quarter_for_small_callers(single, connect, login):
+    long_names = numbered("x" * 252, 4600)
     cost = 2048 + len(long_names) * (500 + 5 * 257)
-    for count in range(1, (256 << 20) // cost + 1):
-        holder = connect()
-        holder.request(EDS, long_names)
-        wait_for_gauge(single, "cairn_xds_held_bytes", count * cost)
-    late = connect()
-    late.request(EDS, long_names)
-    code, text = late.end()
-    assert code == "RESOURCE_EXHAUSTED" and "256 MiB" in text
-    holder.request(EDS, [])
-    wait_for_gauge(single, "cairn_xds_held_bytes", (count - 1) * cost + 2048)
-    assert names(connect().ask(EDS, ["web"])) == ["web"]
+    assert cost < 8 << 20
+    large, holders = login("large"), []
+
+    def fill(mib, token_of):
+        while (len(holders) + 1) * cost <= mib << 20:
+            holders.append(connect(token=token_of()))
+            holders[-1].request(EDS, long_names)
+            wait_for_gauge(single, "cairn_xds_held_bytes", len(holders) * cost)
+        assert f"{mib} MiB" in refusal(connect(token=token_of()), long_names)
+
+    fill(192, lambda: large)
+    fill(256, lambda: login(f"user-{len(holders)}"))
+    holders[0].request(EDS, [])
+    wait_for_gauge(single, "cairn_xds_held_bytes", (len(holders) - 1) * cost + 2048)
 
 
-def test_endpoints_of_many_names_come_in_responses_of_about_1_mib(single):
-    request = discovery_request(type_url=EDS, resource_names=numbered("x" * 252, 7500))
-    with Ads(single.endpoints[0]) as stream:
-        stream.send(request)
-        counts = []
-        while sum(counts) < 7500:
-            counts.append(len(stream.receive(EDS)))
-    assert sum(counts) == 7500 and (max(counts) - 1) * 257 <= 1 << 20
+def test_endpoints_of_many_services_come_in_responses_of_about_1_mib(root, connect, name):
+    # A long version makes each instance a locality of 170 bytes, and a service 340 KB.
+    services = [f"{name}/{service}" for service in "abcdef"]
+    for service in "abcdef":
+        register_all(root, [instance(service, f"i{n}", n, version=f"{n:0128}", namespace=name) for n in range(1, 2001)])
+    request = discovery_request(type_url=EDS, resource_names=services)
+
+    def sizes():
+        responses = root.send(ADS, request, envoy_type("envoy.service.discovery.v3.DiscoveryResponse").FromString)
+        return [len(response.resources) for response in responses]
+
+    holder = connect()
+    holder.send(request)
+    # A time slice can end a response early, above all while the member still encodes.
+    assert wait_until(lambda: (counts := sizes())[0] >= 4 and counts, PATIENCE_SECONDS, "a full response") in (
+        [4, 2],
+        [4, 1, 1],
+    )
+
+
+def test_only_the_best_129_priorities_are_sent(root, connect, name):
+    register_all(root, [instance(name, f"i{port}", port, priority=port) for port in range(1, 141)])
+    assert shares(connect().ask(EDS, [name])[0]) == [{port: 100} for port in range(1, 130)]
 
 
 def test_zones_beyond_the_64_kept_encodings_are_still_preferred(single, root, connect, name):
-    zones = range(1, 67)
-    register_all(root, [instance(name, f"i{port}", port, zone=f"z{port}") for port in zones])
-    for port in zones:
-        assert shares(connect(zone=f"z{port}").ask(EDS, [name])[0])[0] == {port: 100}
+    register_all(root, [instance(name, f"i{port}", port, zone=f"z{port}") for port in range(1, 66)])
+    connect(zone="z1").ask(EDS, [name])
+    for port in range(2, 66):
+        request = discovery_request(type_url=EDS, resource_names=[name], node={"locality": {"zone": f"z{port}"}})
+        assert len(list(root.send(ADS, request))) == 1
     for port, encodings in ((64, 0), (65, 1)):
         before = metric_total(single.members[0], "cairn_xds_encodings_total")
-        connect(zone=f"z{port}").ask(EDS, [name])
+        assert shares(connect(zone=f"z{port}").ask(EDS, [name])[0])[0] == {port: 100}
         assert metric_total(single.members[0], "cairn_xds_encodings_total") == before + encodings
 
 
-def test_a_stream_that_does_not_read_skips_states_and_delays_nobody(single, root, connect, name):
+def test_a_stream_that_does_not_read_skips_states_and_delays_nobody(single, root, name):
     # Each response has 90 KB, so three of them fill the stream's buffer.
     register_all(root, [instance(name, f"i{port}", port) for port in range(1, 4001)])
-    with unread_streams(single.endpoints[0], [discovery_request(type_url=EDS, resource_names=[name])]) as slow:
+    request = discovery_request(type_url=EDS, resource_names=[name])
+
+    def count_endpoints(response):
+        (resource,) = envoy_type("envoy.service.discovery.v3.DiscoveryResponse").FromString(response).resources
+        return len(unpack(resource).endpoints[0].lb_endpoints)
+
+    with unread_streams(single.endpoints[0], [request]) as slow:
         wait_for_gauge(single, "cairn_xds_services", 1)
         for port in range(4001, 4021):
             register(root, name, f"i{port}", port)
-        assert len(ports(connect().ask(EDS, [name])[0])) == 4020
+        assert [count_endpoints(response) for response in root.send(ADS, request)] == [4020]
         counts = []
-        for data in responses_of(slow):
-            (resource,) = decode("envoy.service.discovery.v3.DiscoveryResponse", data).resources
-            counts.append(len(ports(decode(EDS, resource.value))))
+        for response in responses_of(slow):
+            counts.append(count_endpoints(response))
             if counts[-1] == 4020:
                 break
     assert counts[-1] == 4020 and len(counts) <= 5
@@ -150,7 +203,9 @@ def test_the_status_lists_100_clients_by_default_and_1000_or_256_kib_at_most(sin
     short = discovery_request(type_url=EDS, resource_names=["short"])
     long = discovery_request(type_url=EDS, resource_names=["long"], error_detail={"message": "x" * 1024})
     with unread_streams(single.endpoints[0], [short] * 1100 + [long] * 300):
-        wait_until(lambda: root.Xds.GetXdsStatus(service="long").members[0].client_count == 300, PATIENCE_SECONDS, "all")
+        wait_until(
+            lambda: root.Xds.GetXdsStatus(service="long").members[0].client_count == 300, PATIENCE_SECONDS, "all"
+        )
         listed = [root.Xds.GetXdsStatus(service="short", limit=limit).members[0] for limit in (0, 5000)]
         assert [(len(member.clients), member.client_count) for member in listed] == [(100, 1100), (1000, 1100)]
         sizes = [client.ByteSize() for client in root.Xds.GetXdsStatus(service="long", limit=1000).members[0].clients]

@@ -24,19 +24,13 @@ def three(running_three):
     return running_three
 
 
-def wait_for_shares(stream, expected):
-    """Skips responses until the endpoints have these shares. Returns the shares of the skipped responses."""
-    skipped = []
-    while (current := shares(stream.receive(EDS)[0])) != expected:
-        skipped.append(current)
-    return skipped
-
-
 def test_the_status_covers_all_members_and_names_a_silent_one(three, stack, name):
     for number, endpoint in enumerate(three.endpoints):
         stack.enter_context(Ads(endpoint, id=f"client of m{number}")).ask(EDS, [name])
     members = three.writer.Xds.GetXdsStatus(service=name).members
-    assert [(member.name, member.clients[0].id) for member in members] == [(f"m{i}", f"client of m{i}") for i in range(3)]
+    assert [(member.name, member.clients[0].id) for member in members] == [
+        (f"m{i}", f"client of m{i}") for i in range(3)
+    ]
     three.members[three.follower].kill()
     members = three.writer.Xds.GetXdsStatus(service=name).members
     assert [member.name for member in members if member.problem] == [f"m{three.follower}"]
@@ -67,7 +61,9 @@ def test_a_member_sends_nothing_before_it_has_a_catalog(server):
             stream.request(EDS, ["web"])
 
             def has_request():
-                return any(member.clients and member.clients[0].subscriptions for member in caller.Xds.GetXdsStatus().members)
+                return any(
+                    member.clients and member.clients[0].subscriptions for member in caller.Xds.GetXdsStatus().members
+                )
 
             wait_until(has_request, PATIENCE_SECONDS, "the request")
             assert metric_total(cluster.members[0], "cairn_xds_responses_total") == 0
@@ -90,26 +86,27 @@ def test_the_first_response_after_a_restart_has_all_instances_and_settings(serve
 def test_a_stream_follows_its_member_through_a_snapshot(three, name):
     member, writer = three.members[three.follower], three.writer
     register(three.caller(three.follower), name, "a", 1, version="1")
+    others = [each for each in three.members if each is not member]
+
+    def put(count, value):
+        for _ in range(count):
+            despite_elections(lambda: writer.KV.Put(key=b"filler", value=value))
+
+    def is_cut_behind(index):
+        put(100, b"v")
+        return all(metric_total(each, "cairn_raft_first_index") > index for each in others)
+
     with Ads(member.endpoint) as stream:
         assert ports(stream.ask(EDS, [name])[0]) == [1]
-
-        def overflow_the_log():
-            """Writes more than the sockets hold, and goes on until the leader has cut its log."""
-            for _ in range(300):
-                despite_elections(lambda: writer.KV.Put(key=b"filler", value=b"v" * 20_000))
-            return min(metric_total(each, "cairn_raft_first_index") for each in others) > beyond
-
-        others = [each for each in three.members if each is not member]
         installed = metric_total(member, "cairn_snapshots_installed_total")
-        beyond = metric_total(member, "cairn_raft_last_index") + 1500
         member.pause()
-        wait_until(overflow_the_log, 2 * PATIENCE_SECONDS, "the log to be cut")
-        register(writer, name, "b", 2, version="2")
+        put(20, b"v" * 1_000_000)  # The sockets hold less, so the member gets nothing that follows.
         configure(writer, name, split={"1": 3, "2": 1})
-        beyond = metric_total(others[0], "cairn_raft_last_index")
-        wait_until(overflow_the_log, 2 * PATIENCE_SECONDS, "the log to be cut behind the changes")
+        register(writer, name, "b", 2, version="2")
+        last = max(metric_total(each, "cairn_raft_last_index") for each in others)
+        wait_until(lambda: is_cut_behind(last), 2 * PATIENCE_SECONDS, "the logs to be cut")
         member.resume()
-        assert wait_for_shares(stream, [{1: 75, 2: 25}]) in ([], [[{1: 50, 2: 50}]], [[{1: 100}]])
+        assert shares(stream.receive(EDS)[0]) == [{1: 75, 2: 25}]
         assert metric_total(member, "cairn_snapshots_installed_total") > installed
         register(writer, name, "b", 3, version="2")
         assert shares(stream.receive(EDS)[0]) == [{1: 75, 3: 25}]

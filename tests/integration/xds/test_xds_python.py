@@ -166,7 +166,10 @@ def test_a_hash_policy_sends_equal_keys_to_one_instance(root, program, port, nam
 
 
 def test_updates_continue_when_the_clients_member_is_killed(server, port):
-    with AuthCluster(server, 3) as cluster, contextlib.closing(Program("ipv4:" + ",".join(cluster.endpoints))) as program:
+    with (
+        AuthCluster(server, 3) as cluster,
+        contextlib.closing(Program("ipv4:" + ",".join(cluster.endpoints))) as program,
+    ):
         register(cluster.root, "web", "a", port["a"])
         program.wait_for("web", "a")
         (serving,) = (i for i, member in enumerate(cluster.root.Xds.GetXdsStatus().members) if member.clients)
@@ -185,7 +188,11 @@ def test_a_client_logs_in_by_certificate_and_a_forbidden_service_breaks_no_other
         identity = cluster.ca.issue("shop", usage="clientAuth")
         register(root, "web", "a", port["a"])
         register(root, "secret", "b", port["b"])
-        files = {"ca_certificate_file": cluster.trusted, "certificate_file": identity.cert, "private_key_file": identity.key}
+        files = {
+            "ca_certificate_file": cluster.trusted,
+            "certificate_file": identity.cert,
+            "private_key_file": identity.key,
+        }
         credentials = {"type": "tls", "config": {key: str(path) for key, path in files.items()}}
         with contextlib.closing(Program(cluster.endpoints[0], credentials)) as program:
             assert program.calls("secret", 1) == {"UNAVAILABLE": 1}

@@ -75,29 +75,42 @@ def test_a_stream_ends_when_it_loses_a_right_that_it_uses(guarded, stream, name,
     assert code == "PERMISSION_DENIED" and f'service read on "{name}/web"' in text
 
 
-def test_reads_and_refusals_are_audited_once(guarded, stream, name):
-    def events():
-        lines = [json.loads(line) for line in guarded.audit.read_text().splitlines()]
-        return [(line["target"], line["result"]) for line in lines if (line["user"], line["call"]) == (name, ADS)]
+def audited(cluster, user):
+    lines = [json.loads(line) for line in cluster.audit.read_text().splitlines()]
+    own = [line for line in lines if (line["user"], line["api"], line["call"]) == (user, "xds", ADS)]
+    return [(line["target"], line["result"]) for line in own]
 
+
+def test_a_stream_audits_only_its_first_100_refusals(guarded, stream, name):
+    for turn in range(3):
+        stream.ask(CDS, [f"{name}/{turn}-{number}" for number in range(500)])
+    stream.ask(CDS, [f"{name}/web"])
+    last = (f'service read on "{name}/web"', "ok")
+    wait_until(lambda: last in audited(guarded, name), PATIENCE_SECONDS, "the audit log")
+    assert len(audited(guarded, name)) == 101
+
+
+def test_reads_and_refusals_are_audited_once(guarded, stream, name):
     refusals = metric_total(guarded.members[0], "cairn_auth_refusals_total")
     stream.ask(CDS, [f"{name}/{service}" for service in ("later", "secret", "web")])
     configure(guarded.root, "later", name, policy="maglev")
     grant(guarded.root, name, "service read", name, "later")
     stream.receive(CDS)
-    wait_until(lambda: len(events()) >= 4, PATIENCE_SECONDS, "the audit log")
+    wait_until(lambda: len(audited(guarded, name)) >= 4, PATIENCE_SECONDS, "the audit log")
     denied = "etcdserver: permission denied"
     expected = [("later", denied), ("secret", denied), ("web", "ok"), ("later", "ok")]
-    assert events() == [(f'service read on "{name}/{service}"', result) for service, result in expected]
+    assert audited(guarded, name) == [(f'service read on "{name}/{service}"', result) for service, result in expected]
     assert metric_total(guarded.members[0], "cairn_auth_refusals_total") == refusals + 2
 
 
-def test_the_status_needs_cluster_read_and_names_users_and_forbidden_services(guarded, stream, name):
+def test_the_status_needs_cluster_read_and_names_users_and_forbidden_services(guarded, stream, stack, name):
+    stream.ask(EDS, [f"{name}/web"])
+    later = stack.enter_context(Ads(guarded.endpoints[0], token=fixed_token(guarded.root, name)))
     for type_url in (CDS, EDS):
-        stream.ask(type_url, [f"{name}/secret"])
-    user = guarded.caller().log_in(name)
+        later.ask(type_url, [f"{name}/secret"])
+    user = guarded.user(f"{name}-operator")
     assert outcome(user.Xds.GetXdsStatus)[0] == "PERMISSION_DENIED"
-    grant(guarded.root, name, "cluster read")
-    (member,) = user.Xds.GetXdsStatus(namespace=name).members
+    grant(guarded.root, f"{name}-operator", "cluster read")
+    (member,) = user.Xds.GetXdsStatus(namespace=name, limit=1).members
     assert [(client.user, list(client.forbidden)) for client in member.clients] == [(name, [f"{name}/secret"])]
-    assert not member.services
+    assert [service.service for service in member.services] == ["web"]
