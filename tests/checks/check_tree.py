@@ -35,6 +35,7 @@ MAY_READ_WALL_CLOCK = {
     "server/wire/http/http_core.cc",
     "server/api/metrics/process_stats.cc",
     "server/api/v2keys/v2_answer.cc",
+    "server/api/xds/xds_requests.cc",
     "server/api/access/caller_lists.cc",
     "server/access_control.cc",
     "server/services/access/accounts.cc",

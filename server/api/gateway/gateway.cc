@@ -71,8 +71,8 @@ constexpr EtcdPath kEtcdPaths[] = {
     {"election/resign", "/v3electionpb.Election/Resign"},
 };
 
-constexpr std::string_view kCairnServices[] = {"/cairn.v1.Access/", "/cairn.v1.Admin/",
-                                               "/cairn.v1.Overview/", "/cairn.v1.Xds/"};
+constexpr std::string_view kCairnServices[] = {"/cairn.v1.Access/", "/cairn.v1.Admin/", "/cairn.v1.Overview/",
+                                               "/cairn.v1.Xds/"};
 
 // The requests of these services carry keys and values, or come as a stream.
 constexpr std::string_view kServicesWithLargeBodies[] = {"/etcdserverpb.KV/", "/etcdserverpb.Watch/",
