@@ -90,7 +90,7 @@ write_variables() {
 
 [ "$secure" = no ] || make_secrets
 
-# The first member opens the registry's other doors, on their usual ports as far as those are free.
+# The first member serves the other APIs, on their usual ports as far as those are free.
 doors=()
 open_doors=
 # open_door FLAG SCHEME PORT WHAT
@@ -105,6 +105,8 @@ open_door() {
 open_door --listen-registry-urls "$scheme" $((8080 + offset)) "registry over HTTP"
 open_door --listen-consul-urls "$scheme" $((8500 + offset)) "Consul's HTTP API"
 open_door --listen-dns-urls dns $((8600 + offset)) "DNS"
+open_door --listen-eureka-urls "$scheme" $((8761 + offset)) "Eureka"
+open_door --listen-spring-config-urls "$scheme" $((8888 + offset)) "Spring Cloud Config"
 
 pids=()
 stop() {
@@ -195,6 +197,8 @@ $open_doors
 Data and logs: $dir/   Ctrl-C stops it.
 
 TEXT
+# shellcheck disable=SC2016 # The reader's shell expands these variables.
+curl_as_root='curl --cacert "$CAIRN_CACERT" --cert "$CAIRN_CERT" --key "$CAIRN_KEY"'
 [ "$secure" = no ] || cat <<TEXT
 Every port except DNS needs TLS and a client certificate from data/secure/certs/.
 The first password of user root is in $password_file.
@@ -205,7 +209,12 @@ Try, in another terminal:
   build/cairn put greeting hello
   build/cairn user add web-app --no-password
   build/cairn cert issue --client web-app --dir data/secure/certs
-  curl --cacert "\$CAIRN_CACERT" --cert "\$CAIRN_CERT" --key "\$CAIRN_KEY" https://127.0.0.1:$((8080 + offset))/kv/greeting
+  $curl_as_root https://127.0.0.1:$((8080 + offset))/kv/greeting
+  build/cairn service register web 10.0.0.1:80 --id web-1
+  $curl_as_root https://127.0.0.1:$((8761 + offset))/eureka/apps/WEB
+  build/cairn config set acme/prod/shop greeting hello
+  $curl_as_root https://127.0.0.1:$((8888 + offset))/acme/shop/prod
+  build/cairn xds bootstrap           # lets a gRPC program dial xds:///web
   etcdctl endpoint status -w table
 TEXT
 [ "$secure" = yes ] || cat <<TEXT
@@ -219,6 +228,10 @@ Try, in another terminal:
   curl -d '{"name": "web", "address": "10.0.0.1:80"}' http://127.0.0.1:$((8080 + offset))/register
   curl http://127.0.0.1:$((8080 + offset))/discover/web
   dig @127.0.0.1 -p $((8600 + offset)) web.service.cairn SRV
+  curl http://127.0.0.1:$((8761 + offset))/eureka/apps/WEB
+  build/cairn config set acme/prod/shop greeting hello
+  curl http://127.0.0.1:$((8888 + offset))/acme/shop/prod
+  build/cairn xds bootstrap           # lets a gRPC program dial xds:///web
   ETCDCTL_API=3 etcdctl --endpoints $endpoints endpoint status -w table
 TEXT
 [ -x build/cairn ] || printf '\nbuild/cairn is not built yet. The members already serve all other clients.\n'

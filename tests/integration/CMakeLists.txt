@@ -152,6 +152,7 @@ set_property(TEST integration_upgrade APPEND PROPERTY LABELS levels)
 set_tests_properties(integration_upgrade PROPERTIES COST 100) # It waits for over a minute, so it starts early.
 integration_test(paused_leader cluster/test_paused_leader.py)
 integration_test(tutorial manual/test_tutorial.py TIMEOUT 300)
+integration_test(run_examples manual/test_run_examples.py TIMEOUT 300)
 integration_test(registry_page manual/test_registry_page.py)
 integration_test(security_page manual/test_security_page.py TIMEOUT 300)
 integration_test(agent agent/test_agent.py)
