@@ -71,8 +71,7 @@ constexpr EtcdPath kEtcdPaths[] = {
     {"election/resign", "/v3electionpb.Election/Resign"},
 };
 
-constexpr std::string_view kCairnServices[] = {"/cairn.v1.Access/", "/cairn.v1.Admin/", "/cairn.v1.Overview/",
-                                               "/cairn.v1.Xds/"};
+constexpr std::string_view kServicesWithOwnRoutes[] = {"/cairn.v1.Config/", "/cairn.v1.Registry/"};
 
 // The requests of these services carry keys and values, or come as a stream.
 constexpr std::string_view kServicesWithLargeBodies[] = {"/etcdserverpb.KV/", "/etcdserverpb.Watch/",
@@ -101,7 +100,8 @@ void RegisterGateway(HttpRouter& router, const rpc::Server& server, Loop& loop,
     // etcd's methods word their own refusals, and a watch's stream outlives a refused watch.
     const RouteRule rule(route.rule, route.traits | (route.dialect == &kEtcdDialect ? kGuardsOwnReads : 0));
     router.UseDialect(*route.dialect);
-    if (method->unary && BelongsTo(*method, kCairnServices))
+    const bool is_cairns = method->path.starts_with("/cairn.v1.");
+    if (method->unary && is_cairns && !BelongsTo(*method, kServicesWithOwnRoutes))
       router.Add("POST", method->path, rule, serve, max_body_bytes);
     if (!options.serves_etcd) continue;
     for (const EtcdPath& etcd : kEtcdPaths) {

@@ -1,6 +1,6 @@
 // The HTTP routes that call gRPC methods with JSON: etcd's gateway under /v3/ and /v3beta/, and the unary
-// methods of cairn.v1.Access, Admin and Overview at /cairn.v1.SERVICE/METHOD. Each route has the rule of its
-// method.
+// methods of cairn.v1 at /cairn.v1.SERVICE/METHOD. Registry and Config have HTTP routes of their own instead.
+// Each route has the rule of its method.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_GATEWAY_GATEWAY_H_
