@@ -6,12 +6,11 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "common/check.h"
 #include "server/api/console/console_files.h"
+#include "server/wire/http/accepts_gzip.h"
 #include "server/wire/rpc/compression.h"
 
 namespace cairn::server {
@@ -23,18 +22,6 @@ constexpr std::string_view kConsolePolicy =
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; "
     "trusted-types 'none'";
 constexpr size_t kMaxConsoleFileBytes = size_t{4} << 20;
-
-bool AcceptsGzip(const HttpRequest& request) {
-  const std::string* accepted = request.Header("accept-encoding");
-  if (accepted == nullptr) return false;
-  for (const auto& coding : absl::StrSplit(*accepted, ',')) {
-    const std::pair<std::string, std::string> parts = absl::StrSplit(coding, ';');
-    if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(parts.first), "gzip")) continue;
-    // The weight "q=0" refuses the coding.
-    return parts.second.empty() || parts.second.find_first_of("123456789") != std::string::npos;
-  }
-  return false;
-}
 
 HttpResponse ConsoleResponse(const HttpRequest& request) {
   const auto files = ConsoleFiles();

@@ -1,6 +1,7 @@
 #include "server/api/eureka/answer.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -14,20 +15,20 @@ class Composer {
   Composer(View& view, const Question& question, const Visible& visible, RenderBudget* budget)
       : view_(view), question_(question), format_(question.format), visible_(visible), budget_(*budget) {}
 
-  std::optional<HttpResponse> Compose() {
+  absl::StatusOr<Document> Compose() {
     if (question_.subject == Subject::kInstance) return OneInstance();
     Select();
     const bool is_one = question_.subject == Subject::kApplication;
-    if (is_one && selected_.empty()) return EmptyResponse(404);
+    if (is_one && selected_.empty()) return absl::NotFoundError("");
     const Frame frame =
         is_one ? RootFrame(format_, "application") : ListFrame(format_, view_.revision().value(), counts_);
     body_.Add(frame.begin);
     for (const Selection& selection : selected_) {
       if (&selection != &selected_.front()) body_.Add(SeparatorOf(format_));
-      if (!AddApplication(selection)) return std::nullopt;
+      if (!AddApplication(selection)) return absl::ResourceExhaustedError("");
     }
     body_.Add(frame.end);
-    return Response();
+    return body_.Finish();
   }
 
  private:
@@ -92,19 +93,25 @@ class Composer {
   }
 
   bool AddPage(Page& page) {
-    const auto is_shown = [this](const Entry* entry) { return Shows(*entry); };
-    if (is_by_vip() &&
-        static_cast<size_t>(std::ranges::count_if(page.entries, is_shown)) != page.Size(kind())) {
-      body_.Add(Render(page));
-      return true;
-    }
-    std::optional<GzipPart>& part = page.Part(kind(), format_);
+    std::optional<GzipPart>& part = PartOf(page);
     if (!part.has_value()) {
-      if (budget_.rendered >= budget_.max_instances) return false;
+      if (budget_.bytes >= budget_.max_bytes) return false;
       part = Render(page);
+      budget_.bytes += part->text_bytes;
     }
     body_.Add(*part);
     return true;
+  }
+
+  std::optional<GzipPart>& PartOf(Page& page) const {
+    constexpr size_t kMaxVipParts = 8;
+    const auto is_shown = [this](const Entry* entry) { return Shows(*entry); };
+    if (!is_by_vip() ||
+        static_cast<size_t>(std::ranges::count_if(page.entries, is_shown)) == page.Size(kind()))
+      return page.Part(kind(), format_);
+    const Page::VipPartKey key(question_.subject == Subject::kSecureVip, question_.name, format_);
+    if (page.vip_parts.size() >= kMaxVipParts && !page.vip_parts.contains(key)) page.vip_parts.clear();
+    return page.vip_parts[key];
   }
 
   GzipPart Render(const Page& page) {
@@ -112,32 +119,25 @@ class Composer {
     for (const Entry* entry : page.entries) {
       if (!Shows(*entry)) continue;
       AppendInstance(format_, entry->instance->shown, entry->action, &text);
-      ++budget_.rendered;
+      ++budget_.instances;
     }
     return CompressPart(text);
   }
 
-  HttpResponse OneInstance() {
+  absl::StatusOr<Document> OneInstance() {
     for (auto [at, end] = Candidates(); at != end; ++at) {
       const auto found = at->second.entries.find(question_.name);
       if (found == at->second.entries.end() || !Shows(found->second) || !Shows(*found->second.page)) continue;
       std::string text;
       AppendInstance(format_, found->second.instance->shown, found->second.action, &text);
-      ++budget_.rendered;
+      ++budget_.instances;
       const Frame frame = RootFrame(format_, "instance");
       body_.Add(frame.begin);
       body_.Add(text);
       body_.Add(frame.end);
-      return Response();
+      return body_.Finish();
     }
-    return EmptyResponse(404);
-  }
-
-  HttpResponse Response() {
-    HttpResponse response = HttpResponse::Text(200, question_.gzip ? body_.TakeGzip() : body_.TakeText());
-    response.content_type = format_ == Format::kJson ? "application/json" : "application/xml";
-    if (question_.gzip) response.headers.emplace_back("Content-Encoding", "gzip");
-    return response;
+    return absl::NotFoundError("");
   }
 
   View& view_;
@@ -152,8 +152,8 @@ class Composer {
 
 }  // namespace
 
-std::optional<HttpResponse> ComposeAnswer(View& view, const Question& question, const Visible& visible,
-                                          RenderBudget* budget) {
+absl::StatusOr<Document> ComposeAnswer(View& view, const Question& question, const Visible& visible,
+                                       RenderBudget* budget) {
   return Composer(view, question, visible, budget).Compose();
 }
 

@@ -7,9 +7,9 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 
+#include "absl/status/statusor.h"
 #include "server/api/eureka/view.h"
 #include "server/core/kernel/visible.h"
 #include "server/wire/http/http_message.h"
@@ -26,19 +26,19 @@ struct Question {
   std::string application = {};  // in upper case; empty: any
   std::string name = {};         // of the instance or the VIP
   Format format = Format::kXml;
-  bool gzip = false;
 };
 
 // Lets a long answer take several iterations of the loop.
 struct RenderBudget {
-  size_t max_instances;
-  size_t rendered = 0;
+  size_t max_bytes;
+  size_t bytes = 0;
+  size_t instances = 0;
 };
 
-// Returns nullopt if the budget is used up. The view keeps the rendered pages, so a further call gets
-// further.
-std::optional<HttpResponse> ComposeAnswer(View& view, const Question& question, const Visible& visible,
-                                          RenderBudget* budget);
+// Returns NOT_FOUND for an unknown application or instance, and RESOURCE_EXHAUSTED if the budget is used up.
+// The view keeps the rendered pages, so a further call gets further.
+absl::StatusOr<Document> ComposeAnswer(View& view, const Question& question, const Visible& visible,
+                                       RenderBudget* budget);
 
 // Java's clients parse any body as the object that they asked for, also that of an error.
 HttpResponse EmptyResponse(int status);

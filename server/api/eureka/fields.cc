@@ -2,10 +2,8 @@
 
 #include <limits>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "common/absl_view.h"
 #include "common/names/limits.h"
 
@@ -65,14 +63,6 @@ int64_t StoredNumber(const v1::Instance& instance, const std::string& key, int64
 
 int64_t DirtyTimestamp(const v1::Instance& instance) {
   return StoredNumber(instance, kDirtyKey, 0, std::numeric_limits<int64_t>::max());
-}
-
-bool HasVip(const v1::Instance& instance, const std::string& key, std::string_view vip) {
-  for (const absl::string_view one :
-       absl::StrSplit(ToAbsl(StoredText(instance, key, instance.service())), ',')) {
-    if (absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(one), ToAbsl(vip))) return true;
-  }
-  return false;
 }
 
 }  // namespace cairn::server::eureka

@@ -13,15 +13,14 @@
 #include <string_view>
 
 #include "proto/cairn/v1/registry.pb.h"
+#include "server/services/registry/vips.h"
 
 namespace cairn::server::eureka {
 
 // The keys of metadata that hold Eureka's own fields. A field with its default value has no key.
 inline constexpr char kHostKey[] = "eureka-host";
-inline constexpr char kVipKey[] = "eureka-vip";
-inline constexpr char kSecureVipKey[] = "eureka-svip";
 inline constexpr char kStatusKey[] = "eureka-status";  // if CRITICAL means another status than DOWN
-inline constexpr char kDirtyKey[] = "eureka-dirty";
+inline constexpr char kDirtyKey[] = "eureka-dirty";    // Every registration through this API has it.
 inline constexpr char kRenewalKey[] = "eureka-renewal";
 inline constexpr char kCountryKey[] = "eureka-country";
 inline constexpr char kDataCenterKey[] = "eureka-dc";
@@ -74,8 +73,6 @@ std::string_view StoredText(const v1::Instance& instance, const std::string& key
 int64_t StoredNumber(const v1::Instance& instance, const std::string& key, int64_t fallback, int64_t max);
 // Returns lastDirtyTimestamp, or 0 if the instance has none.
 int64_t DirtyTimestamp(const v1::Instance& instance);
-// `key` is kVipKey or kSecureVipKey. An instance may have several VIPs, separated by commas.
-bool HasVip(const v1::Instance& instance, const std::string& key, std::string_view vip);
 
 }  // namespace cairn::server::eureka
 

@@ -66,20 +66,19 @@ void GzipJoiner::StorePending() {
   pending_.clear();
 }
 
-std::string GzipJoiner::TakeGzip() {
+Document GzipJoiner::Finish() {
   StorePending();
   gzip_ += kLastEmptyBlock;
   AppendLowBytes(crc_, 4, &gzip_);
   AppendLowBytes(text_bytes_, 4, &gzip_);
-  return std::move(gzip_);
+  return {std::move(gzip_), text_bytes_};
 }
 
-std::string GzipJoiner::TakeText() {
-  if (text_bytes_ == 0) return std::move(pending_);
-  const std::string gzip = TakeGzip();
+std::string TextOf(const Document& document) {
   std::string text;
-  text.reserve(text_bytes_ + (16 << 10));  // Gunzip may grow the text by one block beyond its size.
-  CAIRN_CHECK(rpc::Gunzip(gzip, text_bytes_, &text) == rpc::GunzipResult::kOk) << "the parts are not gzip";
+  text.reserve(document.text_bytes + (16 << 10));  // Gunzip may grow the text by one block beyond its size.
+  CAIRN_CHECK(rpc::Gunzip(document.gzip, document.text_bytes, &text) == rpc::GunzipResult::kOk)
+      << "the parts are not gzip";
   return text;
 }
 

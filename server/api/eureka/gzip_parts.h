@@ -21,6 +21,14 @@ struct GzipPart {
 
 GzipPart CompressPart(std::string_view text);
 
+struct Document {
+  std::string gzip;
+  size_t text_bytes = 0;
+  bool is_compact = false;  // Compressing it again would gain nothing.
+};
+
+std::string TextOf(const Document& document);
+
 class GzipJoiner {
  public:
   GzipJoiner();
@@ -29,9 +37,8 @@ class GzipJoiner {
   void Add(std::string_view text) { pending_ += text; }
   void Add(const GzipPart& part);
 
-  // Each of these ends the use of the object.
-  std::string TakeGzip();
-  std::string TakeText();
+  // Ends the use of the object.
+  Document Finish();
 
  private:
   void StorePending();

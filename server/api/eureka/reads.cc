@@ -6,32 +6,34 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
-#include "absl/strings/strip.h"
+#include "absl/strings/str_cat.h"
 #include "common/names/names.h"
+#include "server/wire/http/accepts_gzip.h"
 #include "server/wire/http/http_error.h"
+#include "server/wire/rpc/compression.h"
 
 namespace cairn::server::eureka {
 namespace {
 
 constexpr size_t kMaxAnswers = 256;
 constexpr size_t kMaxAnswerBytes = 4 << 20;  // of all cached answers together
-constexpr size_t kFirstRenderBudget = 256;
+constexpr size_t kFirstRenderBytes = 256 << 10;
+constexpr size_t kMaxTextBytesOnLoop = 1 << 20;  // A worker inflates a longer answer.
+constexpr size_t kMaxTextBytes = 64 << 20;
+constexpr size_t kMaxInflatingBytes = 256 << 20;  // of all texts that wait for a worker
 // The view is freed after this many retention times without a read, at the earliest.
 constexpr int kIdleRetentions = 3;
 
-bool AcceptsGzip(const HttpRequest& request) {
-  const std::string* header = request.Header("accept-encoding");
-  if (header == nullptr) return false;
-  for (const absl::string_view offer : absl::StrSplit(*header, ',')) {
-    const std::pair<absl::string_view, absl::string_view> parts = absl::StrSplit(offer, ';');
-    if (!absl::EqualsIgnoreCase(absl::StripAsciiWhitespace(parts.first), "gzip")) continue;
-    double quality = 0;
-    return !absl::SimpleAtod(absl::StripPrefix(absl::StripAsciiWhitespace(parts.second), "q="), &quality) ||
-           quality > 0;
-  }
-  return false;
+// A list of many small parts compresses far better as a whole. That pays once a second client asks for it.
+void CompressAsWhole(Document& document) {
+  constexpr size_t kMinGzipBytes = 8 << 10;
+  constexpr size_t kGoodRatio = 10;
+  if (std::exchange(document.is_compact, true) || document.gzip.size() < kMinGzipBytes) return;
+  if (document.text_bytes > kMaxTextBytesOnLoop || document.gzip.size() < document.text_bytes / kGoodRatio)
+    return;
+  std::string whole = rpc::Gzip(TextOf(document));
+  if (whole.size() < document.gzip.size())
+    document.gzip = std::string(whole);  // The copy has no spare capacity.
 }
 
 std::string WithoutFinalSlash(std::string_view path) {
@@ -84,10 +86,14 @@ void Reads::Begin(Question question, const HttpRequest& request, HttpReply reply
   ++reads_;
   const std::string* accept = request.Header("accept");
   question.format = accept != nullptr && absl::StrContains(*accept, "json") ? Format::kJson : Format::kXml;
-  question.gzip = AcceptsGzip(request);
+
   // A list needs no right beyond the rule of its route.
   const bool is_list = question.application.empty();
-  Refresh({std::move(question), std::move(reply), kFirstRenderBudget, is_list});
+  Refresh({.question = std::move(question),
+           .reply = std::move(reply),
+           .accepts_gzip = AcceptsGzip(request),
+           .is_authorized = is_list,
+           .max_render_bytes = kFirstRenderBytes});
 }
 
 // Both calls of the registry fail while this member's catalog is incomplete. An incomplete list would make
@@ -96,11 +102,13 @@ void Reads::Refresh(Call call) {
   v1::ListServicesRequest request;
   request.mutable_read()->set_stale(true);
   if (view_.has_value() && view_->IsCurrent()) {
+    // A current view means a complete catalog, so this barrier calls back at once and the view stays valid.
     return context_.registry.Barrier(
         context_.member, request.read(),
         lifetime_.Guard(
             [this, call = std::move(call)](const absl::StatusOr<v1::RegistryHeader>& header) mutable {
               if (!header.ok()) return call.reply(JsonError(503, header.status(), ""));
+              call.age_ms = header->age_ms();
               Answer(std::move(call));
             }));
   }
@@ -110,6 +118,7 @@ void Reads::Refresh(Call call) {
           [this, call = std::move(call)](const absl::StatusOr<v1::ListServicesResponse>& services) mutable {
             if (!services.ok()) return call.reply(JsonError(503, services.status(), ""));
             Update(*services);
+            call.age_ms = services->header().age_ms();
             Answer(std::move(call));
           }));
 }
@@ -150,25 +159,64 @@ void Reads::Answer(Call call) {
   was_read_ = true;
   if (!call.is_authorized) return Authorize(std::move(call));
   if (view_->Expire(loop_.Now())) ForgetAnswers();
-  const Visible visible = context_.kernel.VisibleTo(call.reply.caller(), internal::SERVICE_READ);
+  // The server ends the call if the caller loses one of these rights.
+  if (!call.visible.has_value())
+    call.visible = context_.kernel.VisibleTo(call.reply.caller(), internal::SERVICE_READ);
+  const Visible visible = *call.visible;
   // Only a new answer can tell that role `anonymous` has made it longer.
   const auto cached = visible.UsesAnonymous() ? answers_.end() : answers_.find({call.question, visible.id()});
-  if (cached != answers_.end()) return call.reply(cached->second);
-  RenderBudget budget{call.max_rendered};
-  std::optional<HttpResponse> answer = ComposeAnswer(*view_, call.question, visible, &budget);
-  rendered_ += budget.rendered;
-  if (!answer.has_value()) {
+  if (cached != answers_.end()) {
+    answer_bytes_ -= cached->second.gzip.size();
+    CompressAsWhole(cached->second);
+    answer_bytes_ += cached->second.gzip.size();
+    return Send(cached->second, std::move(call));
+  }
+  RenderBudget budget{.max_bytes = call.max_render_bytes};
+  absl::StatusOr<Document> answer = ComposeAnswer(*view_, call.question, visible, &budget);
+  rendered_ += budget.instances;
+  if (absl::IsNotFound(answer.status())) return call.reply(EmptyResponse(404));
+  if (!answer.ok()) {
     // The budget grows, so the call ends even if pages keep changing.
-    call.max_rendered += kFirstRenderBudget / 4;
+    call.max_render_bytes += kFirstRenderBytes / 4;
     return loop_.Post(
         lifetime_.Guard([this, call = std::move(call)]() mutable { Refresh(std::move(call)); }));
   }
   Remember(call.question, visible, *answer);
-  call.reply(*std::move(answer));
+  Send(*std::move(answer), std::move(call));
 }
 
-void Reads::Remember(const Question& question, const Visible& visible, const HttpResponse& answer) {
-  const size_t bytes = question.application.size() + question.name.size() + answer.body.size();
+void Reads::Send(Document answer, Call call) {
+  HttpResponse response;
+  response.content_type = call.question.format == Format::kJson ? "application/json" : "application/xml";
+  if (call.age_ms > 0) response.headers.emplace_back("x-cairn-stale-ms", std::to_string(call.age_ms));
+  const size_t bytes = answer.text_bytes;
+  if (call.accepts_gzip || bytes <= kMaxTextBytesOnLoop) {
+    if (call.accepts_gzip) response.headers.emplace_back("Content-Encoding", "gzip");
+    response.body = call.accepts_gzip ? std::move(answer.gzip) : TextOf(answer);
+    return call.reply(std::move(response));
+  }
+  const std::string hint = "send Accept-Encoding: gzip";
+  if (bytes > kMaxTextBytes) {
+    return call.reply(JsonError(
+        406,
+        absl::OutOfRangeError(absl::StrCat("the answer has ", bytes, " bytes without compression: at most ",
+                                           kMaxTextBytes, " are allowed")),
+        hint));
+  }
+  if (inflating_bytes_ + bytes > kMaxInflatingBytes)
+    return call.reply(
+        JsonError(absl::UnavailableError("too many large answers without compression are under way"), hint));
+  inflating_bytes_ += bytes;
+  const auto shared = std::make_shared<HttpResponse>(std::move(response));
+  loop_.Offload([shared, answer = std::move(answer)] { shared->body = TextOf(answer); },
+                lifetime_.Guard([this, shared, bytes, reply = std::move(call.reply)]() mutable {
+                  inflating_bytes_ -= bytes;
+                  reply(std::move(*shared));
+                }));
+}
+
+void Reads::Remember(const Question& question, const Visible& visible, const Document& answer) {
+  const size_t bytes = question.application.size() + question.name.size() + answer.gzip.size();
   if (bytes > kMaxAnswerBytes / 2 || visible.UsesAnonymous()) return;
   if (answers_.size() >= kMaxAnswers || answer_bytes_ + bytes > kMaxAnswerBytes) ForgetAnswers();
   answers_.emplace(std::pair(question, visible.id()), answer);

@@ -41,8 +41,11 @@ class Reads {
   struct Call {
     Question question;
     HttpReply reply;
-    size_t max_rendered;  // instances in one iteration of the loop
+    bool accepts_gzip;
     bool is_authorized;
+    size_t max_render_bytes;  // in one iteration of the loop
+    uint64_t age_ms = 0;      // of this member's data
+    std::optional<Visible> visible = std::nullopt;
   };
 
   void Begin(Question question, const HttpRequest& request, HttpReply reply);
@@ -51,7 +54,8 @@ class Reads {
   void Update(const v1::ListServicesResponse& services);
   void Authorize(Call call);
   void Answer(Call call);
-  void Remember(const Question& question, const Visible& visible, const HttpResponse& answer);
+  void Send(Document answer, Call call);
+  void Remember(const Question& question, const Visible& visible, const Document& answer);
   void ForgetAnswers();
   void FreeViewWhenIdle();
 
@@ -60,8 +64,9 @@ class Reads {
   const absl::Duration delta_retention_;
   std::optional<View> view_;
   // The answers of the view in its current state, by question and Visible::id().
-  std::map<std::pair<Question, uint64_t>, HttpResponse> answers_;
+  std::map<std::pair<Question, uint64_t>, Document> answers_;
   size_t answer_bytes_ = 0;
+  size_t inflating_bytes_ = 0;
   bool was_read_ = false;  // since idle_timer_ was set
   std::unique_ptr<Timer> idle_timer_;
   uint64_t reads_ = 0;

@@ -43,14 +43,15 @@ class InstanceReader {
     ReadMetadata();
     for (const PlainField& field : kPlainFields) Store(field.key, Text(root_, field.name), "");
     StoreNumber(kCountryKey, Number(root_, "countryId", kDefaultCountry, kMaxJavaInt), kDefaultCountry);
-    StoreNumber(kDirtyKey, Number(root_, "lastDirtyTimestamp", 0, std::numeric_limits<int64_t>::max()), 0);
+    Store(kDirtyKey,
+          std::to_string(Number(root_, "lastDirtyTimestamp", 0, std::numeric_limits<int64_t>::max())), "");
     const InstanceStatus status = StatusIn("status").value_or(InstanceStatus::kUp);
     instance_.set_state(StateOf(status));
     if (StateOf(status) == v1::INSTANCE_STATE_CRITICAL)
       Store(kStatusKey, std::string(NameOf(status)), "DOWN");
     std::optional<InstanceStatus> overridden = StatusIn("overriddenStatus");
     if (!overridden.has_value()) overridden = StatusIn("overriddenstatus");
-    if (overridden == InstanceStatus::kUnknown) overridden.reset();
+    if (overridden == InstanceStatus::kUnknown || overridden == InstanceStatus::kUp) overridden.reset();
     if (!problem_.ok()) return problem_;
     return Registration{std::move(instance_), overridden};
   }

@@ -16,7 +16,7 @@ namespace cairn::server::eureka {
 
 struct Registration {
   v1::Instance instance;
-  std::optional<InstanceStatus> overridden;  // never UNKNOWN, by which clients mean no override
+  std::optional<InstanceStatus> overridden;  // never UP or UNKNOWN, which both mean no override
 };
 
 // `body` is JSON or XML. `app` comes from the path. The registry checks its own limits later.

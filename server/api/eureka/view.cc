@@ -37,7 +37,7 @@ void MarkChanged(Entry& entry, Action action, absl::Duration recent_until) {
   entry.is_recent = true;
   entry.recent_until = recent_until;
   entry.page->is_changed = true;
-  entry.page->parts = {};
+  entry.page->DropParts();
 }
 
 void CountAgain(Page& page) {
@@ -103,7 +103,7 @@ void View::UpdateApplication(Application& application, absl::Duration recent_unt
       const bool is_listed = entry.instance != nullptr && entry.action != Action::kDeleted;
       if (is_listed && &entry.instance->whole() == &instance) return true;
       entry.instance = registry_.FindInstance(kDefaultNamespace, service, instance.id());
-      if (entry.page != nullptr) entry.page->parts = {};
+      if (entry.page != nullptr) entry.page->DropParts();
       MoveToPageOf(service, application, entry);
       MarkChanged(entry, is_listed ? Action::kModified : Action::kAdded, recent_until);
       return true;
@@ -148,6 +148,7 @@ size_t View::part_bytes() const {
   size_t bytes = 0;
   for (const auto& [name, application] : applications_) {
     for (const Page& page : application.pages) {
+      for (const auto& [key, part] : page.vip_parts) bytes += part.has_value() ? part->blocks.size() : 0;
       for (const auto& of_kind : page.parts) {
         for (const std::optional<GzipPart>& part : of_kind)
           bytes += part.has_value() ? part->blocks.size() : 0;

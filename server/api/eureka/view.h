@@ -17,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "absl/container/node_hash_map.h"
@@ -44,6 +45,12 @@ struct Entry {
 };
 
 struct Page {
+  using VipPartKey = std::tuple<bool, std::string, Format>;  // The first field is true for a secure VIP.
+
+  void DropParts() {
+    parts = {};
+    vip_parts.clear();
+  }
   size_t Size(ListKind kind) const { return sizes[static_cast<size_t>(kind)]; }
   std::optional<GzipPart>& Part(ListKind kind, Format format) {
     return parts[static_cast<size_t>(kind)][static_cast<size_t>(format)];
@@ -56,6 +63,7 @@ struct Page {
   std::array<size_t, 2> sizes = {};
   absl::Duration first_expiry = absl::InfiniteDuration();
   std::array<std::array<std::optional<GzipPart>, 2>, 2> parts;
+  std::map<VipPartKey, std::optional<GzipPart>> vip_parts;  // for VIPs that only some of the entries have
 };
 
 struct Application {

@@ -120,18 +120,24 @@ class Change : public std::enable_shared_from_this<Change> {
 
   // nullopt removes the override.
   void Override(std::optional<InstanceStatus> status) {
-    Run([this, status](const CatalogInstance* /*stored*/) { SetOverride(status); });
+    Run([this, status](const CatalogInstance* stored) {
+      status == InstanceStatus::kUp ? PutInService(*stored) : SetOverride(status);
+    });
   }
 
   void AddMetadata(const std::vector<std::pair<std::string, std::string>>& pairs) {
     Run([this, pairs](const CatalogInstance* stored) {
+      // A registration would restart another API's TTL and checks, and outdate its owner's generation.
+      const bool is_monitored = stored->shown.ttl_s() != 0 || !stored->shown.checks().empty();
+      if (is_monitored && StoredText(stored->shown, kDirtyKey).empty()) {
+        return reply_(JsonError(
+            absl::FailedPreconditionError("another API has registered this instance with a TTL or checks"),
+            "change its metadata through that API"));
+      }
       // A registration would start the lease again.
       if (stored->shown.expired()) return reply_(EmptyResponse(404));
       v1::Instance instance = stored->whole();
       instance.set_state(stored->reported);
-      for (v1::Check& check : *instance.mutable_checks()) {
-        if (check.has_ttl()) check.clear_begin_state();
-      }
       for (const auto& [key, value] : pairs) SetMetadata(key, value, &instance);
       Replace(stored, std::move(instance), std::nullopt);
     });
@@ -210,6 +216,22 @@ class Change : public std::enable_shared_from_this<Change> {
                          if (!status.ok()) return reply_(WriteFailure(status));
                          overridden.has_value() ? SetOverride(overridden) : Succeed();
                        }));
+  }
+
+  // A manual PASSING would hide every later failure, so UP only removes the override. It also replaces an
+  // OUT_OF_SERVICE or UNKNOWN that the instance has reported itself.
+  void PutInService(const CatalogInstance& stored) {
+    if (StoredText(stored.shown, kStatusKey).empty() || stored.shown.expired())
+      return SetOverride(std::nullopt);
+    v1::HeartbeatRequest request;
+    v1::Heartbeat* report = request.add_heartbeats();
+    target_.CopyTo(report->mutable_instance());
+    report->mutable_instance()->set_generation(stored.shown.generation());
+    report->set_state(v1::INSTANCE_STATE_PASSING);
+    registry_.Heartbeat(reply_.caller(), std::move(request),
+                        Then<v1::HeartbeatResponse>([this](const auto& response) {
+                          response.not_found().empty() ? SetOverride(std::nullopt) : Attempt();
+                        }));
   }
 
   // The drain ends last, so the instance never shows a state between the old and the new override.
@@ -312,8 +334,7 @@ void Writes::Put(const HttpRequest& request, HttpReply reply) {
 void Writes::Delete(const HttpRequest& request, HttpReply reply) {
   if (RefuseWithoutLeader(context_, reply)) return;
   const Target target = TargetOf(context_.registry, request.below);
-  if (target.resource == "metadata")
-    return reply(BadRequest("metadata cannot be deleted: register the instance again"));
+  if (target.resource == "metadata") return reply(EmptyResponse(404));
   const auto change = std::make_shared<Change>(context_, target, std::move(reply));
   target.resource.empty() ? change->Remove() : change->Override(std::nullopt);
 }

@@ -10,6 +10,7 @@
 #include "common/names/names.h"
 #include "server/services/registry/nodes.h"
 #include "server/services/registry/registry_service.h"
+#include "server/services/registry/vips.h"
 #include "storage/ports/level.h"
 
 namespace cairn::server {
@@ -189,6 +190,11 @@ void RegistryService::Register(const Caller& caller, v1::RegisterRequest request
     if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, instance), &RegistryService::Register, request,
                    done))
       return;
+    if (!kernel_.rights().table().enabled()) continue;
+    for (const std::string& vip : ForeignVips(instance)) {
+      const storage::Need need = storage::Need::Service(internal::SERVICE_WRITE, kDefaultNamespace, vip);
+      if (LacksRight(caller, need, &RegistryService::Register, request, done)) return;
+    }
   }
   if (kernel_.rights().table().enabled() && std::ranges::any_of(request.instances(), GivesNodeAddress)) {
     // The check must see the services that have just been registered at other members.

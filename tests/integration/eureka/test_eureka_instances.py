@@ -1,7 +1,10 @@
 """Registrations, heartbeats, overrides and metadata through Eureka's API, and their form in the registry."""
 
 import concurrent.futures
+import contextlib
 import json
+import resource
+import socket
 import urllib.parse
 
 import pytest
@@ -148,7 +151,7 @@ def test_numbers_and_booleans_may_be_strings_and_fields_may_be_null(cluster, eur
 
 def test_a_registration_cannot_write_hidden_keys(cluster, eureka):
     eureka.register("HIDDEN", "a", hostName="127.0.0.9", metadata={"eureka-host": "x", "consul-node-address": "x"})
-    assert not stored(cluster, "hidden").metadata
+    assert list(stored(cluster, "hidden").metadata) == ["eureka-dirty"]
 
 
 def test_amazons_data_centre_keeps_its_metadata_and_supplies_the_id(eureka):
@@ -230,7 +233,7 @@ def test_out_of_service_is_a_drain_that_survives_a_registration(cluster, eureka)
     assert shown(eureka, "DRAIN") == ("STARTING", "UNKNOWN")
 
 
-@pytest.mark.parametrize("status", ["UP", "DOWN", "STARTING", "UNKNOWN"])
+@pytest.mark.parametrize("status", ["DOWN", "STARTING", "UNKNOWN"])
 def test_another_override_replaces_a_drain_and_deleting_cancels_both(cluster, eureka, status):
     eureka.register("MANUAL", "a", status="OUT_OF_SERVICE")
     for value in ("OUT_OF_SERVICE", status):
@@ -243,18 +246,52 @@ def test_another_override_replaces_a_drain_and_deleting_cancels_both(cluster, eu
     assert not stored(cluster, "manual").set_state and not stored(cluster, "manual").draining
 
 
+def test_up_ends_an_override_and_hides_no_later_failure(cluster, eureka):
+    for own in ("UP", "OUT_OF_SERVICE"):
+        eureka.register("BACK", "a", status=own)
+        for value in ("DOWN", "OUT_OF_SERVICE", "UP"):
+            assert eureka.status("PUT", f"apps/BACK/a/status?value={value}") == 200
+        assert shown(eureka, "BACK") == ("UP", "UNKNOWN")
+        eureka.register("BACK", "a", status="DOWN", overriddenStatus="UP")
+        assert eureka.status("PUT", "apps/BACK/a/status?value=UP") == 200
+        assert (shown(eureka, "BACK")[0], stored(cluster, "back").state) == ("DOWN", CRITICAL)
+
+
+@pytest.mark.parametrize("fields", [{"ttl_s": 600}, {"checks": [{"id": "disk", "ttl": {"ttl_s": 600}}]}])
+def test_metadata_of_an_instance_that_another_api_monitors_cannot_be_changed(cluster, eureka, fields):
+    register_natively(cluster, "owned", "a", **fields)
+    before = stored(cluster, "owned")
+    answer = eureka.ask("PUT", "apps/OWNED/a/metadata?k=v")
+    assert answer.status == 409 and b"another API" in answer.body
+    assert stored(cluster, "owned") == before
+
+
+def test_a_heartbeat_gets_through_when_idle_clients_fill_the_port(eureka):
+    count = 10_001
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if most < 2 * count:
+        pytest.skip(f"needs {2 * count} file descriptors")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    eureka.register("CROWD", "a")
+    host, port = eureka.endpoint.split(":")
+    with contextlib.ExitStack() as stack:
+        idle = [stack.enter_context(socket.create_connection((host, port), 60)) for _ in range(count)]
+        assert eureka.status("PUT", "apps/CROWD/a") == 200
+        assert idle[0].recv(1) == b""
+
+
 def test_a_registration_can_bring_an_override(cluster, eureka):
     eureka.register("BROUGHT", "a", overriddenstatus="OUT_OF_SERVICE")
     assert stored(cluster, "brought").draining
 
 
 def test_a_change_of_metadata_keeps_everything_else(cluster, eureka):
-    register_natively(cluster, "meta", "a", state=WARNING, tags=["blue"], ttl_s=600, metadata={"a": "1", "b": "1"})
+    register_natively(cluster, "meta", "a", state=WARNING, tags=["blue"], metadata={"a": "1", "b": "1"})
     cluster.root.Registry.Drain(instance={"service": "meta", "id": "a"})
     assert eureka.status("PUT", "apps/META/a/metadata?b=2&c=x%20y&zone=west") == 200
     assert eureka.instance("META", "a")["metadata"] == {"a": "1", "b": "2", "c": "x y", "zone": "west"}
     instance = stored(cluster, "meta")
-    assert (instance.zone, list(instance.tags), instance.ttl_s, instance.draining) == ("west", ["blue"], 600, True)
+    assert (instance.zone, list(instance.tags), instance.draining) == ("west", ["blue"], True)
     assert eureka.status("DELETE", "apps/META/a/status") == 200
     assert stored(cluster, "meta").state == WARNING
 
@@ -320,7 +357,7 @@ def test_a_bad_registration_gets_400_with_its_cause(eureka, case):
 
 
 def test_the_largest_metadata_fits_and_a_larger_body_gets_413(eureka):
-    metadata = {f"{n:0128}": "v" * 1024 for n in range(63)}
+    metadata = {f"{n:0128}": "v" * 1024 for n in range(62)}
     eureka.register("LARGE", "a", metadata=metadata)
     assert eureka.instance("LARGE", "a")["metadata"] == metadata
     assert eureka.status("PUT", "apps/LARGE/a/metadata?one=more") == 400
@@ -335,7 +372,7 @@ def test_the_largest_metadata_fits_and_a_larger_body_gets_413(eureka):
         ("PUT", "a?lastDirtyTimestamp=now", 400),
         ("PUT", "a/metadata?k=%FF", 400),
         ("PUT", "a/metadata?eureka-host=x", 400),
-        ("DELETE", "a/metadata", 400),
+        ("DELETE", "a/metadata", 404),
         ("POST", "a", 400),
         ("PUT", "b/status?value=UP", 404),
         ("PUT", "b/metadata?k=v", 404),

@@ -7,7 +7,7 @@ import zlib
 
 import pytest
 from harness import prometheus, wait_until
-from harness.auth import AuthCluster, ask_http, basic, grant, metric_total, revoke, secured
+from harness.auth import AuthCluster, ask_http, basic, grant, metric_total, outcome, revoke, secured
 from harness.eureka import DATA_CENTER_CLASS, JSON, ClientCache, Eureka, hash_code, instance_of, statuses_of
 from harness.tls import TlsCluster, enable_auth
 
@@ -151,12 +151,46 @@ def test_one_change_renders_one_page_whatever_the_callers_rights(cluster, eureka
     assert 0 < rendered_by(eureka, reader) <= 64
 
 
-def test_the_cache_of_answers_is_bounded(cluster, eureka):
-    register_many(cluster, "bulky", 300, metadata={"eureka-vip": ",".join(f"v{n}" for n in range(30))})
-    eureka.ask("GET", "vips/v0")
-    before = metric_total(cluster.members[0], "cairn_eureka_cache_bytes")
-    assert sum(len(eureka.ask("GET", f"vips/v{n}").body) for n in range(30)) > 8 << 20
-    assert metric_total(cluster.members[0], "cairn_eureka_cache_bytes") - before <= 4 << 20
+def test_a_vip_of_some_instances_is_not_rendered_again_after_another_change(cluster, eureka):
+    for n, vip in enumerate(["blue", "green"] * 2):
+        eureka.register("COLOURS", f"i{n}", vipAddress=vip)
+    blue = eureka.listed("vips/blue")
+    eureka.register("UNRELATED", "a")
+    before = metric_total(cluster.members[0], "cairn_eureka_rendered_instances_total")
+    assert eureka.listed("vips/blue") == blue
+    assert metric_total(cluster.members[0], "cairn_eureka_rendered_instances_total") == before
+    eureka.register("COLOURS", "i0", vipAddress="green")
+    assert set(eureka.listed("vips/blue")[0]) == {("COLOURS", "i2")}
+
+
+def test_a_list_of_many_small_parts_shrinks_when_it_is_asked_for_again(cluster, eureka):
+    small = {"id": "a", "address": "127.0.0.8", "metadata": {"eureka-vip": "small"}}
+    cluster.root.Registry.Register(instances=[{"service": f"small{n}", **small} for n in range(100)])
+    first, second = (eureka.ask("GET", "vips/small", headers={"Accept-Encoding": "gzip"}).body for _ in range(2))
+    assert gzip.decompress(first) == gzip.decompress(second)
+    assert len(second) < len(first) / 5
+
+
+def test_the_cache_is_bounded_and_a_huge_list_needs_gzip(server):
+    with AuthCluster(server) as cluster:
+        member = cluster.members[0]
+        eureka, packed = Eureka(member), Eureka(member, {**JSON, "Accept-Encoding": "gzip"})
+        chance = random.Random(31)
+        for n in range(10):
+            noise = {f"k{key}": chance.randbytes(512).hex() for key in range(60)}
+            register_many(cluster, f"noise{n}", 1, metadata={**noise, "eureka-vip": ",".join(map(str, range(30)))})
+        packed.ask("GET", "vips/0")
+        before = metric_total(member, "cairn_eureka_cache_bytes")
+        assert sum(len(packed.ask("GET", f"vips/{n}").body) for n in range(30)) > 8 << 20
+        assert metric_total(member, "cairn_eureka_cache_bytes") - before <= 4 << 20
+
+        # JSON needs six bytes for each of these characters.
+        for n in range(8):
+            register_many(cluster, f"huge{n}", 23, metadata={f"k{key}": "\x01" * 1024 for key in range(64)})
+        assert len(eureka.json("apps/HUGE0")["application"]["instance"]) == 23
+        refused = eureka.ask("GET", "apps", headers=JSON)
+        assert refused.status == 406 and b"Accept-Encoding: gzip" in refused.body
+        assert len(gzip.decompress(packed.ask("GET", "apps").body)) > 64 << 20
 
 
 def test_old_changes_leave_the_delta_and_an_idle_member_holds_nothing(server):
@@ -181,7 +215,7 @@ def test_old_changes_leave_the_delta_and_an_idle_member_holds_nothing(server):
 def test_a_caller_needs_the_right_on_the_very_service(cluster, eureka):
     for app in ("MINE", "READ", "SECRET"):
         eureka.register(app, f"{app}-1", vipAddress="shared", lastDirtyTimestamp=100)
-    ann = user_with(cluster, "ann", ("service write", "mine"), ("service read", "read"))
+    ann = user_with(cluster, "ann", ("service write", "mine"), ("service write", "shared"), ("service read", "read"))
     visible = {("MINE", "MINE-1"), ("READ", "READ-1")}
     for path in ("apps", "apps/delta", "vips/shared"):
         assert ("SECRET", "SECRET-1") in eureka.listed(path)[0]
@@ -209,21 +243,36 @@ def test_a_right_covers_only_its_own_spelling_of_an_application(cluster):
     assert [capital.status("DELETE", f"apps/SPELLED/{one}") for one in ("other", "i0")] == [403, 200]
 
 
-def test_a_stranger_is_asked_for_a_password_and_a_refusal_is_audited(cluster):
+def test_a_vip_needs_write_on_its_name_through_every_api(cluster):
+    writer = user_with(cluster, "sandbox", ("service write", "sandbox"), ("service write", "alias"))
+    writer.register("SANDBOX", "a", vipAddress="SandBox, Alias")
+    for field in ("vipAddress", "secureVipAddress"):
+        refused = writer.post("SANDBOX", "a", **{field: "sandbox, PAYMENTS"})
+        assert refused.status == 403 and b"payments" in refused.body
+    instance = {"service": "sandbox", "id": "a", "address": "127.0.0.8", "metadata": {"eureka-vip": "payments"}}
+    assert outcome(cluster.caller().log_in("sandbox").Registry.Register, instances=[instance])[0] == "PERMISSION_DENIED"
+
+
+def test_a_stranger_is_asked_for_a_password(cluster):
     for headers in ({}, basic("root", "wrong")):
         answer = Eureka(cluster.members[0], headers).ask("GET", "apps")
         assert answer.status == 401 and answer.headers["www-authenticate"].startswith("Basic")
-    assert user_with(cluster, "eve", ("service write", "own")).post("OTHER", "a").status == 403
-    (event,) = wait_until(
-        lambda: [
-            event
-            for event in cluster.root.Access.ListAuditEvents().events
-            if event.api == "eureka" and event.user == "eve"
-        ],
-        60,
-        "the audit event",
-    )
-    assert (event.call, event.login) == ("POST /eureka/apps/*", "password") and "other" in event.target
+
+
+def test_the_audit_file_has_one_line_for_a_write_a_long_list_and_a_refusal(server, tmp_path):
+    def lines():
+        events = map(json.loads, (tmp_path / "audit").read_text().splitlines())
+        return [(event["user"], event["call"], event["result"] == "ok") for event in events if event["api"] == "eureka"]
+
+    with secured(server, flags=[f"--audit-log={tmp_path}/audit", "--audit-reads"]) as cluster:
+        register_many(cluster, "own", 1000)
+        eve = user_with(cluster, "eve", ("service write", "own"))
+        eve.register("OWN", "a")
+        assert len(eve.listed()[0]) == 1001
+        assert eve.status("DELETE", "apps/OTHER/a") == 403
+        refusal = ("eve", "DELETE /eureka/apps/*", False)
+        wait_until(lambda: refusal in lines(), 60, "the audit file to have the refusal")
+        assert lines() == [("eve", "POST /eureka/apps/*", True), ("eve", "GET /eureka/apps", True), refusal]
 
 
 def test_metrics_count_the_requests(cluster, eureka):

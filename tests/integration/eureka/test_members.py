@@ -55,6 +55,7 @@ def test_without_a_quorum_reads_work_and_writes_get_503(cluster, ports):
     assert ports[0].status("DELETE", "apps/ALONE/a") == 503
     for path in ("apps", "apps/delta"):
         assert ports[0].listed(path)[0]["ALONE", "a"]["status"] == "UP"
+        assert int(ports[0].ask("GET", path).headers["x-cairn-stale-ms"]) > 0
 
 
 def test_a_starting_member_never_shows_a_part_of_the_list(cluster, ports):
