@@ -37,7 +37,9 @@ constexpr size_t kMaxRegistrationBytes = 128 << 10;
 class EurekaApi final : public Api {
  public:
   explicit EurekaApi(const ApiContext& context)
-      : reads_(context, context.options.of_protocols.Duration(kEurekaDeltaRetention)), writes_(context) {}
+      : reads_(context, context.options.of_protocols.Duration(kEurekaDeltaRetention)), writes_(context) {
+    if (!context.options.UrlsOf(kEurekaPort.name).empty()) reads_.Follow();
+  }
 
   void AddRoutes(HttpRouter& router, const std::string& base) {
     using eureka::Reads;

@@ -21,8 +21,8 @@ constexpr size_t kFirstRenderBytes = 256 << 10;
 constexpr size_t kMaxTextBytesOnLoop = 1 << 20;  // A worker inflates a longer answer.
 constexpr size_t kMaxTextBytes = 64 << 20;
 constexpr size_t kMaxInflatingBytes = 256 << 20;  // of all texts that wait for a worker
-// The view is freed after this many retention times without a read, at the earliest.
-constexpr int kIdleRetentions = 3;
+// Between two updates that no read has asked for.
+constexpr absl::Duration kFollowPause = absl::Milliseconds(100);
 
 // A list of many small parts compresses far better as a whole. That pays once a second client asks for it.
 void CompressAsWhole(Document& document) {
@@ -101,7 +101,7 @@ void Reads::Begin(Question question, const HttpRequest& request, HttpReply reply
 void Reads::Refresh(Call call) {
   v1::ListServicesRequest request;
   request.mutable_read()->set_stale(true);
-  if (view_.has_value() && view_->IsCurrent()) {
+  if (IsViewCurrent()) {
     // A current view means a complete catalog, so this barrier calls back at once and the view stays valid.
     return context_.registry.Barrier(
         context_.member, request.read(),
@@ -124,10 +124,7 @@ void Reads::Refresh(Call call) {
 }
 
 void Reads::Update(const v1::ListServicesResponse& services) {
-  if (!view_.has_value() || !view_->IsOfCatalog()) {
-    view_.emplace(context_.registry, delta_retention_);
-    FreeViewWhenIdle();
-  }
+  if (!view_.has_value() || !view_->IsOfCatalog()) view_.emplace(context_.registry, delta_retention_);
   view_->Update(services, loop_.Now());
   ForgetAnswers();
 }
@@ -156,7 +153,6 @@ void Reads::Authorize(Call call) {
 }
 
 void Reads::Answer(Call call) {
-  was_read_ = true;
   if (!call.is_authorized) return Authorize(std::move(call));
   if (view_->Expire(loop_.Now())) ForgetAnswers();
   // The server ends the call if the caller loses one of these rights.
@@ -228,13 +224,23 @@ void Reads::ForgetAnswers() {
   answer_bytes_ = 0;
 }
 
-void Reads::FreeViewWhenIdle() {
-  was_read_ = false;
-  idle_timer_ = loop_.After(kIdleRetentions * delta_retention_, [this] {
-    if (was_read_) return FreeViewWhenIdle();
-    view_.reset();
-    ForgetAnswers();
-  });
+void Reads::Follow() {
+  v1::ListServicesRequest request;
+  request.mutable_read()->set_stale(true);
+  context_.registry.ListServices(
+      context_.member, std::move(request),
+      lifetime_.Guard([this](const absl::StatusOr<v1::ListServicesResponse>& services) {
+        if (services.ok() && !IsViewCurrent()) Update(*services);
+        if (services.ok() && view_->Expire(loop_.Now())) ForgetAnswers();
+        pause_ = loop_.After(kFollowPause, [this] { WaitForChange(); });
+      }));
+}
+
+// The wait's time limit lets old changes expire.
+void Reads::WaitForChange() {
+  if (!IsViewCurrent()) return Follow();
+  wait_ = context_.registry.WaitForChange({std::string(kDefaultNamespace), ""}, view_->revision(),
+                                          delta_retention_, [this](bool /*changed*/) { Follow(); });
 }
 
 void Reads::AddMetrics(MetricFamilies* out) const {

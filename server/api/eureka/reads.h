@@ -1,5 +1,4 @@
-// Eureka's reads. They use this member's data, also without a quorum. The first read builds the view, and the
-// view is freed when reads stop.
+// Eureka's reads. They use this member's data, also without a quorum.
 //
 // Thread safety: the core loop's thread.
 // Lifetime:      the context outlives it.
@@ -27,6 +26,10 @@ class Reads {
  public:
   Reads(const ApiContext& context, absl::Duration delta_retention);
 
+  // Keeps the view up to date from now on, also while nobody reads. A client that arrives from a failed
+  // member needs the recent removals, and would otherwise have to fetch the full list.
+  void Follow();
+
   void GetApplications(const HttpRequest& request, HttpReply reply);
   void GetDelta(const HttpRequest& request, HttpReply reply);
   // Serves "APP" and "APP/ID".
@@ -48,6 +51,7 @@ class Reads {
     std::optional<Visible> visible = std::nullopt;
   };
 
+  bool IsViewCurrent() const { return view_.has_value() && view_->IsCurrent(); }
   void Begin(Question question, const HttpRequest& request, HttpReply reply);
   // Brings the view up to date, and then answers.
   void Refresh(Call call);
@@ -57,7 +61,7 @@ class Reads {
   void Send(Document answer, Call call);
   void Remember(const Question& question, const Visible& visible, const Document& answer);
   void ForgetAnswers();
-  void FreeViewWhenIdle();
+  void WaitForChange();
 
   const ApiContext& context_;
   Loop& loop_;
@@ -67,8 +71,8 @@ class Reads {
   std::map<std::pair<Question, uint64_t>, Document> answers_;
   size_t answer_bytes_ = 0;
   size_t inflating_bytes_ = 0;
-  bool was_read_ = false;  // since idle_timer_ was set
-  std::unique_ptr<Timer> idle_timer_;
+  std::unique_ptr<Timer> pause_;
+  std::unique_ptr<Registry::Wait> wait_;
   uint64_t reads_ = 0;
   uint64_t rendered_ = 0;
   Lifetime lifetime_;

@@ -193,7 +193,7 @@ def test_the_cache_is_bounded_and_a_huge_list_needs_gzip(server):
         assert len(gzip.decompress(packed.ask("GET", "apps").body)) > 64 << 20
 
 
-def test_old_changes_leave_the_delta_and_an_idle_member_holds_nothing(server):
+def test_old_changes_leave_the_delta_and_a_closed_port_costs_nothing(server):
     def held():
         return [metric_total(member, f"cairn_eureka_{name}") for name in ("view_instances", "cache_bytes")]
 
@@ -202,14 +202,16 @@ def test_old_changes_leave_the_delta_and_an_idle_member_holds_nothing(server):
         eureka = Eureka(member)
         for instance_id in "ab":
             eureka.register("OLD", instance_id)
-        assert eureka.status("PUT", "apps/OLD/a") == 200
-        assert held() == [0, 0]
-        assert set(eureka.listed("apps/delta")[0]) == {("OLD", "a"), ("OLD", "b")}
+        wait_until(lambda: held() == [2, 0], 60, "the member to track both instances without rendering them")
         assert eureka.status("DELETE", "apps/OLD/b") == 200
-        wait_until(lambda: eureka.listed("apps/delta") == ({}, "UP_1_") and held()[0] == 1, 60, "an empty delta")
+        wait_until(lambda: held() == [1, 0], 60, "the member to forget the removal")
+        assert eureka.listed("apps/delta") == ({}, "UP_1_")
         assert set(eureka.listed()[0]) == {("OLD", "a")}
-        wait_until(lambda: held() == [0, 0], 60, "the member to free its view")
-        assert set(eureka.listed("apps/delta")[0]) == {("OLD", "a")}
+        member.terminate()
+        member.set_flags(listen_eureka_urls=None)
+        cluster.start()
+        register_many(cluster, "unseen", 1)
+        assert held() == [0, 0]
 
 
 def test_a_caller_needs_the_right_on_the_very_service(cluster, eureka):

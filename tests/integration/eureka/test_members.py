@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 from harness import wait_until
-from harness.auth import AuthCluster
+from harness.auth import AuthCluster, metric_total
 from harness.cluster import free_port
 from harness.eureka import ClientCache, Eureka, statuses_of
 
@@ -30,6 +30,19 @@ def test_another_member_knows_a_registration_at_its_first_heartbeat(ports):
     for n in range(1, 21):
         assert served(lambda n=n: ports[0].post("FRESH", f"i{n % 5}", lastDirtyTimestamp=n).status) == 204
         assert served(lambda n=n: ports[1].status("PUT", f"apps/FRESH/i{n % 5}?lastDirtyTimestamp={n}")) == 200
+
+
+def test_a_member_that_nobody_has_read_from_knows_a_recent_removal(cluster, ports):
+    def tracked():
+        return metric_total(cluster.members[2], "cairn_eureka_view_instances")
+
+    assert served(lambda: ports[0].post("MOVED", "a").status) == 204
+    cache = ClientCache(ports[0])
+    wait_until(lambda: tracked() == len(cache.statuses), 60, "the third member to track all instances")
+    assert served(lambda: ports[0].status("DELETE", "apps/MOVED/a")) in (200, 404)
+    # This heartbeat makes the third member apply the removal.
+    assert served(lambda: ports[2].status("PUT", "apps/MOVED/b")) == 404
+    assert cache.merge_delta(ports[2]) and ("MOVED", "a") not in cache.statuses
 
 
 def test_a_swap_while_a_member_is_down_does_not_hide_behind_the_hash_code(cluster, ports):
