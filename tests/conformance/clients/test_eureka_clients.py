@@ -100,17 +100,18 @@ def test_a_client_registers_discovers_and_survives_the_loss_of_its_member(cluste
         cluster.root.Registry.Deregister(instances=[{"service": app, "id": instance.id}])
         sees(ask, backend, 2)
         wait_until(lambda: registered(cluster, app), 60, "the client to register again")
-        assert ask(f"stop {backend}") == ["127.0.0.8:2"]
-    assert not registered(cluster, app)
 
 
-def test_the_node_client_follows_additions_and_removals_in_deltas(cluster, programs):
+def test_the_node_client_follows_deltas_and_deregisters(cluster, programs):
     add_backend(cluster, "delta-backend", 1)
     with running(programs["node"], [Eureka(cluster.members[0]).url], USE_DELTA="1") as ask:
         sees(ask, "delta-backend", 1)
         add_backend(cluster, "delta-backend", 2)
         cluster.root.Registry.Deregister(instances=[{"service": "delta-backend", "id": "1"}])
         sees(ask, "delta-backend", 2)
+        assert registered(cluster, "node")
+        ask("stop delta-backend")
+        assert not registered(cluster, "node")
 
 
 def test_the_program_of_the_page_prints_what_the_page_says(cluster, python):
@@ -119,6 +120,8 @@ def test_the_program_of_the_page_prints_what_the_page_says(cluster, python):
     program = program.replace("127.0.0.1:8761", cluster.members[0].ports["eureka"])
     output = node.run([python, "-c", program], SOURCES, env=ENVIRONMENT)
     assert contains(output, expected.splitlines()), output
+    # Only this program tests stop(). With short intervals, stop() races with the client's heartbeat thread.
+    assert not registered(cluster, "shop")
 
 
 def test_the_clients_log_in_with_a_password_in_the_url(request, programs):

@@ -269,8 +269,8 @@ def test_metadata_of_an_instance_that_another_api_monitors_cannot_be_changed(clu
 def test_a_heartbeat_gets_through_when_idle_clients_fill_the_port(eureka):
     count = 10_001
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    if most < 2 * count:
-        pytest.skip(f"needs {2 * count} file descriptors")
+    if most < 12_000:
+        pytest.skip("needs 12,000 file descriptors")
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     eureka.register("CROWD", "a")
     host, port = eureka.endpoint.split(":")

@@ -1,4 +1,4 @@
-"""Runs py-eureka-client. Each line of input is a command, and gets one line of JSON as its answer."""
+"""Runs py-eureka-client. Each line of input is "list APP", and gets one line of JSON as its answer."""
 
 import asyncio
 import json
@@ -21,13 +21,8 @@ async def main(*urls):
     )
     await client.start()
     for line in sys.stdin:
-        command, _, app = line.strip().partition(" ")
-        if command == "stop":
-            await client.stop()
-        found = client.applications.get_application(app).up_instances
+        found = client.applications.get_application(line.split()[1]).up_instances
         print(json.dumps(sorted(f"{one.ipAddr}:{one.port.port}" for one in found)), flush=True)
-        if command == "stop":
-            return
 
 
 asyncio.run(main(*sys.argv[1:]))
