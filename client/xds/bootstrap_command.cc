@@ -85,7 +85,8 @@ int PrintForGrpc(Session& session, const XdsBootstrap& bootstrap) {
   PrintBootstrap(session, GrpcBootstrapFile(bootstrap));
   if (!TargetOfAllMembers(bootstrap).empty()) {
     session.Note(
-        "Go and Java cannot dial a list of addresses: give them --server, a DNS name of all members");
+        "a running Go or Java program gets no updates while its member is down: "
+        "for fail-over give --server, a DNS name of all members");
   } else if (bootstrap.members.size() > 1) {
     session.Note(
         "the members are listed one by one, so a running program gets no updates while its member is down: "

@@ -25,7 +25,8 @@ Json ListOf(Json element) {
 }
 
 Json NodeOf(const XdsBootstrap& bootstrap) {
-  Json node = {{"id", bootstrap.id}};
+  // Node's client refuses a bootstrap without a locality.
+  Json node = {{"id", bootstrap.id}, {"locality", Json::object()}};
   if (!bootstrap.zone.empty()) node["locality"]["zone"] = bootstrap.zone;
   return node;
 }
@@ -117,6 +118,8 @@ Json EnvoyMembersCluster(const XdsBootstrap& bootstrap) {
   Json cluster = {{"name", kMembersCluster},
                   {"type", has_only_addresses ? "STATIC" : "STRICT_DNS"},
                   {"connect_timeout", "2s"}};
+  // By default, Envoy ignores the IPv4 addresses of a name that also has an IPv6 address.
+  if (!has_only_addresses) cluster["dns_lookup_family"] = "ALL";
   cluster["load_assignment"] = {{"cluster_name", kMembersCluster},
                                 {"endpoints", ListOf({{"lb_endpoints", std::move(endpoints)}})}};
   cluster["typed_extension_protocol_options"]["envoy.extensions.upstreams.http.v3.HttpProtocolOptions"] =
@@ -142,11 +145,10 @@ std::string TargetOfAllMembers(const XdsBootstrap& bootstrap) {
 
 Json GrpcBootstrapFile(const XdsBootstrap& bootstrap) {
   Json servers = Json::array();
-  if (const std::string all = TargetOfAllMembers(bootstrap); !all.empty()) {
-    servers.push_back(GrpcServer(bootstrap, all));
-  } else {
-    for (const Url& member : bootstrap.members) servers.push_back(GrpcServer(bootstrap, member.HostPort()));
-  }
+  const std::string all = TargetOfAllMembers(bootstrap);
+  if (!all.empty()) servers.push_back(GrpcServer(bootstrap, all));
+  // Go and Java cannot dial a list of addresses, and fall back to these entries.
+  for (const Url& member : bootstrap.members) servers.push_back(GrpcServer(bootstrap, member.HostPort()));
   return {{"xds_servers", std::move(servers)}, {"node", NodeOf(bootstrap)}};
 }
 
