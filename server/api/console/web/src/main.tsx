@@ -15,6 +15,7 @@ import { OverviewPage } from "./pages/overview";
 import { RolloutPage } from "./pages/rollout";
 import { ServicePage } from "./pages/service";
 import { ServicesPage } from "./pages/services";
+import { XdsPage } from "./pages/xds";
 import { type Params, route } from "./route";
 import { useStore } from "./store";
 import { restoreTheme } from "./theme";
@@ -32,6 +33,7 @@ const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["services", ServicesPage],
   ["service", ServicePage],
   ["graph", DependenciesPage],
+  ["xds", XdsPage],
   ["configs", ConfigsPage],
   ["config", ConfigPage],
   ["diff", DiffPage],

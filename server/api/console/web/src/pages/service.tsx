@@ -261,6 +261,9 @@ export function ServicePage({ params }: { params: Params }) {
         <a class="btn" href={href("graph", name)}>
           Dependencies
         </a>
+        <a class="btn" href={href("xds", name)}>
+          xDS clients
+        </a>
         <RegisterAction {...name} />
       </Head>
       <div class={details && "split"}>

@@ -11,6 +11,7 @@ export const MENU = [
   { page: "overview", label: "Overview", key: "o", icon: "cairn" },
   { page: "services", label: "Services", key: "s", icon: "service", below: ["service"] },
   { page: "graph", label: "Dependencies", key: "g" },
+  { page: "xds", label: "xDS", key: "x" },
   { page: "configs", label: "Config", key: "c", icon: "config", below: ["config", "draft", "diff", "rollout"] },
   { page: "keys", label: "Keys", key: "k", icon: "key", below: ["leases"] },
   { page: "access", label: "Access", key: "a", icon: "access" },
