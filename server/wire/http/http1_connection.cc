@@ -1,16 +1,18 @@
 #include "server/wire/http/http1_connection.h"
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <limits>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "boost/asio/buffer.hpp"
 #include "boost/asio/write.hpp"
-#include "boost/beast/http/empty_body.hpp"
 #include "boost/beast/http/read.hpp"
-#include "boost/beast/http/write.hpp"
+#include "boost/beast/http/status.hpp"
+#include "common/absl_view.h"
 
 namespace cairn::server {
 namespace {
@@ -86,7 +88,7 @@ void Http1Connection::OnHeader() {
   const auto& fields = parser_->get();
   const bool has_valid_host = fields.version() < 11 || fields.count(http::field::host) == 1;
   if (!BeginRequest(View(fields.method_string()), View(fields.target()), has_valid_host)) return;
-  if (parser_->is_done()) return ReadBody();
+  if (parser_->is_done()) return OnRequest();
   const auto length = parser_->content_length();
   if (!ExpectBody(length ? std::optional<uint64_t>(*length) : std::nullopt)) return;
   parser_->body_limit(max_body_bytes());
@@ -173,39 +175,41 @@ void Http1Connection::OnClientByte(const ErrorCode& error, size_t bytes) {
 void Http1Connection::WriteAnswer(HttpResponse answer) {
   // The rest of a refused request cannot be told from the next request.
   if (core().stopping || is_refused()) keep_alive_ = false;
-  if (is_head()) {
-    if (is_waiting()) keep_alive_ = false;  // as after the stream itself
-    http::response<http::empty_body> head;
-    FillHead(answer, &head);
-    head.content_length(answer.body.size());
-    return WriteWhole(std::move(head));
-  }
-  http::response<http::string_body> whole;
-  FillHead(answer, &whole);
-  whole.body() = std::move(answer.body);
-  whole.prepare_payload();
-  WriteWhole(std::move(whole));
+  if (is_head() && is_waiting()) keep_alive_ = false;  // as after the stream itself
+  struct Whole {
+    std::string head;
+    std::string body;
+  };
+  auto whole = std::make_unique<Whole>();
+  whole->head = HeadOf(answer, absl::StrCat("Content-Length: ", answer.body.size(), "\r\n"));
+  if (!is_head()) whole->body = std::move(answer.body);
+  const std::array<boost::asio::const_buffer, 2> buffers = {boost::asio::buffer(whole->head),
+                                                            boost::asio::buffer(whole->body)};
+  // Asio's default would write at most 64 KiB in one call.
+  const auto all_at_once = [](const ErrorCode& error, size_t) {
+    return error ? 0 : std::numeric_limits<size_t>::max();
+  };
+  boost::asio::async_write(socket_, buffers, all_at_once,
+                           [self = Self(), whole = std::move(whole)](const ErrorCode& error, size_t) {
+                             if (self->is_aborted()) return;
+                             if (error) return self->Abort();
+                             self->OnAnswered();
+                           });
 }
 
-template <typename Response>
-void Http1Connection::FillHead(const HttpResponse& answer, Response* out) const {
-  out->version(version_);
-  out->result(static_cast<unsigned>(answer.status));
-  out->keep_alive(keep_alive_);
-  for (const auto& [name, value] : FieldsOf(answer)) {
-    out->insert(boost::beast::string_view(name.data(), name.size()),
-                boost::beast::string_view(value.data(), value.size()));
-  }
-}
-
-template <typename Response>
-void Http1Connection::WriteWhole(Response response) {
-  const auto held = std::make_shared<Response>(std::move(response));
-  http::async_write(socket_, *held, [self = Self(), held](const ErrorCode& error, size_t) {
-    if (self->is_aborted()) return;
-    if (error) return self->Abort();
-    self->OnAnswered();
-  });
+// The head is written by hand, because Beast's serializer is a large part of a small request's cost.
+std::string Http1Connection::HeadOf(const HttpResponse& answer, std::string_view framing) const {
+  std::string head;
+  head.reserve(256);
+  const bool is_11 = version_ >= 11;
+  const std::string_view reason =
+      View(http::obsolete_reason(http::int_to_status(static_cast<unsigned>(answer.status))));
+  absl::StrAppend(&head, is_11 ? "HTTP/1.1 " : "HTTP/1.0 ", answer.status, " ", ToAbsl(reason), "\r\n");
+  if (keep_alive_ != is_11) head += keep_alive_ ? "Connection: keep-alive\r\n" : "Connection: close\r\n";
+  for (const auto& [name, value] : FieldsOf(answer))
+    head.append(name).append(": ").append(value).append("\r\n");
+  head.append(framing).append("\r\n");
+  return head;
 }
 
 void Http1Connection::OnAnswered() {
@@ -239,21 +243,7 @@ void Http1Connection::Drain() {
 
 void Http1Connection::WriteStreamHead(const HttpResponse& head) {
   keep_alive_ = false;
-  http::response<http::empty_body> response;
-  FillHead(head, &response);
-  if (version_ >= 11) response.chunked(true);
-  std::string& text = waiting_;
-  text = version_ >= 11 ? "HTTP/1.1 " : "HTTP/1.0 ";
-  text += std::to_string(head.status) + " ";
-  text += View(response.reason());
-  text += "\r\n";
-  for (const auto& field : response) {
-    text += View(field.name_string());
-    text += ": ";
-    text += View(field.value());
-    text += "\r\n";
-  }
-  text += "\r\n";
+  waiting_ = HeadOf(head, version_ >= 11 ? "Transfer-Encoding: chunked\r\n" : "");
   WriteStream();
 }
 

@@ -59,10 +59,8 @@ class Http1Connection final : public HttpExchange, public HttpConnection {
   void OnClientByte(const ErrorCode& error, size_t bytes);
 
   // --- Writing ---
-  template <typename Response>
-  void FillHead(const HttpResponse& answer, Response* out) const;
-  template <typename Response>
-  void WriteWhole(Response response);
+  // `framing` is the header line that says where the body ends, or empty.
+  std::string HeadOf(const HttpResponse& answer, std::string_view framing) const;
   void OnAnswered();
   void WriteStream();
   void WriteSome();
