@@ -21,6 +21,7 @@ needs_packages(client_haproxy)
 
 client_test(jetcd)
 client_test(spring_cloud_consul)
-needs_packages(client_jetcd client_spring_cloud_consul)
-set_tests_properties(client_jetcd client_spring_cloud_consul PROPERTIES SKIP_REGULAR_EXPRESSION "needs Maven and a JDK"
-  ENVIRONMENT_MODIFICATION PYTEST_ADDOPTS=set:-rs)
+client_test(spring_cloud_netflix)
+needs_packages(client_jetcd client_spring_cloud_consul client_spring_cloud_netflix)
+set_tests_properties(client_jetcd client_spring_cloud_consul client_spring_cloud_netflix
+  PROPERTIES SKIP_REGULAR_EXPRESSION "needs Maven and a JDK" ENVIRONMENT_MODIFICATION PYTEST_ADDOPTS=set:-rs)
