@@ -110,9 +110,9 @@ open_door --listen-spring-config-urls "$scheme" $((8888 + offset)) "Spring Cloud
 
 pids=()
 stop() {
-  trap '' INT TERM
+  trap '' INT TERM PIPE
   trap - EXIT
-  echo "stopping the cluster"
+  echo "stopping the cluster" || true # In ./run | tee, Ctrl-C has already ended the reader.
   for pid in "${pids[@]}"; do kill -TERM "$pid" 2>/dev/null || true; done
   for pid in "${pids[@]}"; do wait "$pid" 2>/dev/null || true; done
 }
