@@ -58,11 +58,13 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
   const std::set<std::string_view> later = {"datacenter",
                                             "enable-grpc-gateway",
+                                            "eureka-delta-retention",
                                             "finish-upgrades-after",
                                             "grpc-keepalive-interval",
                                             "grpc-keepalive-min-time",
                                             "grpc-keepalive-timeout",
                                             "listen-client-http-urls",
+                                            "listen-eureka-urls",
                                             "listen-metrics-urls",
                                             "listen-spring-config-urls",
                                             "log-outputs",
