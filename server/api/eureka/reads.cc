@@ -124,7 +124,8 @@ void Reads::Refresh(Call call) {
 }
 
 void Reads::Update(const v1::ListServicesResponse& services) {
-  if (!view_.has_value() || !view_->IsOfCatalog()) view_.emplace(context_.registry, delta_retention_);
+  if (view_ == nullptr || !view_->IsOfCatalog())
+    view_ = std::make_unique<View>(context_.registry, delta_retention_);
   view_->Update(services, loop_.Now());
   ForgetAnswers();
 }
@@ -250,9 +251,9 @@ void Reads::AddMetrics(MetricFamilies* out) const {
                "Instances that Eureka's API has written as JSON or XML.", rendered_);
   out->Gauge("cairn_eureka_view_instances",
              "Instances that Eureka's API tracks for its lists, with recently removed ones.",
-             view_.has_value() ? view_->instances() : 0);
+             view_ != nullptr ? view_->instances() : 0);
   out->Gauge("cairn_eureka_cache_bytes", "Size of the answers and compressed parts that Eureka's API keeps.",
-             answer_bytes_ + (view_.has_value() ? view_->part_bytes() : 0));
+             answer_bytes_ + (view_ != nullptr ? view_->part_bytes() : 0));
 }
 
 }  // namespace cairn::server::eureka

@@ -51,7 +51,7 @@ class Reads {
     std::optional<Visible> visible = std::nullopt;
   };
 
-  bool IsViewCurrent() const { return view_.has_value() && view_->IsCurrent(); }
+  bool IsViewCurrent() const { return view_ != nullptr && view_->IsCurrent(); }
   void Begin(Question question, const HttpRequest& request, HttpReply reply);
   // Brings the view up to date, and then answers.
   void Refresh(Call call);
@@ -66,7 +66,7 @@ class Reads {
   const ApiContext& context_;
   Loop& loop_;
   const absl::Duration delta_retention_;
-  std::optional<View> view_;
+  std::unique_ptr<View> view_;  // null before the first update
   // The answers of the view in its current state, by question and Visible::id().
   std::map<std::pair<Question, uint64_t>, Document> answers_;
   size_t answer_bytes_ = 0;

@@ -68,13 +68,14 @@ bool XdsStream::UpdateListing() {
     listing_->source = &server_.cache().Subscribe(name_space_, *listing_);
   }
   const std::shared_ptr<const std::vector<std::string>> services = listing_->source->ReadServices();
-  if (!listing_->visible.has_value()) {
-    listing_->visible = server_.kernel().VisibleTo(call_->caller(), internal::SERVICE_READ);
+  std::optional<Visible>& rights = listing_->visible;
+  if (!rights.has_value()) {
+    rights = server_.kernel().VisibleTo(call_->caller(), internal::SERVICE_READ);
   } else if (services == listing_->services) {
     return true;
   }
+  const Visible visible = *rights;
   listing_->services = services;
-  const Visible visible = *listing_->visible;
   Names& clusters = listing_->clusters;
   for (auto& [text, name] : clusters) name.is_leaving = true;
   for (const std::string& service : *services) {
