@@ -9,3 +9,7 @@ foreach(language node go java cpp)
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()
 needs_packages(xds_client_go xds_client_java xds_client_cpp)
+
+# The test compiles this client as a user would. The target only gives clang-tidy the client's own unit.
+add_executable(xds_cpp_client EXCLUDE_FROM_ALL cpp/client.cc)
+target_link_libraries(xds_cpp_client PRIVATE gRPC::grpc++)

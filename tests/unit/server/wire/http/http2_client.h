@@ -16,6 +16,8 @@
 #include "boost/asio/buffer.hpp"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/tcp.hpp"
+// stream.h must come first in a joint build: the function Frame of wire.h hides its struct Frame.
+#include "server/wire/rpc/stream.h"
 #include "tests/unit/server/wire/rpc/wire.h"
 
 namespace cairn::server {
