@@ -7,7 +7,7 @@ import http2
 import pytest
 from assignments import names, shares
 from harness import wait_until
-from harness.auth import EVERYTHING, change, metric_total, secured
+from harness.auth import EVERYTHING, AuthCluster, change, metric_total
 from harness.xds import (
     ADS,
     CDS,
@@ -25,7 +25,12 @@ from harness.xds import (
 @pytest.fixture(scope="module")
 def single(server):
     """A member without the streams of other files. It has users, and also lets everybody else do everything."""
-    with secured(server) as running:
+    with AuthCluster(server) as running:
+        # An open Eureka port holds a read of the registry, and `idle_afterwards` expects none.
+        running.members[0].terminate()
+        running.members[0].set_flags(listen_eureka_urls=None)
+        running.start()
+        running.enable()
         change(running.root.Auth.RoleAdd, name="anonymous")
         change(running.root.Access.AddGrant, **EVERYTHING)
         yield running
