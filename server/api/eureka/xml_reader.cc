@@ -64,6 +64,15 @@ void OnDoctype(void* data, const XML_Char* /*name*/, const XML_Char* /*system*/,
   static_cast<XmlTree*>(data)->Refuse("a DTD is not allowed, so remove the DOCTYPE");
 }
 
+// Newer versions of expat deprecate these calls for 64-bit ones, which Debian 12 lacks.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+std::string PositionIn(XML_Parser parser) {
+  return absl::StrCat("line ", XML_GetCurrentLineNumber(parser), ", column ",
+                      XML_GetCurrentColumnNumber(parser) + 1);
+}
+#pragma GCC diagnostic pop
+
 }  // namespace
 
 absl::StatusOr<formats::Node> ReadXml(std::string_view bytes) {
@@ -79,9 +88,7 @@ absl::StatusOr<formats::Node> ReadXml(std::string_view bytes) {
   if (XML_Parse(parser.get(), bytes.data(), static_cast<int>(bytes.size()), XML_TRUE) == XML_STATUS_OK)
     return std::move(tree.open.front());
   if (tree.problem.empty()) tree.problem = XML_ErrorString(XML_GetErrorCode(parser.get()));
-  return absl::InvalidArgumentError(absl::StrCat("line ", XML_GetCurrentLineNumber(parser.get()), ", column ",
-                                                 XML_GetCurrentColumnNumber(parser.get()) + 1, ": ",
-                                                 tree.problem));
+  return absl::InvalidArgumentError(absl::StrCat(PositionIn(parser.get()), ": ", tree.problem));
 }
 
 }  // namespace cairn::server::eureka
