@@ -18,12 +18,12 @@ cairn_library(cairn_cli COLD
           keys/txn_command.cc keys/txn_syntax.cc keys/txn_tokens.cc upgrade/upgrade_commands.cc
           upgrade/upgrade_finish.cc upgrade/upgrade_status.cc upgrade/upgrade_view.cc upgrade/upgrade_wait.cc
           keys/watch_command.cc backup/backup_command.cc backup/backup_run.cc backup/copy_log.cc backup/keep_bases.cc
-          backup/log_call.cc backup/send_reports.cc
+          backup/log_call.cc backup/send_reports.cc config/large_edits.cc config/spring_import.cc doctor/xds_findings.cc
   LINK cairn_cli_files cairn_doctor cairn_offline OpenSSL::Crypto)
 
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
 set(cairn_precompiled messages)
 cairn_library(cairn_cli_files COLD
   SOURCES config/config_diff.cc config/config_documents.cc config/config_text.cc replace_file.cc
-          config/rollout_syntax.cc
+          config/rollout_syntax.cc config/spring_folder.cc
   LINK cairn_text cairn_formats)

@@ -67,6 +67,8 @@ Json EnvoyListener(const EnvoyProxy& proxy) {
                        {"typed_config", EnvoyExtension("filters.http.router.v3.Router")}};
   const Json manager = {
       {"stat_prefix", "services"},
+      // Envoy's default would cut a stream that is quiet for five minutes.
+      {"stream_idle_timeout", "0s"},
       {"rds", {{"route_config_name", proxy.name_space}, {"config_source", EnvoyAdsSource()}}},
       {"http_filters", ListOf(router)}};
   const Json filter = {

@@ -126,6 +126,7 @@ void AddClientProblems(const v1::XdsClient& client, Table* problems) {
 
 void AddServiceProblems(const std::string& name, const v1::XdsService& service, Table* problems) {
   const std::string subject = absl::StrCat("service ", name);
+  if (service.endpoints() == 0) problems->Add({subject, "has no endpoint, so every call fails"});
   for (const v1::XdsInvalidSetting& each : service.invalid_settings()) {
     problems->Add(
         {subject, absl::StrCat("setting ", Cell(each.item()), " is ignored: ", Printable(each.reason()))});

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/formats/several_documents.h"
 #include "common/formats/text.h"
@@ -22,20 +23,6 @@ constexpr std::string_view kPropertyBlanks = " \t\f";
 
 std::string_view SkipPropertyBlanks(std::string_view text) {
   return text.substr(std::min(text.find_first_not_of(kPropertyBlanks), text.size()));
-}
-
-// Converts a file in Java's own encoding, ISO 8859-1. Returns nullopt if the file is ASCII, has any UTF-8
-// character, or has a byte that is a control character in ISO 8859-1 and so points to another encoding.
-std::optional<std::string> FromLatin1(std::string_view bytes) {
-  if (bytes.find('\0') != std::string_view::npos) return std::nullopt;  // UTF-16
-  std::string text;
-  for (size_t i = 0; i < bytes.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(bytes[i]);
-    if (byte >= 0x80 && (byte < 0xa0 || Utf8Length(bytes.substr(i)) > 0)) return std::nullopt;
-    AppendUtf8(byte, &text);
-  }
-  if (text.size() == bytes.size()) return std::nullopt;
-  return text;
 }
 
 // Returns the value of "\uXXXX" at the start of `text`.
@@ -73,12 +60,26 @@ std::optional<std::string> UnescapeProperty(std::string_view text) {
   return out;
 }
 
+// Splits the value of `key[]` at its unescaped commas. A comma at the very end begins no element.
+std::vector<std::string_view> SplitSpringList(std::string_view value) {
+  std::vector<std::string_view> elements;
+  do {
+    value = SkipPropertyBlanks(value);
+    size_t end = 0;
+    while (end < value.size() && value[end] != ',') end += value[end] == '\\' ? 2 : 1;
+    elements.push_back(value.substr(0, end));
+    value.remove_prefix(std::min(end + 1, value.size()));
+  } while (!value.empty() && elements.size() <= kMaxValues);
+  return elements;
+}
+
 class PropertiesParser {
  public:
   // The arguments are borrowed. `earlier` gets all documents but the last. If it is null, the parser reads
   // only the first document.
-  PropertiesParser(std::string_view text, Source source, TreeBuilder* tree, std::vector<Node>* earlier)
-      : rest_(text), source_(source), tree_(*tree), earlier_(earlier) {}
+  PropertiesParser(std::string_view text, Source source, bool as_spring, TreeBuilder* tree,
+                   std::vector<Node>* earlier)
+      : rest_(text), source_(source), as_spring_(as_spring), tree_(*tree), earlier_(earlier) {}
 
   void Run() {
     tree_.Open(MakeNode(Node::Kind::kMap, {1, 1}));
@@ -161,12 +162,24 @@ class PropertiesParser {
                         "it holds several documents; one is read: split the file at this line");
     }
     has_pairs_ = true;
-    return tree_.Add(MakeNode(Node::Kind::kString, position, *std::move(key))) &&
-           tree_.Add(MakeNode(Node::Kind::kString, {position.line, 0}, *std::move(value)));
+    if (!as_spring_) return AddPair(*std::move(key), *std::move(value), position);
+    absl::StripAsciiWhitespace(&*key);
+    if (!key->ends_with("[]")) return key->empty() || AddPair(*std::move(key), *std::move(value), position);
+    key->pop_back();
+    size_t index = 0;
+    return std::ranges::all_of(SplitSpringList(rest), [&](std::string_view element) {
+      return AddPair(absl::StrCat(*key, index++, "]"), UnescapeProperty(element).value_or(""), position);
+    });
+  }
+
+  bool AddPair(std::string key, std::string value, Position position) {
+    return tree_.Add(MakeNode(Node::Kind::kString, position, std::move(key))) &&
+           tree_.Add(MakeNode(Node::Kind::kString, {position.line, 0}, std::move(value)));
   }
 
   std::string_view rest_;
   const Source source_;
+  const bool as_spring_;
   TreeBuilder& tree_;
   std::vector<Node>* const earlier_;
   int line_ = 0;
@@ -175,29 +188,50 @@ class PropertiesParser {
   int ruler_line_ = 0;      // the last "#---" within a longer comment
 };
 
-absl::StatusOr<Node> ParseProperties(std::string_view bytes, Source source, std::vector<Node>* earlier,
-                                     Problem* problem) {
+absl::StatusOr<Node> ParseProperties(std::string_view bytes, Source source, bool as_spring,
+                                     std::vector<Node>* earlier, Problem* problem) {
   const bool is_file = source == Source::kFile;
   const std::optional<std::string> converted = is_file ? FromLatin1(bytes) : std::nullopt;
   const Text text = DecodeText(converted.has_value() ? *converted : bytes, source);
   TreeBuilder tree({.source = source, .has_replacements = text.has_replacements, .last_key_wins = !is_file});
-  PropertiesParser(text.utf8, source, &tree, earlier).Run();
+  PropertiesParser(text.utf8, source, as_spring, &tree, earlier).Run();
   return tree.Finish(problem);
+}
+
+absl::StatusOr<std::vector<Node>> ParseAllProperties(std::string_view bytes, Source source, bool as_spring,
+                                                     Problem* problem) {
+  std::vector<Node> documents;
+  absl::StatusOr<Node> last = ParseProperties(bytes, source, as_spring, &documents, problem);
+  if (!last.ok()) return last.status();
+  documents.push_back(*std::move(last));
+  return documents;
 }
 
 }  // namespace
 
+std::optional<std::string> FromLatin1(std::string_view bytes) {
+  if (bytes.find('\0') != std::string_view::npos) return std::nullopt;  // UTF-16
+  std::string text;
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(bytes[i]);
+    if (byte >= 0x80 && (byte < 0xa0 || Utf8Length(bytes.substr(i)) > 0)) return std::nullopt;
+    AppendUtf8(byte, &text);
+  }
+  if (text.size() == bytes.size()) return std::nullopt;
+  return text;
+}
+
 absl::StatusOr<Node> ReadProperties(std::string_view bytes, Source source, Problem* problem) {
-  return ParseProperties(bytes, source, /*earlier=*/nullptr, problem);
+  return ParseProperties(bytes, source, /*as_spring=*/false, /*earlier=*/nullptr, problem);
 }
 
 absl::StatusOr<std::vector<Node>> ReadPropertiesDocuments(std::string_view bytes, Source source,
                                                           Problem* problem) {
-  std::vector<Node> documents;
-  absl::StatusOr<Node> last = ParseProperties(bytes, source, &documents, problem);
-  if (!last.ok()) return last.status();
-  documents.push_back(*std::move(last));
-  return documents;
+  return ParseAllProperties(bytes, source, /*as_spring=*/false, problem);
+}
+
+absl::StatusOr<std::vector<Node>> ReadSpringProperties(std::string_view bytes, Source source) {
+  return ParseAllProperties(bytes, source, /*as_spring=*/true, /*problem=*/nullptr);
 }
 
 }  // namespace cairn::formats

@@ -4,6 +4,8 @@
 #ifndef CAIRN_COMMON_FORMATS_PROPERTIES_READER_H_
 #define CAIRN_COMMON_FORMATS_PROPERTIES_READER_H_
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
@@ -20,6 +22,10 @@ namespace cairn::formats {
 // returned.
 absl::StatusOr<Node> ReadProperties(std::string_view bytes, Source source = Source::kFile,
                                     Problem* problem = nullptr);
+
+// Converts a file in Java's own encoding, ISO 8859-1. Returns nullopt if the file is ASCII, has any UTF-8
+// character, or has a byte that is a control character in ISO 8859-1 and so points to another encoding.
+std::optional<std::string> FromLatin1(std::string_view bytes);
 
 }  // namespace cairn::formats
 

@@ -23,6 +23,15 @@ absl::StatusOr<std::vector<Node>> ReadYamlDocuments(AliasBudget* budget, std::st
 absl::StatusOr<std::vector<Node>> ReadPropertiesDocuments(std::string_view bytes, Source source,
                                                           Problem* problem = nullptr);
 
+// The two readers below give the values and the order that Spring Boot's own readers give.
+
+// Unquoted scalars have the types of YAML 1.1, and Java's spelling. A key that is no string is put in
+// brackets. Merged entries stand where their merge key stands.
+absl::StatusOr<std::vector<Node>> ReadSpringYaml(AliasBudget* budget, std::string_view bytes, Source source);
+
+// `key[]=a,b` gives the keys `key[0]` and `key[1]`. Keys lose the white space at their ends.
+absl::StatusOr<std::vector<Node>> ReadSpringProperties(std::string_view bytes, Source source);
+
 }  // namespace cairn::formats
 
 #endif  // CAIRN_COMMON_FORMATS_SEVERAL_DOCUMENTS_H_

@@ -26,13 +26,6 @@ std::string_view ListNameOf(std::string_view key) {
   return key;
 }
 
-// Spring ignores case, dashes and underscores in names.
-std::string RelaxedName(std::string_view key) {
-  std::string name = absl::AsciiStrToLower(std::string(ListNameOf(key)));
-  std::erase_if(name, [](char c) { return c == '-' || c == '_'; });
-  return name;
-}
-
 struct DocumentCondition {
   std::vector<Node> profiles;  // scalars, each with expressions between commas
   bool needs_platform = false;
@@ -159,8 +152,15 @@ absl::StatusOr<std::vector<Node>> SelectDocuments(std::vector<Node> documents,
   return selected;
 }
 
-bool LayerMerge::Takes(std::string_view key) {
-  return owners_.try_emplace(std::string(ListNameOf(key)), layer_).first->second == layer_;
+std::string RelaxedName(std::string_view key) {
+  std::string name = absl::AsciiStrToLower(std::string(ListNameOf(key)));
+  std::erase_if(name, [](char c) { return c == '-' || c == '_'; });
+  return name;
+}
+
+bool LayerMerge::Takes(std::string_view key, size_t map_bytes) {
+  const std::string_view name = key.substr(0, map_bytes + ListNameOf(key.substr(map_bytes)).size());
+  return owners_.try_emplace(std::string(name), layer_).first->second == layer_;
 }
 
 }  // namespace cairn::formats

@@ -24,6 +24,9 @@ inline constexpr char kDefaultProfile[] = "default";
 inline constexpr std::array<std::string_view, 3> kSpringFiles = {"application.properties", "application.yml",
                                                                  "application.yaml"};
 
+// An item whose key begins with this character is only a plain file, and no property.
+inline constexpr char kPlainFileMark = '/';
+
 // Returns the documents that apply to `profiles`, in their order and without their conditions.
 //
 // A condition is spring.config.activate.on-profile or the older spring.profiles. It lists expressions such as
@@ -35,12 +38,17 @@ absl::StatusOr<std::vector<Node>> SelectDocuments(std::vector<Node> documents,
                                                   const std::vector<std::string>& profiles,
                                                   std::set<std::string>* named = nullptr);
 
+// Returns the key without its first index and what follows, and without case, dashes and underscores. Spring
+// compares names in this form.
+std::string RelaxedName(std::string_view key);
+
 // Decides which keys remain when layers of flat properties are merged. The strongest layer comes first. A
 // list is never merged: the strongest layer with `hosts` or `hosts[N]…` supplies all of it.
 class LayerMerge {
  public:
-  // Returns true if the current layer's value for `key` belongs in the result.
-  bool Takes(std::string_view key);
+  // Returns true if the current layer's value for `key` belongs in the result. Brackets within the first
+  // `map_bytes` of the key name entries of maps, even if they hold a number.
+  bool Takes(std::string_view key, size_t map_bytes = 0);
   void NextLayer() { ++layer_; }
 
  private:

@@ -61,14 +61,36 @@ bool TreeBuilder::Close() {
   Collection closed = std::move(open_.back());
   open_.pop_back();
   if (closed.merge.has_value()) {
-    // The map's own keys win, and then those of the map that is named first.
-    for (Node& map : closed.merge->IsMap() ? std::span(&*closed.merge, 1) : closed.merge->children) {
-      for (Node& child : map.children) {
-        if (closed.entries.try_emplace(child.key).second) closed.node.children.push_back(std::move(child));
-      }
-    }
+    const std::span<Node> merged =
+        closed.merge->IsMap() ? std::span(&*closed.merge, 1) : closed.merge->children;
+    options_.as_spring ? MergeInPlace(closed, merged) : MergeAtEnd(closed, merged);
   }
   return Attach(std::move(closed.node));
+}
+
+// The map's own keys win, and then those of the map that is named first.
+void TreeBuilder::MergeAtEnd(Collection& map, std::span<Node> merged) {
+  for (Node& other : merged) {
+    for (Node& child : other.children) {
+      if (map.entries.try_emplace(child.key).second) map.node.children.push_back(std::move(child));
+    }
+  }
+}
+
+// The same values win as above. Each key stands where it first appears.
+void TreeBuilder::MergeInPlace(Collection& map, std::span<Node> merged) {
+  std::vector<Node> own = std::exchange(map.node.children, {});
+  std::map<std::string, size_t> indexes;
+  const auto add = [&](Node& child, bool replaces) {
+    const auto [entry, is_new] = indexes.try_emplace(child.key, map.node.children.size());
+    if (is_new) map.node.children.emplace_back();
+    if (is_new || replaces) map.node.children[entry->second] = std::move(child);
+  };
+  for (Node& child : std::span(own).first(map.merge_index)) add(child, /*replaces=*/true);
+  for (Node& other : merged) {
+    for (Node& child : other.children) add(child, /*replaces=*/false);
+  }
+  for (Node& child : std::span(own).subspan(map.merge_index)) add(child, /*replaces=*/true);
 }
 
 bool TreeBuilder::Fail(Problem::Kind kind, Position position, std::string cause) {
@@ -123,6 +145,8 @@ bool TreeBuilder::SetKey(Node key) {
                          "a key has to be a scalar; put text such as {{name}} in quotes");
     }
     key.text = "?";
+  } else if (options_.as_spring && key.kind != Node::Kind::kString) {
+    key.text = absl::StrCat("[", key.IsNull() ? "null" : key.text, "]");
   }
   open_.back().key = std::move(key);
   return true;
@@ -141,6 +165,7 @@ bool TreeBuilder::SetValue(Node value) {
   if (key.tag == kMergeTag && CanBeMerged(value)) {
     if (map.merge.has_value() && !last_wins) return FailTwice(key, map.merge->key_position);
     map.merge = std::move(value);
+    map.merge_index = map.node.children.size();
     return true;
   }
   if (key.tag == kMergeTag && options_.source == Source::kFile) {

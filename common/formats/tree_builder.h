@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,7 @@ class TreeBuilder {
     bool has_replacements = false;  // from DecodeText
     bool last_key_wins = false;     // Otherwise one key twice is a problem, except in a stored item.
     const char* word_for_key = "key";
+    bool as_spring = false;  // Keys and merged entries are as ReadSpringYaml describes them.
   };
   explicit TreeBuilder(const Options& options) : options_(options) {}
 
@@ -61,8 +63,11 @@ class TreeBuilder {
     std::optional<Node> key;  // waits for its value
     std::map<std::string, Entry> entries;
     std::optional<Node> merge;  // the value of the merge key
+    size_t merge_index = 0;     // the number of entries before the merge key
   };
 
+  static void MergeAtEnd(Collection& map, std::span<Node> merged);
+  static void MergeInPlace(Collection& map, std::span<Node> merged);
   bool ExpectsKey() const;
   bool CountValue(Position position);
   bool Attach(Node node);

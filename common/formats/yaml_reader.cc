@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "common/formats/several_documents.h"
+#include "common/formats/spring_scalars.h"
 #include "common/formats/text.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/yaml_guard.h"
@@ -78,18 +79,24 @@ std::string CauseOf(const std::string& message) {
   return Shown(message);
 }
 
+struct YamlOptions {
+  Source source;
+  bool several;  // Further documents are allowed.
+  bool as_spring = false;
+};
+
 class YamlParser {
  public:
-  // `text` and `budget` are borrowed. `several` allows further documents. `sloppy` allows lines within
-  // brackets at any indentation.
-  YamlParser(const Text& text, Source source, bool several, bool sloppy, AliasBudget* budget)
+  // `text` and `budget` are borrowed. `sloppy` allows lines within brackets at any indentation.
+  YamlParser(const Text& text, const YamlOptions& options, bool sloppy, AliasBudget* budget)
       : text_(text.utf8),
         size_(text_.size()),
-        source_(source),
-        several_(several),
+        source_(options.source),
+        several_(options.several),
+        as_spring_(options.as_spring),
         sloppy_(sloppy),
         budget_(*budget),
-        tree_({.source = source, .has_replacements = text.has_replacements}) {
+        tree_({.source = source_, .has_replacements = text.has_replacements, .as_spring = as_spring_}) {
     // The library reads out of bounds if some tokens end the input.
     if (!text_.ends_with('\n')) text_.push_back('\n');
   }
@@ -226,6 +233,11 @@ class YamlParser {
       // Only messages use an unknown tag, and directives and aliases can repeat a long one.
       if (node.tag.size() > kKeptTagBytes) node.tag = node.tag.substr(0, kKeptTagBytes) + "…";
     }
+    if (is_scalar && as_spring_) {
+      const bool is_implicit =
+          event->scalar.tag == nullptr && fy_token_scalar_style(event->scalar.value) == FYSS_PLAIN;
+      if (is_implicit || node.kind != Node::Kind::kString) ResolveAsSpring(&node);
+    }
     size_t anchor = kNone;
     if (fy_token* token = fy_event_get_anchor_token(event)) {
       anchor = anchors_.size();
@@ -338,6 +350,7 @@ class YamlParser {
   const size_t size_;  // of the text without an added line end
   const Source source_;
   const bool several_;
+  const bool as_spring_;
   const bool sloppy_;
   AliasBudget& budget_;
   TreeBuilder tree_;
@@ -357,19 +370,20 @@ class YamlParser {
 };
 
 // The first release accepted an unclosed quote, and a last line without its colon.
-std::optional<std::vector<Node>> ReadStoredYaml(Text text, AliasBudget* budget) {
+std::optional<std::vector<Node>> ReadStoredYaml(Text text, const YamlOptions& options, AliasBudget* budget) {
   const std::string start = text.utf8.substr(0, text.utf8.find_last_not_of(" \t\n") + 1);
   for (const std::string& repaired : {std::string(text.utf8), start + '"', start + '\'', start + ':'}) {
     text.utf8 = repaired;
     absl::StatusOr<std::vector<Node>> documents =
-        YamlParser(text, Source::kStoredItem, /*several=*/true, /*sloppy=*/true, budget).Run(nullptr);
+        YamlParser(text, options, /*sloppy=*/true, budget).Run(nullptr);
     if (documents.ok()) return *std::move(documents);
   }
   return std::nullopt;
 }
 
-absl::StatusOr<std::vector<Node>> ParseYaml(AliasBudget* budget, std::string_view bytes, Source source,
-                                            bool several, Problem* problem) {
+absl::StatusOr<std::vector<Node>> ParseYaml(AliasBudget* budget, std::string_view bytes,
+                                            const YamlOptions& options, Problem* problem) {
+  const Source source = options.source;
   // YAML's own rules allow UTF-16 and further byte order marks, so items are decoded like files.
   const Text text = DecodeText(bytes, Source::kFile);
   std::optional<Problem> unsafe = FindUnsafeYaml(text.utf8);
@@ -382,13 +396,14 @@ absl::StatusOr<std::vector<Node>> ParseYaml(AliasBudget* budget, std::string_vie
     if (problem != nullptr) *problem = *unsafe;
     return unsafe->ToStatus();
   }
-  YamlParser parser(text, source, several, /*sloppy=*/false, budget);
+  YamlParser parser(text, options, /*sloppy=*/false, budget);
   absl::StatusOr<std::vector<Node>> documents = parser.Run(problem);
   if (documents.ok() || budget->exhausted()) return documents;
   if (source == Source::kStoredItem) {
-    if (std::optional<std::vector<Node>> repaired = ReadStoredYaml(text, budget)) return *std::move(repaired);
+    if (std::optional<std::vector<Node>> repaired = ReadStoredYaml(text, options, budget))
+      return *std::move(repaired);
   } else if (parser.failed_at_closing_bracket()) {
-    return YamlParser(text, source, several, /*sloppy=*/true, budget).Run(problem);
+    return YamlParser(text, options, /*sloppy=*/true, budget).Run(problem);
   }
   return documents;
 }
@@ -403,14 +418,19 @@ absl::StatusOr<Node> ReadYaml(std::string_view bytes, Source source, Problem* pr
 absl::StatusOr<Node> ReadYamlWithin(AliasBudget* budget, std::string_view bytes, Source source,
                                     Problem* problem) {
   absl::StatusOr<std::vector<Node>> documents =
-      ParseYaml(budget, bytes, source, /*several=*/source != Source::kFile, problem);
+      ParseYaml(budget, bytes, {.source = source, .several = source != Source::kFile}, problem);
   if (!documents.ok()) return documents.status();
   return std::move(documents->front());
 }
 
 absl::StatusOr<std::vector<Node>> ReadYamlDocuments(AliasBudget* budget, std::string_view bytes,
                                                     Source source, Problem* problem) {
-  return ParseYaml(budget, bytes, source, /*several=*/true, problem);
+  return ParseYaml(budget, bytes, {.source = source, .several = true}, problem);
+}
+
+absl::StatusOr<std::vector<Node>> ReadSpringYaml(AliasBudget* budget, std::string_view bytes, Source source) {
+  return ParseYaml(budget, bytes, {.source = source, .several = true, .as_spring = true},
+                   /*problem=*/nullptr);
 }
 
 }  // namespace cairn::formats

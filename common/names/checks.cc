@@ -86,7 +86,7 @@ absl::Status CheckKind(const Check& check) {
     case Check::kTtl:
       if (check.ttl().ttl_s() == kEndlessTtlS) return absl::OkStatus();
       // Shorter ones are raised to the cluster's floor.
-      return CheckNumber("ttl.ttl_s", check.ttl().ttl_s(), 1, registry_limits::kMaxTtlS);
+      return CheckNumber("ttl.ttl_s", check.ttl().ttl_s(), 1, registry_limits::kMaxCheckTtlS);
     case Check::KIND_NOT_SET:
       break;
   }

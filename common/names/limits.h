@@ -25,23 +25,24 @@ inline constexpr size_t kVersionBytes = 128;
 inline constexpr int kTags = 256;
 inline constexpr size_t kTagBytes = 1024;
 inline constexpr size_t kAllTagsBytes = 64 << 10;
-inline constexpr size_t kMetadataPairs = 64;  // without the reserved ones
-inline constexpr size_t kMetadataKeyBytes = 128;
-inline constexpr size_t kMetadataValueBytes = 1024;
+inline constexpr size_t kMetadataPairs = 512;  // without the reserved ones
+inline constexpr size_t kMetadataKeyBytes = 256;
+inline constexpr size_t kMetadataValueBytes = 32 << 10;
+inline constexpr size_t kAllMetadataBytes = 72 << 10;  // of keys and values, without the reserved ones
 // Consul's API keeps its own fields in metadata, under keys with this prefix. They have separate limits.
 inline constexpr std::string_view kReservedKeyPrefix = "consul-";
 inline constexpr size_t kReservedPairs = 1024;
-inline constexpr size_t kReservedKeyBytes = 256;
 inline constexpr size_t kReservedValueBytes = 64 << 10;
 // The encoded registration. With the results of its checks, it must fit into one part of a watch.
 inline constexpr size_t kInstanceBytes = 512 << 10;
 inline constexpr size_t kNoteBytes = 1024;
 inline constexpr uint32_t kMinTtlS = 2;
-inline constexpr uint32_t kMaxTtlS = 86'400;
+inline constexpr uint32_t kMaxTtlS = 30 * 86'400;
 inline constexpr uint32_t kMaxRemoveAfterS = 30 * 86'400;
 
 // --- Checks of one instance ---
 inline constexpr int kChecks = 64;
+inline constexpr uint32_t kMaxCheckTtlS = 86'400;
 inline constexpr size_t kCheckIdBytes = 64;
 inline constexpr size_t kCheckPathBytes = 1024;
 inline constexpr size_t kCheckHostBytes = 255;

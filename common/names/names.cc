@@ -154,8 +154,8 @@ absl::Status CheckTags(const Strings& tags) {
 absl::Status CheckPair(const std::string& key, const std::string& value) {
   if (key.empty()) return Invalid("a key of metadata is empty: name it");
   const bool reserved = key.starts_with(registry_limits::kReservedKeyPrefix);
-  const size_t key_bytes = reserved ? registry_limits::kReservedKeyBytes : registry_limits::kMetadataKeyBytes;
-  if (absl::Status status = CheckText("metadata key", key, key_bytes); !status.ok()) return status;
+  if (absl::Status status = CheckText("metadata key", key, registry_limits::kMetadataKeyBytes); !status.ok())
+    return status;
   // Values may be of several lines: they are nobody's names.
   const size_t value_bytes =
       reserved ? registry_limits::kReservedValueBytes : registry_limits::kMetadataValueBytes;
@@ -177,10 +177,14 @@ absl::Status CheckMetadata(const Map& metadata) {
     return Invalid("at most ", registry_limits::kReservedPairs, " keys of metadata may begin with ",
                    QuotedInMessage(registry_limits::kReservedKeyPrefix), ", not ", reserved);
   }
+  size_t bytes = 0;
   for (const auto& [key, value] : metadata) {
     if (absl::Status status = CheckPair(key, value); !status.ok()) return status;
+    if (!key.starts_with(registry_limits::kReservedKeyPrefix)) bytes += key.size() + value.size();
   }
-  return absl::OkStatus();
+  if (bytes <= registry_limits::kAllMetadataBytes) return absl::OkStatus();
+  return Invalid("the keys and values of metadata have ", bytes, " bytes together: at most ",
+                 registry_limits::kAllMetadataBytes, " are allowed");
 }
 
 absl::Status CheckInstanceSize(const Instance& instance) {

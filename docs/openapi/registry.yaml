@@ -547,11 +547,11 @@ components:
           type: array
           items: {type: string}
         metadata:
-          description: "Up to 64 pairs; keys up to 128, values up to 1024 bytes. Keys that begin with `consul-` do not count."
+          description: "Up to 512 pairs of 72 KiB together; keys up to 256 bytes, values up to 32 KiB. Keys that begin with `consul-` do not count."
           type: object
           additionalProperties: {type: string}
         ttlS:
-          description: "Seconds without a heartbeat after which it turns critical (2 to 86400: shorter ones are raised to the cluster's floor, see RegisterResult.ttl_s). 0 = permanent: no heartbeat, stays until it is deregistered."
+          description: "Seconds without a heartbeat after which it turns critical (2 to 2592000: shorter ones are raised to the cluster's floor, see RegisterResult.ttl_s). 0 = permanent: no heartbeat, stays until it is deregistered."
           type: integer
           minimum: 0
         removeAfterS:

@@ -50,6 +50,8 @@ enum RouteTrait : uint8_t {
   kChangesLogins = 4,
   // The stream stays open with a bad token, and the handler refuses each of its requests.
   kOutlivesBadToken = 8,
+  // The route reads without a quorum. The member then checks a password against its own copy of the users.
+  kReadsWithoutQuorum = 16,
 };
 
 struct RouteRule {

@@ -45,6 +45,20 @@ def test_a_service_shows_ignored_settings_and_instances_left_out_also_on_a_phone
         console.expect_rows([f"xds/default/{long}"])
 
 
+def test_a_service_without_endpoints_is_a_problem_and_its_clients_are_consumers(console, calls, cluster):
+    with Ads(cluster.endpoints[1], id="checkout") as stream:
+        stream.ask(EDS, ["default/awaited"])
+        console.open("xds", service="awaited")
+        console.expect("no endpoints")
+        console.click("default/awaited")
+        console.expect("Every call fails", within="aside")
+        calls.register({"service": "awaited", "id": "a", "ports": [{"number": 80}]})
+        console.open("service", service="awaited")
+        console.expect("Watchers", "checkout")
+        console.open("graph", service="awaited")
+        console.expect("Used by", "checkout")
+
+
 def test_a_cut_list_says_so(console, cluster):
     with Ads(cluster.endpoints[0], id="greedy") as stream:
         stream.ask(EDS, [f"crowded/service-{number}" for number in range(101)])

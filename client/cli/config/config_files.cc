@@ -13,14 +13,14 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
 #include "client/cli/commands.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_documents.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/large_edits.h"
+#include "client/cli/config/spring_import.h"
 #include "client/cli/replace_file.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
@@ -30,8 +30,6 @@ namespace cairn::client {
 namespace {
 
 constexpr size_t kFileBytes = 32 << 20;  // more than any release can hold
-// Of one call: members take --max-request-bytes, 1.5 MiB.
-constexpr size_t kCallBytes = 1'000'000;
 
 absl::StatusOr<FileFormat> FormatOf(const std::string& named, const std::string& path) {
   const std::optional<FileFormat> format = named.empty() ? FileFormatOf(path) : ParseFileFormat(named);
@@ -92,6 +90,7 @@ struct ImportArguments {
   EditArguments edit;
   std::string file, format, prefix;
   std::optional<std::string> profile;
+  std::vector<std::string> search_paths;
   bool replace = false;
 };
 
@@ -129,61 +128,6 @@ v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
   return edit;
 }
 
-// Into the draft, in as many calls as it takes. The draft as it is then.
-absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
-                                                  const v1::ConfigEdit& edit) {
-  absl::StatusOr<v1::EditDraftResponse> response;
-  size_t bytes = 0;
-  const auto send = [&] {
-    response = config.EditDraft(request);
-    request.clear_edit();
-    request.set_restart(false);
-    bytes = 0;
-  };
-  for (const std::string& key : edit.remove()) request.mutable_edit()->add_remove(key);
-  for (const v1::ConfigItem& item : edit.set()) {
-    const size_t more = item.ByteSizeLong();
-    if (bytes > 0 && bytes + more > kCallBytes) {
-      send();
-      if (!response.ok()) return response;
-    }
-    *request.mutable_edit()->add_set() = item;
-    bytes += more;
-  }
-  send();
-  return response;
-}
-
-// A change that is too large for one call: by way of a draft of its own, which is gone afterwards.
-int PublishLarge(Session& session, ConfigClient& config, const PublicationArguments& publication,
-                 const v1::ConfigEdit& edit) {
-  v1::EditDraftRequest first;
-  first.set_namespace_(publication.name_space);
-  first.set_draft(absl::StrFormat("import-%x", absl::ToUnixNanos(absl::Now())));
-  first.set_author(publication.author);
-  const auto publish = [&]() -> absl::StatusOr<v1::PublishResponse> {
-    const absl::StatusOr<v1::EditDraftResponse> drafted = EditInParts(config, first, edit);
-    if (!drafted.ok()) return drafted.status();
-    v1::PublishRequest request;
-    FillIn(publication, &request);
-    request.set_draft(first.draft());
-    return config.Publish(request);
-  };
-  const absl::StatusOr<v1::PublishResponse> published = publish();
-  if (!published.ok() || publication.dry_run || published->unchanged()) {
-    v1::DiscardDraftRequest discard;
-    discard.set_namespace_(publication.name_space);
-    discard.set_draft(first.draft());
-    const auto discarded = config.DiscardDraft(discard);
-    if (!discarded.ok() && !absl::IsNotFound(discarded.status())) {
-      session.Note(absl::StrCat("draft ", first.draft(), " is left over: cairn config draft discard ",
-                                publication.name_space, " ", first.draft()));
-    }
-  }
-  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
-                        : FailPublication(session, publication, "", published.status());
-}
-
 int NothingToImport(Session& session, const Known& known, size_t items, bool dry_run) {
   if (session.json()) {
     Json json = {{"unchanged", true}, {"dry_run", dry_run}};
@@ -195,7 +139,26 @@ int NothingToImport(Session& session, const Known& known, size_t items, bool dry
   return kExitOk;
 }
 
+int ImportFolder(Session& session, const ImportArguments& arguments) {
+  const EditArguments& edit = arguments.edit;
+  if (!arguments.format.empty() || !arguments.prefix.empty() || !edit.draft.empty() ||
+      edit.publication.base.has_value()) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        "a folder gives several releases: leave out --format, --prefix, --draft and --base"));
+  }
+  SpringFolderOptions options{.search_paths = arguments.search_paths};
+  if (arguments.profile.has_value())
+    options.profiles = std::vector<std::string>(absl::StrSplit(*arguments.profile, ',', absl::SkipEmpty()));
+  return ImportSpringFolder(session, edit.publication, arguments.file, options, arguments.replace);
+}
+
 int Import(Session& session, const ImportArguments& arguments) {
+  std::error_code error;
+  if (arguments.file != "-" && std::filesystem::is_directory(arguments.file, error))
+    return ImportFolder(session, arguments);
+  if (!arguments.search_paths.empty())
+    return session.FailUsage(
+        absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
   PublicationArguments publication = arguments.edit.publication;
   const absl::StatusOr<FileFormat> format = FormatOf(arguments.format, arguments.file);
   if (!format.ok()) return session.FailUsage(format.status());
@@ -240,10 +203,11 @@ int Import(Session& session, const ImportArguments& arguments) {
   }
   // What was compared with is what it has to be published on.
   if (!publication.base.has_value()) publication.base = known->release;
-  if (edit.ByteSizeLong() <= kCallBytes) return CarryOut(session, {publication, ""}, std::move(edit));
   if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
     return session.Fail(confirmed);
-  return PublishLarge(session, config, publication, edit);
+  const absl::StatusOr<v1::PublishResponse> published = PublishEdit(session, publication, edit);
+  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
+                        : FailPublication(session, publication, "", published.status());
 }
 
 void AddImport(CLI::App& config, Action* action) {
@@ -254,7 +218,10 @@ void AddImport(CLI::App& config, Action* action) {
       "Nested documents are laid flat: db: {host: x} is the item db.host. Strings become text; numbers, "
       "booleans\n"
       "and lists JSON; null hides what parents have. Published only on top of what it was compared with.\n\n"
+      "With a tenant and the folder of a Spring Config Server, it publishes each file whole, in the\n"
+      "namespace of its application and profile.\n\n"
       "Examples:\n"
+      "  cairn config import acme config-repo/ --dry-run\n"
       "  cairn config import acme/prod/shop shop.yaml --dry-run\n"
       "  cairn config import acme/prod/shop shop.yaml -m 'from the old system'\n"
       "  cairn config import acme/prod/shop db.properties --prefix db. --replace\n"
@@ -262,12 +229,17 @@ void AddImport(CLI::App& config, Action* action) {
       "  cairn config import acme/prod/shop shop.json --draft next\n"
       "  ssh old cat .env | cairn config import acme/prod/shop - --format env");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
-  command->add_option("file", arguments->file, "The file; - is standard input")->required();
+  command->add_option("file", arguments->file, "The file or folder; - is standard input")->required();
   AddFormat(*command, &arguments->format);
   command->add_option("--prefix", arguments->prefix, "Put before each key");
-  command->add_option(
-      "--profile", arguments->profile,
-      "Merge the documents that Spring Boot reads for this profile, or for several with commas");
+  command->add_option("--profile", arguments->profile,
+                      "Merge the documents that Spring Boot reads for this profile, or for several with "
+                      "commas. For a folder: all profiles that its file names end with");
+  command
+      ->add_option("--search-paths", arguments->search_paths,
+                   "For a folder: the Config Server's search paths, such as '{application}'")
+      ->delimiter(',')
+      ->allow_extra_args(false);
   command->add_flag("--replace", arguments->replace,
                     "Also remove the items (with the prefix) that are not in the file");
   AddEdit(*command, &arguments->edit);

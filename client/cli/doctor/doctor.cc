@@ -1,11 +1,15 @@
 #include "client/cli/doctor/doctor.h"
 
 #include <algorithm>
+#include <functional>
 
 namespace cairn::client {
 
 std::vector<v1::Finding> Examine(const ClusterFacts& facts) {
-  return doctor::Examine({facts.view.members, facts.view.linearizable}, facts);
+  std::vector<v1::Finding> findings = doctor::Examine({facts.view.members, facts.view.linearizable}, facts);
+  findings.insert(findings.end(), facts.xds.begin(), facts.xds.end());
+  std::ranges::stable_sort(findings, std::greater(), &v1::Finding::severity);
+  return findings;
 }
 
 std::vector<std::string> InOrder(const ClusterFacts& facts, const std::vector<v1::Finding>& findings) {

@@ -17,6 +17,7 @@ using doctor::MemberFacts;
 
 struct ClusterFacts : doctor::Answers {
   ClusterView view;
+  std::vector<v1::Finding> xds = {};
 };
 
 // The worst first. Nothing of severity OK.

@@ -15,6 +15,7 @@
 #include "client/cli/commands.h"
 #include "client/cli/doctor/doctor.h"
 #include "client/cli/doctor/knock.h"
+#include "client/cli/doctor/xds_findings.h"
 #include "client/cli/upgrade/upgrade_view.h"
 #include "client/error.h"
 #include "client/terminal/progress.h"
@@ -214,6 +215,9 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     facts.alarms_told = alarms.ok();
     if (alarms.ok()) facts.alarms = *std::move(alarms);
     facts.upgrade = AskAboutUpgrade(session, facts);
+    if (std::ranges::any_of(facts.members,
+                            [](const MemberFacts& member) { return member.diagnosis.has_value(); }))
+      facts.xds = AskAboutXds(session.client());
   }
   const bool lacks_diagnosis = std::ranges::any_of(facts.members, [](const MemberFacts& member) {
     return member.answers() && !member.diagnosis.has_value();

@@ -81,10 +81,11 @@ absl::Status ReadCheckDescription(const ConsulJson& json, ExternalCheck* check) 
     }
   }
   check->description = ConsulJson{{"Type", type}, {"Definition", std::move(definition)}}.dump();
-  if (check->description.size() <= registry_limits::kMetadataValueBytes) return absl::OkStatus();
+  constexpr size_t kMaxDescriptionBytes = 1024;
+  if (check->description.size() <= kMaxDescriptionBytes) return absl::OkStatus();
   return absl::InvalidArgumentError(absl::StrCat("Type and Definition of check \"", check->id, "\" have ",
                                                  check->description.size(), " bytes as JSON: at most ",
-                                                 registry_limits::kMetadataValueBytes, " are allowed"));
+                                                 kMaxDescriptionBytes, " are allowed"));
 }
 
 absl::Status ReadExternalCheck(const ConsulJson& json, CatalogRequest* request) {

@@ -168,7 +168,7 @@ absl::Status ReadServerName(const ConsulJson& json, Check* check) {
 }
 
 absl::Status ReadTtl(const ConsulJson& json, absl::Duration ttl, Check* check) {
-  if (ttl <= absl::ZeroDuration() || ttl > absl::Seconds(registry_limits::kMaxTtlS)) {
+  if (ttl <= absl::ZeroDuration() || ttl > absl::Seconds(registry_limits::kMaxCheckTtlS)) {
     return WrongCheck("TTL ", TextField(json, "TTL").value_or(absl::FormatDuration(ttl)),
                       ": more than 0s and at most 24h is wanted");
   }

@@ -21,6 +21,15 @@ v1::InstanceState StateOf(InstanceStatus status) {
   return status == InstanceStatus::kStarting ? v1::INSTANCE_STATE_STARTING : v1::INSTANCE_STATE_CRITICAL;
 }
 
+void SetOwnStatus(InstanceStatus status, v1::Instance* instance) {
+  instance->set_state(StateOf(status));
+  if (status == InstanceStatus::kOutOfService || status == InstanceStatus::kUnknown) {
+    (*instance->mutable_metadata())[kStatusKey] = NameOf(status);
+  } else {
+    instance->mutable_metadata()->erase(kStatusKey);
+  }
+}
+
 InstanceStatus ShownStatus(const v1::Instance& instance) {
   switch (instance.state()) {
     case v1::INSTANCE_STATE_PASSING:

@@ -22,6 +22,9 @@ inline constexpr char kHostKey[] = "eureka-host";
 inline constexpr char kStatusKey[] = "eureka-status";  // if CRITICAL means another status than DOWN
 inline constexpr char kDirtyKey[] = "eureka-dirty";    // Every registration through this API has it.
 inline constexpr char kRenewalKey[] = "eureka-renewal";
+inline constexpr char kDurationKey[] =
+    "eureka-duration";  // if the TTL differs from the lease that was asked for
+inline constexpr char kHealthUrlKey[] = "eureka-health";
 inline constexpr char kCountryKey[] = "eureka-country";
 inline constexpr char kDataCenterKey[] = "eureka-dc";
 inline constexpr std::string_view kDataCenterPrefix = "eureka-dc-";  // for the data centre's metadata
@@ -36,9 +39,9 @@ struct PlainField {
   const char* key;
 };
 inline constexpr PlainField kPlainFields[] = {
-    {"appGroupName", "eureka-group"},    {"asgName", "eureka-asg"},
-    {"homePageUrl", "eureka-home"},      {"statusPageUrl", "eureka-info"},
-    {"healthCheckUrl", "eureka-health"}, {"secureHealthCheckUrl", "eureka-shealth"}};
+    {"appGroupName", "eureka-group"},  {"asgName", "eureka-asg"},
+    {"homePageUrl", "eureka-home"},    {"statusPageUrl", "eureka-info"},
+    {"healthCheckUrl", kHealthUrlKey}, {"secureHealthCheckUrl", "eureka-shealth"}};
 
 struct PortField {
   const char* name;
@@ -62,6 +65,8 @@ inline std::string_view NameOf(InstanceStatus status) { return kStatusNames[stat
 // Ignores case.
 std::optional<InstanceStatus> ParseStatus(std::string_view name);
 v1::InstanceState StateOf(InstanceStatus status);
+// Sets the status that a registration reports as the instance's own.
+void SetOwnStatus(InstanceStatus status, v1::Instance* instance);
 InstanceStatus ShownStatus(const v1::Instance& instance);
 std::optional<InstanceStatus> OverrideOf(const v1::Instance& instance);
 
@@ -71,6 +76,8 @@ std::string_view StoredText(const v1::Instance& instance, const std::string& key
                             std::string_view fallback = {});
 // Returns `fallback` unless the value is a number from 0 to `max`.
 int64_t StoredNumber(const v1::Instance& instance, const std::string& key, int64_t fallback, int64_t max);
+// True if the instance was registered through this API.
+inline bool IsEurekaClient(const v1::Instance& instance) { return !StoredText(instance, kDirtyKey).empty(); }
 // Returns lastDirtyTimestamp, or 0 if the instance has none.
 int64_t DirtyTimestamp(const v1::Instance& instance);
 

@@ -4,9 +4,11 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "server/api/eureka/reads.h"
 #include "server/api/eureka/writes.h"
+#include "server/api/shared/spring_probes.h"
 
 namespace cairn::server {
 namespace {
@@ -31,7 +33,7 @@ constexpr Setting kEurekaSettings[] = {kEurekaPort, kEurekaDeltaRetention};
 
 constexpr Dialect kEurekaDialect{.name = "eureka"};
 
-// It holds the 64 pairs of metadata that the registry allows.
+// It holds all the metadata that the registry allows.
 constexpr size_t kMaxRegistrationBytes = 128 << 10;
 
 class EurekaApi final : public Api {
@@ -46,7 +48,7 @@ class EurekaApi final : public Api {
     using eureka::Reads;
     using eureka::Writes;
     const auto read = [&](const char* path, Rule rule, auto handler) {
-      router.Add("GET", base + path, rule, std::bind_front(handler, &reads_));
+      router.Add("GET", base + path, {rule, kReadsWithoutQuorum}, std::bind_front(handler, &reads_));
     };
     read("/apps", Rule::kServiceList, &Reads::GetApplications);
     read("/apps/", Rule::kServiceList, &Reads::GetApplications);
@@ -76,6 +78,12 @@ std::unique_ptr<Api> StartEureka(const ApiContext& context, Listeners& listeners
   auto api = std::make_unique<EurekaApi>(context, listeners.answer_worker());
   HttpRouter& router = listeners.AddHttpPort(kEurekaPort);
   for (const char* base : {"/eureka", "/eureka/v2"}) api->AddRoutes(router, base);
+  AddSpringProbes(router, [&context](ProbeDone done) {
+    v1::ReadOptions any_age;
+    any_age.set_stale(true);
+    context.registry.Barrier(context.member, any_age,
+                             [done = std::move(done)](const auto& header) mutable { done(header.ok()); });
+  });
   return api;
 }
 

@@ -45,10 +45,7 @@ class InstanceReader {
     StoreNumber(kCountryKey, Number(root_, "countryId", kDefaultCountry, kMaxJavaInt), kDefaultCountry);
     Store(kDirtyKey,
           std::to_string(Number(root_, "lastDirtyTimestamp", 0, std::numeric_limits<int64_t>::max())), "");
-    const InstanceStatus status = StatusIn("status").value_or(InstanceStatus::kUp);
-    instance_.set_state(StateOf(status));
-    if (StateOf(status) == v1::INSTANCE_STATE_CRITICAL)
-      Store(kStatusKey, std::string(NameOf(status)), "DOWN");
+    SetOwnStatus(StatusIn("status").value_or(InstanceStatus::kUp), &instance_);
     std::optional<InstanceStatus> overridden = StatusIn("overriddenStatus");
     if (!overridden.has_value()) overridden = StatusIn("overriddenstatus");
     if (overridden == InstanceStatus::kUnknown || overridden == InstanceStatus::kUp) overridden.reset();
@@ -108,11 +105,16 @@ class InstanceReader {
   // Eureka takes 0 for the default.
   void ReadLease() {
     const Node* lease = Map(root_, "leaseInfo");
-    const int64_t duration = Number(lease, "durationInSecs", 0, registry_limits::kMaxTtlS);
-    instance_.set_ttl_s(static_cast<uint32_t>(duration == 0 ? kDefaultDurationS : duration));
-    instance_.set_remove_after_s(1);
+    int64_t duration = Number(lease, "durationInSecs", 0, kMaxJavaInt);
+    if (duration == 0) duration = kDefaultDurationS;
     const int64_t renewal = Number(lease, "renewalIntervalInSecs", 0, kMaxJavaInt);
     if (renewal != 0) StoreNumber(kRenewalKey, renewal, kDefaultRenewalS);
+    // Eureka's server waits for twice the lease, so heartbeats that come too seldom go unnoticed there.
+    int64_t ttl = renewal < duration ? duration : 2 * duration;
+    if (ttl > registry_limits::kMaxTtlS) ttl = 0;
+    StoreNumber(kDurationKey, duration, ttl);
+    instance_.set_ttl_s(static_cast<uint32_t>(ttl));
+    instance_.set_remove_after_s(ttl == 0 ? 0 : 1);
   }
 
   void ReadMetadata() {

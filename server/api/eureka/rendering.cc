@@ -8,6 +8,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
 #include "common/escapes.h"
+#include "common/names/check_url.h"
+#include "common/names/checks.h"
 #include "common/names/limits.h"
 
 namespace cairn::server::eureka {
@@ -38,6 +40,23 @@ bool IsXmlName(std::string_view name) {
   return !name.empty() && may_begin(name[0]) && std::ranges::all_of(name, may_follow);
 }
 
+// Spring Boot Admin cannot list an instance without this URL. Returns that of the first HTTP check, or else
+// Spring's own path.
+std::string HealthUrlOf(const v1::Instance& instance) {
+  CheckUrl url{.host = instance.address(), .port = 80, .path = "/actuator/health", .credentials = ""};
+  const auto check = std::ranges::find_if(instance.checks(), &v1::Check::has_http);
+  if (check != instance.checks().end()) {
+    url.tls = check->http().tls();
+    url.host = AddressOf(*check, instance);
+    url.port = static_cast<uint16_t>(PortOf(*check, instance));
+    url.path = check->http().path().empty() ? "/" : check->http().path();
+  } else if (!instance.ports().empty()) {
+    url.tls = instance.ports(0).name() == "https";
+    url.port = static_cast<uint16_t>(instance.ports(0).number());
+  }
+  return absl::StrCat(url.tls ? "https://" : "http://", url.Authority(), url.path);
+}
+
 // Writes the fields of one instance in either format.
 class InstanceWriter {
  public:
@@ -59,7 +78,9 @@ class InstanceWriter {
     WriteDataCenter(instance);
     Open("leaseInfo");
     Number("renewalIntervalInSecs", StoredNumber(instance, kRenewalKey, kDefaultRenewalS, kMaxInt));
-    Number("durationInSecs", instance.ttl_s() == 0 ? kDefaultDurationS : instance.ttl_s());
+    Number("durationInSecs",
+           StoredNumber(instance, kDurationKey, instance.ttl_s() == 0 ? kDefaultDurationS : instance.ttl_s(),
+                        kMaxInt));
     // The registry records no times.
     for (const char* name :
          {"registrationTimestamp", "lastRenewalTimestamp", "evictionTimestamp", "serviceUpTimestamp"})
@@ -70,6 +91,8 @@ class InstanceWriter {
       if (const std::string_view text = StoredText(instance, field.key); !text.empty())
         Text(field.name, text);
     }
+    if (!IsEurekaClient(instance) && StoredText(instance, kHealthUrlKey).empty())
+      Text("healthCheckUrl", HealthUrlOf(instance));
     Text("vipAddress", StoredText(instance, kVipKey, instance.service()));
     Text("secureVipAddress", StoredText(instance, kSecureVipKey, instance.service()));
     Text("isCoordinatingDiscoveryServer", "false");

@@ -98,7 +98,9 @@ class Change : public std::enable_shared_from_this<Change> {
       const int64_t timestamp = DirtyTimestamp(registration.instance);
       if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return Succeed();
       const bool has_override = stored != nullptr && OverrideOf(stored->shown).has_value();
-      Replace(stored, registration.instance, has_override ? std::nullopt : registration.overridden);
+      const std::optional<InstanceStatus> overridden = has_override ? std::nullopt : registration.overridden;
+      Replace(stored, registration.instance,
+              [this, overridden] { overridden.has_value() ? SetOverride(overridden) : Succeed(); });
     });
   }
 
@@ -120,10 +122,28 @@ class Change : public std::enable_shared_from_this<Change> {
     });
   }
 
-  // nullopt removes the override.
-  void Override(std::optional<InstanceStatus> status) {
+  // A manual PASSING would hide every later failure, so UP only replaces the instance's own status.
+  void Override(InstanceStatus status) {
+    if (status == InstanceStatus::kUp) return RemoveOverride(status);
     Run([this, status](const CatalogInstance* stored) {
-      status == InstanceStatus::kUp ? PutInService(*stored) : SetOverride(status);
+      // Eureka's server sets no override if the instance has that status already.
+      const v1::Instance& shown = stored->shown;
+      IsEurekaClient(shown) && !shown.expired() && ShownStatus(shown) == status ? Succeed()
+                                                                                : SetOverride(status);
+    });
+  }
+
+  // `status` becomes the instance's own, until the instance registers another.
+  void RemoveOverride(std::optional<InstanceStatus> status) {
+    Run([this, status](const CatalogInstance* stored) {
+      // Another API's client reports its state itself, and a registration would revive an expired instance.
+      const bool applies = status.has_value() && IsEurekaClient(stored->shown) && !stored->shown.expired() &&
+                           (status == InstanceStatus::kUp || OverrideOf(stored->shown).has_value());
+      if (!applies) return SetOverride(std::nullopt);
+      if (status == InstanceStatus::kUp) return PutInService(*stored);
+      v1::Instance instance = stored->whole();
+      SetOwnStatus(*status, &instance);
+      Replace(stored, std::move(instance), [this] { SetOverride(std::nullopt); });
     });
   }
 
@@ -131,7 +151,7 @@ class Change : public std::enable_shared_from_this<Change> {
     Run([this, pairs](const CatalogInstance* stored) {
       // A registration would restart another API's TTL and checks, and outdate its owner's generation.
       const bool is_monitored = stored->shown.ttl_s() != 0 || !stored->shown.checks().empty();
-      if (is_monitored && StoredText(stored->shown, kDirtyKey).empty()) {
+      if (is_monitored && !IsEurekaClient(stored->shown)) {
         return reply_(JsonError(
             absl::FailedPreconditionError("another API has registered this instance with a TTL or checks"),
             "change its metadata through that API"));
@@ -141,7 +161,7 @@ class Change : public std::enable_shared_from_this<Change> {
       v1::Instance instance = stored->whole();
       instance.set_state(stored->reported);
       for (const auto& [key, value] : pairs) SetMetadata(key, value, &instance);
-      Replace(stored, std::move(instance), std::nullopt);
+      Replace(stored, std::move(instance), [this] { Succeed(); });
     });
   }
 
@@ -198,29 +218,25 @@ class Change : public std::enable_shared_from_this<Change> {
   }
 
   // A registration without `if_unchanged` would end a drain.
-  void Replace(const CatalogInstance* stored, v1::Instance instance,
-               std::optional<InstanceStatus> overridden) {
+  void Replace(const CatalogInstance* stored, v1::Instance instance, std::function<void()> next) {
     v1::RegisterRequest request;
     request.set_if_unchanged(true);
     instance.set_generation(stored == nullptr ? 0 : stored->shown.generation());
     *request.add_instances() = std::move(instance);
     registry_.Register(reply_.caller(), std::move(request),
-                       Then<v1::RegisterResponse>([this, overridden](const auto& response) {
+                       Then<v1::RegisterResponse>([this, next = std::move(next)](const auto& response) {
                          const v1::RegisterResult& result = response.results(0);
                          const absl::Status status(static_cast<absl::StatusCode>(result.code()),
                                                    result.error());
                          if (absl::IsNotFound(status) || status == StatusOf(ClientError::kInstanceReplaced))
                            return Attempt();
                          if (!status.ok()) return reply_(WriteFailure(status));
-                         overridden.has_value() ? SetOverride(overridden) : Succeed();
+                         next();
                        }));
   }
 
-  // A manual PASSING would hide every later failure, so UP only removes the override. It also replaces an
-  // OUT_OF_SERVICE or UNKNOWN that the instance has reported itself.
+  // Unlike a registration, a heartbeat needs no right on the instance's VIPs.
   void PutInService(const CatalogInstance& stored) {
-    if (StoredText(stored.shown, kStatusKey).empty() || stored.shown.expired())
-      return SetOverride(std::nullopt);
     v1::HeartbeatRequest request;
     v1::Heartbeat* report = request.add_heartbeats();
     target_.CopyTo(report->mutable_instance());
@@ -290,13 +306,24 @@ void PutHeartbeat(const ApiContext& context, Reads& reads, Target target, const 
   std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->Renew(timestamp);
 }
 
+constexpr char kBadStatus[] = "?value= must be UP, DOWN, STARTING, OUT_OF_SERVICE or UNKNOWN";
+
 void PutStatus(const ApiContext& context, Reads& reads, Target target, const HttpRequest& request,
                HttpReply reply) {
   const std::string* value = request.Query("value");
   const std::optional<InstanceStatus> status = value == nullptr ? std::nullopt : ParseStatus(*value);
-  if (!status.has_value())
-    return reply(BadRequest("?value= must be UP, DOWN, STARTING, OUT_OF_SERVICE or UNKNOWN"));
-  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->Override(status);
+  if (!status.has_value()) return reply(BadRequest(kBadStatus));
+  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->Override(*status);
+}
+
+// Without a value, Eureka's server shows UNKNOWN until the instance has registered its own status again.
+void DeleteStatus(const ApiContext& context, Reads& reads, Target target, const HttpRequest& request,
+                  HttpReply reply) {
+  const std::string* value = request.Query("value");
+  std::optional<InstanceStatus> status = value == nullptr ? InstanceStatus::kUnknown : ParseStatus(*value);
+  if (!status.has_value()) return reply(BadRequest(kBadStatus));
+  if (status == InstanceStatus::kUnknown) status.reset();
+  std::make_shared<Change>(context, reads, std::move(target), std::move(reply))->RemoveOverride(status);
 }
 
 void PutMetadata(const ApiContext& context, Reads& reads, Target target, const HttpRequest& request,
@@ -339,8 +366,8 @@ void Writes::Delete(const HttpRequest& request, HttpReply reply) {
   if (RefuseWithoutLeader(context_, reply)) return;
   const Target target = TargetOf(context_.registry, request.below);
   if (target.resource == "metadata") return reply(EmptyResponse(404));
-  const auto change = std::make_shared<Change>(context_, reads_, target, std::move(reply));
-  target.resource.empty() ? change->Remove() : change->Override(std::nullopt);
+  if (target.resource == "status") return DeleteStatus(context_, reads_, target, request, std::move(reply));
+  std::make_shared<Change>(context_, reads_, target, std::move(reply))->Remove();
 }
 
 void Writes::AddMetrics(MetricFamilies* out) const {

@@ -1,4 +1,5 @@
 # The API of Spring Cloud Config Server. It only reads.
 cairn_protocol(cairn_spring_config COLD
-  SOURCES answers.cc config_request.cc nested_document.cc placeholders.cc property_sources.cc protocol.cc
+  SOURCES answers.cc config_request.cc nested_document.cc placeholders.cc plain_file.cc property_sources.cc
+          protocol.cc
   LINK cairn_config cairn_formats PkgConfig::XXHASH)

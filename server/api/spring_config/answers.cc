@@ -10,9 +10,11 @@
 #include "common/formats/line_files.h"
 #include "common/formats/tree_builder.h"
 #include "common/formats/tree_files.h"
+#include "common/message_text.h"
 #include "proto/cairn/v1/config.pb.h"
 #include "server/api/spring_config/nested_document.h"
 #include "server/api/spring_config/placeholders.h"
+#include "server/api/spring_config/plain_file.h"
 #include "server/api/spring_config/property_sources.h"
 
 namespace cairn::server::spring {
@@ -55,8 +57,8 @@ HttpResponse EnvironmentAnswer(const ConfigRequest& request, ReadSources sources
     Node& source = AddChild(list, "", Kind::kMap);
     AddChild(source, "name", Kind::kString, sources.names[i]);
     Node& values = AddChild(source, "source", Kind::kMap);
-    for (auto& [key, property] : sources.properties[i])
-      AddChild(values, key, property.kind, std::move(property.text));
+    for (auto* entry : InOrder(sources.properties[i]))
+      AddChild(values, entry->first, entry->second.kind, std::move(entry->second.text));
   }
   return JsonDocument(formats::WriteCompact(root) + '\n');
 }
@@ -68,7 +70,7 @@ absl::StatusOr<HttpResponse> MergedAnswer(const ConfigRequest& request, std::vec
   if (request.form == ConfigRequest::Form::kProperties) {
     formats::KeyValues pairs;
     pairs.reserve(merged->size());
-    for (auto& [key, property] : *merged) pairs.emplace_back(key, std::move(property.text));
+    for (auto* entry : InOrder(*merged)) pairs.emplace_back(entry->first, std::move(entry->second.text));
     return HttpResponse::Text(200, formats::WriteProperties(pairs, ": "));
   }
   const absl::StatusOr<Node> root = NestProperties(*merged);
@@ -77,19 +79,14 @@ absl::StatusOr<HttpResponse> MergedAnswer(const ConfigRequest& request, std::vec
   return JsonDocument(formats::WriteCompact(*root) + '\n');
 }
 
-}  // namespace
-
-absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
-                                         const std::vector<FetchedSource>& sources) {
-  SourceReader reader(request.profiles);
+absl::StatusOr<ReadSources> ReadProperties(const ConfigRequest& request,
+                                           const std::vector<ParsedSource>& sources) {
+  const bool is_merged = request.form != ConfigRequest::Form::kEnvironment;
+  SourceReader reader(request.profiles,
+                      is_merged ? DocumentOrder::kWeakestFirst : DocumentOrder::kStrongestFirst);
   ReadSources read;
-  for (const FetchedSource& source : sources) {
-    v1::GetConfigResponse config;
-    if (!config.ParseFromString(source.config)) {
-      return absl::DataLossError(
-          absl::StrCat("this member cannot read ", source.name.name_space, ": use another"));
-    }
-    absl::StatusOr<Properties> properties = reader.Read(source.name.name_space, config);
+  for (const ParsedSource& source : sources) {
+    absl::StatusOr<Properties> properties = reader.Read(source.name.name_space, source.config);
     if (!properties.ok()) return properties.status();
     if (properties->empty()) continue;
     read.names.push_back(source.name.shown);
@@ -98,10 +95,42 @@ absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
       absl::StrAppend(&read.names.back(), " (for ", absl::StrJoin(request.profiles, " "), ")");
     }
     read.properties.push_back(*std::move(properties));
-    absl::StrAppend(&read.versions, source.name.name_space, " ", config.version(), "\n");
+    absl::StrAppend(&read.versions, source.name.name_space, " ", source.config.version(), "\n");
   }
-  if (request.form == ConfigRequest::Form::kEnvironment) return EnvironmentAnswer(request, std::move(read));
-  return MergedAnswer(request, std::move(read.properties));
+  return read;
+}
+
+absl::StatusOr<HttpResponse> PlainFileAnswer(const ConfigRequest& request,
+                                             const std::vector<ParsedSource>& sources) {
+  const v1::ConfigItem* file = FindPlainFile(request, sources);
+  if (file == nullptr)
+    return absl::NotFoundError(absl::StrCat("no source has the file ", QuotedInMessage(request.file)));
+  if (!request.resolves_placeholders) return HttpResponse::Text(200, file->value());
+  absl::StatusOr<ReadSources> read = ReadProperties(request, sources);
+  if (!read.ok()) return read.status();
+  absl::StatusOr<std::string> text =
+      ResolvePlaceholdersIn(file->value(), MergeLayers(std::move(read->properties)));
+  if (!text.ok()) return text.status();
+  return HttpResponse::Text(200, *std::move(text));
+}
+
+}  // namespace
+
+absl::StatusOr<HttpResponse> WriteAnswer(const ConfigRequest& request,
+                                         const std::vector<FetchedSource>& sources) {
+  std::vector<ParsedSource> parsed;
+  for (const FetchedSource& source : sources) {
+    parsed.push_back({source.name, {}});
+    if (!parsed.back().config.ParseFromString(source.config)) {
+      return absl::DataLossError(
+          absl::StrCat("this member cannot read ", source.name.name_space, ": use another"));
+    }
+  }
+  if (request.form == ConfigRequest::Form::kPlainFile) return PlainFileAnswer(request, parsed);
+  absl::StatusOr<ReadSources> read = ReadProperties(request, parsed);
+  if (!read.ok()) return read.status();
+  if (request.form == ConfigRequest::Form::kEnvironment) return EnvironmentAnswer(request, *std::move(read));
+  return MergedAnswer(request, std::move(read->properties));
 }
 
 }  // namespace cairn::server::spring

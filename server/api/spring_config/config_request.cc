@@ -32,6 +32,9 @@ ConfigRequest::Form TakeEnding(std::string* name) {
   return Form::kEnvironment;
 }
 
+// Spring's clients send a slash in a label or in a file's name as "(_)".
+std::string WithSlashes(const std::string& name) { return absl::StrReplaceAll(name, {{"(_)", "/"}}); }
+
 std::vector<std::string> SplitNames(const std::string& list) {
   std::vector<std::string> names = absl::StrSplit(list, ',', absl::SkipWhitespace());
   for (std::string& name : names) absl::StripAsciiWhitespace(&name);
@@ -56,15 +59,14 @@ absl::Status CheckNameCount(const std::vector<std::string>& names, size_t most, 
 
 }  // namespace
 
-absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path) {
+absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path, bool uses_default_label) {
   if (!IsUtf8(path)) return absl::InvalidArgumentError("the path is not UTF-8");
   const auto not_found = [path] {
     return absl::NotFoundError("there is nothing at " + QuotedInMessage(path));
   };
   const std::string whole(path.substr(0, path.size() - (path.ends_with('/') ? 1 : 0)));
   std::vector<std::string> parts = absl::StrSplit(whole, absl::MaxSplits('/', 4));
-  if (parts.size() < 2 || parts.size() > 4 ||
-      std::ranges::any_of(parts, [](const std::string& part) { return part.empty(); })) {
+  if (parts.size() < 2 || std::ranges::any_of(parts, [](const std::string& part) { return part.empty(); })) {
     return not_found();
   }
 
@@ -72,7 +74,12 @@ absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path) {
   request.tenant = parts[0];
   // With four parts, the last is a label, whatever its ending.
   if (parts.size() < 4) request.form = TakeEnding(&parts.back());
-  if (request.form == ConfigRequest::Form::kEnvironment) {
+  if (parts.size() == 5 || (parts.size() == 4 && uses_default_label)) {
+    request.form = ConfigRequest::Form::kPlainFile;
+    request.file = WithSlashes(parts.back());
+    parts.pop_back();
+  }
+  if (request.form == ConfigRequest::Form::kEnvironment || request.form == ConfigRequest::Form::kPlainFile) {
     if (parts.size() == 2) return not_found();
     request.applications = SplitNames(parts[1]);
     request.profiles = SplitNames(parts[2]);
@@ -84,9 +91,7 @@ absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path) {
     request.profiles = SplitNames(parts.back().substr(dash + 1));
     if (parts.size() == 3) request.label = parts[1];
   }
-  // Spring's clients send a slash in a label as "(_)".
-  if (request.label.has_value()) request.label = absl::StrReplaceAll(*request.label, {{"(_)", "/"}});
-
+  if (request.label.has_value()) request.label = WithSlashes(*request.label);
   absl::Status status = CheckConfigNamespace(
       absl::StrCat(request.tenant, "/", formats::kDefaultProfile, "/", kSharedApplication));
   status.Update(CheckNameCount(request.applications, kMaxApplications, "applications"));
@@ -105,7 +110,7 @@ std::vector<SourceName> SourcesOf(const ConfigRequest& request) {
     for (const std::string& application : applications) {
       const std::string name_space = absl::StrCat(request.tenant, "/", profile, "/", application);
       if (CheckConfigNamespace(name_space).ok())
-        sources.push_back({name_space, absl::StrCat("cairn:", name_space, suffix)});
+        sources.push_back({name_space, absl::StrCat("cairn:", name_space, suffix), application + suffix});
     }
   }
   return sources;

@@ -19,24 +19,28 @@ inline constexpr size_t kMaxProfiles = 16;
 inline constexpr size_t kMaxApplications = 8;
 
 struct ConfigRequest {
-  // An environment lists the sources. The other forms are one merged document.
-  enum class Form : uint8_t { kEnvironment, kYaml, kJson, kProperties };
+  // An environment lists the sources. A plain file is one item. The other forms are one merged document.
+  enum class Form : uint8_t { kEnvironment, kYaml, kJson, kProperties, kPlainFile };
 
   Form form = Form::kEnvironment;
   std::string tenant;
   std::vector<std::string> applications;  // A later one is stronger.
   std::vector<std::string> profiles;      // A later one is stronger.
   std::optional<std::string> label;
+  std::string file;  // the path of a plain file
   bool resolves_placeholders = true;
 };
 
-// `path` has no leading slash. NOT_FOUND: the API has no such path. INVALID_ARGUMENT: the tenant's name is
+// `path` has no leading slash. With `uses_default_label`, a plain file stands where the label would.
+//
+// NOT_FOUND: the API has no such path. INVALID_ARGUMENT: the tenant's name is
 // invalid, or the path has too many names or is not UTF-8.
-absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path);
+absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path, bool uses_default_label);
 
 struct SourceName {
   std::string name_space;
-  std::string shown;  // the name of the property source
+  std::string shown;      // the name of the property source
+  std::string file_stem;  // of the Config Server's files with these properties, such as "shop-prod"
 };
 
 // The strongest source comes first. A name that no namespace can have gives no source.

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/formats/tree_builder.h"
 
@@ -18,7 +19,7 @@ using formats::Node;
 
 struct KeyRest {
   std::string_view rest;  // the part of the key below the current level
-  const Property* property;
+  const Properties::value_type* entry;
 };
 
 // Returns the length of the first name or "[index]". A key that Spring would join differently is not split.
@@ -36,13 +37,22 @@ size_t FirstNameLength(std::string_view key) {
 void MakeListIfIndexed(Node* map) {
   std::vector<Node>& children = map->children;
   if (!std::ranges::all_of(children, [](const Node& child) { return child.key.starts_with('['); })) return;
-  std::ranges::sort(children, {}, [](const Node& child) {
-    return std::pair(child.key.size(), std::string_view(child.key));
-  });
-  for (size_t i = 0; i < children.size(); ++i) {
-    if (children[i].key != absl::StrCat("[", i, "]")) return;
+  std::vector<size_t> indexes;
+  for (const Node& child : children) {
+    size_t index = 0;
+    const bool is_index = absl::SimpleAtoi(child.key.substr(1, child.key.size() - 2), &index) &&
+                          child.key == absl::StrCat("[", index, "]");
+    if (!is_index || index >= children.size()) return;
+    indexes.push_back(index);
   }
+  std::vector<Node> elements(children.size());
+  for (size_t i = 0; i < indexes.size(); ++i) elements[indexes[i]] = std::move(children[i]);
+  children = std::move(elements);
   map->kind = Node::Kind::kList;
+}
+
+bool EntryComesBefore(const Properties::value_type* one, const Properties::value_type* other) {
+  return ComesBefore(*one, *other);
 }
 
 // Stops early once `*values` exceeds the limit.
@@ -51,24 +61,29 @@ Node NestLevel(std::vector<KeyRest> keys, int depth, size_t* values) {
   for (const KeyRest& key : keys) by_name[key.rest.substr(0, FirstNameLength(key.rest))].push_back(key);
   keys = std::vector<KeyRest>();  // Otherwise every level would hold a copy.
 
-  Node map = formats::MakeNode(Node::Kind::kMap, {});
+  std::vector<std::pair<const Properties::value_type*, Node>> children;  // each with its first property
   for (auto& [name, group] : by_name) {
     if (*values > kMaxAnswerValues) break;
     // The keys are sorted, so a value of the name itself comes first.
     if (group.front().rest == name || depth + 1 >= formats::kMaxDepth) {
       *values += group.size();
       for (const KeyRest& key : group) {
-        map.children.push_back(formats::MakeNode(key.property->kind, {}, key.property->text));
-        map.children.back().key = key.rest;
+        children.emplace_back(key.entry,
+                              formats::MakeNode(key.entry->second.kind, {}, key.entry->second.text));
+        children.back().second.key = key.rest;
       }
       continue;
     }
     ++*values;
+    const Properties::value_type* first = std::ranges::min(group, EntryComesBefore, &KeyRest::entry).entry;
     for (KeyRest& key : group) key.rest.remove_prefix(name.size() + (key.rest[name.size()] == '.' ? 1 : 0));
-    map.children.push_back(NestLevel(std::move(group), depth + 1, values));
-    map.children.back().key = name;
-    MakeListIfIndexed(&map.children.back());
+    Node& child = children.emplace_back(first, NestLevel(std::move(group), depth + 1, values)).second;
+    child.key = name;
+    MakeListIfIndexed(&child);
   }
+  std::ranges::sort(children, EntryComesBefore, [](const auto& child) { return child.first; });
+  Node map = formats::MakeNode(Node::Kind::kMap, {});
+  for (auto& [first, child] : children) map.children.push_back(std::move(child));
   return map;
 }
 
@@ -77,7 +92,7 @@ Node NestLevel(std::vector<KeyRest> keys, int depth, size_t* values) {
 absl::StatusOr<Node> NestProperties(const Properties& properties) {
   std::vector<KeyRest> keys;
   keys.reserve(properties.size());
-  for (const auto& [key, property] : properties) keys.push_back({key, &property});
+  for (const Properties::value_type& entry : properties) keys.push_back({entry.first, &entry});
   size_t values = 0;
   Node root = NestLevel(std::move(keys), 0, &values);
   if (values > kMaxAnswerValues) return AnswerTooLarge();

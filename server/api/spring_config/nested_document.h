@@ -11,7 +11,8 @@
 namespace cairn::server::spring {
 
 // Spring flattens the result to the same properties again. Therefore `a.b` stays one name beside a value `a`,
-// and a list with gaps becomes a map with keys such as "[5]".
+// and a list with gaps becomes a map with keys such as "[5]". A map's entries are in the order of their first
+// properties.
 //
 // INVALID_ARGUMENT: the tree would have more than kMaxAnswerValues values.
 absl::StatusOr<formats::Node> NestProperties(const Properties& properties);

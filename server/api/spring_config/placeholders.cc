@@ -47,6 +47,8 @@ class PlaceholderResolver {
     is_finished = true;
   }
 
+  std::string ResolveText(std::string_view text) { return Expand(text, 0); }
+
  private:
   void Fail(const std::string& why) {
     status_.Update(absl::InvalidArgumentError(why + ": correct them, or add ?resolvePlaceholders=false"));
@@ -113,6 +115,13 @@ absl::StatusOr<Properties> ResolvePlaceholders(Properties properties) {
     if (!resolver.status().ok()) return resolver.status();
   }
   return properties;
+}
+
+absl::StatusOr<std::string> ResolvePlaceholdersIn(std::string_view text, Properties properties) {
+  PlaceholderResolver resolver(&properties);
+  std::string resolved = resolver.ResolveText(text);
+  if (!resolver.status().ok()) return resolver.status();
+  return resolved;
 }
 
 }  // namespace cairn::server::spring

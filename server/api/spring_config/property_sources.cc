@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <tuple>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -20,13 +21,41 @@ namespace {
 
 using formats::Node;
 
-// Only a plain integer stays a number. A JSON parser would change the text of 1.10 or of 0644.
-Property PropertyOf(const Node& leaf) {
+// Returns the item's index in kSpringFiles, or the size of that list if the item is no whole file.
+size_t RankOfFile(const v1::ConfigItem& item) {
+  if (item.format() <= v1::CONFIG_FORMAT_TEXT) return formats::kSpringFiles.size();
+  return static_cast<size_t>(std::ranges::find(formats::kSpringFiles, std::string_view(item.key())) -
+                             formats::kSpringFiles.begin());
+}
+
+bool IsWholeFile(const v1::ConfigItem& item) { return RankOfFile(item) < formats::kSpringFiles.size(); }
+
+// The namespace's own items beat inherited ones. Within each half, single items beat the files.
+constexpr size_t kLayersOfHalf = 1 + formats::kSpringFiles.size();
+size_t LayerOf(const v1::ConfigItem* item) {
+  return (item->from().empty() ? 0 : kLayersOfHalf) + (IsWholeFile(*item) ? 1 + RankOfFile(*item) : 0);
+}
+
+auto SortKeyOf(std::string_view key, const Place& place) {
+  return std::tuple(key.substr(0, place.item_bytes), place.document, place.index, key);
+}
+
+// Outside whole files, only a plain integer stays a number. A JSON parser would change 1.10 and refuse 0644.
+Property PropertyOf(const Node& leaf, bool is_in_file) {
+  if (is_in_file && leaf.kind == Node::Kind::kNumber && formats::JsonSpelling(leaf) == leaf.text)
+    return {leaf.kind, leaf.text};
   if (leaf.kind == Node::Kind::kBoolean) return {leaf.kind, formats::JsonSpelling(leaf).value_or("")};
   int64_t whole = 0;
   const bool is_integer = leaf.kind == Node::Kind::kNumber && absl::SimpleAtoi(leaf.text, &whole) &&
                           std::to_string(whole) == leaf.text;
   return {is_integer ? Node::Kind::kNumber : Node::Kind::kString, leaf.IsScalar() ? leaf.text : ""};
+}
+
+// A property that is set again keeps its first place.
+void SetProperty(const std::string& key, Property property, Properties* out) {
+  const auto [entry, is_new] = out->try_emplace(key);
+  if (!is_new) property.place = entry->second.place;
+  entry->second = std::move(property);
 }
 
 Node NodeOfToml(const nlohmann::json& value) {
@@ -63,13 +92,29 @@ absl::Status AnswerTooLarge() {
                    " values together: name fewer profiles, or make the configurations smaller"));
 }
 
+bool ComesBefore(const Properties::value_type& one, const Properties::value_type& other) {
+  return SortKeyOf(one.first, one.second.place) < SortKeyOf(other.first, other.second.place);
+}
+
+std::vector<Properties::value_type*> InOrder(Properties& properties) {
+  std::vector<Properties::value_type*> ordered;
+  ordered.reserve(properties.size());
+  for (Properties::value_type& entry : properties) ordered.push_back(&entry);
+  std::ranges::sort(ordered, [](const auto* one, const auto* other) { return ComesBefore(*one, *other); });
+  return ordered;
+}
+
 Properties MergeLayers(std::vector<Properties> layers) {
   if (layers.size() == 1) return std::move(layers.front());
   formats::LayerMerge merge;
   Properties merged;
   for (Properties& layer : layers) {
-    for (auto& [key, property] : layer) {
-      if (merge.Takes(key)) merged.emplace(key, std::move(property));
+    for (auto& entry : layer) {
+      if (const auto stronger = merged.find(entry.first); stronger != merged.end()) {
+        if (ComesBefore(entry, *stronger)) stronger->second.place = entry.second.place;
+      } else if (merge.Takes(entry.first, entry.second.map_bytes)) {
+        merged.emplace(entry.first, std::move(entry.second));
+      }
     }
     merge.NextLayer();
   }
@@ -78,25 +123,21 @@ Properties MergeLayers(std::vector<Properties> layers) {
 
 absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
                                               const v1::GetConfigResponse& config) {
-  // The namespace's own items beat inherited ones. Within each half, single items beat the files.
-  constexpr size_t kHalf = 1 + formats::kSpringFiles.size();
-  std::vector<Properties> layers(2 * kHalf);
-  named_profiles_.clear();
+  std::vector<const v1::ConfigItem*> items;
   for (const v1::ConfigItem& item : config.items()) {
-    const absl::StatusOr<std::vector<Node>> documents = DocumentsOf(item);
+    if (!item.key().starts_with(formats::kPlainFileMark)) items.push_back(&item);
+  }
+  std::ranges::stable_sort(items, {}, LayerOf);
+  std::vector<Properties> layers(2 * kLayersOfHalf);
+  named_profiles_.clear();
+  for (const v1::ConfigItem* item : items) {
+    const absl::StatusOr<std::vector<Node>> documents = DocumentsOf(*item);
     if (!documents.ok()) {
-      return absl::FailedPreconditionError(absl::StrCat("item ", QuotedInMessage(item.key()), " of ",
+      return absl::FailedPreconditionError(absl::StrCat("item ", QuotedInMessage(item->key()), " of ",
                                                         name_space,
                                                         " cannot be served: ", documents.status().message()));
     }
-    // The key of a whole file is no prefix.
-    const auto file = std::ranges::find(formats::kSpringFiles, std::string_view(item.key()));
-    const bool is_file =
-        file != formats::kSpringFiles.end() &&
-        std::ranges::all_of(*documents, [](const Node& root) { return root.IsMap() || root.IsNull(); });
-    const size_t layer = (item.from().empty() ? 0 : kHalf) +
-                         (is_file ? 1 + static_cast<size_t>(file - formats::kSpringFiles.begin()) : 0);
-    if (!FlattenDocuments(*documents, is_file ? "" : item.key(), &layers[layer])) return AnswerTooLarge();
+    if (!FlattenDocuments(*documents, *item, &layers[LayerOf(item)])) return AnswerTooLarge();
   }
   return MergeLayers(std::move(layers));
 }
@@ -104,9 +145,15 @@ absl::StatusOr<Properties> SourceReader::Read(const std::string& name_space,
 absl::StatusOr<std::vector<Node>> SourceReader::DocumentsOf(const v1::ConfigItem& item) {
   const bool is_yaml = item.format() == v1::CONFIG_FORMAT_YAML;
   if (is_yaml || item.format() == v1::CONFIG_FORMAT_PROPERTIES) {
-    absl::StatusOr<std::vector<Node>> all =
-        is_yaml ? formats::ReadYamlDocuments(&aliases_, item.value(), formats::Source::kStoredItem)
-                : formats::ReadPropertiesDocuments(item.value(), formats::Source::kStoredItem);
+    constexpr formats::Source kStored = formats::Source::kStoredItem;
+    absl::StatusOr<std::vector<Node>> all;
+    if (IsWholeFile(item)) {
+      all = is_yaml ? formats::ReadSpringYaml(&aliases_, item.value(), kStored)
+                    : formats::ReadSpringProperties(item.value(), kStored);
+    } else {
+      all = is_yaml ? formats::ReadYamlDocuments(&aliases_, item.value(), kStored)
+                    : formats::ReadPropertiesDocuments(item.value(), kStored);
+    }
     if (!all.ok()) return all;
     return formats::SelectDocuments(*std::move(all), profiles_, &named_profiles_);
   }
@@ -117,29 +164,47 @@ absl::StatusOr<std::vector<Node>> SourceReader::DocumentsOf(const v1::ConfigItem
   return documents;
 }
 
-bool SourceReader::FlattenDocuments(const std::vector<Node>& documents, const std::string& prefix,
+bool SourceReader::FlattenDocuments(const std::vector<Node>& documents, const v1::ConfigItem& item,
                                     Properties* out) {
+  const bool is_file = IsWholeFile(item);
   std::vector<Properties> layers;
   for (auto document = documents.rbegin(); document != documents.rend(); ++document) {
     // An empty document sets nothing, but an item that is only null is an empty property.
-    if (document->IsNull() && (prefix.empty() || documents.size() > 1)) continue;
-    if (!Flatten(*document, prefix, &layers.emplace_back())) return false;
+    if (document->IsNull() && (is_file || documents.size() > 1)) continue;
+    place_.item_bytes = is_file ? 0 : item.key().size();
+    place_.document += order_ == DocumentOrder::kStrongestFirst ? 1 : -1;
+    // The key of a whole file is no prefix. Spring names a root that is no map "document".
+    const std::string prefix = !is_file ? item.key() : document->IsMap() ? "" : "document";
+    if (!Flatten(*document, {prefix}, &layers.emplace_back())) return false;
   }
   // Items arrive in the order of their keys, so the item db.port replaces the port within the item db.
-  for (auto& [key, property] : MergeLayers(std::move(layers))) (*out)[key] = std::move(property);
+  for (auto& [key, property] : MergeLayers(std::move(layers))) SetProperty(key, std::move(property), out);
   return true;
 }
 
-bool SourceReader::Flatten(const Node& node, const std::string& key, Properties* out) {
-  bytes_ += key.size() + node.text.size();
+bool SourceReader::Flatten(const Node& node, const Branch& branch, Properties* out) {
+  bytes_ += branch.key.size() + node.text.size();
   if (bytes_ > kMaxAnswerBytes || ++values_ > kMaxAnswerValues) return false;
-  if (node.children.empty() && !node.IsMap()) (*out)[key] = PropertyOf(node);
+  const bool is_in_file = place_.item_bytes == 0;
+  if (node.children.empty() && !node.IsMap()) {
+    Property property = PropertyOf(node, is_in_file);
+    ++place_.index;
+    property.place = place_;
+    property.map_bytes = branch.map_bytes;
+    SetProperty(branch.key, std::move(property), out);
+  }
   for (size_t i = 0; i < node.children.size(); ++i) {
     const Node& child = node.children[i];
-    const char* dot = key.empty() || child.key.starts_with('[') ? "" : ".";
-    if (!Flatten(child, node.IsList() ? absl::StrCat(key, "[", i, "]") : absl::StrCat(key, dot, child.key),
-                 out))
-      return false;
+    Branch below = branch;
+    if (node.IsList()) {
+      absl::StrAppend(&below.key, "[", i, "]");
+      below.is_in_list = true;
+    } else {
+      const bool has_brackets = child.key.starts_with('[');
+      absl::StrAppend(&below.key, branch.key.empty() || has_brackets ? "" : ".", child.key);
+      if (has_brackets && is_in_file && !branch.is_in_list) below.map_bytes = below.key.size();
+    }
+    if (!Flatten(child, below, out)) return false;
   }
   return true;
 }

@@ -5,6 +5,7 @@
 #define CAIRN_SERVER_API_SPRING_CONFIG_PROPERTY_SOURCES_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -25,20 +26,40 @@ inline constexpr size_t kMaxAnswerValues = formats::kMaxValues;
 // INVALID_ARGUMENT, which names the two limits.
 absl::Status AnswerTooLarge();
 
+// Where a property stands in an answer. Whole files come first, and then the other items by their keys.
+struct Place {
+  size_t item_bytes = 0;  // The property's key begins with the item's key. A whole file has 0.
+  int64_t document = 0;
+  size_t index = 0;  // within the document
+};
+
 struct Property {
-  formats::Node::Kind kind = formats::Node::Kind::kString;  // or kBoolean, or kNumber for an integer
+  formats::Node::Kind kind = formats::Node::Kind::kString;  // or kBoolean or kNumber
   std::string text;
+  Place place = {};
+  size_t map_bytes = 0;  // as in formats::LayerMerge::Takes
 };
 using Properties = std::map<std::string, Property>;
 
-// The strongest layer comes first. A stronger list replaces the whole weaker list.
+// Compares the places, and then the keys.
+bool ComesBefore(const Properties::value_type& one, const Properties::value_type& other);
+std::vector<Properties::value_type*> InOrder(Properties& properties);
+
+// The strongest layer comes first. A stronger list replaces the whole weaker list. A property that is in
+// several layers keeps the earliest of its places.
 Properties MergeLayers(std::vector<Properties> layers);
 
-// Reads the sources of one request.
+// Spring's clients bind the strongest source first. The Config Server's merged documents begin with the
+// weakest.
+enum class DocumentOrder : uint8_t { kStrongestFirst, kWeakestFirst };
+
+// Reads the sources of one request, strongest first.
 class SourceReader {
  public:
   // `profiles` select the documents within an item.
-  explicit SourceReader(std::vector<std::string> profiles) : profiles_(std::move(profiles)) {}
+  explicit SourceReader(std::vector<std::string> profiles,
+                        DocumentOrder order = DocumentOrder::kStrongestFirst)
+      : profiles_(std::move(profiles)), order_(order) {}
 
   // FAILED_PRECONDITION: an item cannot be read. INVALID_ARGUMENT: the request exceeds a limit.
   absl::StatusOr<Properties> Read(const std::string& name_space, const v1::GetConfigResponse& config);
@@ -46,13 +67,22 @@ class SourceReader {
   bool depends_on_profiles() const { return !named_profiles_.empty(); }
 
  private:
+  // The part of a document that is being flattened.
+  struct Branch {
+    std::string key;
+    size_t map_bytes = 0;
+    bool is_in_list = false;
+  };
+
   absl::StatusOr<std::vector<formats::Node>> DocumentsOf(const v1::ConfigItem& item);
   // These return false beyond the limits.
-  bool FlattenDocuments(const std::vector<formats::Node>& documents, const std::string& prefix,
+  bool FlattenDocuments(const std::vector<formats::Node>& documents, const v1::ConfigItem& item,
                         Properties* out);
-  bool Flatten(const formats::Node& node, const std::string& key, Properties* out);
+  bool Flatten(const formats::Node& node, const Branch& branch, Properties* out);
 
   const std::vector<std::string> profiles_;
+  const DocumentOrder order_;
+  Place place_;                           // of the last property
   std::set<std::string> named_profiles_;  // by the conditions in the last source
   formats::AliasBudget aliases_;
   size_t bytes_ = 0;

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "common/lifetime.h"
 #include "common/peer_host.h"
+#include "server/api/shared/spring_probes.h"
 #include "server/api/spring_config/answers.h"
 #include "server/api/spring_config/config_request.h"
 #include "server/api/spring_config/property_sources.h"
@@ -38,7 +39,7 @@ constexpr Setting kSpringConfigPort{
 constexpr Dialect kSpringConfigDialect{.name = "spring-config"};
 
 constexpr char kSpringPathHint[] =
-    "ask for /TENANT/APP/PROFILES[/LABEL] or /TENANT[/LABEL]/APP-PROFILES.yml, .json or .properties";
+    "ask for /TENANT/APP/PROFILES[/LABEL[/FILE]] or /TENANT[/LABEL]/APP-PROFILES.yml, .json or .properties";
 // A request takes about this much memory beside its sources while it waits for the worker.
 constexpr size_t kSpringCallBytes = 8 << 10;
 
@@ -51,10 +52,15 @@ class SpringConfigApi final : public Api {
         worker_(listeners.loop().io()) {}
 
   void ServeConfig(const HttpRequest& http, HttpReply reply) {
-    absl::StatusOr<spring::ConfigRequest> request = spring::ParseConfigPath(http.below);
+    absl::StatusOr<spring::ConfigRequest> request =
+        spring::ParseConfigPath(http.below, http.Query("useDefaultLabel") != nullptr);
     if (!request.ok()) return reply(JsonError(request.status(), kSpringPathHint));
     const std::string* resolves = http.Query("resolvePlaceholders");
     request->resolves_placeholders = resolves == nullptr || !absl::EqualsIgnoreCase(*resolves, "false");
+    // The Config Server sends the bytes of a file unchanged to a client that asks for bytes.
+    const std::string* accept = http.Header("accept");
+    if (!request->file.empty() && accept != nullptr && accept->starts_with("application/octet-stream"))
+      request->resolves_placeholders = false;
     auto call = std::make_unique<Call>(*std::move(request), http.peer, std::move(reply));
     if (leader_is_lost_()) return ReadLocally(std::move(call));
     const Caller caller = call->reply.caller();
@@ -139,6 +145,8 @@ class SpringConfigApi final : public Api {
 
   void Finish(Call& call, const absl::Status& status) {
     if (absl::IsFailedPrecondition(status)) return call.reply(JsonError(status, "publish a corrected item"));
+    if (absl::IsNotFound(status))
+      return call.reply(JsonError(status, "publish it with cairn config set NAMESPACE /FILE --file FILE"));
     if (!status.ok()) return call.reply(JsonError(status));
     ++answers_;
     if (call.stale_ms.has_value()) {
@@ -161,8 +169,16 @@ class SpringConfigApi final : public Api {
 
 std::unique_ptr<Api> StartSpringConfig(const ApiContext& context, Listeners& listeners) {
   auto api = std::make_unique<SpringConfigApi>(context, listeners);
-  listeners.AddHttpPort(kSpringConfigPort)
-      .Add("GET", "/*", Rule::kConfigRead, std::bind_front(&SpringConfigApi::ServeConfig, api.get()));
+  HttpRouter& router = listeners.AddHttpPort(kSpringConfigPort);
+  router.Add("GET", "/*", {Rule::kConfigRead, kReadsWithoutQuorum},
+             std::bind_front(&SpringConfigApi::ServeConfig, api.get()));
+  AddSpringProbes(router, [&context](ProbeDone done) {
+    v1::ListConfigsRequest any;
+    any.set_limit(1);
+    any.mutable_read()->set_stale(true);
+    context.config.List(context.member, std::move(any),
+                        [done = std::move(done)](const auto& listed) mutable { done(listed.ok()); });
+  });
   return api;
 }
 

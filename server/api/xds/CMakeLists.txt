@@ -1,5 +1,5 @@
 # The registry over xDS, for proxyless gRPC and Envoy.
 cairn_protocol(cairn_xds
-  SOURCES protocol.cc xds_cache.cc xds_requests.cc xds_resources.cc xds_responses.cc xds_server.cc xds_settings.cc
-          xds_shares.cc xds_status.cc
-  LINK cairn_config cairn_registry cairn_rpc nlohmann_json::nlohmann_json)
+  SOURCES protocol.cc xds_cache.cc xds_requests.cc xds_resources.cc xds_responses.cc xds_server.cc xds_shares.cc
+          xds_status.cc xds_survey.cc
+  LINK cairn_config cairn_registry cairn_rpc)

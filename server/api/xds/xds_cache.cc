@@ -1,5 +1,6 @@
 #include "server/api/xds/xds_cache.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -41,6 +42,15 @@ XdsResource XdsResource::Of(rpc::SharedBytes bytes) {
   return {std::move(bytes), hash};
 }
 
+std::vector<const v1::Instance*> RegisteredInstances(const Registry& registry, const XdsServiceName& name) {
+  std::vector<const v1::Instance*> registered;
+  registry.Visit({name.name_space, name.service}, [&registered](const v1::Instance& instance) {
+    registered.push_back(&instance);
+    return true;
+  });
+  return registered;
+}
+
 // --- One service ---
 
 XdsService::XdsService(XdsCache& cache, const XdsServiceName& name)
@@ -52,7 +62,7 @@ absl::Status XdsService::WatchSettings() {
   if (std::exchange(rebuilds_, rebuilds) != rebuilds) ForgetSettings();
   if (has_settings_ || watch_ != nullptr) return absl::OkStatus();
   v1::WatchConfigRequest request;
-  request.set_namespace_("xds/" + name_.Cluster());
+  request.set_namespace_(kXdsConfigPrefix + name_.Cluster());
   request.set_client_name("xds");
   if (!CheckConfigNamespace(request.namespace_()).ok()) {
     has_settings_ = true;
@@ -100,12 +110,11 @@ void XdsService::OnEnd(absl::Status why) {
 
 const XdsInstances& XdsService::ReadInstances() {
   if (!follower_.Renew()) return instances_;
-  std::vector<const v1::Instance*> registered;
-  cache_.context_.registry.Visit(follower_.scope(), [&registered](const v1::Instance& instance) {
-    registered.push_back(&instance);
-    return true;
-  });
-  instances_ = XdsInstances::Of(registered, settings_);
+  const std::vector<const v1::Instance*> registered = RegisteredInstances(cache_.context_.registry, name_);
+  instances_ = XdsInstances::Of(registered, settings_, /*for_grpc=*/true);
+  proxied_instances_.reset();
+  if (std::ranges::any_of(registered, [](const v1::Instance* one) { return HasOwnGrpcPort(*one); }))
+    proxied_instances_ = XdsInstances::Of(registered, settings_, /*for_grpc=*/false);
   endpoints_.clear();
   return instances_;
 }
@@ -113,6 +122,9 @@ const XdsInstances& XdsService::ReadInstances() {
 XdsResource XdsService::Get(XdsType type, const std::string& resource, XdsClientKind kind,
                             const std::string& zone) {
   if (type == XdsType::kEndpoints) return GetEndpoints(resource, kind, zone);
+  // Clients choose the ports in their targets, so these listeners are not kept.
+  if (resource != name_.service && resource != name_.Cluster())
+    return XdsResource::Of(EncodeListener(resource, name_.Cluster(), settings_));
   XdsResource& kept = by_settings_[{type, resource == name_.service, kind}];
   if (kept.bytes == nullptr) {
     ++cache_.encodings_;
@@ -124,14 +136,16 @@ XdsResource XdsService::Get(XdsType type, const std::string& resource, XdsClient
 
 XdsResource XdsService::GetEndpoints(const std::string& resource, XdsClientKind kind,
                                      const std::string& zone) {
+  const XdsInstances* instances = &ReadInstances();
+  if (kind == XdsClientKind::kEnvoy && proxied_instances_.has_value()) instances = &*proxied_instances_;
   // Clients choose their zones, so all zones without an endpoint share one entry.
-  const bool has_endpoints = ReadInstances().zones.contains(zone);
-  auto key = std::make_tuple(resource == name_.service, PolicyFor(kind, settings_.policy),
-                             has_endpoints ? zone : std::string());
+  const bool has_endpoints = instances->zones.contains(zone);
+  auto key = std::make_tuple(resource == name_.service, instances != &instances_,
+                             PolicyFor(kind, settings_.policy), has_endpoints ? zone : std::string());
   if (const auto kept = endpoints_.find(key); kept != endpoints_.end()) return kept->second;
   ++cache_.encodings_;
   XdsResource encoded =
-      XdsResource::Of(EncodeEndpoints(resource, kind, std::get<std::string>(key), instances_, settings_));
+      XdsResource::Of(EncodeEndpoints(resource, kind, std::get<std::string>(key), *instances, settings_));
   if (!has_endpoints || endpoints_.size() < xds_limits::kKeptEncodings)
     endpoints_.emplace(std::move(key), encoded);
   return encoded;

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -75,6 +76,9 @@ struct XdsResource {
   uint64_t hash = 0;  // 0 only without bytes
 };
 
+// Sorted by id. The pointers are valid in this turn of the loop.
+std::vector<const v1::Instance*> RegisteredInstances(const Registry& registry, const XdsServiceName& name);
+
 class XdsCache;
 
 class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
@@ -89,7 +93,8 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
   bool has_settings() const { return has_settings_; }
   const XdsSettings& settings() const { return settings_; }
 
-  // `resource` is the service's name, with or without the default namespace.
+  // `resource` is the service's name, with or without the default namespace. A listener's may end with a
+  // port.
   XdsResource Get(XdsType type, const std::string& resource, XdsClientKind kind, const std::string& zone);
   const std::string& virtual_host();
   const XdsInstances& ReadInstances();
@@ -112,10 +117,11 @@ class XdsService final : public XdsHook<XdsService>, private TableWatchSink {
   bool has_settings_ = false;
   uint64_t rebuilds_ = 0;  // of the registry, when the watch began
   XdsSettings settings_;
-  XdsInstances instances_;
-  // The flag in each key is true for a name without a namespace.
+  XdsInstances instances_;                         // for gRPC
+  std::optional<XdsInstances> proxied_instances_;  // for Envoy, if they differ
+  // The first flag in each key is true for a name without a namespace, and the second for proxied_instances_.
   std::map<std::tuple<XdsType, bool, XdsClientKind>, XdsResource> by_settings_;
-  std::map<std::tuple<bool, XdsPolicy, std::string>, XdsResource> endpoints_;  // by zone
+  std::map<std::tuple<bool, bool, XdsPolicy, std::string>, XdsResource> endpoints_;  // by zone
   std::string virtual_host_;
 };
 

@@ -27,16 +27,14 @@ inline constexpr size_t kSmallCallerBytes = 8 << 20;
 inline constexpr size_t ShareOf(size_t limit, size_t caller_bytes) {
   return caller_bytes > kSmallCallerBytes ? limit / 4 * 3 : limit;
 }
-// These upper estimates count against kHeldBytes. A stream can hold a NACK. The listener of a forbidden name
-// is not shared, and has the name four times.
+// These upper estimates count against kHeldBytes. A stream can hold a NACK. The listener of a forbidden name,
+// or of a name with a port, is not shared, and has the name four times.
 inline constexpr size_t kStreamCost = 2048;
 inline constexpr size_t NameCost(size_t name_bytes) { return 500 + 5 * name_bytes; }
 inline constexpr size_t KeptRightCost(size_t name_bytes) { return 150 + name_bytes; }
 
 // --- One service ---
 inline constexpr size_t kPriorities = 129;  // Envoy rejects a number above 128.
-inline constexpr size_t kSettingBytes = 16 << 10;
-inline constexpr size_t kHashHeaderBytes = 64;
 // Each zone of the clients has its own encoding of the endpoints. Further zones are encoded for each stream.
 inline constexpr size_t kKeptEncodings = 64;
 
@@ -45,7 +43,6 @@ inline constexpr uint32_t kListedByDefault = 100;
 inline constexpr uint32_t kListed = 1000;
 inline constexpr size_t kListBytes = 256 << 10;
 inline constexpr int kListedNames = 10;
-inline constexpr size_t kListedSettings = 10;
 inline constexpr size_t kListedLeftOut = 20;
 
 }  // namespace cairn::server::xds_limits

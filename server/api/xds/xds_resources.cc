@@ -1,6 +1,7 @@
 #include "server/api/xds/xds_resources.h"
 
 #include <algorithm>
+#include <limits>
 #include <memory>
 #include <utility>
 
@@ -82,6 +83,15 @@ void SetEnvoyOptions(XdsPolicy policy, xds::Cluster* cluster) {
   PackExtension("upstreams.http.v3.HttpProtocolOptions", options, entry->mutable_value());
 }
 
+// Without thresholds, a client fails all calls beyond 1,024 (gRFC A32). Java reads the numbers as signed.
+void LiftThresholds(xds::Cluster* cluster) {
+  constexpr uint32_t kHighest = std::numeric_limits<int32_t>::max();
+  xds::Thresholds* thresholds = cluster->mutable_circuit_breakers()->add_thresholds();
+  thresholds->mutable_max_connections()->set_value(kHighest);
+  thresholds->mutable_max_pending_requests()->set_value(kHighest);
+  thresholds->mutable_max_requests()->set_value(kHighest);
+}
+
 bool IsLowerCaseDnsName(const std::string& name) {
   return FirstNotPlain(name, "-.") == std::string_view::npos &&
          std::ranges::none_of(name, [](unsigned char letter) { return absl::ascii_isupper(letter); });
@@ -109,6 +119,13 @@ std::optional<XdsServiceName> XdsServiceName::Parse(const std::string& name) {
                               : XdsServiceName{name.substr(0, slash), name.substr(slash + 1)};
   if (parsed.name_space.empty() || !CheckNames(parsed.name_space, parsed.service).ok()) return std::nullopt;
   return parsed;
+}
+
+std::optional<XdsServiceName> XdsServiceName::WithoutPort() const {
+  const size_t colon = service.find_last_not_of("0123456789");
+  if (colon == std::string::npos || colon == 0 || colon + 1 == service.size() || service[colon] != ':')
+    return std::nullopt;
+  return XdsServiceName{name_space, service.substr(0, colon)};
 }
 
 // Versions count per stream, because the version that a new stream names may come from another member.
@@ -147,6 +164,7 @@ rpc::SharedBytes EncodeCluster(const std::string& name, XdsClientKind kind, cons
   xds::ConfigSource* source = cluster.mutable_eds_cluster_config()->mutable_eds_config();
   source->mutable_ads();
   source->set_resource_api_version(xds::ConfigSource::V3);
+  LiftThresholds(&cluster);
   if (kind == XdsClientKind::kEnvoy) {
     SetEnvoyOptions(settings.policy, &cluster);
   } else {

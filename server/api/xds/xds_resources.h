@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/api/xds/xds_settings.h"
 #include "server/api/xds/xds_shares.h"
+#include "server/services/config/xds_settings.h"
 #include "server/wire/rpc/call.h"
 
 namespace cairn::server {
@@ -39,6 +39,8 @@ XdsPolicy PolicyFor(XdsClientKind kind, XdsPolicy wanted);
 struct XdsServiceName {
   // Reads SERVICE or NAMESPACE/SERVICE. Returns nothing if no service can have the name.
   static std::optional<XdsServiceName> Parse(const std::string& name);
+  // Returns "web" for "web:8080", and nothing for a name that does not end with a port.
+  std::optional<XdsServiceName> WithoutPort() const;
   std::string Cluster() const { return name_space + "/" + service; }
 
   std::string name_space;

@@ -104,9 +104,38 @@ bool XdsStream::Resolve(Name& name) {
   return watching.ok();
 }
 
+bool XdsStream::IsReadableService(const XdsServiceName& name) const {
+  bool exists = false;
+  server_.registry().Visit({name.name_space, name.service}, [&exists](const v1::Instance& /*first*/) {
+    exists = true;
+    return false;
+  });
+  return exists &&
+         server_.kernel().Allows(
+             call_->caller(), storage::Need::Service(internal::SERVICE_READ, name.name_space, name.service));
+}
+
+void XdsStream::ReviewPortedTargets() {
+  if (!has_ported_targets_) return;
+  for (auto& [text, name] : topic(XdsType::kListener).names) {
+    if (!name.ignores_port) continue;
+    const std::optional<XdsServiceName> whole = XdsServiceName::Parse(text);
+    if (!whole.has_value() || !IsReadableService(*whole)) continue;
+    if (name.service != nullptr) server_.cache().Unsubscribe(*std::exchange(name.service, nullptr), name);
+    name.OnChanged();
+  }
+}
+
 bool XdsStream::Subscribe(Name& name) {
-  const std::optional<XdsServiceName> parsed = XdsServiceName::Parse(*name.text);
+  std::optional<XdsServiceName> parsed = XdsServiceName::Parse(*name.text);
   if (!parsed.has_value()) return true;
+  const std::optional<XdsServiceName> without_port = parsed->WithoutPort();
+  name.ignores_port =
+      name.type == XdsType::kListener && without_port.has_value() && !IsReadableService(*parsed);
+  if (name.ignores_port) {
+    parsed = without_port;
+    has_ported_targets_ = true;
+  }
   Kernel& kernel = server_.kernel();
   const Caller caller = call_->caller();
   const storage::Need need =
@@ -145,7 +174,8 @@ XdsResource XdsStream::ResourceOf(const Name& name) {
   // missing resource, and an error would break its other channels.
   if (name.type == XdsType::kCluster) return XdsResource::Of(EncodeCluster(text, kind_, {}));
   if (name.type == XdsType::kEndpoints) return XdsResource::Of(EncodeEndpoints(text, kind_, "", {}, {}));
-  const std::optional<XdsServiceName> parsed = XdsServiceName::Parse(text);
+  std::optional<XdsServiceName> parsed = XdsServiceName::Parse(text);
+  if (parsed.has_value() && name.ignores_port) parsed = parsed->WithoutPort();
   return XdsResource::Of(EncodeListener(text, parsed.has_value() ? parsed->Cluster() : text, {}));
 }
 

@@ -92,9 +92,12 @@ void XdsServer::Poll() {
   const uint64_t rebuilds = context_.registry.rebuilds();
   const uint64_t rights_revision = context_.users().revision();
   const bool is_rebuilt = std::exchange(rebuilds_, rebuilds) != rebuilds;
-  if (std::exchange(rights_revision_, rights_revision) != rights_revision || is_rebuilt) {
+  const bool has_new_rights = std::exchange(rights_revision_, rights_revision) != rights_revision;
+  const storage::Revision changed_at = context_.registry.ChangedAt({});
+  if (std::exchange(changed_at_, changed_at) != changed_at || has_new_rights || is_rebuilt) {
     for (XdsStream& stream : streams_) {
-      if (is_rebuilt || stream.depends_on_new_rights()) stream.Review();
+      stream.ReviewPortedTargets();
+      if (is_rebuilt || (has_new_rights && stream.depends_on_new_rights())) stream.Review();
     }
   }
   if (!due_.empty()) PostWork();

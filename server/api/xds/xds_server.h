@@ -50,6 +50,7 @@ class XdsServer {
             std::string_view reason);
   absl::Duration Now() const { return loop_.Now(); }
   Kernel& kernel() { return context_.kernel; }
+  const Registry& registry() const { return context_.registry; }
   XdsCache& cache() { return cache_; }
   XdsStats& stats() { return stats_; }
 
@@ -71,6 +72,7 @@ class XdsServer {
   std::unique_ptr<Timer> poll_timer_;
   uint64_t rebuilds_ = 0;         // of the registry, at the last poll
   uint64_t rights_revision_ = 0;  // at the last poll
+  storage::Revision changed_at_;  // of the registry, at the last poll
   bool is_posted_ = false;
   bool stopped_ = false;
   Lifetime lifetime_;

@@ -11,8 +11,10 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/balance/zone_first.h"
+#include "common/names/limits.h"
 #include "server/api/xds/xds_limits.h"
 #include "storage/tables/registry/instance_record.h"
 
@@ -31,19 +33,36 @@ std::string CanonicalIp(const std::string& address) {
              : inet_ntop(AF_INET6, &parsed, text, sizeof text);
 }
 
+// Returns 0 unless the metadata has a port's number under this key.
+uint32_t PortInMetadata(const v1::Instance& instance, const std::string& key) {
+  const auto found = instance.metadata().find(key);
+  uint32_t number = 0;
+  const bool is_number = found != instance.metadata().end() && absl::SimpleAtoi(found->second, &number);
+  return is_number && number <= registry_limits::kMaxPort ? number : 0;
+}
+
+// Spring's gRPC starters register the HTTP port, and put the gRPC port under one of these keys.
+uint32_t SpringGrpcPort(const v1::Instance& instance) {
+  const uint32_t number = PortInMetadata(instance, "gRPC_port");
+  return number != 0 ? number : PortInMetadata(instance, "gRPC.port");
+}
+
 // Returns 0 if the instance lacks the port.
-uint32_t NumberOfPort(const v1::Instance& instance, const std::string& name) {
+uint32_t NumberOfPort(const v1::Instance& instance, const std::string& name, bool for_grpc) {
+  const uint32_t grpc_port = name.empty() && for_grpc ? SpringGrpcPort(instance) : 0;
+  if (grpc_port != 0) return grpc_port;
   for (const v1::Port& port : instance.ports()) {
     if (name.empty() || port.name() == name) return port.number();
   }
-  return 0;
+  return PortInMetadata(instance, name);
 }
 
-XdsInstances::Instance ReadInstance(const v1::Instance& instance, const XdsSettings& settings) {
+XdsInstances::Instance ReadInstance(const v1::Instance& instance, const XdsSettings& settings,
+                                    bool for_grpc) {
   return {.address = CanonicalIp(instance.address()),
           .zone = instance.zone(),
           .version = instance.version(),
-          .port = NumberOfPort(instance, settings.port),
+          .port = NumberOfPort(instance, settings.port, for_grpc),
           .weight = instance.has_weight() ? instance.weight() : 1,
           .priority = instance.priority(),
           .healthy = storage::IsHealthy(instance.state())};
@@ -179,16 +198,19 @@ void AddWeightedLevel(const std::vector<SharedEndpoint>& endpoints, double total
 
 }  // namespace
 
-XdsInstances XdsInstances::Of(std::span<const v1::Instance* const> registered, const XdsSettings& settings) {
+bool HasOwnGrpcPort(const v1::Instance& instance) { return SpringGrpcPort(instance) != 0; }
+
+XdsInstances XdsInstances::Of(std::span<const v1::Instance* const> registered, const XdsSettings& settings,
+                              bool for_grpc) {
   XdsInstances out;
-  out.is_split = std::ranges::any_of(registered, [&settings](const v1::Instance* instance) {
+  out.is_split = std::ranges::any_of(registered, [&](const v1::Instance* instance) {
     if (!settings.split.contains(instance->version())) return false;
-    const Instance read = ReadInstance(*instance, settings);
+    const Instance read = ReadInstance(*instance, settings, for_grpc);
     return read.healthy && read.port != 0 && !read.address.empty();
   });
   absl::flat_hash_set<std::pair<std::string, uint32_t>> taken;
   for (const v1::Instance* instance : registered) {
-    Instance read = ReadInstance(*instance, settings);
+    Instance read = ReadInstance(*instance, settings, for_grpc);
     if (read.address.empty()) {
       LeaveOut(*instance, "its address is a host name: register an IP address", &out);
     } else if (read.port == 0) {

@@ -15,9 +15,12 @@
 
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/xds/envoy.pb.h"
-#include "server/api/xds/xds_settings.h"
+#include "server/services/config/xds_settings.h"
 
 namespace cairn::server {
+
+// True if gRPC's clients and proxies reach the instance at different ports by default.
+bool HasOwnGrpcPort(const v1::Instance& instance);
 
 // The instances of a service, as far as they decide its endpoints.
 struct XdsInstances {
@@ -32,7 +35,8 @@ struct XdsInstances {
   };
 
   // `registered` is sorted by id. Of two healthy instances with one address, the first becomes the endpoint.
-  static XdsInstances Of(std::span<const v1::Instance* const> registered, const XdsSettings& settings);
+  static XdsInstances Of(std::span<const v1::Instance* const> registered, const XdsSettings& settings,
+                         bool for_grpc);
 
   std::vector<Instance> instances;
   std::set<std::string> zones;  // the named zones that have an endpoint

@@ -1,10 +1,12 @@
 #include "server/api/xds/xds_status.h"
 
 #include <algorithm>
+#include <memory>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "absl/time/clock.h"
 #include "common/names/names.h"
 #include "proto/parse.h"
 #include "server/api/shared/service_door.h"
@@ -16,18 +18,26 @@ namespace {
 
 constexpr absl::Duration kStatusAnswerLimit = absl::Seconds(2);
 
-void DescribeXdsService(const XdsService& service, v1::XdsService* out) {
-  const XdsSettings& settings = service.settings();
-  const XdsInstances& instances = service.last_instances();
-  out->set_namespace_(service.name().name_space);
-  out->set_service(service.name().service);
+// A service without endpoints gets no calls, whatever its split says.
+bool IgnoresSplit(const XdsSettings& settings, const XdsInstances& instances) {
+  return !settings.split.empty() && !instances.is_split && instances.endpoints > 0;
+}
+
+bool IgnoresSettings(const XdsSettings& settings, const XdsInstances& instances) {
+  return !settings.invalid.empty() || IgnoresSplit(settings, instances);
+}
+
+void DescribeXdsService(const XdsServiceName& name, const XdsSettings& settings,
+                        const XdsInstances& instances, v1::XdsService* out) {
+  out->set_namespace_(name.name_space);
+  out->set_service(name.service);
   out->set_policy(std::string(NameOf(settings.policy)));
   out->set_endpoints(static_cast<uint32_t>(instances.endpoints));
   auto invalid = settings.invalid;
-  if (!settings.split.empty() && !instances.is_split)
+  if (IgnoresSplit(settings, instances))
     invalid["split"] = "no version with a share has an endpoint, so all versions get calls";
   for (const auto& [item, reason] : invalid) {
-    if (static_cast<size_t>(out->invalid_settings_size()) == xds_limits::kListedSettings) break;
+    if (static_cast<size_t>(out->invalid_settings_size()) == XdsSettings::kListedInvalid) break;
     v1::XdsInvalidSetting* setting = out->add_invalid_settings();
     setting->set_item(item);
     setting->set_reason(std::string(reason));
@@ -40,11 +50,29 @@ void DescribeXdsService(const XdsService& service, v1::XdsService* out) {
   }
 }
 
+template <typename Request>
+bool IsSelected(const Request& request, const XdsServiceName& name) {
+  return (request.namespace_().empty() || name.name_space == request.namespace_()) &&
+         (request.service().empty() || name.service == request.service());
+}
+
 // Services with a lower rank are listed first.
 int RankOfService(const XdsService* service) {
-  const XdsSettings& settings = service->settings();
-  if (!settings.invalid.empty() || (!settings.split.empty() && !service->last_instances().is_split)) return 0;
-  return service->last_instances().left_out_count > 0 ? 1 : 2;
+  const XdsInstances& instances = service->last_instances();
+  if (IgnoresSettings(service->settings(), instances)) return 0;
+  if (instances.endpoints == 0) return 1;
+  return instances.left_out_count > 0 ? 2 : 3;
+}
+
+bool HasRoomForService(const v1::XdsMember& member, uint32_t limit, size_t bytes) {
+  return std::cmp_less(member.services_size(), limit) && bytes < xds_limits::kListBytes;
+}
+
+void SetDefaults(v1::GetXdsStatusRequest* request) {
+  if (!request->service().empty() && request->namespace_().empty())
+    request->set_namespace_(std::string(kDefaultNamespace));
+  request->set_limit(request->limit() == 0 ? xds_limits::kListedByDefault
+                                           : std::min(request->limit(), xds_limits::kListed));
 }
 
 v1::GetXdsStatusResponse JoinXdsAnswers(std::vector<MemberInfo> members, const MemberAnswers& answers) {
@@ -126,37 +154,84 @@ void XdsStream::Describe(v1::XdsClient* out) const {
   }
 }
 
+void XdsStream::AddSubscribers(const v1::SubscribersRequest& request, const v1::RegistryHeader& current,
+                               v1::SubscribersResponse* out) const {
+  for (const auto& [text, name] : topic(XdsType::kEndpoints).names) {
+    if (name.service == nullptr || !IsSelected(request, name.service->name())) continue;
+    if (std::cmp_greater_equal(out->subscribers_size(), request.limit())) return out->set_more(true);
+    v1::Subscriber* subscriber = out->add_subscribers();
+    subscriber->set_member_id(current.member_id());
+    subscriber->set_namespace_(name.service->name().name_space);
+    subscriber->set_service(name.service->name().service);
+    subscriber->set_client_name(id_);
+    subscriber->set_peer_address(std::string(call_->peer()));
+    if (!name.XdsHook<XdsDue>::is_linked()) subscriber->set_revision(current.revision());
+    subscriber->set_watching_ms(
+        static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixMillis(absl::Now()) - connected_unix_ms_, 0)));
+  }
+}
+
 // --- One member ---
 
-XdsStatus::XdsStatus(const ApiContext& context, XdsServer& server) : context_(context), server_(server) {
+XdsStatus::XdsStatus(const ApiContext& context, XdsServer& server)
+    : context_(context), server_(server), surveys_(context) {
   context_.queries.SetHandler(QueryKind::kXdsStatus, [this](std::string_view question) {
     v1::GetXdsStatusRequest request;
-    return ParseRequest(question, &request) ? OwnAnswer(std::move(request)) : std::string();
+    if (!ParseRequest(question, &request)) return std::string();
+    SetDefaults(&request);
+    return OwnAnswer(request, {});
+  });
+  context_.registry.SetOtherSubscribers([this](const v1::SubscribersRequest& request,
+                                               const v1::RegistryHeader& current,
+                                               v1::SubscribersResponse* out) {
+    for (const XdsStream& stream : server_.streams()) {
+      if (out->more()) return;
+      stream.AddSubscribers(request, current, out);
+    }
   });
 }
 
-XdsStatus::~XdsStatus() { context_.queries.SetHandler(QueryKind::kXdsStatus, nullptr); }
+XdsStatus::~XdsStatus() {
+  context_.queries.SetHandler(QueryKind::kXdsStatus, nullptr);
+  context_.registry.SetOtherSubscribers(nullptr);
+}
 
-void XdsStatus::Get(rpc::CallPtr call, const v1::GetXdsStatusRequest& request) {
+void XdsStatus::Get(const rpc::CallPtr& call, v1::GetXdsStatusRequest request) {
   const absl::Status valid = request.service().empty() ? CheckNamespace(request.namespace_())
                                                        : CheckNames(request.namespace_(), request.service());
   if (!valid.ok()) return Fail(*call, valid);
-  AskMembers(context_.kernel, context_.queries, QueryKind::kXdsStatus, request.SerializeAsString(),
-             OwnAnswer(request), kStatusAnswerLimit,
-             [call = std::move(call), members = context_.kernel.Members()](const MemberAnswers& answers) {
-               call->Respond(JoinXdsAnswers(members, answers));
-             });
+  SetDefaults(&request);
+  const auto unused = std::make_shared<v1::XdsMember>();
+  const auto visit = [this, call, request, unused](const XdsServiceName& name, const XdsSettings& settings) {
+    if (IsSelected(request, name)) AddIfFaultyAndUnused(name, settings, request.limit(), unused.get());
+    return !call->cancelled();
+  };
+  const std::string prefix =
+      request.namespace_().empty() ? "" : request.namespace_() + "/" + request.service();
+  surveys_.Start(prefix, visit, [this, call, request, unused] {
+    AskMembers(context_.kernel, context_.queries, QueryKind::kXdsStatus, request.SerializeAsString(),
+               OwnAnswer(request, std::move(*unused)), kStatusAnswerLimit,
+               [call, members = context_.kernel.Members()](const MemberAnswers& answers) {
+                 call->Respond(JoinXdsAnswers(members, answers));
+               });
+  });
 }
 
-std::string XdsStatus::OwnAnswer(v1::GetXdsStatusRequest request) {
-  if (!request.service().empty() && request.namespace_().empty())
-    request.set_namespace_(std::string(kDefaultNamespace));
-  request.set_limit(request.limit() == 0 ? xds_limits::kListedByDefault
-                                         : std::min(request.limit(), xds_limits::kListed));
-  v1::XdsMember member;
+void XdsStatus::AddIfFaultyAndUnused(const XdsServiceName& name, const XdsSettings& settings, uint32_t limit,
+                                     v1::XdsMember* out) const {
+  if (server_.cache().services().contains(name.Cluster())) return;
+  const XdsInstances instances =
+      XdsInstances::Of(RegisteredInstances(context_.registry, name), settings, /*for_grpc=*/true);
+  if (!IgnoresSettings(settings, instances)) return;
+  out->set_service_count(out->service_count() + 1);
+  if (HasRoomForService(*out, limit, out->ByteSizeLong()))
+    DescribeXdsService(name, settings, instances, out->add_services());
+}
+
+std::string XdsStatus::OwnAnswer(const v1::GetXdsStatusRequest& request, v1::XdsMember member) {
   member.set_nacks(server_.stats().nacks);
-  AddClients(request, &member);
   AddServices(request, &member);
+  AddClients(request, &member);
   return member.SerializeAsString();
 }
 
@@ -182,22 +257,18 @@ void XdsStatus::AddClients(const v1::GetXdsStatusRequest& request, v1::XdsMember
 void XdsStatus::AddServices(const v1::GetXdsStatusRequest& request, v1::XdsMember* out) {
   std::vector<XdsService*> selected;
   for (auto& [cluster, service] : server_.cache().services()) {
-    if ((request.namespace_().empty() || service.name().name_space == request.namespace_()) &&
-        (request.service().empty() || service.name().service == request.service())) {
-      selected.push_back(&service);
-    }
+    if (IsSelected(request, service.name())) selected.push_back(&service);
   }
-  out->set_service_count(static_cast<uint32_t>(selected.size()));
+  out->set_service_count(out->service_count() + static_cast<uint32_t>(selected.size()));
   std::ranges::stable_sort(selected, {}, RankOfService);
-  selected.resize(std::min<size_t>(selected.size(), request.limit()));
   const bool is_ready = server_.IsReady();
-  size_t bytes = 0;
+  size_t bytes = out->ByteSizeLong();
   for (XdsService* service : selected) {
+    if (!HasRoomForService(*out, request.limit(), bytes)) break;
     if (is_ready && service->has_settings()) service->ReadInstances();
     v1::XdsService* described = out->add_services();
-    DescribeXdsService(*service, described);
+    DescribeXdsService(service->name(), service->settings(), service->last_instances(), described);
     bytes += described->ByteSizeLong();
-    if (bytes >= xds_limits::kListBytes) break;
   }
 }
 

@@ -54,6 +54,9 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   // Looks at every name again in the next slice.
   void Review();
   bool depends_on_new_rights() const { return has_forbidden_ || listing_ != nullptr; }
+  // A target such as "web:8080" leads to the service "web", until a service with the whole name appears. The
+  // server calls this after the registry has changed.
+  void ReviewPortedTargets();
   void End(const absl::Status& why);
 
   // --- For the status (xds_status.cc) ---
@@ -62,6 +65,9 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   int rank() const;  // Streams with a lower rank are listed first.
   bool is_rejecting() const;
   void Describe(v1::XdsClient* out) const;
+  // Lists the stream as a subscriber of each service whose endpoints it follows.
+  void AddSubscribers(const v1::SubscribersRequest& request, const v1::RegistryHeader& current,
+                      v1::SubscribersResponse* out) const;
 
  private:
   // One resource that the client subscribes to.
@@ -75,8 +81,9 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
     XdsResource last;                   // Only listeners and clusters keep the bytes, to repeat them.
     const XdsType type;
     bool is_forbidden = false;
-    bool is_listed = false;   // It belongs to the Listing.
-    bool is_leaving = false;  // The listed service is gone, but routes may still use its cluster.
+    bool ignores_port = false;  // The listener leads to the service whose name has no port.
+    bool is_listed = false;     // It belongs to the Listing.
+    bool is_leaving = false;    // The listed service is gone, but routes may still use its cluster.
   };
   using Names = std::map<std::string, Name, std::less<>>;
 
@@ -122,6 +129,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   bool UpdateListing();
   bool Resolve(Name& name);
   bool Subscribe(Name& name);
+  bool IsReadableService(const XdsServiceName& name) const;
   XdsResource ResourceOf(const Name& name);
   XdsResource RoutesOf(const Name& name);
   bool ServeWholeList(XdsType type, absl::Duration until);
@@ -147,6 +155,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   XdsClientKind kind_ = XdsClientKind::kGrpc;
   bool has_node_ = false;
   bool has_forbidden_ = false;
+  bool has_ported_targets_ = false;
   bool needs_review_ = false;
   bool is_half_closed_ = false;
   bool ended_ = false;

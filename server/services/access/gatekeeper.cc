@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "server/services/access/fixed_token.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
@@ -87,8 +88,10 @@ ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string
               .kind = origin.common_name.empty() ? LoginKind::kNone : LoginKind::kCertificate};
   if (!token.empty()) {
     const std::optional<BasicLogin> basic = ReadBasicLogin(token);
-    const ClientError error =
-        basic.has_value() ? ReadPassword(*basic, route, &login) : ReadToken(token, route, prepared, &login);
+    const bool has_password = basic.has_value() && !IsFixedToken(basic->password);
+    const ClientError error = has_password ? ReadPassword(*basic, route, &login)
+                                           : ReadToken(basic.has_value() ? basic->password.Reveal() : token,
+                                                       route, prepared, &login);
     if (error != ClientError::kOk) return error;
   }
   origin.token = token;
@@ -102,6 +105,13 @@ ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string
 bool Gatekeeper::Ignores(const BasicLogin& basic) const {
   const storage::AuthTable& table = rights_.table();
   return !table.enabled() || (table.is_open() && table.FindUser(basic.user) == nullptr);
+}
+
+// Spring's and Eureka's clients can send a token only as a password. The user's name then has no meaning.
+bool Gatekeeper::IsFixedToken(const Secret& password) const {
+  if (!HasFormOfFixedToken(password.Reveal())) return false;
+  const internal::TokenRecord* record = rights_.table().FindToken(DigestOfToken(password.Reveal()));
+  return record != nullptr && record->fixed();
 }
 
 ClientError Gatekeeper::ReadPassword(const BasicLogin& basic, const Route& route, Login* login) {
@@ -149,14 +159,26 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
 void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token,
                          absl::AnyInvocable<void(ClientError)> done) {
   std::optional<BasicLogin> basic = ReadBasicLogin(token);
-  if (!basic.has_value() || Ignores(*basic) ||
-      logins_.Recognize(origin.address, basic->user, basic->password) != 0) {
-    return catch_ups_.Wait(basic.has_value() ? 0 : IndexOfToken(token),
+  if (!basic.has_value())
+    return catch_ups_.Wait(IndexOfToken(token),
                            [done = std::move(done)]() mutable { done(ClientError::kOk); });
-  }
-  logins_.Authenticate({.caller = CallerWith({.address = origin.address}, route),
-                        .user = std::move(basic->user),
-                        .password = std::move(basic->password),
+  const Caller caller = CallerWith({.address = origin.address}, route);
+  if (!HasFormOfFixedToken(basic->password.Reveal()))
+    return PreparePassword(caller, *std::move(basic), std::move(done));
+  // This member may not have applied the token yet.
+  catch_ups_.Wait(0, [this, caller, basic = *std::move(basic), done = std::move(done)]() mutable {
+    if (IsFixedToken(basic.password)) return done(ClientError::kOk);
+    PreparePassword(caller, std::move(basic), std::move(done));
+  });
+}
+
+void Gatekeeper::PreparePassword(const Caller& caller, BasicLogin basic,
+                                 absl::AnyInvocable<void(ClientError)> done) {
+  if (Ignores(basic) || logins_.Recognize(caller.address(), basic.user, basic.password) != 0)
+    return catch_ups_.Wait(0, [done = std::move(done)]() mutable { done(ClientError::kOk); });
+  logins_.Authenticate({.caller = caller,
+                        .user = std::move(basic.user),
+                        .password = std::move(basic.password),
                         .is_cancelled = [] { return false; },
                         .done =
                             [&loop = kernel_.loop(), done = std::move(done)](
@@ -164,7 +186,8 @@ void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_v
                               if (error == ClientError::kAuthNotEnabled) error = ClientError::kOk;
                               loop.Post([error, done = std::move(done)]() mutable { done(error); });
                             },
-                        .wants_token = false});
+                        .wants_token = false,
+                        .needs_quorum = !caller.route()->Has(kReadsWithoutQuorum)});
 }
 
 ClientError Gatekeeper::ApplyRule(const Origin& origin, const Caller& caller, bool is_final) {

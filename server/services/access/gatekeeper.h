@@ -46,6 +46,8 @@ class Gatekeeper final : public Gate {
   ClientError ReadPassword(const BasicLogin& basic, const Route& route, Login* login);
   ClientError ReadToken(std::string_view token, const Route& route, bool prepared, Login* login);
   bool Ignores(const BasicLogin& basic) const;
+  bool IsFixedToken(const Secret& password) const;
+  void PreparePassword(const Caller& caller, BasicLogin basic, absl::AnyInvocable<void(ClientError)> done);
   ClientError ApplyRule(const Origin& origin, const Caller& caller, bool is_final);
   void Renew(int64_t lease);
 

@@ -72,9 +72,12 @@ void Logins::AwaitCurrentUsers(const AttemptPtr& attempt) {
   if (IsBlocked(*attempt)) return Finish(*attempt, ClientError::kTooManyRequests);
   attempt->is_counted = failures_.AddGuess(attempt->network, attempt->request.user,
                                            ProofOf(attempt->request.password, ""), kernel_.loop().Now());
-  kernel_.LinearizableBarrier(MemberKernel::own(), lifetime_.Guard([this, attempt](ClientError error) {
-    error == ClientError::kOk ? CheckPassword(attempt) : Finish(*attempt, error);
-  }));
+  const auto is_on_its_own = [this, attempt] { return !attempt->request.needs_quorum && !kernel_.leader(); };
+  if (is_on_its_own()) return CheckPassword(attempt);
+  kernel_.LinearizableBarrier(
+      MemberKernel::own(), lifetime_.Guard([this, attempt, is_on_its_own](ClientError error) {
+        error == ClientError::kOk || is_on_its_own() ? CheckPassword(attempt) : Finish(*attempt, error);
+      }));
 }
 
 void Logins::CheckPassword(const AttemptPtr& attempt) {

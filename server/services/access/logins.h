@@ -45,6 +45,7 @@ class Logins {
     std::function<bool()> is_cancelled;
     absl::AnyInvocable<void(ClientError error, const Secret& token)> done;
     bool wants_token = true;
+    bool needs_quorum = true;  // If false, this member's copy of the users decides while there is no quorum.
   };
 
   Logins(MemberKernel& kernel, CatchUps& catch_ups, HashQueue& hashes, const LoginOptions& options)

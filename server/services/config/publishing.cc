@@ -14,6 +14,7 @@
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
 #include "server/services/config/validation.h"
+#include "server/services/config/warnings.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/publication.h"
@@ -183,7 +184,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     storage::Level level = storage::Level::kFirstRelease;
     // Written by Check.
     bool may_be_forced = false;
-    std::vector<std::string> warnings;
+    std::vector<std::string> warnings;       // about the schema
+    std::vector<std::string> edit_warnings;  // only with `checks_documents`
 
     // What was released once is tried on today's schema too.
     const Candidate& with_schema() const { return restored != nullptr ? before : after; }
@@ -200,6 +202,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     absl::Status Check() {
       if (checks_documents) {
         if (absl::Status status = CheckEditedDocuments(*edit, level); !status.ok()) return status;
+        edit_warnings = SpringWarnings(*edit);
       }
       if (with_schema().schema.empty()) return absl::OkStatus();
       absl::Status status = CheckRelease({.level = level,
@@ -225,7 +228,10 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     // After any other error, the check may still be running.
     const bool forced = force && absl::IsFailedPrecondition(status) && trial->may_be_forced;
     if (!status.ok() && !forced) return Fail(status);
-    warnings_ = trial->warnings;
+    if (trial->checks_documents) edit_warnings_ = trial->edit_warnings;
+    warnings_ = XdsWarnings(name_, trial->after.Items());
+    warnings_.insert(warnings_.end(), edit_warnings_.begin(), edit_warnings_.end());
+    warnings_.insert(warnings_.end(), trial->warnings.begin(), trial->warnings.end());
     command.set_nested_schema(trial->sets_schema() && trial->after.nested_schema);
     checked_documents_ = true;
     command.set_forced(forced);
@@ -389,7 +395,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   uint64_t draft_base_ = 0;
   bool fresh_ = false;  // the catalog shows what was committed when the attempt began
   bool checked_documents_ = false;
-  std::vector<std::string> warnings_;  // of the last check
+  std::vector<std::string> edit_warnings_;  // of the attempt that checked the documents
+  std::vector<std::string> warnings_;       // of the last check
 };
 
 // --- Turns ---

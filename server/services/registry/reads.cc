@@ -184,6 +184,7 @@ std::string RegistryService::AnswerSubscribers(std::string_view question) const 
   cairn::v1::SubscribersResponse response;
   if (request.ParseFromArray(question.data(), static_cast<int>(question.size()))) {
     watches_.List(request.namespace_(), request.service(), request.limit(), &response);
+    if (other_subscribers_) other_subscribers_(request, answerer_.Header(catalog_.revision()), &response);
   }
   return response.SerializeAsString();
 }

@@ -108,6 +108,13 @@ class Registry : public InstanceSource {
 
   // --- These calls check no rights. ---
 
+  // An API whose clients follow services without Watch lists them for Subscribers. The function appends those
+  // that the request selects, up to its limit. `current` is the catalog's header. Null removes the function.
+  using ListSubscribers =
+      std::function<void(const v1::SubscribersRequest& request, const v1::RegistryHeader& current,
+                         v1::SubscribersResponse* out)>;
+  virtual void SetOtherSubscribers(const ListSubscribers& /*list*/) {}
+
   // Calls back when this member's catalog is as fresh as `read` asks for. ChangedAt and Visit called within
   // `done` show the header's revision.
   virtual void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) = 0;

@@ -117,6 +117,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   void AuthorizeWatch(const Caller& caller, const v1::WatchRequest& request, Checked done) override;
   absl::StatusOr<std::unique_ptr<TableWatch>> Watch(const Caller& caller, v1::WatchRequest request,
                                                     std::string peer_address, TableWatchSink* sink) override;
+  void SetOtherSubscribers(const ListSubscribers& list) override { other_subscribers_ = list; }
   void Barrier(const Caller& caller, v1::ReadOptions read, Done<v1::RegistryHeader> done) override;
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override;
@@ -199,6 +200,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   const uint32_t min_ttl_s_;
   const std::function<absl::Status(const cairn::v1::Instance&)> allow_checks_;
   Observer* observer_ = nullptr;
+  ListSubscribers other_subscribers_;
   const Answerer answerer_;
   Catalog catalog_;
   CommandPacer pacer_{kernel_, catalog_};

@@ -136,7 +136,8 @@ def test_envoy_gets_one_listener_and_all_members(cairn):
     assert set(file["dynamic_resources"]) == {"ads_config", "cds_config"}
     (listener,), (cluster,) = file["static_resources"]["listeners"], file["static_resources"]["clusters"]
     assert listener["address"]["socket_address"] == {"address": "127.0.0.1", "port_value": 10000}
-    assert listener["filter_chains"][0]["filters"][0]["typed_config"]["rds"]["route_config_name"] == "shop"
+    manager = listener["filter_chains"][0]["filters"][0]["typed_config"]
+    assert (manager["rds"]["route_config_name"], manager["stream_idle_timeout"]) == ("shop", "0s")
     services = file["dynamic_resources"]["ads_config"]["grpc_services"]
     assert services == [{"envoy_grpc": {"cluster_name": cluster["name"]}}]
     assert (cluster["type"], "transport_socket" in cluster) == ("STATIC", False)

@@ -242,7 +242,7 @@ def test_another_override_replaces_a_drain_and_deleting_cancels_both(cluster, eu
     assert stored(cluster, "manual").set_state and not stored(cluster, "manual").draining
     assert eureka.status("PUT", "apps/MANUAL/a/status?value=OUT_OF_SERVICE") == 200
     assert eureka.status("DELETE", "apps/MANUAL/a/status?value=UP") == 200
-    assert shown(eureka, "MANUAL") == ("OUT_OF_SERVICE", "UNKNOWN")
+    assert shown(eureka, "MANUAL") == ("UP", "UNKNOWN")
     assert not stored(cluster, "manual").set_state and not stored(cluster, "manual").draining
 
 
@@ -253,8 +253,72 @@ def test_up_ends_an_override_and_hides_no_later_failure(cluster, eureka):
             assert eureka.status("PUT", f"apps/BACK/a/status?value={value}") == 200
         assert shown(eureka, "BACK") == ("UP", "UNKNOWN")
         eureka.register("BACK", "a", status="DOWN", overriddenStatus="UP")
-        assert eureka.status("PUT", "apps/BACK/a/status?value=UP") == 200
         assert (shown(eureka, "BACK")[0], stored(cluster, "back").state) == ("DOWN", CRITICAL)
+
+
+@pytest.mark.parametrize("method", ["PUT", "DELETE"])
+@pytest.mark.parametrize("own", ["STARTING", "DOWN"])
+def test_up_puts_an_instance_in_service_until_it_registers_another_status(eureka, method, own):
+    eureka.register("WAITING", "a", status=own)
+    assert eureka.status(method, "apps/WAITING/a/status?value=UP") == 200
+    assert eureka.status("PUT", f"apps/WAITING/a?status={own}") == 200
+    assert shown(eureka, "WAITING")[0] == "UP"
+    eureka.register("WAITING", "a", status=own)
+    assert shown(eureka, "WAITING")[0] == own
+
+
+def test_up_hides_no_failure_that_another_api_has_reported(cluster, eureka):
+    register_natively(cluster, "failing", "a", state=CRITICAL)
+    assert eureka.status("PUT", "apps/FAILING/a/status?value=UP") == 200
+    assert shown(eureka, "FAILING")[0] == "DOWN"
+
+
+def test_the_status_that_an_instance_has_already_becomes_no_override(eureka):
+    eureka.register("SAME", "a", status="STARTING")
+    assert eureka.status("PUT", "apps/SAME/a/status?value=STARTING") == 200
+    eureka.register("SAME", "a", status="UP")
+    assert shown(eureka, "SAME") == ("UP", "UNKNOWN")
+
+
+def test_the_value_of_a_removed_override_becomes_the_own_status(eureka):
+    eureka.register("VALUE", "a")
+    assert eureka.status("DELETE", "apps/VALUE/a/status?value=DOWN") == 200
+    assert shown(eureka, "VALUE") == ("UP", "UNKNOWN")
+    assert eureka.status("PUT", "apps/VALUE/a/status?value=OUT_OF_SERVICE") == 200
+    assert eureka.status("DELETE", "apps/VALUE/a/status?value=STARTING") == 200
+    assert shown(eureka, "VALUE") == ("STARTING", "UNKNOWN")
+
+
+@pytest.mark.parametrize(
+    ("duration", "renewal", "ttl_s"),
+    [(40, 39, 40), (40, 40, 80), (40, 60, 80), (20, None, 20), (604_800, 30, 604_800), (2**31 - 1, 30, 0)],
+)
+def test_only_a_lease_that_its_heartbeats_do_not_fit_lasts_twice_as_long(cluster, eureka, duration, renewal, ttl_s):
+    eureka.register("TWICE", "a", leaseInfo={"durationInSecs": duration, "renewalIntervalInSecs": renewal})
+    assert stored(cluster, "twice").ttl_s == ttl_s
+    assert eureka.instance("TWICE", "a")["leaseInfo"]["durationInSecs"] == duration
+    assert eureka.status("PUT", "apps/TWICE/a") == 200
+
+
+@pytest.mark.parametrize("metadata", [{"routes": "r" * 30_000}, {f"route.{number}": "x" for number in range(500)}])
+def test_metadata_may_have_long_values_and_many_pairs(eureka, metadata):
+    eureka.register("ROUTES", "a", metadata=metadata)
+    assert eureka.instance("ROUTES", "a")["metadata"] == metadata
+
+
+@pytest.mark.parametrize(
+    ("fields", "url"),
+    [
+        ({"ports": [{"number": 8080}]}, "http://127.0.0.8:8080/actuator/health"),
+        ({"ports": [{"name": "https", "number": 8443}], "address": "::1"}, "https://[::1]:8443/actuator/health"),
+        ({"checks": [{"id": "web", "port": 9, "http": {"path": "/ready?x=1"}}]}, "http://127.0.0.8:9/ready?x=1"),
+        ({"metadata": {"eureka-health": "http://a.test/own"}}, "http://a.test/own"),
+    ],
+)
+def test_an_instance_of_another_api_has_a_health_url(cluster, eureka, fields, url):
+    register_natively(cluster, "watched", "a", **fields)
+    assert eureka.instance("WATCHED", "a")["healthCheckUrl"] == url
+    assert [each.text for each in eureka.xml("apps/WATCHED/a").iter("healthCheckUrl")] == [url]
 
 
 @pytest.mark.parametrize("fields", [{"ttl_s": 600}, {"checks": [{"id": "disk", "ttl": {"ttl_s": 600}}]}])
@@ -339,11 +403,11 @@ BAD_BODIES = {
     "a list as a text": (body_with(hostName=["a"]), '"hostName" is not a text'),
     "large port": (body_with(port=65536), "from 0 to 65535"),
     "bad switch": (body_with(port={"$": 80, "@enabled": "perhaps"}), "neither true nor false"),
-    "long lease": (body_with(leaseInfo={"durationInSecs": 86401}), "from 0 to 86400"),
+    "long lease": (body_with(leaseInfo={"durationInSecs": 2**31}), "from 0 to 2147483647"),
     "negative timestamp": (body_with(lastDirtyTimestamp=-1), "whole number"),
     "metadata as a list": (body_with(metadata=[1]), "is not an object"),
     "nested metadata": (body_with(metadata={"a": {"b": 1}}), '"a" is not a text'),
-    "much metadata": (body_with(metadata={f"k{n}": "" for n in range(64)}), "at most 64 pairs"),
+    "much metadata": (body_with(metadata={f"k{n}": "" for n in range(512)}), "at most 512 pairs"),
     "control character": (body_with(instanceId="a\n"), "control character"),
 }
 
@@ -357,10 +421,10 @@ def test_a_bad_registration_gets_400_with_its_cause(eureka, case):
 
 
 def test_the_largest_metadata_fits_and_a_larger_body_gets_413(eureka):
-    metadata = {f"{n:0128}": "v" * 1024 for n in range(62)}
+    metadata = {f"{n:0128}": "v" * 1024 for n in range(63)}
     eureka.register("LARGE", "a", metadata=metadata)
     assert eureka.instance("LARGE", "a")["metadata"] == metadata
-    assert eureka.status("PUT", "apps/LARGE/a/metadata?one=more") == 400
+    assert eureka.status("PUT", "apps/LARGE/a/metadata?one=" + "more" * 300) == 400
     assert eureka.ask("POST", "apps/LARGE", " " * (128 * 1024 + 1)).status == 413
 
 
@@ -372,6 +436,7 @@ def test_the_largest_metadata_fits_and_a_larger_body_gets_413(eureka):
         ("PUT", "a?lastDirtyTimestamp=now", 400),
         ("PUT", "a/metadata?k=%FF", 400),
         ("PUT", "a/metadata?eureka-host=x", 400),
+        ("DELETE", "a/status?value=FINE", 400),
         ("DELETE", "a/metadata", 404),
         ("POST", "a", 400),
         ("PUT", "b/status?value=UP", 404),

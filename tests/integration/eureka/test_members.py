@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 from harness import wait_until
-from harness.auth import AuthCluster, metric_total
+from harness.auth import AuthCluster, ask_http, metric_total
 from harness.cluster import free_port
 from harness.eureka import ClientCache, Eureka, statuses_of
 
@@ -97,3 +97,6 @@ def test_a_member_without_data_answers_503_and_not_an_empty_list(server):
         member.start()
         answer = wait_until(lambda: Eureka(member).ask("GET", "apps"), 60, "the port to open")
         assert answer.status == Eureka(member).status("GET", "apps/delta") == 503
+        for port in ("eureka", "spring-config"):
+            paths = ("/actuator/health", "/actuator/health/liveness")
+            assert [ask_http(member.ports[port], "GET", path)[0] for path in paths] == [503, 200]

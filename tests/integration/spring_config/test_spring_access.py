@@ -3,7 +3,8 @@
 import json
 
 import pytest
-from harness.auth import DENIED, basic, fixed_token, grant, revoke, secured
+from harness.auth import DENIED, ask_http, basic, fixed_token, grant, revoke, secured
+from harness.eureka import Eureka
 from harness.tls import TlsCluster, enable_auth
 from harness.waiting import wait_until
 from spring_tenant import Tenant
@@ -39,6 +40,45 @@ def test_a_client_logs_in_with_a_password_or_a_token(acme):
     for login in ({}, basic("ann", "wrong")):
         status, headers, _ = acme.ask("shop/prod", headers=login)
         assert status == 401 and headers["WWW-Authenticate"].startswith("Basic")
+
+
+def test_a_fixed_token_is_a_password_for_any_name(acme):
+    add_reader(acme, "tom")
+    token = fixed_token(acme.cluster.root, "tom")
+    for name in ("tom", "user", "root"):
+        assert acme.json("shop-prod.json", headers=basic(name, token)) == {"password": "Value-Qx7"}
+        assert acme.refusal("cart/prod", headers=basic(name, token))[0] == 403
+    unknown = "00000000-0000-4000-8000-000000000000"
+    assert acme.ask("shop/prod", headers=basic("tom", unknown))[0] == 401
+    acme.cluster.root.Auth.UserChangePassword(name="tom", password=unknown)
+    assert acme.ask("shop/prod", headers=basic("tom", unknown))[0] == 200
+
+
+def test_probes_need_no_login(acme):
+    for port in ("spring-config", "eureka"):
+        for path in ("/", "/health", "/actuator/health", "/actuator/health/liveness", "/actuator/health/readiness"):
+            status, _, text = ask_http(acme.cluster.members[0].ports[port], "GET", path)
+            assert (status, json.loads(text)) == (200, {"status": "UP"})
+
+
+def test_reads_without_a_quorum_accept_a_password_that_the_member_has_not_seen(server):
+    with secured(server, members=3) as cluster:
+        tenant, member = Tenant(cluster, "acme"), cluster.members[0]
+        tenant.publish("prod/shop", {"a": "1"})
+        login = add_reader(tenant, "ann")
+        for name in ("bob", "cy"):
+            cluster.user(name)
+        token = basic("user", fixed_token(cluster.root, "ann"))
+        assert tenant.ask("shop/prod", headers=token)[0] == 200
+        for other in cluster.members[1:]:
+            other.kill()
+        wait_until(lambda: "x-cairn-stale-ms" in tenant.ask("shop/prod", headers=token)[1], 60, "no leader")
+        assert tenant.ask("shop/prod", headers=basic("ann", "wrong"))[0] == 401
+        assert tenant.json("shop-prod.json", headers=login) == {"a": "1"}
+        assert Eureka(member, basic("bob")).status("GET", "apps") == 200
+        assert Eureka(member, basic("cy")).status("PUT", "apps/SHOP/a") in (503, 504)
+        for port in ("spring-config", "eureka"):
+            assert ask_http(member.ports[port], "GET", "/actuator/health")[0] == 200
 
 
 def test_each_source_needs_the_right_even_if_it_does_not_exist(acme):

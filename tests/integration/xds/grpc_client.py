@@ -8,6 +8,7 @@ import functools
 import json
 import sys
 import threading
+import time
 
 import grpc
 
@@ -35,6 +36,18 @@ class Commands:
 
     def calls(self, count, **arguments):
         return collections.Counter(call(**arguments) for _ in range(count))
+
+    def hold(self, service, count):
+        """Starts calls of Hold, which stay open together. `stop` waits for them."""
+        stub, calls = channel_to(service).unary_unary("/test.Backend/Hold"), []
+        for number in range(count):
+            calls.append(stub.future(b"", timeout=PATIENCE_SECONDS))
+            if number % 20 == 0:
+                time.sleep(0.01)  # A backend refuses calls that arrive faster than it accepts them.
+        self._outcomes.clear()
+        self._thread = threading.Thread(target=lambda: self._outcomes.update(each.code().name for each in calls))
+        self._thread.start()
+        return {}
 
     def start(self, **arguments):
         """Makes calls in the background until `stop`."""

@@ -79,6 +79,20 @@ def test_an_unknown_service_is_answered_without_endpoints_and_works_after_a_regi
     program.wait_for(name, "a")
 
 
+def test_a_target_with_a_port_reaches_the_grpc_port_of_a_spring_service(root, program, port, name):
+    register(root, name, "a", port["a"], metadata={"gRPC_port": str(port["b"])})
+    program.wait_for(f"{name}:50051", "b")
+
+
+def test_1500_calls_can_be_open_together(root, program, name):
+    with Backend("slow") as backend:
+        register(root, name, "a", backend.port)
+        program.wait_for(name, "slow")
+        program.do("hold", service=name, count=1500)
+        backend.release.set()
+        assert program.do("stop") == {"OK": 1500}
+
+
 def test_weights_4_and_1_give_80_and_20_percent(root, program, port, name):
     register(root, name, "a", port["a"], weight=4)
     register(root, name, "b", port["b"], weight=1)

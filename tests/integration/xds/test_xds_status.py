@@ -1,6 +1,7 @@
 """cairn.v1.Xds, the metrics and the log show who is connected and what was rejected or ignored."""
 
 import json
+import subprocess
 
 import pytest
 from assignments import shares
@@ -164,3 +165,35 @@ def test_services_with_problems_come_first_and_their_lists_are_cut(root, connect
 def test_the_request_must_have_valid_names(root):
     assert outcome(root.Xds.GetXdsStatus, namespace="no namespace")[0] == "INVALID_ARGUMENT"
     assert outcome(root.Xds.GetXdsStatus, service="s" * 129)[0] == "INVALID_ARGUMENT"
+
+
+def test_a_setting_that_members_ignore_is_reported_without_any_client(single, root, cli, name):
+    def said_by_doctor():
+        line = [cli, "--endpoints", single.endpoints[0], "--timeout=60s", "-o", "json", "doctor"]
+        report = json.loads(subprocess.run(line, capture_output=True, check=False, timeout=120).stdout)
+        return [each["text"] for each in report["findings"] if each["check"] == "xds" and f"{name}:" in each["text"]]
+
+    register(root, name, "a", 1, version="1.4")
+    assert not configure(root, name, split={"1.4": 100, "1.5": 0}).warnings
+    assert not status(root, service=name).services and not said_by_doctor()
+
+    warnings = configure(root, name, split={"1.4": 100, "1.5": "0"}, polcy="maglev").warnings
+    assert [warning.split('"')[1] for warning in warnings] == ["polcy", "split"]
+    assert [each.item for each in status(root, service=name).services[0].invalid_settings] == ["polcy", "split"]
+    assert len(said_by_doctor()) == 2
+
+    configure(root, name, split={"1.40": 100}, polcy=None)
+    (text,) = said_by_doctor()
+    assert "no version with a share has an endpoint" in text
+    assert len(root.Config.Rollback(namespace=f"xds/default/{name}", to=2).warnings) == 2
+
+
+def test_a_client_is_a_subscriber_of_the_services_whose_endpoints_it_follows(root, connect, name):
+    stream = connect(id="shop")
+    stream.ask(CDS, [f"{name}/other"])
+    stream.ask(EDS, [f"{name}/cart", f"{name}/pay"])
+    listed = root.Registry.Subscribers(namespace=name)
+    assert [(each.service, each.client_name) for each in listed.subscribers] == [("cart", "shop"), ("pay", "shop")]
+    assert listed.subscribers[0].member_id == listed.header.member_id
+    assert len(root.Registry.Subscribers(namespace=name, service="pay").subscribers) == 1
+    assert root.Registry.Subscribers(namespace=name, limit=1).more

@@ -886,9 +886,9 @@ type Instance struct {
 	Version string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
 	// Up to 256 of up to 1024 bytes each, 64 KiB together; order and repetition mean nothing.
 	Tags []string `protobuf:"bytes,10,rep,name=tags,proto3" json:"tags,omitempty"`
-	// Up to 64 pairs; keys up to 128, values up to 1024 bytes. Keys that begin with `consul-` do not count.
+	// Up to 512 pairs of 72 KiB together; keys up to 256 bytes, values up to 32 KiB. Keys that begin with `consul-` do not count.
 	Metadata map[string]string `protobuf:"bytes,11,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key,proto3" protobuf_val:"bytes,2,opt,name=value,proto3"`
-	// Seconds without a heartbeat after which it turns critical (2 to 86400: shorter ones are raised to the cluster's
+	// Seconds without a heartbeat after which it turns critical (2 to 2592000: shorter ones are raised to the cluster's
 	// floor, see RegisterResult.ttl_s). 0 = permanent: no heartbeat, stays until it is deregistered.
 	TtlS uint32 `protobuf:"varint,12,opt,name=ttl_s,json=ttlS,proto3" json:"ttl_s,omitempty"`
 	// Seconds that it stays critical after its TTL ran out before its record is removed; 0 = three times ttl_s.

@@ -98,8 +98,9 @@ TEST(NamesTest, WholeRegistrationsWithinTheLimitsAreTaken) {
   for (int i = 0; i < registry_limits::kTags; ++i)
     instance.add_tags(std::string(registry_limits::kAllTagsBytes / registry_limits::kTags, 't'));
   for (size_t i = 0; i < registry_limits::kMetadataPairs; ++i) {
-    (*instance.mutable_metadata())["k" + std::to_string(i)] =
-        std::string(registry_limits::kMetadataValueBytes, '\n');
+    const std::string key = "k" + std::to_string(i);
+    (*instance.mutable_metadata())[key] =
+        std::string(registry_limits::kAllMetadataBytes / registry_limits::kMetadataPairs - key.size(), '\n');
   }
   for (size_t i = 0; i < registry_limits::kReservedPairs; ++i) {
     (*instance.mutable_metadata())["consul-" + std::to_string(i)] = "v";
@@ -166,10 +167,15 @@ TEST(NamesTest, EveryFieldThatIsWrongIsRefusedWithWhatToDo) {
        },
        "the instance has 524454 bytes with its metadata and checks: at most 524288 are allowed"},
       {[](Instance& i) { (*i.mutable_metadata())[""] = "v"; }, "a key of metadata is empty: name it"},
-      {[](Instance& i) { (*i.mutable_metadata())["k"] = std::string(1025, 'v'); },
-       "metadata value of \"k\" \"" + std::string(80, 'v') + "…\" has 1025 bytes: at most 1024 are allowed"},
-      {[](Instance& i) { i.set_ttl_s(86'401); },
-       "ttl_s 86401 is out of range: use 1 to 86400, or 0 for an instance without heartbeats"},
+      {[](Instance& i) { (*i.mutable_metadata())["k"] = std::string(32'769, 'v'); },
+       "metadata value of \"k\" \"" + std::string(80, 'v') +
+           "…\" has 32769 bytes: at most 32768 are allowed"},
+      {[](Instance& i) {
+         for (const char* key : {"a", "b", "c"}) (*i.mutable_metadata())[key].resize(24 << 10, 'v');
+       },
+       "the keys and values of metadata have 73731 bytes together: at most 73728 are allowed"},
+      {[](Instance& i) { i.set_ttl_s(2'592'001); },
+       "ttl_s 2592001 is out of range: use 1 to 2592000, or 0 for an instance without heartbeats"},
       {[](Instance& i) { i.set_remove_after_s(5); },
        "remove_after_s 5 needs a ttl_s: an instance without one stays until it is deregistered"},
       {[](Instance& i) {

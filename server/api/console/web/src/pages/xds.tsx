@@ -14,7 +14,8 @@ const EVERY_MS = 5000;
 const nameOf = (client: XdsClient) => client.id || client.address;
 const isRejecting = (client: XdsClient) => client.subscriptions.some((each) => each.rejected);
 const rankOfClient = (client: XdsClient) => (isRejecting(client) ? 0 : client.forbidden.length ? 1 : 2);
-const rankOfService = (each: XdsService) => (each.invalidSettings.length ? 0 : each.leftOutCount ? 1 : 2);
+const rankOfService = (each: XdsService) =>
+  each.endpoints === 0 ? 0 : each.invalidSettings.length ? 1 : each.leftOutCount ? 2 : 3;
 
 function namesOf({ names, nameCount, wildcard }: Subscription): string {
   if (wildcard) return "all";
@@ -24,6 +25,17 @@ function namesOf({ names, nameCount, wildcard }: Subscription): string {
 function ClientState({ client }: { client: XdsClient }) {
   if (isRejecting(client)) return <State tone="critical">rejects</State>;
   return client.forbidden.length ? <State tone="warning">lacks rights</State> : <State tone="passing">ok</State>;
+}
+
+function ServiceState({ service }: { service: XdsService }) {
+  const ignored = service.invalidSettings.length;
+  if (!ignored && service.endpoints > 0) return <State tone="passing">ok</State>;
+  return (
+    <>
+      {service.endpoints === 0 && <State tone="critical">no endpoints</State>}{" "}
+      {ignored > 0 && <State tone="warning">{count(ignored)} ignored</State>}
+    </>
+  );
 }
 
 const CLIENT_COLUMNS: Column<XdsClient>[] = [
@@ -49,12 +61,7 @@ const SERVICE_COLUMNS: Column<XdsService>[] = [
     class: "m",
     cell: (each) => <a href={hrefWith({ details: fullName(each), client: undefined })}>{fullName(each)}</a>,
   },
-  {
-    head: "Settings",
-    width: 116,
-    cell: ({ invalidSettings: { length } }) =>
-      length ? <State tone="warning">{count(length)} ignored</State> : <State tone="passing">ok</State>,
-  },
+  { head: "State", width: 132, cell: (each) => <ServiceState service={each} /> },
   { head: "Policy", class: "two s", width: 180, cell: (each) => each.policy },
   { head: "Endpoints", class: "n s", width: 96, cell: (each) => count(each.endpoints) },
   { head: "Left out", class: "n s", width: 88, cell: (each) => count(each.leftOutCount) },
@@ -97,6 +104,9 @@ function ServicePanel({ service }: { service: XdsService }) {
   const { invalidSettings, leftOut, leftOutCount } = service;
   return (
     <Panel title={fullName(service)} param="details">
+      {service.endpoints === 0 && (
+        <Warning>Every call fails. Check the name in the client's target, and the instances left out.</Warning>
+      )}
       <div class="acts">
         <a class="btn" href={serviceLink(service)}>
           Instances
@@ -149,7 +159,7 @@ function Lists({ status, params }: { status: XdsStatus; params: Params }) {
             empty="No client is connected. The command cairn xds bootstrap prints what a client needs."
           />
         </Section>
-        <Section title="Services in use">
+        <Section title="Services">
           <Table
             rows={services}
             columns={SERVICE_COLUMNS}

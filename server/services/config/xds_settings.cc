@@ -1,4 +1,4 @@
-#include "server/api/xds/xds_settings.h"
+#include "server/services/config/xds_settings.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,10 +9,12 @@
 #include "common/names/limits.h"
 #include "common/names/names.h"
 #include "nlohmann/json.hpp"
-#include "server/api/xds/xds_limits.h"
 
 namespace cairn::server {
 namespace {
+
+constexpr size_t kSettingBytes = 16 << 10;
+constexpr size_t kHashHeaderBytes = 64;
 
 // In the order of the enum.
 constexpr std::string_view kPolicyNames[] = {"smooth-weighted", "weighted-random", "round-robin",
@@ -48,7 +50,7 @@ bool ReadPortName(const std::string& text, XdsSettings* settings) {
 // gRPC does not hash binary headers.
 bool ReadHashHeader(const std::string& text, XdsSettings* settings) {
   std::string header = absl::AsciiStrToLower(text);
-  if (header.empty() || header.size() > xds_limits::kHashHeaderBytes || header.ends_with("-bin") ||
+  if (header.empty() || header.size() > kHashHeaderBytes || header.ends_with("-bin") ||
       FirstNotPlain(header, "-_.") != std::string_view::npos) {
     return false;
   }
@@ -70,7 +72,7 @@ constexpr SettingItem kSettingItems[] = {
     {"policy", ReadPolicy, [](XdsSettings* settings) { settings->policy = XdsSettings().policy; },
      "write smooth-weighted, weighted-random, round-robin, least-request, ring-hash or maglev"},
     {"port", ReadPortName, [](XdsSettings* settings) { settings->port.clear(); },
-     "write the name of a port, 1 to 64 bytes"},
+     "write the name of a port or a key of metadata, 1 to 64 bytes"},
     {"hash-header", ReadHashHeader,
      [](XdsSettings* settings) { settings->hash_header = XdsSettings().hash_header; },
      "write the name of a header: 1 to 64 letters, digits and . _ -, not ending in -bin"},
@@ -89,9 +91,9 @@ void XdsSettings::Set(const std::string& item, std::string_view value) {
   Remove(item);
   const SettingItem* known = FindSettingItem(item);
   if (known == nullptr) {
-    if (invalid.size() < xds_limits::kListedSettings)
+    if (invalid.size() < kListedInvalid)
       invalid[item] = "there is no such setting: use split, policy, port or hash-header";
-  } else if (value.size() > xds_limits::kSettingBytes ||
+  } else if (value.size() > kSettingBytes ||
              !known->read(std::string(absl::StripAsciiWhitespace(ToAbsl(value))), this)) {
     invalid[item] = known->rule;
   }

@@ -1,0 +1,177 @@
+#include "client/cli/config/spring_folder.h"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "common/formats/spring_profiles.h"
+
+namespace cairn::client {
+
+namespace {
+
+constexpr char kSharedName[] = "application";
+constexpr std::string_view kSharedPrefix = "application-";
+constexpr const char* kUsualProfiles[] = {"dev",     "development", "docker",     "k8s", "kubernetes",
+                                          "local",   "prod",        "production", "qa",  "stage",
+                                          "staging", "test",        "uat"};
+
+// A file, seen from the deepest folder that the server searches.
+struct SearchedFile {
+  std::string path;
+  std::string name;  // below that folder
+  std::string application = kSharedName;
+  std::string profile = formats::kDefaultProfile;
+  std::string key = {};   // of the whole file; empty for a plain file
+  std::string stem = {};  // the name without its ending
+};
+
+std::optional<SearchedFile> MatchSearchPath(const std::string& path, const std::string& pattern) {
+  const std::vector<std::string> wanted = absl::StrSplit(pattern, '/', absl::SkipEmpty());
+  const std::vector<std::string> parts =
+      absl::StrSplit(path, absl::MaxSplits('/', static_cast<int>(wanted.size())));
+  if (parts.size() <= wanted.size()) return std::nullopt;
+  SearchedFile file{.path = path, .name = parts.back()};
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    if (wanted[i] == "{application}") {
+      file.application = parts[i];
+    } else if (wanted[i] == "{profile}") {
+      file.profile = parts[i];
+    } else if (fnmatch(wanted[i].c_str(), parts[i].c_str(), 0) != 0) {
+      return std::nullopt;
+    }
+  }
+  return file;
+}
+
+// Returns the key of a whole file with the same ending as `name`, or an empty text.
+std::string WholeFileKey(const std::string& name) {
+  const size_t dot = name.rfind('.');
+  const std::string key = kSharedName + name.substr(dot == std::string::npos ? 0 : dot);
+  return std::ranges::count(formats::kSpringFiles, std::string_view(key)) > 0 ? key : "";
+}
+
+SearchedFile SearchFile(const std::string& path, const std::vector<std::string>& search_paths) {
+  SearchedFile file{.path = path, .name = path};
+  for (const std::string& pattern : search_paths) {
+    const std::optional<SearchedFile> match = MatchSearchPath(path, pattern);
+    if (match.has_value() && match->name.size() < file.name.size()) file = *match;
+  }
+  if (file.name.find('/') == std::string::npos) file.key = WholeFileKey(file.name);
+  if (!file.key.empty()) file.stem = file.name.substr(0, file.name.rfind('.'));
+  return file;
+}
+
+struct NameReading {
+  std::string application;
+  std::string profile;  // empty if the name has none
+};
+
+std::vector<NameReading> SplitsAtDashes(const std::string& stem) {
+  std::vector<NameReading> splits;
+  for (size_t dash = stem.find('-', 1); dash < stem.size() - 1; dash = stem.find('-', dash + 1))
+    splits.push_back({stem.substr(0, dash), stem.substr(dash + 1)});
+  return splits;
+}
+
+class FolderPlanner {
+ public:
+  FolderPlanner(const std::vector<std::string>& paths, const SpringFolderOptions& options)
+      : guesses_(!options.profiles.has_value()) {
+    if (options.profiles.has_value()) {
+      profiles_.insert(options.profiles->begin(), options.profiles->end());
+    } else {
+      profiles_.insert(std::begin(kUsualProfiles), std::end(kUsualProfiles));
+    }
+    for (const std::string& path : paths) {
+      const SearchedFile& file = files_.emplace_back(SearchFile(path, options.search_paths));
+      stems_.insert(file.stem);
+      if (file.stem.starts_with(kSharedPrefix)) profiles_.insert(file.stem.substr(kSharedPrefix.size()));
+    }
+  }
+
+  SpringFolderPlan Plan() && {
+    for (const SearchedFile& file : files_) file.key.empty() ? PlacePlainFile(file) : PlaceWholeFile(file);
+    return std::move(plan_);
+  }
+
+ private:
+  void PlacePlainFile(const SearchedFile& file) {
+    plan_.placements.push_back(
+        {file.path, file.profile, file.application, formats::kPlainFileMark + file.name});
+    const std::string folder = file.path.substr(0, file.path.rfind('/'));
+    if (!WholeFileKey(file.name).empty() && unsearched_.insert(folder).second) {
+      plan_.warnings.push_back(absl::StrCat(
+          "the files in ", folder, " are only plain files: add --search-paths if the server has them"));
+    }
+  }
+
+  std::vector<NameReading> ReadingsOf(const SearchedFile& file) const {
+    const std::string& stem = file.stem;
+    if (stem == kSharedName || stem == file.application) return {{file.application, ""}};
+    if (stem.starts_with(kSharedPrefix)) return {{file.application, stem.substr(kSharedPrefix.size())}};
+    if (stem.starts_with(file.application + '-'))
+      return {{file.application, stem.substr(file.application.size() + 1)}};
+    std::vector<NameReading> readings;
+    bool has_known_profile = false;
+    for (NameReading& split : SplitsAtDashes(stem)) {
+      const bool is_known = profiles_.contains(split.profile);
+      has_known_profile = has_known_profile || is_known;
+      if (is_known || (guesses_ && IsGuessable(split))) readings.push_back(std::move(split));
+    }
+    if (!has_known_profile) readings.push_back({stem, ""});
+    return readings;
+  }
+
+  // `order-eu` may be a profile's file if `order` has a file. `order-service-prod` is only `order-service`'s,
+  // if that has a file too.
+  bool IsGuessable(const NameReading& split) const {
+    const auto names_other_application = [&](const NameReading& inner) {
+      return stems_.contains(split.application + '-' + inner.application) &&
+             profiles_.contains(inner.profile);
+    };
+    return stems_.contains(split.application) &&
+           std::ranges::none_of(SplitsAtDashes(split.profile), names_other_application);
+  }
+
+  void PlaceWholeFile(const SearchedFile& file) {
+    // The environment `default` holds for every profile, so it would spread a developer's settings.
+    if (file.stem.ends_with("-default")) {
+      return plan_.warnings.push_back(absl::StrCat(file.path,
+                                                   " is left out: move its properties into a document with "
+                                                   "spring.config.activate.on-profile: default"));
+    }
+    std::vector<std::string> places;
+    for (const NameReading& reading : ReadingsOf(file)) {
+      const std::string& profile = reading.profile.empty() ? file.profile : reading.profile;
+      plan_.placements.push_back({file.path, profile, reading.application, file.key});
+      places.push_back(absl::StrCat(profile, "/", reading.application));
+    }
+    if (places.size() > 1) {
+      plan_.warnings.push_back(absl::StrCat(file.path, " can be read in several ways, and is stored in ",
+                                            absl::StrJoin(places, " and "),
+                                            ": list your profiles with --profile"));
+    }
+  }
+
+  const bool guesses_;
+  std::vector<SearchedFile> files_;
+  std::set<std::string> profiles_;
+  std::set<std::string> stems_;
+  std::set<std::string> unsearched_;  // folders that have a warning
+  SpringFolderPlan plan_;
+};
+
+}  // namespace
+
+SpringFolderPlan PlanSpringFolder(const std::vector<std::string>& paths, const SpringFolderOptions& options) {
+  return FolderPlanner(paths, options).Plan();
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,200 @@
+#include "client/cli/config/spring_import.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/cli/config/config_text.h"
+#include "client/cli/config/large_edits.h"
+#include "client/terminal/progress.h"
+#include "client/terminal/table.h"
+#include "client/terminal/text.h"
+#include "common/formats/properties_reader.h"
+#include "common/formats/spring_profiles.h"
+#include "common/formats/text.h"
+#include "common/utf8.h"
+
+namespace cairn::client {
+
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr size_t kImportedFileBytes = 1 << 20;  // the limit of an item's value
+constexpr size_t kImportedFiles = 100'000;
+
+struct ImportedNamespace {
+  v1::ConfigEdit edit;
+  std::map<std::string, std::string> paths;  // by the item's key
+  v1::PublishResponse answer;
+};
+
+struct FolderImport {
+  std::map<std::string, ImportedNamespace> namespaces;
+  std::vector<std::string> warnings;
+};
+
+// Leaves out hidden files such as .git. A link in a repository must not publish a file from elsewhere.
+absl::StatusOr<std::vector<std::string>> ListFolder(const std::string& folder,
+                                                    std::vector<std::string>* warnings) {
+  std::error_code error;
+  const fs::path root = fs::canonical(folder, error);
+  std::vector<std::string> paths;
+  for (fs::recursive_directory_iterator entry(root, error); !error && entry != fs::end(entry);
+       entry.increment(error)) {
+    const std::string path = entry->path().lexically_relative(root).string();
+    std::error_code broken;
+    const fs::path target = fs::canonical(entry->path(), broken).lexically_relative(root);
+    if (entry->path().filename().string().starts_with('.')) {
+      entry.disable_recursion_pending();
+    } else if (entry->is_regular_file(broken) && !target.empty() && *target.begin() != "..") {
+      paths.push_back(path);
+    } else if (!fs::is_directory(entry->symlink_status(broken))) {
+      warnings->push_back(path + " is left out, because it is no file within the folder");
+    }
+    if (paths.size() > kImportedFiles)
+      return absl::InvalidArgumentError(absl::StrCat(folder, " has more than ", kImportedFiles, " files"));
+  }
+  if (error) return absl::InvalidArgumentError(absl::StrCat("cannot read ", folder, ": ", error.message()));
+  std::ranges::sort(paths);
+  return paths;
+}
+
+absl::StatusOr<v1::ConfigItem> ReadPlacedFile(Session& session, const std::string& folder,
+                                              const SpringPlacement& placement) {
+  absl::StatusOr<std::string> bytes =
+      ReadInput(session, (fs::path(folder) / placement.path).string(), kImportedFileBytes);
+  if (!bytes.ok()) return bytes.status();
+  v1::ConfigItem item;
+  item.set_key(placement.key);
+  const bool is_plain = placement.key.starts_with(formats::kPlainFileMark);
+  item.set_format(is_plain ? v1::CONFIG_FORMAT_TEXT : FormatOfFile(placement.key));
+  if (item.format() == v1::CONFIG_FORMAT_PROPERTIES) *bytes = formats::FromLatin1(*bytes).value_or(*bytes);
+  item.set_value(is_plain ? *std::move(bytes) : formats::ToUtf8(*bytes));
+  if (!IsUtf8(item.value())) return absl::InvalidArgumentError(placement.path + " is not UTF-8 text");
+  return item;
+}
+
+absl::StatusOr<FolderImport> ReadFolder(Session& session, const std::string& tenant,
+                                        const std::string& folder, const SpringFolderOptions& options) {
+  FolderImport folder_import;
+  std::vector<std::string>& warnings = folder_import.warnings;
+  const absl::StatusOr<std::vector<std::string>> paths = ListFolder(folder, &warnings);
+  if (!paths.ok()) return paths.status();
+  const SpringFolderPlan plan = PlanSpringFolder(*paths, options);
+  warnings.insert(warnings.end(), plan.warnings.begin(), plan.warnings.end());
+  for (const SpringPlacement& placement : plan.placements) {
+    absl::StatusOr<v1::ConfigItem> item = ReadPlacedFile(session, folder, placement);
+    if (!item.ok()) {
+      // A repository may hold pictures and key stores, but no application can do without its properties.
+      if (!placement.key.starts_with(formats::kPlainFileMark)) return item.status();
+      warnings.push_back(absl::StrCat(item.status().message(), ", so it is left out"));
+      continue;
+    }
+    const std::string name = absl::StrCat(tenant, "/", placement.profile, "/", placement.application);
+    ImportedNamespace& target = folder_import.namespaces[name];
+    if (const auto [first, is_new] = target.paths.emplace(placement.key, placement.path); !is_new) {
+      return absl::InvalidArgumentError(absl::StrCat(first->second, " and ", placement.path,
+                                                     " would both be ", placement.key, " in ", name,
+                                                     ": join them, or remove one"));
+    }
+    *target.edit.add_set() = *std::move(item);
+  }
+  if (folder_import.namespaces.empty()) return absl::InvalidArgumentError(folder + " has no file to import");
+  return folder_import;
+}
+
+absl::Status RemoveOtherItems(Session& session, const std::string& name, ImportedNamespace* target) {
+  v1::GetReleaseRequest request;
+  request.set_namespace_(name);
+  const auto current = ConfigClient(session.client()).GetRelease(request);
+  if (!current.ok()) return absl::IsNotFound(current.status()) ? absl::OkStatus() : current.status();
+  for (const v1::ConfigItem& item : current->items()) {
+    if (!target->paths.contains(item.key())) target->edit.add_remove(item.key());
+  }
+  return absl::OkStatus();
+}
+
+std::vector<std::string> PathsOf(const ImportedNamespace& target) {
+  std::vector<std::string> paths;
+  for (const auto& [key, path] : target.paths) paths.push_back(path);
+  return paths;
+}
+
+// Stops at the first failure, and names its files.
+absl::Status PublishNamespaces(Session& session, PublicationArguments publication,
+                               FolderImport* folder_import) {
+  Progress progress(session.progress());
+  for (auto& [name, target] : folder_import->namespaces) {
+    if (target.answer.unchanged()) continue;
+    progress.Text(absl::StrCat(publication.dry_run ? "checking " : "publishing ", Printable(name)));
+    publication.name_space = name;
+    absl::StatusOr<v1::PublishResponse> answer = PublishEdit(session, publication, target.edit);
+    if (!answer.ok()) {
+      session.Note(absl::StrCat(
+          "stopped at ", Printable(absl::StrJoin(PathsOf(target), ", ")), " for ", Printable(name),
+          publication.dry_run ? ": nothing is published" : ": run the command again to publish the rest"));
+      return answer.status();
+    }
+    target.answer = *std::move(answer);
+  }
+  return absl::OkStatus();
+}
+
+void PrintFolderImport(Session& session, const FolderImport& folder_import, bool dry_run) {
+  Table table({"NAMESPACE", ">RELEASE", "STATE", "FILES"});
+  Json list = Json::array();
+  for (const auto& [name, target] : folder_import.namespaces) {
+    const v1::PublishResponse& answer = target.answer;
+    for (const std::string& warning : answer.warnings())
+      session.Note(absl::StrCat("warning: ", Printable(name), ": ", Printable(warning)));
+    const std::vector<std::string> removed(target.edit.remove().begin(), target.edit.remove().end());
+    std::string files = absl::StrJoin(PathsOf(target), " ");
+    if (!removed.empty()) absl::StrAppend(&files, " (removes ", absl::StrJoin(removed, " "), ")");
+    table.Add({Printable(name), absl::StrCat(answer.release().number()),
+               answer.unchanged() ? "unchanged"
+               : dry_run          ? "would be published"
+                                  : "published",
+               Printable(files)});
+    list.push_back({{"namespace", name},
+                    {"release", answer.release().number()},
+                    {"unchanged", answer.unchanged()},
+                    {"files", PathsOf(target)},
+                    {"removed", removed}});
+  }
+  if (session.json()) return session.PrintJson({{"dry_run", dry_run}, {"namespaces", std::move(list)}});
+  table.Print(session.out());
+}
+
+}  // namespace
+
+int ImportSpringFolder(Session& session, const PublicationArguments& publication, const std::string& folder,
+                       const SpringFolderOptions& options, bool replace) {
+  const std::string& tenant = publication.name_space;
+  if (tenant.find('/') != std::string::npos) {
+    return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
+        folder,
+        " is a directory: name a file in it, or name only the tenant to import a Config Server's folder")));
+  }
+  absl::StatusOr<FolderImport> read = ReadFolder(session, tenant, folder, options);
+  if (!read.ok()) return session.FailUsage(read.status());
+  for (const std::string& warning : read->warnings) session.Note("warning: " + Printable(warning));
+  absl::Status status = ConfirmForce(session, publication);
+  for (auto& [name, target] : read->namespaces) {
+    if (status.ok() && replace) status = RemoveOtherItems(session, name, &target);
+  }
+  PublicationArguments trial = publication;
+  trial.dry_run = true;
+  if (status.ok()) status = PublishNamespaces(session, trial, &*read);
+  if (status.ok() && !publication.dry_run) status = PublishNamespaces(session, publication, &*read);
+  if (!status.ok()) return session.Fail(status);
+  PrintFolderImport(session, *read, publication.dry_run);
+  return kExitOk;
+}
+
+}  // namespace cairn::client

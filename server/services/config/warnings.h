@@ -1,0 +1,25 @@
+// Warns of items that are valid, but that will not have the effect that their author expects. A warning never
+// quotes a value.
+//
+// Thread safety: pure functions.
+#ifndef CAIRN_SERVER_SERVICES_CONFIG_WARNINGS_H_
+#define CAIRN_SERVER_SERVICES_CONFIG_WARNINGS_H_
+
+#include <string>
+#include <vector>
+
+#include "proto/cairn/v1/config.pb.h"
+
+namespace cairn::server {
+
+// Returns one warning for each feature of Spring's Config Server that the edit uses and that cairn lacks. It
+// parses the edit's documents.
+std::vector<std::string> SpringWarnings(const v1::ConfigEdit& edit);
+
+// Returns a warning for each xDS setting that members will ignore. `items` are all items of a release.
+std::vector<std::string> XdsWarnings(const std::string& name_space,
+                                     const std::vector<const v1::ConfigItem*>& items);
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_CONFIG_WARNINGS_H_

@@ -1,0 +1,14 @@
+package reference;
+
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.cloud.config.server.EnableConfigServer;
+
+/** Spring's Config Server. */
+@EnableAutoConfiguration
+@EnableConfigServer
+public class ConfigServer {
+  public static void main(String[] arguments) {
+    SpringApplication.run(ConfigServer.class, arguments);
+  }
+}
