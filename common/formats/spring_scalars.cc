@@ -19,8 +19,8 @@ namespace cairn::formats {
 
 namespace {
 
-// Spring reads a longer scalar as a string.
-constexpr size_t kMaxNumberBytes = 1024;
+// A longer scalar stays a string, because a change of base takes quadratic time.
+constexpr size_t kMaxNumberBytes = 100;
 
 // A word may be in lower case, in upper case or capitalized.
 bool IsWord(const std::string& text, std::initializer_list<std::string_view> words) {

@@ -83,6 +83,7 @@ XdsStream::XdsStream(XdsServer& server, rpc::CallPtr call)
     : server_(server),
       call_(std::move(call)),
       connected_unix_ms_(absl::ToUnixMillis(absl::Now())),
+      connected_at_(server.Now()),
       caller_bytes_(server.caller_bytes().try_emplace(KeyOfCaller(call_->caller())).first) {}
 
 void XdsStream::OnMessage(std::string_view message) {

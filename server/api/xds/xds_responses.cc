@@ -37,6 +37,7 @@ void XdsStream::Review() {
 // Envoy must know a cluster and its endpoints while any route uses the cluster, which gives the order.
 void XdsStream::Serve(absl::Duration until) {
   if (!call_->writable()) return;
+  if (std::exchange(needs_target_review_, false)) UpdatePortedTargets();
   if (std::exchange(needs_review_, false)) {
     has_forbidden_ = false;
     for (Topic& each : topics_) {
@@ -117,12 +118,17 @@ bool XdsStream::IsReadableService(const XdsServiceName& name) const {
 
 void XdsStream::ReviewPortedTargets() {
   if (!has_ported_targets_) return;
+  needs_target_review_ = true;
+  server_.Schedule(*this);
+}
+
+void XdsStream::UpdatePortedTargets() {
   for (auto& [text, name] : topic(XdsType::kListener).names) {
     if (!name.ignores_port) continue;
     const std::optional<XdsServiceName> whole = XdsServiceName::Parse(text);
     if (!whole.has_value() || !IsReadableService(*whole)) continue;
     if (name.service != nullptr) server_.cache().Unsubscribe(*std::exchange(name.service, nullptr), name);
-    name.OnChanged();
+    MarkDue(name);
   }
 }
 

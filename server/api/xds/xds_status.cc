@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/time/clock.h"
 #include "common/names/names.h"
 #include "proto/parse.h"
 #include "server/api/shared/service_door.h"
@@ -60,8 +59,8 @@ bool IsSelected(const Request& request, const XdsServiceName& name) {
 int RankOfService(const XdsService* service) {
   const XdsInstances& instances = service->last_instances();
   if (IgnoresSettings(service->settings(), instances)) return 0;
-  if (instances.endpoints == 0) return 1;
-  return instances.left_out_count > 0 ? 2 : 3;
+  if (instances.left_out_count > 0) return 1;
+  return instances.endpoints == 0 ? 2 : 3;
 }
 
 bool HasRoomForService(const v1::XdsMember& member, uint32_t limit, size_t bytes) {
@@ -167,7 +166,7 @@ void XdsStream::AddSubscribers(const v1::SubscribersRequest& request, const v1::
     subscriber->set_peer_address(std::string(call_->peer()));
     if (!name.XdsHook<XdsDue>::is_linked()) subscriber->set_revision(current.revision());
     subscriber->set_watching_ms(
-        static_cast<uint64_t>(std::max<int64_t>(absl::ToUnixMillis(absl::Now()) - connected_unix_ms_, 0)));
+        static_cast<uint64_t>(absl::ToInt64Milliseconds(server_.Now() - connected_at_)));
   }
 }
 

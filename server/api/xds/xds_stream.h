@@ -126,6 +126,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
 
   void MarkDue(Name& name);
   void MarkDue(XdsType type, const std::string& text, bool repeat);
+  void UpdatePortedTargets();
   bool UpdateListing();
   bool Resolve(Name& name);
   bool Subscribe(Name& name);
@@ -141,6 +142,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   XdsServer& server_;
   const rpc::CallPtr call_;
   const int64_t connected_unix_ms_;
+  const absl::Duration connected_at_;  // by the loop's clock
   const XdsCallerBytes::iterator caller_bytes_;
   std::array<Topic, kXdsTypeCount> topics_;
   std::unique_ptr<Listing> listing_;
@@ -157,6 +159,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
   bool has_forbidden_ = false;
   bool has_ported_targets_ = false;
   bool needs_review_ = false;
+  bool needs_target_review_ = false;
   bool is_half_closed_ = false;
   bool ended_ = false;
 };
