@@ -49,7 +49,7 @@ class Eureka:
 
     def post(self, app, instance_id, /, **fields):
         body = {"instance": instance_of(app, instance_id, **fields)}
-        return self.ask("POST", f"apps/{urllib.parse.quote(app)}", body)
+        return self.ask("POST", f"apps/{urllib.parse.quote(app)}", body, {"Content-Type": "application/json"})
 
     def register(self, app, instance_id, /, **fields):
         answer = self.post(app, instance_id, **fields)

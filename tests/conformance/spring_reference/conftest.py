@@ -47,8 +47,13 @@ def start_spring(tmp_path_factory):
         ]
         endpoint = f"127.0.0.1:{port}"
         with log.open("wb") as output, subprocess.Popen(command, stdout=output, stderr=output) as process:
+
+            def has_started():
+                return process.poll() is not None or ask_http(endpoint, "GET", "/actuator/health")[0] == 200
+
             try:
-                wait_until(lambda: ask_http(endpoint, "GET", "/actuator/health")[0] == 200, 180, f"{name}: see {log}")
+                wait_until(has_started, 180, f"{name} to start")
+                assert process.poll() is None, log.read_text()
                 yield endpoint
             finally:
                 process.kill()

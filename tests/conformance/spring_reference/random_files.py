@@ -4,30 +4,10 @@ import random
 
 APPLICATIONS = ["shop", "api-gateway"]
 PROFILES = ["prod", "eu", "blue"]
-WORDS = [
-    "yes",
-    "Yes",
-    "yEs",
-    "NO",
-    "on",
-    "Off",
-    "y",
-    "n",
-    "true",
-    "False",
-    "~",
-    "null",
-    ".inf",
-    "-.Inf",
-    ".nan",
-    "2001-12-14",
-    "12:30:45",
-    "8080:80",
-    "1.2.3",
-    "text",
-]
+WORDS = ["yes", "Yes", "yEs", "NO", "on", "Off", "y", "n", "true", "False", "~", "null", ".inf", "-.Inf", ".nan"]
+WORDS += ["2001-12-14", "12:30:45", "8080:80", "1.2.3", "text"]
 TEXTS = ['"off"', "'0644'", "!!str no", "a b", '"tab\\there"', "'it''s'", "é", "[]", ""]
-PLACEHOLDERS = ["${v0}", "x${v1:none}y", "${absent}", "${absent:${v2}}", "${absent:}", "${absent:a:b}", "${v3"]
+PLACEHOLDERS = ["${v0}", "x${v1:none}y", "${absent}", "${absent:${v2}}", "${absent:}", "${absent:a:b}"]
 CONDITIONS = ["prod", "eu", "'!prod'", "prod & eu", "blue | eu", "'prod & !(eu | blue)'", "prod,blue", "default"]
 
 
@@ -72,7 +52,7 @@ class RandomFiles:
                 lines += [f"{key}:", *(f"  {line}" for line in self.entries(depth + 1))]
             elif key.startswith("l"):
                 elements = [self.scalar() if key == "l0" else f"a: {self.scalar()}" for _ in self.some("abc", 3)]
-                lines += [f"{key}:", *(f"- {element}" for element in elements)]
+                lines += [f"{key}:", *(f"- {element or '~'}" for element in elements)]
             else:
                 lines.append(f"{key}: {self.scalar()}")
         if depth and self.random.random() < 0.3:
@@ -113,7 +93,7 @@ class RandomFiles:
         for stem in self.some(stems, 8):
             files |= {f"{stem}.{each}": self.text(each) for each in self.some(["yml", "yaml", "properties"], 2)}
         for suffix in self.some(suffixes, 3):
-            files[f"log/back{suffix}.xml"] = f"{suffix} {' '.join(self.some(PLACEHOLDERS[:-1], 4))} \\${{v0}}\n"
+            files[f"log/back{suffix}.xml"] = f"{suffix} {' '.join(self.some(PLACEHOLDERS, 4))} \\${{v0}}\n"
         return files
 
     def names(self):

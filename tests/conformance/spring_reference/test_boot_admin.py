@@ -16,6 +16,7 @@ def test_an_instance_of_another_api_is_listed_with_its_health(start_spring, memb
     subprocess.run([*line, "native", member.ports["spring-config"], "--id", "a"], check=True)
     properties = {
         "eureka.client.service-url.defaultZone": f"http://{member.ports['eureka']}/eureka/",
+        "eureka.client.jersey.enabled": "false",  # Only Eureka's server brings Jersey along.
         "spring.boot.admin.discovery.services": "native",
     }
     with start_spring("AdminServer", properties) as admin:

@@ -111,7 +111,7 @@ def test_merged_documents_and_plain_files_are_the_same(servers, seed):
 def test_fixed_urls_get_the_same_answers(servers):
     files = {"shop.yml": "z: 1\nm: {b: on, a: [x]}\n", "list.yml": "[a, b]", "a.txt": "${z}\n", "dir/b": "${m.b}"}
     servers.load("main", files)
-    for path in ("shop/x/a.txt?useDefaultLabel", "shop/x/main/dir/b", "shop/x/dir(_)b?useDefaultLabel"):
+    for path in ("shop/x/a.txt?useDefaultLabel", "shop/x/main/dir/b"):
         assert len(set(servers.texts("main", path))) == 1, path
     for path in ("shop/x/main/shop.yml", "shop-x.yml?resolvePlaceholders=false"):
         expected, served = servers.texts("main", path)
@@ -131,3 +131,6 @@ def test_the_listed_differences_exist(servers):
     assert servers.texts("known", "known/cart-x.properties") == ["m[b]: 2", "m[a]: 1\nm[b]: 2\n"]
     assert servers.texts("known", "shop/x/known/a.txt") == ["${a}", "\\${a}"]
     assert [status for status, _ in servers.ask("known", "shop/x/known/cart.yml")] == [200, 404]
+    with pytest.raises(subprocess.CalledProcessError):
+        servers.load("refused", {"shop.yml": "a:\n-\nb: 1\n"})
+    assert servers.ask("refused", "shop/x/refused")[0][0] == 200

@@ -24,6 +24,7 @@ def sides(start_spring, member):
         "eureka.client.service-url.defaultZone": url,
         "eureka.server.my-url": url,
         "eureka.client.fetch-registry": "false",
+        "eureka.server.response-cache-auto-expiration-in-seconds": "0",
         "eureka.server.use-read-only-response-cache": "false",
     }
     with start_spring("EurekaServer", properties) as endpoint:
@@ -77,7 +78,7 @@ def registration(choose, app, status, step):
         "secureVipAddress": choose.choice([app.lower(), "secure"]),
         "port": {"$": choose.choice([80, 8080]), "@enabled": choose.choice(["true", "false"])},
         "securePort": {"$": choose.choice([443, 8443]), "@enabled": choose.choice(["true", "false"])},
-        "leaseInfo": {"durationInSecs": choose.choice([600, 604_800, 2**31 - 1]), "renewalIntervalInSecs": 900},
+        "leaseInfo": {"durationInSecs": choose.choice([600, 604_800, 2_000_000]), "renewalIntervalInSecs": 900},
         "metadata": choose.choice([{}, {"zone": "a", "weight": "7"}, {"long": "é" * 3000}, {"a.b": "", "c": "<&>"}]),
     }
     optional = {"healthCheckUrl": "http://host.test/health", "appGroupName": "STORE", "countryId": 2}

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from harness.auth import DENIED, ask_http, basic, fixed_token, grant, revoke, secured
+from harness.auth import DENIED, add_user, ask_http, basic, fixed_token, grant, revoke, secured
 from harness.eureka import Eureka
 from harness.tls import TlsCluster, enable_auth
 from harness.waiting import wait_until
@@ -65,18 +65,18 @@ def test_reads_without_a_quorum_accept_a_password_that_the_member_has_not_seen(s
     with secured(server, members=3) as cluster:
         tenant, member = Tenant(cluster, "acme"), cluster.members[0]
         tenant.publish("prod/shop", {"a": "1"})
-        login = add_reader(tenant, "ann")
-        for name in ("bob", "cy"):
-            cluster.user(name)
+        for name in ("ann", "bob", "cy"):
+            add_user(cluster.root, name)
+        grant(cluster.root, "ann", "config read", "acme", prefix=True)
         token = basic("user", fixed_token(cluster.root, "ann"))
         assert tenant.ask("shop/prod", headers=token)[0] == 200
         for other in cluster.members[1:]:
             other.kill()
         wait_until(lambda: "x-cairn-stale-ms" in tenant.ask("shop/prod", headers=token)[1], 60, "no leader")
         assert tenant.ask("shop/prod", headers=basic("ann", "wrong"))[0] == 401
-        assert tenant.json("shop-prod.json", headers=login) == {"a": "1"}
+        assert tenant.json("shop-prod.json", headers=basic("ann")) == {"a": "1"}
         assert Eureka(member, basic("bob")).status("GET", "apps") == 200
-        assert Eureka(member, basic("cy")).status("PUT", "apps/SHOP/a") in (503, 504)
+        assert ask_http(member.ports["registry"], "GET", "/v1/config/list", headers=basic("cy"))[0] in (503, 504)
         for port in ("spring-config", "eureka"):
             assert ask_http(member.ports[port], "GET", "/actuator/health")[0] == 200
 

@@ -24,7 +24,7 @@ def load(tenant, tmp_path):
 
 
 def namespaces_of(tenant):
-    listed = tenant.cluster.root.Config.List(prefix=f"{tenant.name}/").configs
+    listed = tenant.cluster.root.Config.ListConfigs(prefix=f"{tenant.name}/").configs
     return [each.namespace.partition("/")[2] for each in listed]
 
 

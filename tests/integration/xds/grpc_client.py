@@ -43,7 +43,7 @@ class Commands:
         for number in range(count):
             calls.append(stub.future(b"", timeout=PATIENCE_SECONDS))
             if number % 20 == 0:
-                time.sleep(0.01)  # A backend refuses calls that arrive faster than it accepts them.
+                time.sleep(0.01)  # allowed-sleep: a backend refuses calls that come faster than it accepts them
         self._outcomes.clear()
         self._thread = threading.Thread(target=lambda: self._outcomes.update(each.code().name for each in calls))
         self._thread.start()
