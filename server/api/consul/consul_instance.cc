@@ -54,6 +54,11 @@ absl::Status ReadMeta(const ConsulJson& service, Instance* instance) {
   const ConsulJson* meta = FindField(service, "Meta");
   if (meta == nullptr) return absl::OkStatus();
   if (!meta->is_object()) return Wrong("Meta", "an object of texts");
+  constexpr size_t kMaxMetaPairs = 64;  // as in Consul
+  if (meta->size() > kMaxMetaPairs) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("at most ", kMaxMetaPairs, " pairs of metadata are allowed, not ", meta->size()));
+  }
   for (const auto& [key, value] : meta->items()) {
     if (!value.is_string()) return Wrong("Meta", "an object of texts");
     if (key.starts_with(kReserved)) {
