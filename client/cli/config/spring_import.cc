@@ -122,6 +122,7 @@ absl::Status RemoveOtherItems(Session& session, const std::string& name, Importe
 
 std::vector<std::string> PathsOf(const ImportedNamespace& target) {
   std::vector<std::string> paths;
+  paths.reserve(target.paths.size());
   for (const auto& [key, path] : target.paths) paths.push_back(path);
   return paths;
 }

@@ -97,6 +97,7 @@ std::vector<std::string> SpringWarnings(const v1::ConfigEdit& edit) {
     }
   }
   std::vector<std::string> warnings;
+  warnings.reserve(found.size());
   for (const auto& [warning, item] : found)
     warnings.push_back(absl::StrCat("item ", QuotedInMessage(item), " has ", std::string(warning)));
   return warnings;
@@ -110,6 +111,7 @@ std::vector<std::string> XdsWarnings(const std::string& name_space,
     if (!item->hidden()) settings.Set(item->key(), item->value());
   }
   std::vector<std::string> warnings;
+  warnings.reserve(settings.invalid.size());
   for (const auto& [item, reason] : settings.invalid)
     warnings.push_back(
         absl::StrCat("members ignore the xDS setting ", QuotedInMessage(item), ": ", std::string(reason)));

@@ -40,7 +40,7 @@ def test_the_client_merges_the_profiles_and_sees_a_new_release(cluster, load):
     publish(cluster, "acme/default/shop", common)
     publish(cluster, "acme/prod/shop", "server: {port: 81}\nhosts: [c]")
     assert load(name="shop")["port"] == 80
-    merged = {"server": {"port": 81}, "hosts": ["c"], "v": "1.10", "eu": True}
+    merged = {"server": {"port": 81}, "hosts": ["c"], "v": 1.1, "eu": True}
     assert load(name="shop", profiles=["prod", "eu"]) == {"port": 81, "object": merged}
     publish(cluster, "acme/prod/shop", "server: {port: 82}")
     assert load(name="shop", profiles="prod", label="main")["port"] == 82
