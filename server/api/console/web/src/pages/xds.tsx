@@ -32,7 +32,8 @@ function ServiceState({ service }: { service: XdsService }) {
   if (!ignored && service.endpoints > 0) return <State tone="passing">ok</State>;
   return (
     <>
-      {service.endpoints === 0 && <State tone="critical">no endpoints</State>}{" "}
+      {service.endpoints === 0 && <State tone="critical">no endpoints</State>}
+      {service.endpoints === 0 && ignored > 0 && <br />}
       {ignored > 0 && <State tone="warning">{count(ignored)} ignored</State>}
     </>
   );
@@ -61,7 +62,7 @@ const SERVICE_COLUMNS: Column<XdsService>[] = [
     class: "m",
     cell: (each) => <a href={hrefWith({ details: fullName(each), client: undefined })}>{fullName(each)}</a>,
   },
-  { head: "State", width: 132, cell: (each) => <ServiceState service={each} /> },
+  { head: "State", width: 156, cell: (each) => <ServiceState service={each} /> },
   { head: "Policy", class: "two s", width: 180, cell: (each) => each.policy },
   { head: "Endpoints", class: "n s", width: 96, cell: (each) => count(each.endpoints) },
   { head: "Left out", class: "n s", width: 88, cell: (each) => count(each.leftOutCount) },
