@@ -29,7 +29,12 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
       snapshot_dir_(config.snapshot_dir),
       registry_(client),
       services_(io, registry_, log),
-      watched_(client, log, config.snapshot_dir),
+      watched_(client, log, config.snapshot_dir,
+               [this, &io, alive = std::weak_ptr<bool>(alive_)] {
+                 boost::asio::post(io, [this, alive] {
+                   if (!alive.expired()) files_.UpdateInstances(watched_);
+                 });
+               }),
       files_(client, log, config.snapshot_dir),
       api_(services_, watched_, files_) {}
 
@@ -48,6 +53,7 @@ absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io,
   agent->watched_.Set(config.watches);
   agent->services_.Set(config.services);
   agent->files_.Set(config.files);
+  agent->files_.UpdateInstances(agent->watched_);
   return agent;
 }
 
@@ -61,6 +67,7 @@ absl::Status Agent::Apply(const AgentConfig& config) {
   watched_.Set(config.watches);
   services_.Set(config.services);
   files_.Set(config.files);
+  files_.UpdateInstances(watched_);
   return absl::OkStatus();
 }
 

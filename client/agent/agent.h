@@ -51,6 +51,8 @@ class Agent {
   const std::string listen_host_;
   const uint16_t listen_port_;
   const std::string snapshot_dir_;
+  // A handler that a watch has posted may run after the destructor.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   client::RegistryClient registry_;
   LocalServices services_;
   WatchedServices watched_;

@@ -15,6 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/agent/template_services.h"
 #include "client/agent/template_text.h"
 #include "client/agent/yaml_section.h"
 #include "client/registry_client.h"
@@ -209,7 +210,7 @@ absl::StatusOr<std::string> ReadBounded(const std::string& file, size_t most) {
   return text;
 }
 
-void ReadTemplate(YamlSection& section, FileConfig* file) {
+void ReadTemplate(YamlSection& section, const std::vector<WatchConfig>& watches, FileConfig* file) {
   file->template_file = section.RequiredText("template");
   if (file->template_file.empty()) return;
   absl::StatusOr<std::string> text = ReadBounded(file->template_file, kMostTemplateBytes);
@@ -218,8 +219,19 @@ void ReadTemplate(YamlSection& section, FileConfig* file) {
     return section.Fail("template",
                         absl::StrCat(file->template_file, " is larger than ", kMostTemplateBytes, " bytes"));
   }
-  if (const absl::Status parsed = TemplateText::Parse(*text).status(); !parsed.ok()) {
-    return section.Fail("template", absl::StrCat(file->template_file, ": ", parsed.message()));
+  const absl::StatusOr<TemplateText> parsed = TemplateText::Parse(*text);
+  if (!parsed.ok()) {
+    return section.Fail("template", absl::StrCat(file->template_file, ": ", parsed.status().message()));
+  }
+  // A configuration may have an item whose key begins with CAIRN_SERVICE_, and a template may test for it.
+  const bool may_mean_items = !file->name_space.empty() && !parsed->uses_addresses();
+  for (const std::string& name : parsed->services()) {
+    const absl::StatusOr<WatchConfig> watch = WatchNamed(name, watches);
+    if (watch.ok()) {
+      file->services.emplace(name, *watch);
+    } else if (!may_mean_items || !absl::IsNotFound(watch.status())) {
+      return section.Fail("template", absl::StrCat(file->template_file, ": ", watch.status().message()));
+    }
   }
   file->template_text = *std::move(text);
 }
@@ -239,11 +251,12 @@ std::string HostName() {
   return gethostname(name, sizeof name - 1) == 0 ? name : "localhost";
 }
 
-FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node) {
+FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node,
+                            const std::vector<WatchConfig>& watches) {
   YamlSection section(yaml, node, "file");
   FileConfig file;
-  file.name_space = section.RequiredText("config");
-  if (std::count(file.name_space.begin(), file.name_space.end(), '/') != 2) {
+  file.name_space = section.Text("config");
+  if (!file.name_space.empty() && std::count(file.name_space.begin(), file.name_space.end(), '/') != 2) {
     section.Fail("config", absl::StrCat("'", file.name_space, "': write TENANT/ENVIRONMENT/APPLICATION"));
   }
   file.target = section.RequiredText("target");
@@ -251,7 +264,14 @@ FileConfig ReadRenderedFile(YamlFile& yaml, const formats::Node& node) {
     section.Fail("target", absl::StrCat("'", file.target, "': write the whole path of a file, from / on"));
   }
   file.target = std::filesystem::path(file.target).lexically_normal().string();
-  ReadTemplate(section, &file);
+  ReadTemplate(section, watches, &file);
+  if (file.name_space.empty() && file.services.empty()) {
+    section.Fail("it needs config: …, or a template with {{#CAIRN_SERVICE_name}}");
+  }
+  for (const char* key : {"client-id", "labels", "zone"}) {
+    if (file.name_space.empty() && section.Has(key))
+      section.Fail(key, "it only has an effect together with config: …");
+  }
   ReadMode(section, &file);
   file.client.set_id(section.Text("client-id", absl::StrCat(HostName(), ":", file.target)));
   if (file.client.id().size() > kMostClientIdBytes) {
@@ -314,7 +334,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   });
   std::set<std::string> targets;
   section.Each("files", kMostFiles, [&](const formats::Node& each) {
-    config.files.push_back(ReadRenderedFile(file, each));
+    config.files.push_back(ReadRenderedFile(file, each, config.watches));
     if (!targets.insert(config.files.back().target).second) {
       file.Fail(each, absl::StrCat("file: ", config.files.back().target, " stands there twice"));
     }
@@ -345,9 +365,9 @@ bool ServiceConfig::operator==(const ServiceConfig& other) const {
 
 bool FileConfig::operator==(const FileConfig& other) const {
   return name_space == other.name_space && target == other.target && template_file == other.template_file &&
-         template_text == other.template_text && mode == other.mode && debounce == other.debounce &&
-         check == other.check && check_timeout == other.check_timeout && reload == other.reload &&
-         reload_timeout == other.reload_timeout &&
+         template_text == other.template_text && services == other.services && mode == other.mode &&
+         debounce == other.debounce && check == other.check && check_timeout == other.check_timeout &&
+         reload == other.reload && reload_timeout == other.reload_timeout &&
          google::protobuf::util::MessageDifferencer::Equals(client, other.client);
 }
 

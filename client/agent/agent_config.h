@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -75,14 +76,15 @@ struct WatchConfig {
   auto operator<=>(const WatchConfig&) const = default;
 };
 
-// A file that is rendered from a configuration.
+// A file that is rendered from a configuration, from the instances of services, or from both.
 struct FileConfig {
-  std::string name_space;           // "tenant/environment/application"
+  std::string name_space;           // "tenant/environment/application"; empty: no configuration
   v1::ConfigClientIdentity client;  // as whom the configuration is asked for
   std::string target;               // an absolute path
   std::string template_file;
-  std::string template_text;   // what that held when the agent's file was read
-  std::optional<mode_t> mode;  // unset: that of the file there
+  std::string template_text;                    // what that held when the agent's file was read
+  std::map<std::string, WatchConfig> services;  // by the name that follows CAIRN_SERVICE_ in the template
+  std::optional<mode_t> mode;                   // unset: that of the file there
   absl::Duration debounce = absl::Milliseconds(500);
   std::vector<std::string> check;  // program and arguments, `{}` stands for the new file; empty: none
   absl::Duration check_timeout = absl::Seconds(10);

@@ -107,7 +107,15 @@ absl::StatusOr<std::unique_ptr<RenderedFile>> RenderedFile::Start(client::Client
   if (!interrupted.ok()) return interrupted.status();
   if (*interrupted) log.Warn("a replacement was not finished: taken back", {{"file", wanted.target}});
   std::error_code unknown;  // it cannot be looked at for now: what replaces it says why
-  if (!snapshot_file.empty() && std::filesystem::exists(wanted.target, unknown)) {
+  file->was_missing_ = !std::filesystem::exists(wanted.target, unknown);
+  if (wanted.name_space.empty()) {
+    const std::lock_guard lock(file->install_mutex_);
+    file->configuration_ = std::make_unique<client::Configuration>();
+  }
+  if (!wanted.services.empty())
+    file->from_instances_ = std::thread([raw = file.get()] { raw->FollowInstances(); });
+  if (wanted.name_space.empty()) return file;
+  if (!snapshot_file.empty() && !file->was_missing_) {
     file->Recognise(snapshot_file);
   } else if (!snapshot_file.empty()) {
     // Its commands may take their time: others do not wait for them.
@@ -152,6 +160,13 @@ void RenderedFile::ApplySnapshot(const std::string& snapshot_file) {
 void RenderedFile::Recognise(const std::string& snapshot_file) {
   const absl::StatusOr<client::Configuration> known = KnownFrom(snapshot_file, config_.name_space);
   if (!known.ok()) return;
+  if (!config_.services.empty()) {
+    // The instances must be followed even if the cluster's newest release is rejected.
+    const std::lock_guard lock(install_mutex_);
+    configuration_ = std::make_unique<client::Configuration>(*known);
+    configuration_applied_ = true;
+    return;
+  }
   const absl::StatusOr<std::string> text = template_.Render(config_.name_space, *known);
   if (!text.ok() || !IsInPlace(*text)) return;
   std::lock_guard lock(mutex_);
@@ -167,10 +182,69 @@ RenderedFile::~RenderedFile() {
   stop_.request_stop();
   follower_.reset();
   if (from_snapshot_.joinable()) from_snapshot_.join();
+  if (from_instances_.joinable()) from_instances_.join();
+}
+
+void RenderedFile::SetInstances(ServiceLists lists) {
+  const std::lock_guard lock(mutex_);
+  if (lists == lists_) return;
+  lists_ = std::move(lists);
+  has_new_lists_ = true;
+  lists_changed_.notify_all();
+}
+
+const WatchConfig* RenderedFile::AwaitedService() const {
+  using Source = client::ServiceState::Source;
+  for (const auto& [name, watch] : config_.services) {
+    const auto found = lists_.find(name);
+    const Source source = found == lists_.end() ? Source::kNone : found->second->source;
+    // An existing file may be newer than a snapshot, so a snapshot only creates a missing file.
+    if (source == Source::kNone || (source == Source::kSnapshot && !was_missing_)) return &watch;
+  }
+  return nullptr;
+}
+
+void RenderedFile::FollowInstances() {
+  const std::stop_token stop = stop_.get_token();
+  for (bool retry = false; !stop.stop_requested();) {
+    {
+      std::unique_lock lock(mutex_);
+      const auto is_due = [this] { return has_new_lists_ && AwaitedService() == nullptr; };
+      if (!lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(kRetry), is_due) && !retry)
+        continue;
+      lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(config_.debounce), [] { return false; });
+      has_new_lists_ = false;
+    }
+    const std::lock_guard lock(install_mutex_);
+    if (stop.stop_requested() || configuration_ == nullptr) continue;
+    retry = absl::IsUnavailable(Update(*configuration_));
+  }
 }
 
 absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
-  absl::Status status = Install(configuration);
+  {
+    std::unique_lock lock(mutex_);
+    if (!lists_changed_.wait(lock, stop_.get_token(), [this] { return AwaitedService() == nullptr; })) {
+      return absl::CancelledError("the agent ends");
+    }
+  }
+  const std::lock_guard lock(install_mutex_);
+  absl::Status status = Update(configuration);
+  if (!config_.services.empty() && (status.ok() || !configuration_applied_)) {
+    configuration_ = std::make_unique<client::Configuration>(configuration);
+    configuration_applied_ = status.ok();
+  }
+  return status;
+}
+
+absl::Status RenderedFile::Update(const client::Configuration& configuration) {
+  ServiceLists lists;
+  {
+    const std::lock_guard lock(mutex_);
+    if (AwaitedService() != nullptr) return absl::UnavailableError("a list of instances has not arrived");
+    lists = lists_;
+  }
+  absl::Status status = Install(configuration, lists);
   if (stop_.stop_requested()) return status;  // the next start tries again
   if (status.ok()) {
     log_.Info("file in place",
@@ -188,14 +262,14 @@ absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
   return status;
 }
 
-absl::Status RenderedFile::Install(const client::Configuration& configuration) {
-  if (configuration.release == 0 && configuration.items.empty()) {
+absl::Status RenderedFile::Install(const client::Configuration& configuration, const ServiceLists& lists) {
+  if (!config_.name_space.empty() && configuration.release == 0 && configuration.items.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("namespace ", config_.name_space, " has no release: the file stays as it is"));
   }
   // Of an attempt that could neither finish nor be taken back.
   if (absl::Status left = FileSwap::TakeBackInterrupted(config_.target).status(); !left.ok()) return left;
-  const absl::StatusOr<std::string> text = template_.Render(config_.name_space, configuration);
+  const absl::StatusOr<std::string> text = template_.Render(config_.name_space, configuration, lists);
   if (!text.ok()) return text.status();
   if (IsInPlace(*text)) return absl::OkStatus();
   return Replace(*text);
@@ -242,8 +316,12 @@ client::Json RenderedFile::Report() const {
     report["release"] = release_;
     report["in_place"] = status_.ok();
     if (!status_.ok()) report["error"] = std::string(status_.message());
+    if (const WatchConfig* awaited = AwaitedService()) {
+      report["error"] = absl::StrCat("the instances of ", awaited->service, " have not arrived yet");
+    }
     if (since_ != absl::InfinitePast()) report["since"] = absl::FormatTime(since_, absl::UTCTimeZone());
   }
+  if (follower_ == nullptr) return report;
   if (const absl::Status watch = follower_->watch_status(); !watch.ok()) {
     report["watch_error"] = std::string(watch.message());
   }

@@ -5,12 +5,16 @@
 // What fails on the way leaves the file that is there, or brings it back (and reloads that), and is reported
 // to the cluster as a rejection with the reason, so that a rollout's guard sees it.
 //
+// A change of a listed service renders the file again, with the last configuration that was applied. Nothing
+// is rendered until every list has arrived.
+//
 // Thread safety: all methods from any thread. The work is done on threads of the file's own: first what a
 //                snapshot says, then what the follower of the configuration hears.
 // Lifetime:      borrows the client and the log. The destructor kills a command that runs.
 #ifndef CAIRN_CLIENT_AGENT_RENDERED_FILE_H_
 #define CAIRN_CLIENT_AGENT_RENDERED_FILE_H_
 
+#include <condition_variable>
 #include <memory>
 #include <mutex>
 #include <stop_token>
@@ -43,6 +47,8 @@ class RenderedFile {
 
   const FileConfig& config() const { return config_; }
 
+  void SetInstances(ServiceLists lists);
+
   // For a person.
   client::Json Report() const;
 
@@ -54,7 +60,13 @@ class RenderedFile {
   void Recognise(const std::string& snapshot_file);
   bool IsInPlace(const std::string& text) const;
   absl::Status Apply(const client::Configuration& configuration);
-  absl::Status Install(const client::Configuration& configuration);
+  void FollowInstances();
+  // Installs the file, and logs and records the result.
+  absl::Status Update(const client::Configuration& configuration)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
+  // Returns the first listed service whose instances have not arrived, or nullptr.
+  const WatchConfig* AwaitedService() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status Install(const client::Configuration& configuration, const ServiceLists& lists);
   absl::Status Replace(const std::string& text);
   absl::Status RunCheck(const std::string& new_path);
   absl::Status RunReload();
@@ -64,14 +76,25 @@ class RenderedFile {
   const TemplateText template_;
   std::stop_source stop_;
 
+  bool was_missing_ = false;  // The target did not exist at the start. Set before any thread runs.
+
+  std::mutex install_mutex_;  // Held during a replacement. Taken before `mutex_`.
+  // What a change of instances is rendered with: the last configuration that was applied, or else the newest.
+  std::unique_ptr<client::Configuration> configuration_ ABSL_GUARDED_BY(install_mutex_);
+  bool configuration_applied_ ABSL_GUARDED_BY(install_mutex_) = false;
+
   mutable std::mutex mutex_;
+  std::condition_variable_any lists_changed_;
+  ServiceLists lists_ ABSL_GUARDED_BY(mutex_);
+  bool has_new_lists_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t release_ ABSL_GUARDED_BY(mutex_) = 0;  // the last one that was looked at
   absl::Status status_ ABSL_GUARDED_BY(mutex_) = absl::UnavailableError("no configuration has come yet");
   absl::Time since_ ABSL_GUARDED_BY(mutex_) = absl::InfinitePast();
 
   // Last: their threads use all of the above. The follower's waits for the other before it does anything.
   std::thread from_snapshot_;
-  std::unique_ptr<client::ConfigFollower> follower_;
+  std::thread from_instances_;
+  std::unique_ptr<client::ConfigFollower> follower_;  // null without a configuration
 };
 
 }  // namespace cairn::agent

@@ -12,7 +12,7 @@ RenderedFiles::RenderedFiles(client::Client& client, AgentLog& log, std::string 
 
 // The path, with `,` for `/`; a comma of its own is doubled, so that two paths have two names.
 std::string RenderedFiles::SnapshotOf(const FileConfig& file) const {
-  if (snapshot_dir_.empty()) return "";
+  if (snapshot_dir_.empty() || file.name_space.empty()) return "";
   return absl::StrCat(snapshot_dir_, "/",
                       absl::StrReplaceAll(file.target.substr(1), {{",", ",,"}, {"/", ","}}), ".config");
 }
@@ -40,6 +40,16 @@ void RenderedFiles::Set(const std::vector<FileConfig>& files) {
       log_.Error("file cannot be rendered",
                  {{"file", target}, {"error", std::string(file.status().message())}});
     }
+  }
+}
+
+void RenderedFiles::UpdateInstances(const WatchedServices& watched) {
+  for (const auto& [target, file] : files_) {
+    ServiceLists lists;
+    for (const auto& [name, watch] : file->config().services) {
+      if (auto state = watched.StateOf(watch)) lists.emplace(name, std::move(state));
+    }
+    file->SetInstances(std::move(lists));
   }
 }
 

@@ -1,4 +1,4 @@
-// The files of this machine that are rendered from configurations.
+// The files of this machine that are rendered from configurations and instances.
 //
 // Thread safety: the thread that runs the io_context.
 // Lifetime:      borrows the client and the log.
@@ -13,6 +13,7 @@
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/rendered_file.h"
+#include "client/agent/watched_services.h"
 #include "client/terminal/json.h"
 
 namespace cairn::agent {
@@ -25,6 +26,9 @@ class RenderedFiles {
   // These are all from now on. A file that is no longer among them stays as it is, on its own; one whose
   // settings or template have changed is followed anew.
   void Set(const std::vector<FileConfig>& files);
+
+  // Gives each file the current instances of the services that its template lists.
+  void UpdateInstances(const WatchedServices& watched);
 
   // Nothing is rendered any more; a command that runs is killed.
   void Stop() { files_.clear(); }

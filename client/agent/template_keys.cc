@@ -2,6 +2,7 @@
 
 #include <cstddef>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "common/absl_view.h"
 #include "common/hex.h"
@@ -65,6 +66,16 @@ std::string EncodeQuotedKeys(std::string_view text, absl::FunctionRef<void(std::
     }
   }
   return out.append(text);
+}
+
+std::string MarkerOf(const std::string& key) {
+  std::string marker;
+  for (const char c : key) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool continues_character = (byte & 0xc0) == 0x80;
+    if (!continues_character) marker += absl::ascii_isalnum(byte) ? c : '_';
+  }
+  return marker;
 }
 
 std::optional<std::string> QuotedKeyOf(std::string_view name) {

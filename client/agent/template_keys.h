@@ -17,6 +17,9 @@ namespace cairn::agent {
 // `on_marker` with the result's text between each pair of delimiters, such as "#tls" or "port:json_escape".
 std::string EncodeQuotedKeys(std::string_view text, absl::FunctionRef<void(std::string_view)> on_marker);
 
+// Returns the name of a key without quotes: each character except ASCII letters and digits becomes `_`.
+std::string MarkerOf(const std::string& key);
+
 // Returns the key that `name` encodes, or nullopt for an ordinary name.
 std::optional<std::string> QuotedKeyOf(std::string_view name);
 

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -16,6 +17,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/agent/template_keys.h"
+#include "client/agent/template_services.h"
+#include "client/registry_client.h"
 
 namespace cairn::agent {
 namespace {
@@ -30,16 +33,8 @@ constexpr char kValue[] = "CAIRN_VALUE";
 constexpr char kNamespace[] = "CAIRN_NAMESPACE";
 constexpr char kRelease[] = "CAIRN_RELEASE";
 constexpr char kNo[] = "CAIRN_NO_";
-
-std::string MarkerOf(const std::string& key) {
-  std::string marker;
-  for (const char c : key) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool continues_character = (byte & 0xc0) == 0x80;
-    if (!continues_character) marker += absl::ascii_isalnum(byte) ? c : '_';
-  }
-  return marker;
-}
+constexpr std::string_view kServicePrefix = "CAIRN_SERVICE_";
+constexpr std::string_view kNoServicePrefix = "CAIRN_NO_SERVICE_";
 
 TemplateString Borrow(const std::string& text) { return {text.data(), text.size()}; }
 
@@ -62,13 +57,17 @@ class BoundedText : public ctemplate::ExpandEmitter {
   bool full_ = false;
 };
 
+using InstanceList = std::vector<const v1::Instance*>;
+
 // What a template asks for while it is expanded. What it should not have asked for is noted in problem().
 // ctemplate cannot be interrupted. After a problem or at a limit, all sections therefore end and all values
 // are empty.
 class Values : public TemplateDictionaryInterface {
  public:
-  Values(const std::string& name_space, const client::Configuration& configuration, const BoundedText& text)
+  Values(const std::string& name_space, const client::Configuration& configuration,
+         std::map<std::string, InstanceList> services, const BoundedText& text)
       : configuration_(configuration),
+        services_(std::move(services)),
         text_(text),
         cairns_{{kNamespace, name_space}, {kRelease, absl::StrCat(configuration.release)}} {
     for (const auto& [key, item] : configuration.items) keys_[MarkerOf(key)].push_back(&key);
@@ -108,6 +107,8 @@ class Values : public TemplateDictionaryInterface {
   bool IsUnhiddenSection(const TemplateString& name) const override {
     if (!Step(name.size())) return false;
     const std::string text(name.data(), name.size());
+    if (const InstanceList* list = ListOf(text, kServicePrefix)) return !list->empty();
+    if (const InstanceList* list = ListOf(text, kNoServicePrefix)) return list->empty();
     return absl::StartsWith(text, kNo) ? !HasItem(text.substr(sizeof kNo - 1)) : HasItem(text);
   }
   bool IsHiddenSection(const TemplateString& name) const override {
@@ -116,7 +117,11 @@ class Values : public TemplateDictionaryInterface {
   }
 
   Iterator* CreateSectionIterator(const TemplateString& section) const override {
-    return new Items(*this, section == TemplateString(kItems));  // ctemplate deletes it
+    // ctemplate deletes the iterator.
+    if (const InstanceList* list = ListOf(std::string(section.data(), section.size()), kServicePrefix)) {
+      return new Instances(*this, *list);
+    }
+    return new Items(*this, section == TemplateString(kItems));
   }
 
   // Templates of a release's author must not read this machine's files.
@@ -134,19 +139,15 @@ class Values : public TemplateDictionaryInterface {
   void DumpToString(std::string* /*out*/, int /*level*/) const override {}
 
  private:
-  // Within CAIRN_ITEMS: one item; all else is asked of the outside.
-  class OneItem : public TemplateDictionaryInterface {
+  // One round of a repeated section. It passes every question to the values outside of the section.
+  class Round : public TemplateDictionaryInterface {
    public:
-    explicit OneItem(const Values& outside) : outside_(outside) {}
-    void Set(const std::string& key, const std::string& value) {
-      key_ = &key;
-      value_ = &value;
-    }
+    explicit Round(const Values& outside) : outside_(outside) {}
 
    protected:
+    const Values& outside() const { return outside_; }
+
     TemplateString GetValue(const TemplateString& variable) const override {
-      if (variable == TemplateString(kKey)) return outside_.Counted(Borrow(*key_));
-      if (variable == TemplateString(kValue)) return outside_.Counted(Borrow(*value_));
       return outside_.GetValue(variable);
     }
     bool IsUnhiddenSection(const TemplateString& name) const override {
@@ -169,8 +170,67 @@ class Values : public TemplateDictionaryInterface {
 
    private:
     const Values& outside_;
+  };
+
+  class OneItem : public Round {
+   public:
+    using Round::Round;
+    void Set(const std::string& key, const std::string& value) {
+      key_ = &key;
+      value_ = &value;
+    }
+
+   protected:
+    TemplateString GetValue(const TemplateString& variable) const override {
+      if (variable == TemplateString(kKey)) return outside().Counted(Borrow(*key_));
+      if (variable == TemplateString(kValue)) return outside().Counted(Borrow(*value_));
+      return Round::GetValue(variable);
+    }
+
+   private:
     const std::string* key_ = nullptr;
     const std::string* value_ = nullptr;
+  };
+
+  class OneInstance : public Round {
+   public:
+    using Round::Round;
+    void Set(const v1::Instance& instance) { instance_ = &instance; }
+
+   protected:
+    TemplateString GetValue(const TemplateString& variable) const override {
+      std::optional<std::string> value =
+          InstanceValue(*instance_, std::string(variable.data(), variable.size()));
+      if (!value.has_value()) return Round::GetValue(variable);
+      value_ = *std::move(value);
+      return outside().Counted(Borrow(value_));
+    }
+    bool IsHiddenSection(const TemplateString& name) const override {
+      const std::optional<bool> shown = InstanceSection(*instance_, std::string(name.data(), name.size()));
+      return shown.has_value() ? !outside().Step(name.size()) || !*shown : Round::IsHiddenSection(name);
+    }
+
+   private:
+    const v1::Instance* instance_ = nullptr;
+    mutable std::string value_;  // ctemplate writes a value before it asks for the next one
+  };
+
+  class Instances : public Iterator {
+   public:
+    Instances(const Values& values, const InstanceList& list)
+        : values_(values), list_(list), instance_(values) {}
+    bool HasNext() const override { return next_ < list_.size() && !values_.Stopped(); }
+    const TemplateDictionaryInterface& Next() override {
+      values_.Step(0);
+      instance_.Set(*list_[next_++]);
+      return instance_;
+    }
+
+   private:
+    const Values& values_;
+    const InstanceList& list_;
+    size_t next_ = 0;
+    OneInstance instance_;
   };
 
   class Items : public Iterator {
@@ -209,6 +269,13 @@ class Values : public TemplateDictionaryInterface {
     return Step(value.size()) ? value : TemplateString("", 0);
   }
 
+  // Returns nullptr unless `section` is `prefix` followed by the name of a service.
+  const InstanceList* ListOf(const std::string& section, std::string_view prefix) const {
+    if (!section.starts_with(prefix)) return nullptr;
+    const auto found = services_.find(section.substr(prefix.size()));
+    return found == services_.end() ? nullptr : &found->second;
+  }
+
   bool HasItem(const std::string& name) const {
     const std::optional<std::string> key = QuotedKeyOf(name);
     return key.has_value() ? configuration_.Find(*key) != nullptr : keys_.contains(name);
@@ -219,6 +286,7 @@ class Values : public TemplateDictionaryInterface {
   }
 
   const client::Configuration& configuration_;
+  const std::map<std::string, InstanceList> services_;
   const BoundedText& text_;
   const std::map<std::string, std::string> cairns_;
   std::map<std::string, std::vector<const std::string*>> keys_;  // by marker
@@ -253,7 +321,26 @@ class MarkerLimits {
 
 class TemplateText::Parsed {
  public:
+  void AddMarker(std::string_view marker) {
+    const std::string_view name = marker.substr(0, marker.find(':'));
+    uses_addresses = uses_addresses || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
+    uses_ports = uses_ports || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
+    if (!name.starts_with('#')) return;
+    for (const std::string_view prefix : {kServicePrefix, kNoServicePrefix}) {
+      if (!name.substr(1).starts_with(prefix)) continue;
+      // ctemplate itself shows the section NAME_separator between two rounds of NAME.
+      constexpr std::string_view kSeparator = "_separator";
+      const std::string service(name.substr(1 + prefix.size()));
+      const bool is_separator = service.ends_with(kSeparator) &&
+                                services.contains(service.substr(0, service.size() - kSeparator.size()));
+      if (!is_separator) services.insert(service);
+    }
+  }
+
   ctemplate::TemplateCache cache;
+  std::set<std::string> services;
+  bool uses_addresses = false;
+  bool uses_ports = false;
 };
 
 TemplateText::TemplateText(std::unique_ptr<Parsed> parsed) : parsed_(std::move(parsed)) {}
@@ -264,8 +351,10 @@ TemplateText::~TemplateText() = default;
 absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
   auto parsed = std::make_unique<Parsed>();
   MarkerLimits limits;
-  const std::string encoded =
-      EncodeQuotedKeys(text, [&limits](std::string_view marker) { limits.Add(marker); });
+  const std::string encoded = EncodeQuotedKeys(text, [&](std::string_view marker) {
+    limits.Add(marker);
+    parsed->AddMarker(marker);
+  });
   if (!limits.status().ok()) return limits.status();
   if (!parsed->cache.StringToTemplateCache(kName, Borrow(encoded), ctemplate::DO_NOT_STRIP)) {
     return absl::InvalidArgumentError(
@@ -278,12 +367,30 @@ absl::StatusOr<TemplateText> TemplateText::Parse(const std::string& text) {
   return TemplateText(std::move(parsed));
 }
 
+const std::set<std::string>& TemplateText::services() const { return parsed_->services; }
+
+bool TemplateText::uses_addresses() const { return parsed_->uses_addresses; }
+
 absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
-                                                 const client::Configuration& configuration) const {
+                                                 const client::Configuration& configuration,
+                                                 const ServiceLists& services) const {
+  std::map<std::string, InstanceList> listed;
+  for (const auto& [name, state] : services) {
+    InstanceList& list = listed[name];
+    for (const v1::Instance& instance : state->instances) {
+      // One instance without a port must not make the whole file invalid.
+      if (client::IsHealthy(instance) && !(parsed_->uses_ports && instance.ports().empty()))
+        list.push_back(&instance);
+    }
+  }
   BoundedText text;
-  const Values values(name_space, configuration, text);
+  const Values values(name_space, configuration, std::move(listed), text);
   const bool expanded = parsed_->cache.ExpandNoLoad(kName, ctemplate::DO_NOT_STRIP, &values, nullptr, &text);
   if (!values.problem().empty()) {
+    if (name_space.empty()) {
+      return absl::FailedPreconditionError(
+          absl::StrCat(values.problem(), ": correct the template, or add config: to the file"));
+    }
     return absl::FailedPreconditionError(
         absl::StrCat("the template and release ", configuration.release, " do not fit: ", values.problem()));
   }

@@ -9,19 +9,26 @@
 // written as `_`. {{#NAME}}…{{/NAME}} is there when the item is, {{#CAIRN_NO_NAME}}… when it is not.
 // A key in double quotes, such as {{"servers[0].url"}}, can replace NAME and means exactly that key.
 // CAIRN_NAMESPACE, CAIRN_RELEASE and, for each item, CAIRN_ITEMS with CAIRN_KEY and CAIRN_VALUE are cairn's.
+// {{#CAIRN_SERVICE_web}} repeats for each healthy instance. template_services.h has the values within it.
 //
 // Thread safety: const methods from any thread.
 #ifndef CAIRN_CLIENT_AGENT_TEMPLATE_TEXT_H_
 #define CAIRN_CLIENT_AGENT_TEMPLATE_TEXT_H_
 
 #include <cstddef>
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "client/config_follower.h"
+#include "client/service_resolver.h"
 
 namespace cairn::agent {
+
+// The instances of services in any state, by the name that follows CAIRN_SERVICE_.
+using ServiceLists = std::map<std::string, std::shared_ptr<const client::ServiceState>>;
 
 class TemplateText {
  public:
@@ -44,7 +51,13 @@ class TemplateText {
   // FAILED_PRECONDITION: it uses an item that there is not, or a name that two keys have; or it includes
   // another template, which is not offered. RESOURCE_EXHAUSTED: it gets too large or takes too many steps.
   absl::StatusOr<std::string> Render(const std::string& name_space,
-                                     const client::Configuration& configuration) const;
+                                     const client::Configuration& configuration,
+                                     const ServiceLists& services = {}) const;
+
+  // The names that follow CAIRN_SERVICE_ in the template's sections.
+  const std::set<std::string>& services() const;
+  // True if the template has a marker for an instance's address.
+  bool uses_addresses() const;
 
  private:
   class Parsed;

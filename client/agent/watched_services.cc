@@ -69,8 +69,14 @@ std::string SnapshotFileName(const WatchConfig& watch) {
 
 }  // namespace
 
-WatchedServices::WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir)
-    : client_(client), log_(log), snapshot_dir_(std::move(snapshot_dir)) {}
+WatchedServices::WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir,
+                                 std::function<void()> on_change)
+    : client_(client), log_(log), snapshot_dir_(std::move(snapshot_dir)), on_change_(std::move(on_change)) {}
+
+std::shared_ptr<const ServiceState> WatchedServices::StateOf(const WatchConfig& watch) const {
+  const auto found = resolvers_.find(watch);
+  return found == resolvers_.end() ? nullptr : found->second->state();
+}
 
 std::string WatchedServices::FileOf(const WatchConfig& watch) const {
   return snapshot_dir_.empty() ? "" : absl::StrCat(snapshot_dir_, "/", SnapshotFileName(watch));
@@ -98,6 +104,7 @@ void WatchedServices::Set(const std::vector<WatchConfig>& watches) {
                                                  .service = watch.service,
                                                  .client_name = "cairn agent",
                                                  .snapshot_file = FileOf(watch),
+                                                 .on_change = [this](const ServiceState&) { on_change_(); },
                                                  .on_watch_status = log_watch});
     if (!resolver.ok()) {
       log_.Error("cannot be watched", {{"service", watch.service}, {"error", resolver.status()}});

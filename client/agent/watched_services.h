@@ -6,6 +6,7 @@
 #ifndef CAIRN_CLIENT_AGENT_WATCHED_SERVICES_H_
 #define CAIRN_CLIENT_AGENT_WATCHED_SERVICES_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -22,7 +23,12 @@ namespace cairn::agent {
 class WatchedServices {
  public:
   // Snapshots are kept in `snapshot_dir`, a file each; empty: nowhere.
-  WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir);
+  // Any thread may call `on_change`, whenever the instances of a service have changed.
+  WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir,
+                  std::function<void()> on_change);
+
+  // Returns nullptr if the service is not watched. The pointer changes when the instances do.
+  std::shared_ptr<const client::ServiceState> StateOf(const WatchConfig& watch) const;
 
   // These are all from now on.
   void Set(const std::vector<WatchConfig>& watches);
@@ -40,6 +46,7 @@ class WatchedServices {
   client::Client& client_;
   AgentLog& log_;
   const std::string snapshot_dir_;
+  const std::function<void()> on_change_;
   std::map<WatchConfig, std::unique_ptr<client::ServiceResolver>> resolvers_;
 };
 
