@@ -20,6 +20,7 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+add_subdirectory(dns)
 add_subdirectory(doctor)
 add_subdirectory(formats)
 add_subdirectory(names)
@@ -30,4 +31,6 @@ cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Th
 
 # Everything that uses Boost links this library. The client library does not.
 set(cairn_precompiled none)
-cairn_library(cairn_net SOURCES asio.cc cidr.cc timer_queue.cc url.cc LINK cairn_common Boost::headers Threads::Threads)
+cairn_library(cairn_net
+  SOURCES asio.cc browser_rules.cc cidr.cc timer_queue.cc url.cc
+  LINK cairn_common Boost::headers Threads::Threads)

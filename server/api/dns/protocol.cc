@@ -1,9 +1,10 @@
 // Services as DNS records, over UDP and TCP.
 #include "server/api/shared/protocol.h"
 
-#include "server/api/dns/dns_name.h"
-#include "server/api/dns/dns_responder.h"
-#include "server/api/dns/dns_server.h"
+#include "common/dns/dns_name.h"
+#include "common/dns/dns_responder.h"
+#include "common/dns/dns_server.h"
+#include "server/api/dns/registry_source.h"
 
 namespace cairn::server {
 namespace {
@@ -99,19 +100,22 @@ const char* NameOfDnsCode(DnsCode code) {
 class DnsApi final : public Api {
  public:
   DnsApi(const ApiContext& context, Listeners& listeners)
-      : responder_(ResponderOptions(context.options, context.kernel), context.registry, context.random),
+      : source_(context.registry),
+        responder_(ResponderOptions(context.options, context.kernel), source_, context.random.Next()),
         server_(
             listeners.loop().io(),
             {.answers_per_second = static_cast<double>(context.options.of_protocols.Integer(kDnsRateLimit))},
             responder_) {
-    listeners.AddPublicPort(kDnsPort, std::bind_front(&DnsServer::ServeTcp, &server_),
-                            std::bind_front(&DnsServer::ServeUdp, &server_));
+    listeners.AddPublicPort(
+        kDnsPort, [this](wire::Socket socket) { server_.ServeTcp(std::move(socket.tcp())); },
+        std::bind_front(&DnsServer::ServeUdp, &server_));
   }
 
   void AddMetrics(MetricFamilies* out) const override;
   void Stop() override { server_.Stop(); }
 
  private:
+  RegistryDnsSource source_;
   DnsResponder responder_;
   DnsServer server_;
 };

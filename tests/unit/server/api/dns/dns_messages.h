@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "server/api/dns/dns_packet.h"
+#include "common/dns/dns_packet.h"
 
 namespace cairn::server {
 

@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_name.h"
+#include "common/dns/dns_name.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"

@@ -1,5 +1,6 @@
-#include "server/api/dns/dns_packet.h"
+#include "common/dns/dns_packet.h"
 
+#include "common/balance/random.h"
 #include "gmock/gmock.h"
 #include "tests/unit/server/api/dns/dns_messages.h"
 #include "tests/unit/server/api/dns/fixed_registry.h"
@@ -68,7 +69,7 @@ TEST(DnsQueryTest, ANameThatPointsElsewhereIsMalformed) {
 
 // Every message that differs from a good one by a few bytes is refused or read; none ends the process.
 TEST(DnsQueryTest, SurvivesAnyBytes) {
-  SeededRandom random(7);
+  balance::Random random(7);
   size_t good = 0;
   for (int i = 0; i < 20'000; ++i) {
     std::string query = MakeQuery("blue.web.service.eu.zone.cairn", DnsType::kSrv, {.udp_bytes = 1232});

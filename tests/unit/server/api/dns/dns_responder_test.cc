@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_responder.h"
+#include "common/dns/dns_responder.h"
 
 #include <algorithm>
 #include <map>
@@ -63,8 +63,8 @@ class DnsResponderTest : public ::testing::Test {
 
   bool serving_ = true;
   FixedRegistry registry_;
-  SeededRandom random_{11};
-  DnsResponder responder_{Options(), registry_, random_};
+  RegistryDnsSource source_{registry_};
+  DnsResponder responder_{Options(), source_, 11};
 };
 
 TEST_F(DnsResponderTest, SrvRecordsComeWithTheirAddresses) {
@@ -395,7 +395,7 @@ TEST_F(DnsResponderTest, EveryInstanceComesFirstNowAndThen) {
 TEST_F(DnsResponderTest, WhatIsKeptIsLimitedAndTheRarestGoesFirst) {
   DnsResponderOptions options = Options();
   options.kept_bytes = 64 << 10;
-  DnsResponder responder(options, registry_, random_);
+  DnsResponder responder(options, source_, 11);
   const auto ask = [&](const std::string& service) {
     return std::string(
         responder.Respond(MakeQuery(service + ".service.cairn", DnsType::kSrv, {}), DnsTransport::kUdp));

@@ -1,5 +1,5 @@
 // Real sockets on loopback, driven by hand: the loop runs when the test says so.
-#include "server/api/dns/dns_server.h"
+#include "common/dns/dns_server.h"
 
 #include <array>
 #include <functional>
@@ -36,9 +36,9 @@ class DnsServerTest : public ::testing::Test {
     server_ = std::make_unique<DnsServer>(loop_, options, responder_);
     // Another program may hold the UDP port that has the number of a free TCP port.
     for (boost::system::error_code error;;) {
-      listener_ =
-          rpc::TcpListener::Open(loop_, address, 0, std::bind_front(&DnsServer::ServeTcp, server_.get()))
-              .value();
+      listener_ = rpc::TcpListener::Open(loop_, address, 0, [this](wire::Socket socket) {
+                    server_->ServeTcp(std::move(socket.tcp()));
+                  }).value();
       const udp::endpoint endpoint(boost::asio::ip::make_address(address), listener_->port());
       udp::socket socket(loop_, endpoint.protocol());
       if (socket.bind(endpoint, error) == boost::asio::error::address_in_use) continue;
@@ -90,8 +90,8 @@ class DnsServerTest : public ::testing::Test {
 
   boost::asio::io_context loop_;
   FixedRegistry registry_;
-  SeededRandom random_{3};
-  DnsResponder responder_{Options(), registry_, random_};
+  RegistryDnsSource source_{registry_};
+  DnsResponder responder_{Options(), source_, 3};
   std::unique_ptr<DnsServer> server_;
   std::unique_ptr<rpc::TcpListener> listener_;
 };

@@ -7,25 +7,10 @@
 #include <tuple>
 #include <utility>
 
-#include "server/loop/ports.h"
+#include "server/api/dns/registry_source.h"
 #include "server/services/registry/registry.h"
 
 namespace cairn::server {
-
-// xorshift64*.
-class SeededRandom final : public Random {
- public:
-  explicit SeededRandom(uint64_t seed) : state_(seed) {}
-  uint64_t Next() override {
-    state_ ^= state_ >> 12;
-    state_ ^= state_ << 25;
-    state_ ^= state_ >> 27;
-    return state_ * 2685821657736338717ULL;
-  }
-
- private:
-  uint64_t state_;
-};
 
 class FixedRegistry final : public Registry {
  public:

@@ -1,4 +1,4 @@
-#include "server/api/dns/rate_limit.h"
+#include "common/dns/rate_limit.h"
 
 #include "gtest/gtest.h"
 

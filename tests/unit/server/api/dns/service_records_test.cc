@@ -1,4 +1,4 @@
-#include "server/api/dns/service_records.h"
+#include "common/dns/service_records.h"
 
 #include <map>
 
@@ -36,7 +36,7 @@ TEST(ServiceRecordsTest, OnlyHealthyInstancesAreShown) {
     registry.Set(instance);
     ++port;
   }
-  EXPECT_THAT(Ports(FindDnsService(registry, Service("web"))), ElementsAre(2, 3));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), Service("web"))), ElementsAre(2, 3));
 }
 
 TEST(ServiceRecordsTest, AServiceWithoutHealthyInstancesExists) {
@@ -44,10 +44,10 @@ TEST(ServiceRecordsTest, AServiceWithoutHealthyInstancesExists) {
   cairn::v1::Instance instance = MakeInstance("web", "w", "10.0.0.1", 80);
   instance.set_state(cairn::v1::INSTANCE_STATE_CRITICAL);
   registry.Set(instance);
-  const DnsService web = FindDnsService(registry, Service("web"));
+  const DnsService web = FindDnsService(RegistryDnsSource(registry), Service("web"));
   EXPECT_TRUE(web.exists);
   EXPECT_THAT(web.endpoints, IsEmpty());
-  EXPECT_FALSE(FindDnsService(registry, Service("other")).exists);
+  EXPECT_FALSE(FindDnsService(RegistryDnsSource(registry), Service("other")).exists);
 }
 
 TEST(ServiceRecordsTest, TagsZonesAndNamespacesSelect) {
@@ -61,16 +61,16 @@ TEST(ServiceRecordsTest, TagsZonesAndNamespacesSelect) {
   elsewhere.set_namespace_("shop");
   registry.Set(elsewhere);
 
-  EXPECT_THAT(Ports(FindDnsService(registry, Service("web"))), ElementsAre(1, 2));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), Service("web"))), ElementsAre(1, 2));
   DnsSubject subject = Service("web");
   subject.tag = "blue";
-  EXPECT_THAT(Ports(FindDnsService(registry, subject)), ElementsAre(1));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), subject)), ElementsAre(1));
   subject = Service("web");
   subject.zone = "EU";
-  EXPECT_THAT(Ports(FindDnsService(registry, subject)), ElementsAre(1));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), subject)), ElementsAre(1));
   subject = Service("web");
   subject.name_space = "shop";
-  EXPECT_THAT(Ports(FindDnsService(registry, subject)), ElementsAre(3));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), subject)), ElementsAre(3));
 }
 
 TEST(ServiceRecordsTest, LowerCaseGoesFirstThenTheSpellingAsked) {
@@ -78,8 +78,8 @@ TEST(ServiceRecordsTest, LowerCaseGoesFirstThenTheSpellingAsked) {
   registry.Set(MakeInstance("Billing", "a", "10.0.0.1", 1));
   registry.Set(MakeInstance("web", "a", "10.0.0.1", 2));
   registry.Set(MakeInstance("WEB", "a", "10.0.0.1", 3));
-  EXPECT_THAT(Ports(FindDnsService(registry, Service("Billing"))), ElementsAre(1));
-  EXPECT_THAT(Ports(FindDnsService(registry, Service("WEB"))), ElementsAre(2));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), Service("Billing"))), ElementsAre(1));
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), Service("WEB"))), ElementsAre(2));
 }
 
 TEST(ServiceRecordsTest, TheProtocolPicksThePort) {
@@ -100,7 +100,7 @@ TEST(ServiceRecordsTest, TheProtocolPicksThePort) {
   for (const auto& [protocol, port] : expected) {
     DnsSubject subject = Service("web");
     subject.protocol = protocol;
-    EXPECT_THAT(Ports(FindDnsService(registry, subject)), ElementsAre(port)) << protocol;
+    EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), subject)), ElementsAre(port)) << protocol;
   }
 }
 
@@ -112,7 +112,8 @@ TEST(ServiceRecordsTest, WhereNoPortHasTheProtocolItMayBeATag) {
   registry.Set(MakeInstance("rabbitmq", "b", "10.0.0.2", 15672));
   DnsSubject subject = Service("rabbitmq");
   subject.protocol = "amqp";
-  EXPECT_THAT(Ports(FindDnsService(registry, subject)), ElementsAre(5672, 0));  // 0: in no SRV record
+  EXPECT_THAT(Ports(FindDnsService(RegistryDnsSource(registry), subject)),
+              ElementsAre(5672, 0));  // 0: in no SRV record
 }
 
 TEST(ServiceRecordsTest, AddressesMayBeNames) {
@@ -120,7 +121,7 @@ TEST(ServiceRecordsTest, AddressesMayBeNames) {
   registry.Set(MakeInstance("web", "a", "web-1.example.com.", 1));
   registry.Set(MakeInstance("web", "b", "2001:db8::1", 2));
   registry.Set(MakeInstance("web", "c", "two..dots", 3));  // can stand in no record
-  const DnsService web = FindDnsService(registry, Service("web"));
+  const DnsService web = FindDnsService(RegistryDnsSource(registry), Service("web"));
   ASSERT_THAT(web.endpoints, SizeIs(2));
   EXPECT_THAT(web.endpoints[0].host, ElementsAre("web-1", "example", "com"));
   EXPECT_FALSE(web.endpoints[0].ip.has_value());
@@ -128,7 +129,7 @@ TEST(ServiceRecordsTest, AddressesMayBeNames) {
 }
 
 TEST(ShuffleTest, EachStandsFirstAsOftenAsItsWeightSays) {
-  SeededRandom random(42);
+  balance::Random random(42);
   std::map<int, int> first;
   constexpr int kDraws = 60'000;
   for (int i = 0; i < kDraws; ++i) {
@@ -150,7 +151,7 @@ TEST(ShuffleTest, EachStandsFirstAsOftenAsItsWeightSays) {
 }
 
 TEST(ShuffleTest, WeightZeroComesLastInItsPriority) {
-  SeededRandom random(1);
+  balance::Random random(1);
   for (int i = 0; i < 1000; ++i) {
     std::vector<DnsEndpoint> endpoints(3);
     endpoints[0].weight = 0;

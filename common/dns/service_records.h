@@ -1,8 +1,8 @@
 // Which instances of a service DNS shows, and in which order.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_
-#define CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_
+#ifndef CAIRN_COMMON_DNS_SERVICE_RECORDS_H_
+#define CAIRN_COMMON_DNS_SERVICE_RECORDS_H_
 
 #include <cstdint>
 #include <optional>
@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "boost/asio/ip/address.hpp"
-#include "server/api/dns/dns_name.h"
-#include "server/loop/ports.h"
-#include "server/services/registry/registry.h"
+#include "common/balance/random.h"
+#include "common/dns/dns_name.h"
+#include "common/dns/dns_source.h"
 
 namespace cairn::server {
 
@@ -36,11 +36,11 @@ struct DnsService {
 
 // The instances that fit the subject (a kService). DNS does not tell upper from lower case: a service or
 // namespace spelled in lower case goes first; where there is none, the question's own spelling is tried.
-DnsService FindDnsService(const Registry& registry, const DnsSubject& subject);
+DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject);
 
 // By priority; those of the same priority at random, so that each stands first as often as its weight says
 // (RFC 2782). Those of weight 0 come last in their priority.
-void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random);
+void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, balance::Random& random);
 
 // Like ShuffleByWeight, but the hashes of the ids replace the random numbers. Two instances therefore have
 // the same order in every answer of every member, whichever other instances there are.
@@ -51,4 +51,4 @@ bool SetDnsAddress(const std::string& address, DnsEndpoint* endpoint);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_SERVICE_RECORDS_H_
+#endif  // CAIRN_COMMON_DNS_SERVICE_RECORDS_H_

@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_name.h"
+#include "common/dns/dns_name.h"
 
 #include <algorithm>
 #include <array>

@@ -5,8 +5,8 @@
 //
 // Thread safety: none; the thread that runs the io_context.
 // Lifetime:      the responder and the io_context outlive it.
-#ifndef CAIRN_SERVER_API_DNS_DNS_SERVER_H_
-#define CAIRN_SERVER_API_DNS_DNS_SERVER_H_
+#ifndef CAIRN_COMMON_DNS_DNS_SERVER_H_
+#define CAIRN_COMMON_DNS_DNS_SERVER_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -16,9 +16,9 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "boost/asio/io_context.hpp"
+#include "boost/asio/ip/tcp.hpp"
 #include "boost/asio/ip/udp.hpp"
-#include "server/api/dns/dns_responder.h"
-#include "server/wire/socket/socket.h"
+#include "common/dns/dns_responder.h"
 
 namespace cairn::server {
 
@@ -47,7 +47,7 @@ class DnsServer {
 
   // Serves a bound UDP socket, or an accepted connection.
   absl::Status ServeUdp(boost::asio::ip::udp::socket socket);
-  void ServeTcp(wire::Socket socket);
+  void ServeTcp(boost::asio::ip::tcp::socket socket);
   void Stop();
 
   DnsServerStats stats() const;
@@ -61,4 +61,4 @@ class DnsServer {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_DNS_SERVER_H_
+#endif  // CAIRN_COMMON_DNS_DNS_SERVER_H_

@@ -1,8 +1,8 @@
 // DNS messages on the wire (RFC 1035, EDNS of RFC 6891): queries read, answers written. ldns does both.
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_API_DNS_DNS_PACKET_H_
-#define CAIRN_SERVER_API_DNS_DNS_PACKET_H_
+#ifndef CAIRN_COMMON_DNS_DNS_PACKET_H_
+#define CAIRN_COMMON_DNS_DNS_PACKET_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "boost/asio/ip/address.hpp"
-#include "server/api/dns/dns_name.h"
+#include "common/dns/dns_name.h"
 
 namespace cairn::server {
 
@@ -108,4 +108,4 @@ std::string RenderTruncated(const DnsQuery& query);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_DNS_PACKET_H_
+#endif  // CAIRN_COMMON_DNS_DNS_PACKET_H_

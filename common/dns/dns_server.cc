@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_server.h"
+#include "common/dns/dns_server.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -17,8 +17,8 @@
 #include "boost/asio/post.hpp"
 #include "boost/asio/read.hpp"
 #include "boost/asio/write.hpp"
+#include "common/dns/rate_limit.h"
 #include "common/timer_queue.h"
-#include "server/api/dns/rate_limit.h"
 
 namespace cairn::server {
 namespace {
@@ -285,10 +285,10 @@ absl::Status DnsServer::ServeUdp(udp::socket socket) {
   return absl::OkStatus();
 }
 
-void DnsServer::ServeTcp(wire::Socket socket) {
+void DnsServer::ServeTcp(tcp::socket socket) {
   auto& connections = core_->connections;
   if (connections.size() >= core_->options.max_connections) connections.front()->Close();
-  auto connection = std::make_shared<TcpConnection>(core_, std::move(socket.tcp()));
+  auto connection = std::make_shared<TcpConnection>(core_, std::move(socket));
   connection->Start(connections.insert(connections.end(), connection));
 }
 

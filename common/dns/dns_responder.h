@@ -1,13 +1,13 @@
-// Answers DNS queries about services from the registry: stale reads, so also without a quorum.
+// Answers DNS queries about services from a DnsSource.
 //
 // What a service's answer looks like on the wire is kept, in a few shuffled variants, until the service
 // changes; a client's question then costs a parse and a copy. The one not asked for longest goes first when
 // they take too much memory.
 //
-// Thread safety: none; the core loop's thread.
-// Lifetime:      the registry and the random source outlive it.
-#ifndef CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_
-#define CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_
+// Thread safety: none.
+// Lifetime:      the source outlives it.
+#ifndef CAIRN_COMMON_DNS_DNS_RESPONDER_H_
+#define CAIRN_COMMON_DNS_DNS_RESPONDER_H_
 
 #include <array>
 #include <cstdint>
@@ -21,12 +21,10 @@
 
 #include "absl/time/time.h"
 #include "boost/asio/ip/address.hpp"
-#include "server/api/dns/dns_name.h"
-#include "server/api/dns/dns_packet.h"
-#include "server/api/dns/node_records.h"
-#include "server/api/dns/service_records.h"
-#include "server/loop/ports.h"
-#include "server/services/registry/registry.h"
+#include "common/dns/dns_name.h"
+#include "common/dns/dns_packet.h"
+#include "common/dns/dns_source.h"
+#include "common/dns/service_records.h"
 
 namespace cairn::server {
 
@@ -54,7 +52,7 @@ struct DnsStats {
 
 class DnsResponder {
  public:
-  DnsResponder(DnsResponderOptions options, const Registry& registry, Random& random);
+  DnsResponder(DnsResponderOptions options, DnsSource& source, uint64_t seed);
 
   // The answer to one message; empty: none is sent. Valid until the next call.
   std::string_view Respond(std::string_view message, DnsTransport transport);
@@ -71,8 +69,7 @@ class DnsResponder {
   // Of one question about a service: what stands on the wire, as of a change of it.
   struct Kept {
     std::string key;
-    storage::Revision changed_at;
-    uint64_t rebuilds = 0;  // of the registry, by then
+    DnsSource::Version version;
     DnsService service;
     std::vector<Variant> variants;
     size_t next = 0;
@@ -101,10 +98,9 @@ class DnsResponder {
   std::string_view Send(DnsCode code, std::string wire);
 
   const DnsResponderOptions options_;
-  const Registry& registry_;
-  Random& random_;
+  DnsSource& source_;
+  balance::Random random_;
   const uint32_t ttl_s_;
-  DnsNodes nodes_;
 
   std::list<Kept> by_use_;  // the one asked for last first
   std::unordered_map<std::string, std::list<Kept>::iterator> kept_;
@@ -115,4 +111,4 @@ class DnsResponder {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_DNS_RESPONDER_H_
+#endif  // CAIRN_COMMON_DNS_DNS_RESPONDER_H_

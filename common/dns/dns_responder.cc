@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_responder.h"
+#include "common/dns/dns_responder.h"
 
 #include <algorithm>
 #include <cstring>
@@ -55,12 +55,11 @@ bool Fits(DnsType type, const boost::asio::ip::address& ip) {
 
 }  // namespace
 
-DnsResponder::DnsResponder(DnsResponderOptions options, const Registry& registry, Random& random)
+DnsResponder::DnsResponder(DnsResponderOptions options, DnsSource& source, uint64_t seed)
     : options_(std::move(options)),
-      registry_(registry),
-      random_(random),
-      ttl_s_(static_cast<uint32_t>(absl::ToInt64Seconds(options_.ttl))),
-      nodes_(registry) {}
+      source_(source),
+      random_(seed),
+      ttl_s_(static_cast<uint32_t>(absl::ToInt64Seconds(options_.ttl))) {}
 
 std::string_view DnsResponder::Respond(std::string_view message, DnsTransport transport) {
   const DnsQuery query = ParseDnsQuery(message);
@@ -84,7 +83,7 @@ std::string_view DnsResponder::Respond(std::string_view message, DnsTransport tr
       } else if (subject.kind == DnsSubject::Kind::kOutside) {
         answer.code = DnsCode::kRefused;
         if (std::optional<DnsAnswer> reverse = ReverseAnswer(query)) answer = *std::move(reverse);
-      } else if (!options_.serving() || !registry_.ready()) {
+      } else if (!options_.serving() || !source_.Knows(subject)) {
         answer.code = DnsCode::kServerFailure;
       } else if (subject.kind == DnsSubject::Kind::kService) {
         return KeptAnswer(message, query, subject, LimitOf(query, transport));
@@ -123,12 +122,11 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
   const std::string_view name = message.substr(kDnsHeaderBytes, query.name_bytes);
   for (char c : name) key_.push_back(absl::ascii_tolower(static_cast<unsigned char>(c)));
 
-  const storage::Revision changed_at = registry_.ChangedAt({name_space, service});
+  const DnsSource::Version version = source_.VersionOf(name_space, service);
   auto kept = kept_.find(key_);
-  const uint64_t rebuilds = registry_.rebuilds();
-  if (kept == kept_.end() || kept->second->changed_at != changed_at || kept->second->rebuilds != rebuilds) {
+  if (kept == kept_.end() || kept->second->version != version) {
     if (kept != kept_.end()) Forget(kept->second);
-    DnsService found = FindDnsService(registry_, subject);
+    DnsService found = FindDnsService(source_, subject);
     CutToFit(query, limit, &found);
     // That none of a service fits is kept, too: of a large one that has failed each question would look at
     // all.
@@ -142,7 +140,7 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
       return Send(answer.code, RenderDnsAnswer(query, answer, limit));
     }
     const size_t bytes = 2 * key_.size() + found.endpoints.size() * kEndpointBytes;
-    by_use_.push_front(Kept{key_, changed_at, rebuilds, std::move(found), {}, 0, bytes});
+    by_use_.push_front(Kept{key_, version, std::move(found), {}, 0, bytes});
     stats_.kept_bytes += bytes;
     kept = kept_.emplace(key_, by_use_.begin()).first;
   }
@@ -258,8 +256,8 @@ void DnsResponder::AddAddresses(const DnsQuery& query, const std::vector<DnsEndp
 }
 
 DnsAnswer DnsResponder::NodeAnswer(const DnsQuery& query, const std::string& node) {
-  const std::optional<std::string> address = nodes_.AddressOf(node);
-  if (!address) return NoRecords(nodes_.HasNodeBelow(node) ? DnsCode::kNoError : DnsCode::kNameError);
+  const std::optional<std::string> address = source_.AddressOfNode(node);
+  if (!address) return NoRecords(source_.HasNodeBelow(node) ? DnsCode::kNoError : DnsCode::kNameError);
   DnsEndpoint endpoint;
   if (!SetDnsAddress(*address, &endpoint)) return NoRecords(DnsCode::kNoError);
   DnsAnswer answer;
@@ -272,10 +270,10 @@ DnsAnswer DnsResponder::NodeAnswer(const DnsQuery& query, const std::string& nod
 }
 
 std::optional<DnsAnswer> DnsResponder::ReverseAnswer(const DnsQuery& query) {
-  if (query.type != DnsType::kPtr || !options_.serving() || !registry_.ready()) return std::nullopt;
+  if (query.type != DnsType::kPtr || !options_.serving() || !source_.Knows({})) return std::nullopt;
   const std::optional<boost::asio::ip::address> address = ParseReverseName(query.name);
   if (!address) return std::nullopt;
-  const std::optional<std::string> node = nodes_.NodeAt(*address);
+  const std::optional<std::string> node = source_.NodeAt(*address);
   if (!node) return std::nullopt;
   const std::optional<DnsLabels> name = LabelsOfHost(
       absl::StrCat(*node, ".node.", options_.datacenter, ".", absl::StrJoin(options_.domain, ".")));
@@ -333,7 +331,7 @@ DnsAnswer DnsResponder::NoRecords(DnsCode code) const {
 DnsRecord DnsResponder::Soa() const {
   DnsRecord soa{options_.domain, DnsType::kSoa, ttl_s_,
                 DnsNameData(InDomain({"ns"})) + DnsNameData(InDomain({"hostmaster"}))};
-  AppendBig32(&soa.data, static_cast<uint32_t>(registry_.ChangedAt({}).value()));
+  AppendBig32(&soa.data, source_.Serial());
   AppendBig32(&soa.data, kSoaRefreshS);
   AppendBig32(&soa.data, kSoaRetryS);
   AppendBig32(&soa.data, kSoaExpireS);

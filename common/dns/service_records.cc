@@ -1,4 +1,4 @@
-#include "server/api/dns/service_records.h"
+#include "common/dns/service_records.h"
 
 #include <xxhash.h>
 
@@ -10,7 +10,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "server/services/registry/selector.h"
 
 namespace cairn::server {
 namespace {
@@ -39,13 +38,14 @@ uint16_t PortFor(const Instance& instance, const std::string& protocol) {
   return !protocol.empty() && HasTag(instance, protocol) ? PortFor(instance, "") : uint16_t{0};
 }
 
-DnsService Find(const Registry& registry, const std::string& name_space, const std::string& service,
+DnsService Find(const DnsSource& source, const std::string& name_space, const std::string& service,
                 const DnsSubject& subject) {
   DnsService found;
-  registry.Visit({name_space, service}, [&](const Instance& instance) {
+  source.Visit(name_space, service, [&](const Instance& instance) {
     found.exists = true;
     found.degraded = found.degraded || instance.held();
-    if (!IsHealthy(instance.state())) return true;
+    const v1::InstanceState state = instance.state();
+    if (state != v1::INSTANCE_STATE_PASSING && state != v1::INSTANCE_STATE_WARNING) return true;
     if (!subject.tag.empty() && !HasTag(instance, subject.tag)) return true;
     if (!subject.zone.empty() && !absl::EqualsIgnoreCase(instance.zone(), subject.zone)) return true;
     DnsEndpoint endpoint;
@@ -90,17 +90,17 @@ void OrderByWeight(std::vector<DnsEndpoint>* endpoints, const Draw& draw) {
 
 }  // namespace
 
-DnsService FindDnsService(const Registry& registry, const DnsSubject& subject) {
+DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject) {
   const std::string name_space = absl::AsciiStrToLower(subject.name_space);
   const std::string service = absl::AsciiStrToLower(subject.service);
-  DnsService found = Find(registry, name_space, service, subject);
+  DnsService found = Find(source, name_space, service, subject);
   if (found.exists || (name_space == subject.name_space && service == subject.service)) return found;
-  found = Find(registry, subject.name_space, subject.service, subject);
+  found = Find(source, subject.name_space, subject.service, subject);
   found.lower_case = false;
   return found;
 }
 
-void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, Random& random) {
+void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, balance::Random& random) {
   OrderByWeight(endpoints, [&random](const DnsEndpoint&) { return random.Next(); });
 }
 

@@ -1,4 +1,4 @@
-#include "server/api/dns/dns_packet.h"
+#include "common/dns/dns_packet.h"
 
 #include <ldns/ldns.h>
 

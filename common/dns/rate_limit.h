@@ -9,8 +9,8 @@
 // therefore does not raise the bytes per second that a network gets.
 //
 // Thread safety: none. Bounded: the networks heard of longest ago are forgotten.
-#ifndef CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
-#define CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
+#ifndef CAIRN_COMMON_DNS_RATE_LIMIT_H_
+#define CAIRN_COMMON_DNS_RATE_LIMIT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -56,4 +56,4 @@ class DnsRateLimit {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_RATE_LIMIT_H_
+#endif  // CAIRN_COMMON_DNS_RATE_LIMIT_H_

@@ -18,8 +18,8 @@
 // (RFC 8020).
 //
 // Thread safety: value types and free functions.
-#ifndef CAIRN_SERVER_API_DNS_DNS_NAME_H_
-#define CAIRN_SERVER_API_DNS_DNS_NAME_H_
+#ifndef CAIRN_COMMON_DNS_DNS_NAME_H_
+#define CAIRN_COMMON_DNS_DNS_NAME_H_
 
 #include <optional>
 #include <string>
@@ -75,4 +75,4 @@ std::string AddressLabel(const boost::asio::ip::address& address);
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_API_DNS_DNS_NAME_H_
+#endif  // CAIRN_COMMON_DNS_DNS_NAME_H_

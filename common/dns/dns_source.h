@@ -1,0 +1,47 @@
+// Where a DnsResponder reads instances and nodes: a member's registry, or what an agent knows.
+//
+// Thread safety: the responder's thread.
+
+#ifndef CAIRN_COMMON_DNS_DNS_SOURCE_H_
+#define CAIRN_COMMON_DNS_DNS_SOURCE_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "boost/asio/ip/address.hpp"
+#include "common/dns/dns_name.h"
+#include "proto/cairn/v1/registry.pb.h"
+
+namespace cairn::server {
+
+class DnsSource {
+ public:
+  using Version = std::pair<uint64_t, uint64_t>;
+  // Returns false to end the visit.
+  using Visitor = std::function<bool(const v1::Instance&)>;
+
+  virtual ~DnsSource() = default;
+
+  // False if an answer about the subject could be wrong. The client then gets SERVFAIL.
+  virtual bool Knows(const DnsSubject& subject) const = 0;
+  virtual void Visit(const std::string& name_space, const std::string& service,
+                     const Visitor& visit) const = 0;
+  // The responder keeps its answers about a service for as long as this stays the same.
+  virtual Version VersionOf(const std::string& name_space, const std::string& service) const = 0;
+  // For the SOA record.
+  virtual uint32_t Serial() const = 0;
+
+  // The nodes of Consul's catalog. Only members have them.
+  virtual std::optional<std::string> AddressOfNode(const std::string& /*node*/) { return std::nullopt; }
+  virtual bool HasNodeBelow(const std::string& /*name*/) { return false; }
+  virtual std::optional<std::string> NodeAt(const boost::asio::ip::address& /*address*/) {
+    return std::nullopt;
+  }
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_COMMON_DNS_DNS_SOURCE_H_
