@@ -54,10 +54,16 @@ cairn_generate(service_sources GRPC PROTOS proto/etcd/auth.proto proto/etcd/rpc.
     proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
 cairn_library(cairn_proto_grpc SOURCES ${service_sources} LINK cairn_proto gRPC::grpc++)
 
+# Only agents use these messages, so a change of them does not compile the server again.
+cairn_generate(gossip_sources PROTOS proto/internal/gossip.proto)
+cairn_library(cairn_gossip_messages SEPARATE ${gossip_sources} LINK protobuf::libprotobuf)
+
 if(CAIRN_SANITIZE MATCHES address)
+  target_link_libraries(cairn_gossip_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_messages PRIVATE cairn_uninstrumented)
 endif()
 
 # For whatever includes messages without linking them: precompiled headers.
-add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources})
+add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources} ${gossip_sources})
+add_dependencies(cairn_gossip_messages cairn_proto_headers)
 add_dependencies(cairn_messages cairn_proto_headers)

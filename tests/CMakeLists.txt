@@ -8,6 +8,7 @@ target_compile_definitions(cairn_test_paths PRIVATE
 
 add_subdirectory(unit)
 add_subdirectory(simulation)
+add_subdirectory(gossip)
 if(CAIRN_SANITIZE)
   # ctest builds the tests of a sanitizer first, at the lowest priority. The compiler thus uses the time in which
   # the cluster tests of the release build wait.

@@ -1,7 +1,7 @@
 // `cairn agent`: one process a machine that answers for the services there. Its parts: LocalServices keeps
 // them registered and checked, WatchedServices knows those that programs here look for, RenderedFiles writes
-// their configuration files, LocalHttp answers. A further part gets a section of AgentConfig, is set from it
-// in Apply and ended in Stop.
+// their configuration files, LocalHttp and LocalDns answer, GossipLink talks to other agents. A further part
+// gets a section of AgentConfig, is set from it in Apply and ended in Stop.
 //
 // Thread safety: the thread that runs the io_context.
 // Lifetime:      borrows everything it is given.
@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -17,9 +18,12 @@
 #include "boost/asio/io_context.hpp"
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
+#include "client/agent/gossip_link.h"
 #include "client/agent/local_api.h"
+#include "client/agent/local_dns.h"
 #include "client/agent/local_http.h"
 #include "client/agent/local_services.h"
+#include "client/agent/registrations.h"
 #include "client/agent/rendered_files.h"
 #include "client/agent/watched_services.h"
 #include "client/client.h"
@@ -46,19 +50,28 @@ class Agent {
  private:
   Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log, const AgentConfig& config);
 
+  absl::Status Listen();
+  absl::Status CheckUnchanged(const AgentConfig& config) const;
+  void InstancesChanged();
+
   boost::asio::io_context& io_;
   AgentLog& log_;
   const std::string listen_host_;
   const uint16_t listen_port_;
   const std::string snapshot_dir_;
+  const std::optional<DnsConfig> dns_config_;
   // A handler that a watch has posted may run after the destructor.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   client::RegistryClient registry_;
+  const std::unique_ptr<GossipLink> gossip_;  // nullptr with a cluster
   LocalServices services_;
+  const std::unique_ptr<Registrations> registrations_;  // nullptr with a cluster
   WatchedServices watched_;
   RenderedFiles files_;
-  const LocalApi api_;
+  LocalApi api_;
   std::unique_ptr<LocalHttp> http_;
+  std::unique_ptr<LocalDns> dns_;
+  bool update_is_posted_ = false;
 };
 
 }  // namespace cairn::agent

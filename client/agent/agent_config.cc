@@ -15,15 +15,20 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/agent/gossip_record.h"
 #include "client/agent/template_services.h"
 #include "client/agent/template_text.h"
 #include "client/agent/yaml_section.h"
+#include "client/gossip/wire.h"
 #include "client/registry_client.h"
 #include "client/terminal/service_text.h"
+#include "common/dns/dns_name.h"
+#include "common/formats/json_reader.h"
 #include "common/formats/problem.h"
 #include "common/formats/yaml_reader.h"
 #include "common/names/check_request.h"
 #include "common/names/names.h"
+#include "common/url.h"
 #include "google/protobuf/util/message_differencer.h"
 
 namespace cairn::agent {
@@ -32,6 +37,14 @@ namespace {
 constexpr absl::Duration kShortest = absl::Milliseconds(100);
 constexpr absl::Duration kLongest = absl::Hours(24);
 constexpr size_t kMostClientIdBytes = 256;  // proto/cairn/v1/config.proto
+
+constexpr uint16_t kGossipPort = 7380;
+constexpr uint16_t kDnsPort = 8600;
+constexpr size_t kMostKeyFileBytes = 4096;
+constexpr size_t kMostJoinAddresses = 64;
+
+// Where the description of a service comes from.
+enum class ServiceOrigin : uint8_t { kFileWithCluster, kFileWithGossip, kRequest };
 
 // "HOST:PORT", as an instance's address is written.
 bool ParseTarget(const std::string& text, std::string* host, uint16_t* port) {
@@ -125,10 +138,11 @@ void ReadSeconds(YamlSection& section, const std::string& key, uint32_t least, u
   }
 }
 
-v1::Instance ReadInstance(YamlSection& section) {
+v1::Instance ReadInstance(YamlSection& section, ServiceOrigin origin) {
   v1::Instance instance;
   instance.set_namespace_(section.Text("namespace", "default"));
-  instance.set_service(section.RequiredText("service"));
+  const bool uses_name = origin == ServiceOrigin::kRequest && !section.Has("service");
+  instance.set_service(section.RequiredText(uses_name ? "name" : "service"));
   if (const absl::Status parsed = client::ParseAddress(section.RequiredText("address"), &instance);
       !parsed.ok()) {
     section.Fail("address", std::string(parsed.message()));
@@ -145,8 +159,13 @@ v1::Instance ReadInstance(YamlSection& section) {
   instance.set_priority(static_cast<uint32_t>(section.Number("priority", 0, 0, 65535)));
   for (const std::string& tag : section.Texts("tags")) instance.add_tags(tag);
   for (const auto& [key, value] : section.Pairs("metadata")) (*instance.mutable_metadata())[key] = value;
-  ReadSeconds(section, "ttl", 2, 15, &v1::Instance::set_ttl_s, &instance);
-  ReadSeconds(section, "remove-after", 1, 0, &v1::Instance::set_remove_after_s, &instance);
+  if (origin == ServiceOrigin::kFileWithCluster) {
+    ReadSeconds(section, "ttl", 2, 15, &v1::Instance::set_ttl_s, &instance);
+    ReadSeconds(section, "remove-after", 1, 0, &v1::Instance::set_remove_after_s, &instance);
+  } else if (section.Has("ttl") || section.Has("remove-after")) {
+    section.Fail(
+        "ttl and remove-after have no effect with cluster: none, because an instance ends with its agent");
+  }
   // Before the instance that runs is given up for one that nobody takes.
   if (const absl::Status taken = server::CheckRegistration(instance); !taken.ok()) {
     section.Fail(std::string(taken.message()));
@@ -154,10 +173,21 @@ v1::Instance ReadInstance(YamlSection& section) {
   return instance;
 }
 
-ServiceConfig ReadService(YamlFile& file, const formats::Node& node) {
+void ReadSetState(YamlSection& section, ServiceConfig* service) {
+  if (!section.Has("state")) return;
+  const std::string name = section.Text("state");
+  service->set_state = name == "draining" ? v1::INSTANCE_STATE_DRAINING : client::ParseState(name);
+  if (service->set_state == v1::INSTANCE_STATE_UNSPECIFIED) {
+    section.Fail("state",
+                 absl::StrCat("'", name, "': write passing, warning, critical, starting or draining"));
+  }
+}
+
+ServiceConfig ReadService(YamlFile& file, const formats::Node& node, ServiceOrigin origin) {
   YamlSection section(file, node, "service");
   ServiceConfig service;
-  service.instance = ReadInstance(section);
+  service.instance = ReadInstance(section, origin);
+  if (origin != ServiceOrigin::kFileWithCluster) ReadSetState(section, &service);
   const std::string on_stop = section.Text("on-stop", "deregister");
   if (on_stop == "drain") {
     service.on_stop = ServiceConfig::OnStop::kDrain;
@@ -169,6 +199,11 @@ ServiceConfig ReadService(YamlFile& file, const formats::Node& node) {
   std::set<std::string> names;
   section.Each("checks", kMostChecks, [&](const formats::Node& each) {
     service.checks.push_back(ReadCheck(file, each, service.instance.service()));
+    if (origin == ServiceOrigin::kRequest && service.checks.back().kind == CheckConfig::Kind::kCommand) {
+      file.Fail(
+          each,
+          "a request cannot add a command, because it needs no login: put the check into the agent's file");
+    }
     if (!names.insert(service.checks.back().name).second) {
       file.Fail(each, absl::StrCat("two checks of ", service.instance.service(), " are called '",
                                    service.checks.back().name, "': give one another name: …"));
@@ -311,20 +346,108 @@ void ReadListen(YamlSection& section, AgentConfig* config) {
   }
 }
 
+HostPort ReadHostPort(YamlSection& section, const std::string& key, const std::string& text,
+                      uint16_t usual_port) {
+  v1::Instance parsed;
+  if (!client::ParseAddress(text, &parsed).ok() || !server::CheckText(key, parsed.address(), 255).ok()) {
+    section.Fail(key, absl::StrCat("'", text, "': write HOST:PORT, or HOST for port ", usual_port));
+  }
+  return {parsed.address(),
+          parsed.ports().empty() ? usual_port : static_cast<uint16_t>(parsed.ports(0).number())};
+}
+
+HostPort ReadOwnAddress(YamlSection& section, const std::string& key, uint16_t usual_port) {
+  HostPort address = ReadHostPort(section, key, section.RequiredText(key), usual_port);
+  if (!server::Url{.host = address.host}.IsAddress()) {
+    section.Fail(key,
+                 absl::StrCat("'", section.Text(key), "': write an IP address, as in 10.0.0.7:", usual_port));
+  }
+  return address;
+}
+
+std::vector<gossip::Key> ReadGossipKeys(YamlSection& section) {
+  const std::string file = section.Text("key-file");
+  if (file.empty()) {
+    section.Fail("it needs key-file: …, with a key from `cairn gossip keygen` that all agents share");
+    return {};
+  }
+  const absl::StatusOr<std::string> text = ReadBounded(file, kMostKeyFileBytes);
+  const absl::StatusOr<std::vector<gossip::Key>> keys = text.ok() ? gossip::ParseKeys(*text) : text.status();
+  if (keys.ok()) return *keys;
+  section.Fail("key-file", absl::StrCat(text.ok() ? file + ": " : "", keys.status().message()));
+  return {};
+}
+
+GossipConfig ReadGossip(YamlFile& file, const formats::Node& node) {
+  YamlSection section(file, node, "gossip");
+  GossipConfig config;
+  config.listen = ReadOwnAddress(section, "listen", kGossipPort);
+  const HostPort reached =
+      section.Has("advertise") ? ReadOwnAddress(section, "advertise", config.listen.port) : config.listen;
+  config.id = gossip::IdOf({reached.host, reached.port}).value_or("");
+  if (config.id.empty()) {
+    section.Fail(absl::StrCat("other agents cannot send to ", reached.host,
+                              ": write this machine's address as advertise: …"));
+  }
+  config.keys = ReadGossipKeys(section);
+  for (const std::string& text : section.Texts("join")) {
+    config.join.push_back(ReadHostPort(section, "join", text, kGossipPort));
+  }
+  if (config.join.size() > kMostJoinAddresses) {
+    section.Fail(
+        "join", absl::StrCat("it has more than ", kMostJoinAddresses, " addresses: two or three are enough"));
+  }
+  section.RefuseOthers();
+  return config;
+}
+
+void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
+  const bool without_cluster = section.Has("cluster");
+  if (without_cluster && section.Text("cluster") != "none") {
+    section.Fail("cluster", "write none, or leave it out and name the members by --endpoints");
+  } else if (without_cluster && !section.Has("gossip")) {
+    section.Fail("cluster", "without a cluster, the agent needs gossip: with listen and key-file");
+  } else if (without_cluster) {
+    config->gossip = ReadGossip(file, *root.Find("gossip"));
+  } else if (section.Has("gossip")) {
+    section.Fail("gossip", "an agent uses either a cluster or gossip: add cluster: none");
+  }
+}
+
+void ReadDns(YamlSection& section, AgentConfig* config) {
+  const std::string domain = section.Text("dns-domain", "cairn");
+  if (const absl::Status valid = server::ParseDnsDomain(domain).status(); !valid.ok()) {
+    section.Fail("dns-domain", std::string(valid.message()));
+  }
+  if (section.Has("dns")) {
+    config->dns = {ReadOwnAddress(section, "dns", kDnsPort), domain};
+  } else if (section.Has("dns-domain")) {
+    section.Fail("dns-domain", "it only has an effect together with dns: …");
+  }
+}
+
 AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   YamlSection section(file, root, "the agent");
   AgentConfig config;
   ReadListen(section, &config);
   config.snapshot_dir = section.Text("snapshot-dir");
+  ReadSource(file, root, section, &config);
+  ReadDns(section, &config);
+  const ServiceOrigin origin =
+      config.gossip ? ServiceOrigin::kFileWithGossip : ServiceOrigin::kFileWithCluster;
   std::set<std::tuple<std::string, std::string, std::string>> names;
   section.Each("services", kMostServices, [&](const formats::Node& each) {
-    config.services.push_back(ReadService(file, each));
+    config.services.push_back(ReadService(file, each, origin));
     const v1::Instance& instance = config.services.back().instance;
     if (!names.emplace(instance.namespace_(), instance.service(), instance.id()).second) {
       file.Fail(each, absl::StrCat("instance '", instance.id(), "' of ", instance.service(),
                                    " stands there twice: give one another id: …"));
     }
   });
+  if (config.gossip) {
+    const absl::Status fits = CheckFitsIntoRecord(config.services);
+    if (!fits.ok()) section.Fail("services", std::string(fits.message()));
+  }
   std::set<WatchConfig> watched;
   section.Each("watch", kMostWatches, [&](const formats::Node& each) {
     config.watches.push_back(ReadWatch(file, each));
@@ -335,6 +458,9 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   std::set<std::string> targets;
   section.Each("files", kMostFiles, [&](const formats::Node& each) {
     config.files.push_back(ReadRenderedFile(file, each, config.watches));
+    if (config.gossip && !config.files.back().name_space.empty()) {
+      file.Fail(each, "file: config needs a cluster, because gossip carries only instances");
+    }
     if (!targets.insert(config.files.back().target).second) {
       file.Fail(each, absl::StrCat("file: ", config.files.back().target, " stands there twice"));
     }
@@ -359,7 +485,7 @@ v1::HttpCheck HttpCheckOf(const CheckConfig& check) {
 }
 
 bool ServiceConfig::operator==(const ServiceConfig& other) const {
-  return on_stop == other.on_stop && checks == other.checks &&
+  return on_stop == other.on_stop && checks == other.checks && set_state == other.set_state &&
          google::protobuf::util::MessageDifferencer::Equals(instance, other.instance);
 }
 
@@ -397,6 +523,17 @@ absl::StatusOr<AgentConfig> ReadAgentConfig(const std::string& file) {
   const absl::StatusOr<std::string> text = ReadBounded(file, kMostFileBytes);
   if (!text.ok()) return text.status();
   return ParseAgentConfig(*text, file);
+}
+
+absl::StatusOr<ServiceConfig> ParseRegistration(const std::string& json) {
+  const absl::StatusOr<formats::Node> root = formats::ReadJson(json);
+  if (!root.ok())
+    return absl::InvalidArgumentError(absl::StrCat("the body is not JSON: ", root.status().message()));
+  if (!root->IsMap()) return absl::InvalidArgumentError("the body is not a JSON object");
+  YamlFile file("body");
+  ServiceConfig service = ReadService(file, *root, ServiceOrigin::kRequest);
+  if (!file.status().ok()) return file.status();
+  return service;
 }
 
 }  // namespace cairn::agent

@@ -16,6 +16,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "client/gossip/seal.h"
 #include "proto/cairn/v1/config.pb.h"
 #include "proto/cairn/v1/registry.pb.h"
 
@@ -65,6 +66,8 @@ struct ServiceConfig {
   v1::Instance instance;  // with namespace
   OnStop on_stop = OnStop::kDeregister;
   std::vector<CheckConfig> checks;
+  // With gossip, a state that overrides the checks.
+  std::optional<v1::InstanceState> set_state;
 
   bool operator==(const ServiceConfig& other) const;
 };
@@ -94,6 +97,27 @@ struct FileConfig {
   bool operator==(const FileConfig& other) const;
 };
 
+struct HostPort {
+  std::string host;
+  uint16_t port = 0;
+
+  bool operator==(const HostPort&) const = default;
+};
+
+struct GossipConfig {
+  HostPort listen;
+  std::string id;  // the address at which the other agents reach this one
+  std::vector<gossip::Key> keys;
+  std::vector<HostPort> join;  // addresses or names
+};
+
+struct DnsConfig {
+  HostPort listen;
+  std::string domain;
+
+  bool operator==(const DnsConfig&) const = default;
+};
+
 struct AgentConfig {
   std::string listen_host = "127.0.0.1";
   uint16_t listen_port = 8501;  // 0: no endpoint
@@ -101,14 +125,19 @@ struct AgentConfig {
   std::vector<ServiceConfig> services;
   std::vector<WatchConfig> watches;
   std::vector<FileConfig> files;
+  std::optional<GossipConfig> gossip;  // set together with `cluster: none`
+  std::optional<DnsConfig> dns;
 };
 
 // INVALID_ARGUMENT: where in the file what is wrong, and what to write instead. `file` is its name for that.
-// Reads the templates, too.
+// Reads the templates and the gossip keys, too.
 absl::StatusOr<AgentConfig> ParseAgentConfig(const std::string& text, const std::string& file);
 
 // Also: NOT_FOUND and others of reading it.
 absl::StatusOr<AgentConfig> ReadAgentConfig(const std::string& file);
+
+// Reads the body of POST /register: a service of the file as JSON, without checks that run a command.
+absl::StatusOr<ServiceConfig> ParseRegistration(const std::string& json);
 
 }  // namespace cairn::agent
 

@@ -11,11 +11,11 @@
 #include "boost/asio/steady_timer.hpp"
 #include "boost/beast/core/flat_buffer.hpp"
 #include "boost/beast/core/tcp_stream.hpp"
-#include "boost/beast/http/empty_body.hpp"
 #include "boost/beast/http/parser.hpp"
 #include "boost/beast/http/read.hpp"
 #include "boost/beast/http/string_body.hpp"
 #include "boost/beast/http/write.hpp"
+#include "common/browser_rules.h"
 
 namespace cairn::agent {
 namespace {
@@ -26,18 +26,37 @@ using boost::system::error_code;
 
 constexpr size_t kMostConnections = 64;
 constexpr uint32_t kMostRequestHeaderBytes = 8 << 10;
+constexpr uint64_t kMostRequestBodyBytes = 32 << 10;
 constexpr std::chrono::seconds kPatience{30};
 // After an accept failed for want of descriptors or memory: trying again at once would only spin.
 constexpr std::chrono::milliseconds kAcceptPause{100};
+
+using HttpRequest = http::request<http::string_body>;
+
+std::optional<std::string_view> HeaderOf(const HttpRequest& request, const char* name) {
+  const auto found = request.find(name);
+  if (found == request.end()) return std::nullopt;
+  return std::string_view(found->value().data(), found->value().size());
+}
+
+bool IsFromWebPage(const HttpRequest& request) {
+  const BrowserHeaders headers{HeaderOf(request, "host").value_or(""),
+                               HeaderOf(request, "user-agent").value_or(""), HeaderOf(request, "origin"),
+                               HeaderOf(request, "sec-fetch-site")};
+  const bool changes = request.method() != http::verb::get;
+  return headers.IsFromBrowser() && (!headers.HasLoopbackHost() || (changes && headers.IsCrossSite()));
+}
 
 }  // namespace
 
 // What the connections share with the listener, and what may outlive both in handlers.
 struct LocalHttp::Shared : std::enable_shared_from_this<Shared> {
-  Shared(boost::asio::io_context& io, Handler answer) : acceptor(io), pause(io), handler(std::move(answer)) {}
+  Shared(boost::asio::io_context& io, Methods taken, Handler answer)
+      : methods(taken), acceptor(io), pause(io), handler(std::move(answer)) {}
   void Accept();
   void Take(tcp::socket socket);
 
+  const Methods methods;
   tcp::acceptor acceptor;
   boost::asio::steady_timer pause;
   Handler handler;                                     // empty when the endpoint is gone
@@ -70,26 +89,47 @@ class LocalHttp::Connection : public std::enable_shared_from_this<Connection> {
     shared_->connections.splice(shared_->connections.end(), shared_->connections, place_);
     parser_.emplace();
     parser_->header_limit(kMostRequestHeaderBytes);
-    parser_->body_limit(uint64_t{0});
+    parser_->body_limit(shared_->methods == Methods::kAll ? kMostRequestBodyBytes : uint64_t{0});
     stream_.expires_after(kPatience);
-    http::async_read(stream_, buffer_, *parser_,
-                     [self = shared_from_this()](const error_code& error, size_t) {
-                       if (error || self->ended_) return self->End();
-                       self->Answer();
-                     });
+    http::async_read(
+        stream_, buffer_, *parser_, [self = shared_from_this()](const error_code& error, size_t) {
+          if (self->ended_ || !self->shared_->handler) return self->End();
+          if (error == http::error::body_limit && self->parser_->get().method() == http::verb::post) {
+            return self->Send(self->RefuseBody(), /*keep_alive=*/false);
+          }
+          if (error) return self->End();
+          const HttpRequest& request = self->parser_->get();
+          self->Send(self->AnswerTo(request), request.keep_alive());
+        });
   }
 
-  void Answer() {
-    if (!shared_->handler) return End();
+  static LocalAnswer RefuseMethod() {
+    return {405, R"({"code":"UNIMPLEMENTED","message":"this endpoint answers GET only",)"
+                 R"("hint":"register with a member, or in the agent's file"})"};
+  }
+
+  LocalAnswer RefuseBody() const {
+    if (shared_->methods == Methods::kOnlyGet) return RefuseMethod();
+    return {413, R"({"code":"RESOURCE_EXHAUSTED","message":"the body is larger than 32 KiB"})"};
+  }
+
+  LocalAnswer AnswerTo(const HttpRequest& request) const {
+    if (shared_->methods == Methods::kOnlyGet && request.method() != http::verb::get) return RefuseMethod();
+    if (IsFromWebPage(request)) {
+      return {403,
+              R"({"code":"PERMISSION_DENIED","message":"a page of another site may not use this endpoint"})"};
+    }
+    return shared_->handler(
+        {std::string(request.method_string()), std::string(request.target()), request.body()});
+  }
+
+  void Send(LocalAnswer answer, bool keep_alive) {
     idle_ = false;
-    const auto& request = parser_->get();
-    LocalAnswer answer{405, R"({"code":"UNIMPLEMENTED","message":"this endpoint answers GET only"})"};
-    if (request.method() == http::verb::get)
-      answer = shared_->handler(std::string(request.target().data(), request.target().size()));
     response_ = http::response<http::string_body>(static_cast<http::status>(answer.status), 11,
                                                   std::move(answer.json) + "\n");
     response_.set(http::field::content_type, "application/json");
-    response_.keep_alive(request.keep_alive());
+    if (!answer.source.empty()) response_.set("X-Cairn-Source", answer.source);
+    response_.keep_alive(keep_alive);
     response_.prepare_payload();
     stream_.expires_after(kPatience);
     http::async_write(stream_, response_, [self = shared_from_this()](const error_code& error, size_t) {
@@ -104,7 +144,7 @@ class LocalHttp::Connection : public std::enable_shared_from_this<Connection> {
   bool idle_ = true;
   bool ended_ = false;
   boost::beast::flat_buffer buffer_{kMostRequestHeaderBytes};
-  std::optional<http::request_parser<http::empty_body>> parser_;
+  std::optional<http::request_parser<http::string_body>> parser_;
   http::response<http::string_body> response_;
 };
 
@@ -133,8 +173,8 @@ void LocalHttp::Shared::Take(tcp::socket socket) {
 
 absl::StatusOr<std::unique_ptr<LocalHttp>> LocalHttp::Listen(boost::asio::io_context& io,
                                                              const std::string& host, uint16_t port,
-                                                             Handler handler) {
-  auto shared = std::make_shared<Shared>(io, std::move(handler));
+                                                             Methods methods, Handler handler) {
+  auto shared = std::make_shared<Shared>(io, methods, std::move(handler));
   error_code error;
   const tcp::endpoint endpoint(boost::asio::ip::make_address(host, error), port);
   if (!error) shared->acceptor.open(endpoint.protocol(), error);

@@ -1,9 +1,9 @@
-// The agent's HTTP endpoint: for programs of this machine, on loopback. GET only; each request is answered at
-// once, from what is in memory.
+// The agent's HTTP endpoint: for programs of this machine, on loopback. Each request is answered at once.
+// It refuses what a web page makes a browser send.
 //
 // Thread safety: the thread that runs the io_context.
 // Limits:        64 connections (one more closes the one that has been idle the longest), 8 KiB of request
-//                headers, no bodies, half a minute for a request and between two.
+//                headers, 32 KiB of body, half a minute for a request and between two.
 #ifndef CAIRN_CLIENT_AGENT_LOCAL_HTTP_H_
 #define CAIRN_CLIENT_AGENT_LOCAL_HTTP_H_
 
@@ -18,20 +18,27 @@
 
 namespace cairn::agent {
 
+struct LocalRequest {
+  std::string method;
+  std::string target;  // path and query, as sent
+  std::string body;
+};
+
 struct LocalAnswer {
   unsigned status = 200;
   std::string json;
+  std::string source = "";  // for the header X-Cairn-Source
 };
 
 class LocalHttp {
  public:
-  // Gets the target of a GET: path and query, as sent.
-  using Handler = std::function<LocalAnswer(const std::string& target)>;
+  using Handler = std::function<LocalAnswer(const LocalRequest&)>;
+  enum class Methods : uint8_t { kOnlyGet, kAll };
 
   // Port 0: a free one. UNAVAILABLE: the port cannot be had.
   static absl::StatusOr<std::unique_ptr<LocalHttp>> Listen(boost::asio::io_context& io,
                                                            const std::string& host, uint16_t port,
-                                                           Handler handler);
+                                                           Methods methods, Handler handler);
   // Connections end.
   ~LocalHttp();
 

@@ -28,12 +28,15 @@ v1::InstanceId IdOf(const v1::Instance& instance, int64_t generation) {
 
 }  // namespace
 
-LocalServices::LocalServices(boost::asio::io_context& io, client::RegistryClient& registry, AgentLog& log)
+LocalServices::LocalServices(boost::asio::io_context& io, client::RegistryClient* registry, AgentLog& log,
+                             std::function<void()> on_change)
     : io_(io),
       registry_(registry),
       log_(log),
+      on_change_(std::move(on_change)),
       random_(std::random_device{}()),
-      keeper_(std::make_unique<client::RegistrationKeeper>(registry, Callbacks())) {}
+      keeper_(registry == nullptr ? nullptr
+                                  : std::make_unique<client::RegistrationKeeper>(*registry, Callbacks())) {}
 
 LocalServices::~LocalServices() = default;
 
@@ -73,6 +76,7 @@ void LocalServices::Set(const std::vector<ServiceConfig>& services) {
     service.config = config;
     if (!std::exchange(service.refused, "").empty()) service.state = v1::INSTANCE_STATE_STARTING;
     if (!same_checks) BeginChecks(&service);
+    if (keeper_ == nullptr) continue;
     v1::Instance instance = config.instance;
     instance.set_state(service.state);
     keeper_->Keep(std::move(instance), /*resume=*/service.state == v1::INSTANCE_STATE_STARTING);
@@ -84,9 +88,23 @@ void LocalServices::Set(const std::vector<ServiceConfig>& services) {
     }
     const auto& [name_space, service, id] = each->first;
     log_.Info("no longer kept", {{"service", service}, {"id", id}});
-    keeper_->Drop(name_space, service, id);
+    if (keeper_ != nullptr) keeper_->Drop(name_space, service, id);
     each = services_.erase(each);
   }
+  on_change_();
+}
+
+std::vector<v1::Instance> LocalServices::Instances() const {
+  std::vector<v1::Instance> instances;
+  for (const auto& [name, service] : services_) {
+    const ServiceConfig::OnStop on_stop = stopped_ ? service.config.on_stop : ServiceConfig::OnStop::kKeep;
+    if (on_stop == ServiceConfig::OnStop::kDeregister) continue;
+    instances.emplace_back(service.config.instance)
+        .set_state(on_stop == ServiceConfig::OnStop::kDrain
+                       ? v1::INSTANCE_STATE_DRAINING
+                       : service.config.set_state.value_or(service.state));
+  }
+  return instances;
 }
 
 void LocalServices::BeginChecks(Service* service) {
@@ -121,7 +139,8 @@ void LocalServices::Judge(const Name& name) {
   const auto& [name_space, service_name, id] = name;
   log_.Info("state changed",
             {{"service", service_name}, {"id", id}, {"state", client::StateName(state)}, {"why", note}});
-  keeper_->SetState(name_space, service_name, id, state, note);
+  if (keeper_ != nullptr) keeper_->SetState(name_space, service_name, id, state, note);
+  on_change_();
 }
 
 void LocalServices::Registered(const Name& name, v1::InstanceState state, const v1::RegisterResult& result) {
@@ -159,6 +178,7 @@ void LocalServices::Trouble(const absl::Status& status) {
 void LocalServices::StopKeeping() {
   for (auto& [name, service] : services_) service.checks.clear();
   keeper_.reset();
+  stopped_ = true;
 }
 
 void LocalServices::TakeLeave() {
@@ -171,7 +191,7 @@ void LocalServices::TakeLeave() {
   v1::DeregisterRequest removals;
   const auto remove = [&] {
     if (removals.instances().empty()) return;
-    const auto response = nobody_answers.ok() ? registry_.Deregister(removals) : nobody_answers;
+    const auto response = nobody_answers.ok() ? registry_->Deregister(removals) : nobody_answers;
     if (response.ok()) {
       log_.Info("deregistered", {{"instances", removals.instances_size() - response->not_found_size()}});
     } else {
@@ -191,7 +211,7 @@ void LocalServices::TakeLeave() {
       v1::DrainRequest request;
       *request.mutable_instance() = id;
       request.set_note("its agent has ended");
-      const auto response = nobody_answers.ok() ? registry_.Drain(request) : nobody_answers;
+      const auto response = nobody_answers.ok() ? registry_->Drain(request) : nobody_answers;
       if (response.ok()) {
         log_.Info("drained", {{"service", id.service()}, {"id", id.id()}});
       } else {
@@ -207,11 +227,12 @@ void LocalServices::TakeLeave() {
 Json LocalServices::Report() const {
   Json report = Json::array();
   for (const auto& [name, service] : services_) {
-    Json each = {{"namespace", std::get<0>(name)},
-                 {"service", std::get<1>(name)},
-                 {"id", std::get<2>(name)},
-                 {"state", client::StateName(service.state)},
-                 {"registered", service.generation != 0 && service.refused.empty()}};
+    Json each = {
+        {"namespace", std::get<0>(name)},
+        {"service", std::get<1>(name)},
+        {"id", std::get<2>(name)},
+        {"state", client::StateName(service.config.set_state.value_or(service.state))},
+        {"registered", registry_ == nullptr || (service.generation != 0 && service.refused.empty())}};
     if (service.generation != 0) each["generation"] = service.generation;
     if (!service.refused.empty()) each["refused"] = service.refused;
     each["checks"] = Json::array();

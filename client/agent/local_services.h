@@ -1,5 +1,5 @@
 // The services of this machine that the agent answers for: keeps them registered, checks them, and tells the
-// registry how they are.
+// registry how they are. Without a registry, it gives their states to gossip.
 //
 // Thread safety: the thread that runs the io_context.
 // Lifetime:      borrows everything it is given. Destroying it changes nothing in the registry.
@@ -7,6 +7,7 @@
 #define CAIRN_CLIENT_AGENT_LOCAL_SERVICES_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <random>
@@ -26,7 +27,9 @@ namespace cairn::agent {
 
 class LocalServices {
  public:
-  LocalServices(boost::asio::io_context& io, client::RegistryClient& registry, AgentLog& log);
+  // `registry` may be nullptr. `on_change` is called whenever Instances() may have changed.
+  LocalServices(boost::asio::io_context& io, client::RegistryClient* registry, AgentLog& log,
+                std::function<void()> on_change);
   ~LocalServices();
 
   LocalServices(const LocalServices&) = delete;
@@ -37,6 +40,9 @@ class LocalServices {
   // in the registry stays so: neither a new start of the agent nor a change of its checks takes it out of
   // use.
   void Set(const std::vector<ServiceConfig>& services);
+
+  // Each with its state. After StopKeeping, only those that their `on_stop` leaves in place.
+  std::vector<v1::Instance> Instances() const;
 
   // The end: no more checks and heartbeats. Waits for the call that is under way.
   void StopKeeping();
@@ -68,15 +74,17 @@ class LocalServices {
   void Trouble(const absl::Status& status);
 
   boost::asio::io_context& io_;
-  client::RegistryClient& registry_;
+  client::RegistryClient* const registry_;
   AgentLog& log_;
+  const std::function<void()> on_change_;
+  bool stopped_ = false;
   std::mt19937_64 random_;  // for when checks run
   std::map<Name, Service> services_;
   absl::Time trouble_logged_ = absl::InfinitePast();
   std::string last_trouble_;
   // The keeper's thread posts here; what it has posted may come later than the end of this object.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
-  std::unique_ptr<client::RegistrationKeeper> keeper_;  // null after StopKeeping
+  std::unique_ptr<client::RegistrationKeeper> keeper_;  // null without a registry, and after StopKeeping
 };
 
 }  // namespace cairn::agent

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/agent/template_keys.h"
+#include "client/registry_client.h"
 
 namespace cairn::agent {
 namespace {
@@ -30,10 +30,7 @@ std::optional<std::string> RawInstanceValue(const v1::Instance& instance, const 
   if (marker == "CAIRN_ID") return instance.id();
   if (marker == "CAIRN_ADDRESS") return instance.address();
   if (marker == "CAIRN_PORT") return FirstPortOf(instance);
-  if (marker == "CAIRN_HOST_PORT") {
-    const bool is_v6 = absl::StrContains(instance.address(), ':');
-    return absl::StrCat(is_v6 ? "[" : "", instance.address(), is_v6 ? "]:" : ":", FirstPortOf(instance));
-  }
+  if (marker == "CAIRN_HOST_PORT") return client::TargetOf(instance).value_or("");
   if (marker == "CAIRN_WEIGHT") return absl::StrCat(instance.has_weight() ? instance.weight() : 1);
   if (marker == "CAIRN_PRIORITY") return absl::StrCat(instance.priority());
   if (marker == "CAIRN_ZONE") return instance.zone();

@@ -69,13 +69,30 @@ std::string SnapshotFileName(const WatchConfig& watch) {
 
 }  // namespace
 
-WatchedServices::WatchedServices(client::Client& client, AgentLog& log, std::string snapshot_dir,
-                                 std::function<void()> on_change)
-    : client_(client), log_(log), snapshot_dir_(std::move(snapshot_dir)), on_change_(std::move(on_change)) {}
+WatchedServices::WatchedServices(client::Client& client, const GossipPool* pool, AgentLog& log,
+                                 std::string snapshot_dir, std::function<void()> on_change)
+    : client_(client),
+      pool_(pool),
+      log_(log),
+      snapshot_dir_(std::move(snapshot_dir)),
+      on_change_(std::move(on_change)) {}
 
 std::shared_ptr<const ServiceState> WatchedServices::StateOf(const WatchConfig& watch) const {
+  if (pool_ != nullptr) return pool_->StateOf(watch);
   const auto found = resolvers_.find(watch);
   return found == resolvers_.end() ? nullptr : found->second->state();
+}
+
+bool WatchedServices::Knows(const WatchConfig& watch) const {
+  const std::shared_ptr<const ServiceState> state = StateOf(watch);
+  // While gossip is incomplete, some instances are better than none. An empty list could be wrong.
+  return state != nullptr && (state->source != ServiceState::Source::kNone || !state->instances.empty());
+}
+
+const char* WatchedServices::SourceOf(const WatchConfig& watch) const {
+  if (pool_ != nullptr) return "gossip";
+  const auto found = resolvers_.find(watch);
+  return found != resolvers_.end() && found->second->age() > absl::ZeroDuration() ? "cache" : "registry";
 }
 
 std::string WatchedServices::FileOf(const WatchConfig& watch) const {
@@ -83,6 +100,7 @@ std::string WatchedServices::FileOf(const WatchConfig& watch) const {
 }
 
 void WatchedServices::Set(const std::vector<WatchConfig>& watches) {
+  if (pool_ != nullptr) return;
   const std::set<WatchConfig> wanted(watches.begin(), watches.end());
   for (auto each = resolvers_.begin(); each != resolvers_.end();) {
     if (wanted.count(each->first) > 0) {
@@ -122,8 +140,16 @@ void WatchedServices::Set(const std::vector<WatchConfig>& watches) {
   }
 }
 
-absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::DiscoverRequest& request) const {
-  const WatchConfig what{request.namespace_().empty() ? "default" : request.namespace_(), request.service()};
+absl::Status WatchedServices::CheckAnswerable(const WatchConfig& what, const v1::ReadOptions& read) const {
+  if (pool_ != nullptr) {
+    if (read.min_revision() != 0 || read.max_age_ms() != 0) {
+      return absl::InvalidArgumentError(
+          "min_revision and max_age_ms need a cluster, and this agent has none");
+    }
+    if (Knows(what)) return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat("nothing is known of service '", what.service,
+                                               "' yet: the agent has not learnt the whole pool"));
+  }
   const auto found = resolvers_.find(what);
   if (found == resolvers_.end()) {
     return absl::NotFoundError(absl::StrCat("this agent does not watch service '", what.service,
@@ -139,20 +165,29 @@ absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::Discove
     return absl::UnavailableError(absl::StrCat("nothing is known of service '", what.service,
                                                "' yet: no member has answered, and there is no snapshot"));
   }
-  const uint64_t max_age_ms = request.read().max_age_ms();
+  const uint64_t max_age_ms = read.max_age_ms();
   if (max_age_ms != 0 && age > absl::Milliseconds(max_age_ms)) {
     return absl::UnavailableError(absl::StrCat("what is known of service '", what.service, "' is ",
                                                absl::FormatDuration(absl::Trunc(age, absl::Milliseconds(1))),
                                                " old"));
   }
-  if (request.read().min_revision() > state->revision) {
+  if (read.min_revision() > state->revision) {
     return absl::UnavailableError(
         absl::StrCat("service '", what.service, "' is known as of revision ", state->revision));
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::DiscoverRequest& request) const {
+  const WatchConfig what{request.namespace_().empty() ? "default" : request.namespace_(), request.service()};
+  if (absl::Status answerable = CheckAnswerable(what, request.read()); !answerable.ok()) return answerable;
+  const std::shared_ptr<const ServiceState> state = StateOf(what);
+  const absl::Duration age = pool_ != nullptr ? absl::ZeroDuration() : resolvers_.at(what)->age();
   v1::DiscoverResponse response;
   response.mutable_header()->set_revision(state->revision);
   response.mutable_header()->set_age_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(age)));
-  response.set_degraded(std::ranges::any_of(state->instances, &v1::Instance::held));
+  response.set_degraded((pool_ != nullptr && pool_->degraded()) ||
+                        std::ranges::any_of(state->instances, &v1::Instance::held));
   for (const v1::Instance& instance : state->instances) {
     if (!Matches(instance, request.selector())) continue;
     if (request.limit() != 0 && response.instances_size() == static_cast<int>(request.limit())) {

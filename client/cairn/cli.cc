@@ -16,6 +16,7 @@
 #include "client/cairn/connection_settings.h"
 #include "client/cli/commands.h"
 #include "client/cli/completion.h"
+#include "client/cli/gossip/commands.h"
 #include "client/cli/plan/plan_command.h"
 #include "client/cli/zookeeper/commands.h"
 #include "client/endpoint.h"
@@ -108,7 +109,8 @@ bool NeedsNoCluster(const CLI::App& app) {
   const std::set<std::string> offline = {"cairn auth reset-root", "cairn plan",
                                          "cairn recover",         "cairn snapshot restore",
                                          "cairn snapshot status", "cairn verify"};
-  return offline.contains(command) || absl::StartsWith(command, "cairn cert ");
+  return offline.contains(command) || absl::StartsWith(command, "cairn cert ") ||
+         absl::StartsWith(command, "cairn gossip ");
 }
 
 absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
@@ -162,6 +164,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddXdsCommands(app, &action);
   AddZooKeeperCommands(app, &action);
   agent::AddAgentCommand(app, &action);
+  AddGossipCommands(app, &action);
   AddClusterCommands(app, &action);
   AddMemberCommands(app, &action);
   AddCertCommands(app, &action);

@@ -26,9 +26,10 @@ using ::testing::StartsWith;
 class LocalHttpTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    auto http = LocalHttp::Listen(io_, "127.0.0.1", 0, [](const std::string& target) {
-      return LocalAnswer{200, "{\"target\":\"" + target + "\"}"};
-    });
+    auto http =
+        LocalHttp::Listen(io_, "127.0.0.1", 0, LocalHttp::Methods::kOnlyGet, [](const LocalRequest& request) {
+          return LocalAnswer{200, "{\"target\":\"" + request.target + "\"}"};
+        });
     ASSERT_TRUE(http.ok()) << http.status();
     http_ = *std::move(http);
     thread_ = std::thread([this] { io_.run(); });
