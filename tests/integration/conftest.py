@@ -13,6 +13,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent), str(pathlib.Path(_
 
 from harness import Api, Cluster, find_build_directory, find_server  # noqa: E402
 from harness.agent import Agent  # noqa: E402
+from harness.gossip import Pool  # noqa: E402
 from harness.namespaces import available  # noqa: E402
 
 CLONE_NEWNET = 0x40000000
@@ -83,6 +84,15 @@ def agent(cli, cluster):
     yield running
     print(running.log() if (running.path / "log").exists() else "")
     running.close()
+
+
+@pytest.fixture
+def pool(cli):
+    """For agents that gossip. It has none yet."""
+    with Pool(cli) as agents:
+        yield agents
+        for each in agents.agents:
+            print(each.address, each.log() if (each.path / "log").exists() else "", sep="\n")
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -12,6 +12,7 @@ import pytest
 from harness import wait_until
 from harness.agent import SECONDS
 from harness.cluster import free_port
+from harness.gossip import call
 
 NAME = "acme/prod/proxy"
 WEB = "{{#CAIRN_SERVICE_web}}{{CAIRN_HOST_PORT}};{{/CAIRN_SERVICE_web}}"
@@ -166,6 +167,23 @@ listen web
 
 
 def test_haproxy_loses_no_request_while_an_instance_drains(agent):
+    drain_behind_haproxy(
+        agent,
+        register=lambda name, address: cairn(agent, "service", "register", "web", address, "--id", name),
+        drain=lambda name, _: cairn(agent, "service", "drain", "web", name),
+    )
+
+
+def test_haproxy_loses_no_request_while_an_instance_drains_by_gossip(pool):
+    owner = pool.add()
+    drain_behind_haproxy(
+        pool.add(start=False),
+        register=lambda name, address: owner.register("web", address, id=name),
+        drain=lambda name, address: owner.register("web", address, id=name, state="draining"),
+    )
+
+
+def drain_behind_haproxy(agent, register, drain):
     port = free_port()
     pid_file = agent.path / "haproxy.pid"
     reload = agent.path / "reload"
@@ -190,7 +208,7 @@ def test_haproxy_loses_no_request_while_an_instance_drains(agent):
         stays, drains = Backend(), Backend()
         for name, backend in ("stays", stays), ("drains", drains):
             stack.callback(backend.stop)
-            cairn(agent, "service", "register", "web", f"127.0.0.1:{backend.server_port}", "--id", name)
+            register(name, f"127.0.0.1:{backend.server_port}")
         agent.start()
         agent.wait_for_log("file in place")
         command = ["/usr/sbin/haproxy", "-W", "-db", "-f", str(target)]
@@ -205,9 +223,31 @@ def test_haproxy_loses_no_request_while_an_instance_drains(agent):
         stack.callback(client.join)
         stack.callback(finished.set)
         wait_until(lambda: len(answers) > 100 and len(set(answers)) == 2, SECONDS, "answers of both instances")
-        cairn(agent, "service", "drain", "web", "drains")
+        drain("drains", f"127.0.0.1:{drains.server_port}")
         wait_until(lambda: set(answers[-50:]) == {stays.server_port}, SECONDS, "answers of one instance only")
         drains.stop()
         count = len(answers)
         wait_until(lambda: len(answers) > count + 100, SECONDS, "answers after the instance has stopped")
     assert failures == []
+
+
+def test_with_a_cluster_the_agent_answers_for_watched_services_and_does_not_gossip(agent):
+    dns_port = free_port()
+    agent.write(f"watch: [web]\ndns: 127.0.0.1:{dns_port}\ndns-domain: site\n")
+    agent.start()
+
+    def dig(*question):
+        command = ["dig", "@127.0.0.1", "-p", str(dns_port), *question]
+        return subprocess.run(command, capture_output=True, text=True, check=True).stdout
+
+    cairn(agent, "service", "register", "web", "10.0.0.1:80", "--id", "a")
+    wait_until(lambda: dig("+short", "web.service.site") == "10.0.0.1\n", SECONDS, "the address")
+    _, answer, headers = call(agent.port, "GET", "/discover/web")
+    assert (answer, headers["X-Cairn-Source"]) == ({"address": "10.0.0.1:80"}, "registry")
+    cairn(agent, "service", "drain", "web", "a")
+    wait_until(lambda: dig("+short", "web.service.site") == "", SECONDS, "no address")
+    assert "SERVFAIL" in dig("other.service.site")
+    assert call(agent.port, "POST", "/register", {"name": "web", "address": "10.0.0.2"})[0] == 405
+    assert call(agent.port, "GET", "/gossip/members")[0] == 404
+    sockets = subprocess.run(["ss", "-Hanup"], capture_output=True, text=True, check=True).stdout.splitlines()
+    assert [line.split()[3] for line in sockets if f"pid={agent.process.pid}," in line] == [f"127.0.0.1:{dns_port}"]
