@@ -7,6 +7,16 @@ listen: 127.0.0.1:8501
 # What is watched is kept here, for a start while the cluster is away.
 snapshot-dir: /var/lib/cairn-agent
 
+# Answers DNS queries about the watched services.
+# dns: 127.0.0.1:8600
+
+# Without a cluster, agents find each other's services by gossip (docs/gossip.md).
+# cluster: none
+# gossip:
+#   listen: 10.0.0.7:7380
+#   key-file: /etc/cairn/gossip.key
+#   join: [10.0.0.8, 10.0.0.9]
+
 services:
   - service: compute
     address: 10.0.0.7:5000        # as others reach it

@@ -140,7 +140,7 @@ void ReadSeconds(YamlSection& section, const std::string& key, uint32_t least, u
 
 v1::Instance ReadInstance(YamlSection& section, ServiceOrigin origin) {
   v1::Instance instance;
-  instance.set_namespace_(section.Text("namespace", "default"));
+  instance.set_namespace_(std::string(server::NamespaceOrDefault(section.Text("namespace"))));
   const bool uses_name = origin == ServiceOrigin::kRequest && !section.Has("service");
   instance.set_service(section.RequiredText(uses_name ? "name" : "service"));
   if (const absl::Status parsed = client::ParseAddress(section.RequiredText("address"), &instance);

@@ -228,7 +228,7 @@ void Node::Dispatch(const Message& message) {
     case Message::kPull:
       return run.pulls.OnPull(message);
     case Message::kPart:
-      return run.pulls.OnPart(message.part());
+      return run.pulls.OnPart(message, now_);
     case Message::KIND_NOT_SET:
       return;
   }

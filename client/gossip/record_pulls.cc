@@ -9,6 +9,8 @@ namespace {
 
 constexpr size_t kMostRunningPulls = 8;
 constexpr Millis kPullTimeout = 300;
+// Parts are sent together, so one that is this late is lost.
+constexpr Millis kPartTimeout = 50;
 // After these attempts the pull makes room for a waiting one.
 constexpr int kPullAttempts = 6;
 
@@ -95,7 +97,8 @@ void RecordPulls::OnPull(const Message& message) {
   }
 }
 
-void RecordPulls::OnPart(const Part& part) {
+void RecordPulls::OnPart(const Message& message, Millis now) {
+  const Part& part = message.part();
   const auto found = running_.find(part.agent());
   if (found == running_.end() || found->second.digest != part.digest()) return;
   Running& pull = found->second;
@@ -106,9 +109,16 @@ void RecordPulls::OnPart(const Part& part) {
   }
   pull.record.replace(offset, part.data().size(), part.data());
   pull.missing_parts &= ~(1U << part.index());
-  if (pull.missing_parts != 0) return;
+  if (pull.missing_parts != 0) {
+    // The sender has the record, so it is asked for the rest.
+    pull.wish.source = message.from();
+    pull.attempts = 0;
+    pull.ask_at = now + kPartTimeout;
+    return;
+  }
   if (HashOf(pull.record) != pull.digest) {
     pull.missing_parts = (1U << PartsOf(pull.record.size())) - 1;
+    pull.attempts = 1;
     return;
   }
   if (const Member* member = Lacking(part.agent()); member != nullptr && member->digest == pull.digest) {

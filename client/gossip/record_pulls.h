@@ -27,7 +27,7 @@ class RecordPulls {
   void Advance(Millis now);
 
   void OnPull(const Message& message);
-  void OnPart(const Part& part);
+  void OnPart(const Message& message, Millis now);
 
   bool idle() const { return waiting_.empty() && running_.empty(); }
 

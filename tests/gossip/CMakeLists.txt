@@ -1,4 +1,4 @@
-# Agents that gossip, on virtual time. tests/README.md says how to run other seeds.
+# Agents that gossip, on virtual time.
 cairn_library(cairn_simulated_pool SOURCES simulated_pool.cc LINK cairn_gossip)
 cairn_test(gossip_test
   SOURCES messages_test.cc seal_test.cc targets_test.cc traps_test.cc

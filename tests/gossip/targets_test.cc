@@ -65,7 +65,7 @@ TEST_P(Targets, AChangeReaches99PercentInTwoSeconds) {
   const Millis largest = SlowestChange(kMostRecordBytes);
   std::cout << "99% have a change after " << small << " ms, and one of 16 KiB after " << largest << " ms\n";
   EXPECT_LE(small, 2 * kSecond);
-  EXPECT_LT(largest, kNever);
+  EXPECT_LE(largest, 2 * kSecond);
 }
 
 TEST_P(Targets, PicksAvoidACrashInFiveSecondsAndAllSeeItIn25) {

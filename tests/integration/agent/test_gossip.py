@@ -30,7 +30,7 @@ def test_every_agent_answers_for_a_service_by_http_and_dns(pool):
     first, second, third = pool.add(), pool.add(), pool.add("services: [{service: db, address: 10.0.0.9:5432}]")
     pool.wait_until_known()
     assert first.register("web", "10.0.0.7:80", weight=3) == {"name": "web", "address": "10.0.0.7:80"}
-    second.register("web", "[fd00::8]:81", tags=["canary"])
+    second.register("web", "[fd00::8]:81", tags=["canary"], namespace="")
     wait_for_healthy(third, "web", ["10.0.0.7:80", "fd00::8/81"])
     assert first.ids("db") == ["10.0.0.9:5432"]
     assert third.ids("web", "&tags=canary") == ["fd00::8/81"]
@@ -48,7 +48,7 @@ def test_every_agent_answers_for_a_service_by_http_and_dns(pool):
     assert rows[0] == ["AGENT", "STATE", "INSTANCES", "SERVICES"]
     assert [third.address, "(this)", "alive", "1", "db"] in rows
     assert [first.address, "alive", "1", "web"] in rows
-    assert len(json.loads(members_command(third, "--format", "json").stdout)["members"]) == 3
+    assert len(json.loads(members_command(third, "--output", "json").stdout)["members"]) == 3
 
     # An agent changes only its own instances.
     assert third.call("DELETE", "/unregister/web")[0] == 404
