@@ -8,12 +8,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
 #include "client/agent/gossip_record.h"
 #include "client/gossip/wire.h"
-#include "client/snapshot_envelope.h"
 
 namespace cairn::agent {
 namespace {
@@ -22,13 +19,8 @@ using boost::asio::ip::udp;
 using gossip::Millis;
 
 constexpr Millis kLongestWaitForChecks = 2 * gossip::kSecond;
-constexpr Millis kLookupInterval = 30 * gossip::kSecond;
-constexpr Millis kLookupIntervalWhileAlone = 2 * gossip::kSecond;
-constexpr Millis kSaveInterval = 2 * gossip::kSecond;
 constexpr Millis kFirstAloneWarning = 5 * gossip::kSecond;
-constexpr size_t kRememberedPeers = 32;
 constexpr int kGossipReceiveBufferBytes = 1 << 20;
-constexpr client::SnapshotFormat kPeersFormat{"CAIRNGPE", 1, "list of peers"};
 
 // Unlike the steady clock, this one counts the time in which the machine sleeps.
 Millis BootTime() {
@@ -44,22 +36,19 @@ gossip::NodeOptions NodeOptionsOf(const GossipConfig& config) {
           .first_version = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixMillis(absl::Now())))};
 }
 
-std::string JoinKey(const HostPort& address) { return absl::StrCat(address.host, ":", address.port); }
-
 }  // namespace
 
 GossipLink::GossipLink(boost::asio::io_context& io, AgentLog& log, const GossipConfig& config,
                        const std::string& snapshot_dir, std::function<void()> on_change)
     : log_(log),
       config_(config),
-      peers_file_(snapshot_dir.empty() ? "" : snapshot_dir + "/peers.gossip"),
       on_change_(std::move(on_change)),
       started_at_(BootTime()),
       seal_(config.id, config.keys),
       node_(NodeOptionsOf(config), started_at_),
       pool_(log),
+      contacts_(io, log, node_, snapshot_dir),
       socket_(io),
-      resolver_(io),
       tick_timer_(io),
       stop_timer_(io),
       next_alone_warning_(started_at_ + kFirstAloneWarning) {}
@@ -72,13 +61,12 @@ absl::Status GossipLink::Listen() {
   if (!error) socket_.bind(endpoint, error);
   if (!error) socket_.non_blocking(true, error);
   if (error) {
-    return absl::UnavailableError(absl::StrCat("cannot gossip on ", JoinKey(config_.listen), ": ",
-                                               error.message(), "; give gossip another listen: …"));
+    return absl::UnavailableError(absl::StrCat("cannot gossip on ", config_.listen.host, ":",
+                                               config_.listen.port, ": ", error.message(),
+                                               "; give gossip another listen: …"));
   }
   // The kernel lowers the size to its own limit.
   socket_.set_option(udp::socket::receive_buffer_size(kGossipReceiveBufferBytes), error);
-  LoadPeers();
-  ResolveJoin();
   pool_.Update(node_);
   ScheduleTick();
   log_.Info("gossiping", {{"address", config_.id}});
@@ -88,7 +76,7 @@ absl::Status GossipLink::Listen() {
 void GossipLink::Apply(const GossipConfig& config) {
   config_ = config;
   seal_.SetKeys(config.keys);
-  ResolveJoin();
+  contacts_.SetJoin(config.join);
 }
 
 void GossipLink::Announce(const std::vector<v1::Instance>& instances) {
@@ -126,10 +114,9 @@ void GossipLink::Tick() {
   const Millis now = BootTime();
   if (now - started_at_ >= kLongestWaitForChecks) BeginGossip();
   if (!is_gossiping_) return;
+  contacts_.Tick(now);
   node_.Tick(now);
   Flush();
-  if (now >= next_lookup_) ResolveJoin();
-  if (peers_changed_ && now >= next_save_) SavePeers();
   if (now >= next_alone_warning_ && !node_.ready() && !config_.join.empty() &&
       node_.table().peer_count() == 0) {
     log_.Warn("no agent under join answers: check the addresses, the key, and that UDP passes both ways");
@@ -181,83 +168,7 @@ void GossipLink::Flush() {
     counts_.sent_bytes += socket_.send_to(boost::asio::buffer(datagram), endpoint, 0, error);
     counts_.sent_datagrams += error ? 0 : 1;
   }
-  if (!pool_.Update(node_)) return;
-  peers_changed_ = true;
-  on_change_();
-}
-
-void GossipLink::ResolveJoin() {
-  next_lookup_ = BootTime() + (node_.table().peer_count() == 0 ? kLookupIntervalWhileAlone : kLookupInterval);
-  const bool is_looking_up = lookups_ > 0;
-  for (const HostPort& address : config_.join) {
-    if (std::optional<std::string> id = gossip::IdOf({address.host, address.port})) {
-      resolved_[JoinKey(address)] = {*std::move(id)};
-      continue;
-    }
-    if (is_looking_up) continue;
-    ++lookups_;
-    const udp protocol = config_.id.starts_with('[') ? udp::v6() : udp::v4();
-    resolver_.async_resolve(
-        protocol, address.host, absl::StrCat(address.port), udp::resolver::numeric_service,
-        [this, address, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error,
-                                                             const udp::resolver::results_type& results) {
-          if (alive.expired()) return;
-          --lookups_;
-          if (error) return;  // The last addresses stay.
-          std::vector<std::string> ids;
-          for (const auto& result : results) {
-            std::optional<std::string> id =
-                gossip::IdOf({result.endpoint().address().to_string(), address.port});
-            if (id) ids.push_back(*std::move(id));
-          }
-          std::ranges::sort(ids);
-          resolved_[JoinKey(address)] = std::move(ids);
-          UpdateContacts();
-        });
-  }
-  UpdateContacts();
-}
-
-void GossipLink::UpdateContacts() {
-  std::vector<std::string> join;
-  for (const HostPort& address : config_.join) {
-    const std::vector<std::string>& ids = resolved_[JoinKey(address)];
-    join.insert(join.end(), ids.begin(), ids.end());
-    // Flush sends nothing to a name. It stays in the list, so that the node does not take itself for the
-    // first.
-    if (ids.empty()) join.push_back(JoinKey(address));
-  }
-  node_.SetContacts(std::move(join), saved_peers_);
-}
-
-void GossipLink::LoadPeers() {
-  if (peers_file_.empty()) return;
-  const absl::StatusOr<client::SnapshotEnvelope> file =
-      client::ReadSnapshotEnvelope(peers_file_, kPeersFormat, "");
-  if (file.ok()) {
-    saved_peers_ = absl::StrSplit(file->content, '\n', absl::SkipEmpty());
-  } else if (!absl::IsNotFound(file.status())) {
-    log_.Warn("the list of peers cannot be read, and will be written again", {{"file", peers_file_}});
-  }
-}
-
-void GossipLink::SavePeers() {
-  peers_changed_ = false;
-  next_save_ = BootTime() + kSaveInterval;
-  std::vector<std::string> peers;
-  // Lost peers fill the free places, because they may return while this agent is down.
-  for (const bool live : {true, false}) {
-    node_.table().ForEach([&](const gossip::Member& member) {
-      if (member.IsLive() == live && member.id != config_.id && peers.size() < kRememberedPeers)
-        peers.push_back(member.id);
-    });
-  }
-  std::ranges::sort(peers);
-  if (peers_file_.empty() || peers.empty() || peers == saved_peers_) return;
-  saved_peers_ = std::move(peers);
-  const absl::Status saved = client::WriteSnapshotEnvelope(
-      peers_file_, kPeersFormat, {absl::Now(), "", absl::StrJoin(saved_peers_, "\n")});
-  if (!saved.ok()) log_.Warn("the list of peers cannot be written", {{"error", saved}});
+  if (pool_.Update(node_)) on_change_();
 }
 
 client::Json GossipLink::Report() const {

@@ -9,7 +9,6 @@
 #include <array>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +19,7 @@
 #include "boost/asio/steady_timer.hpp"
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
+#include "client/agent/gossip_contacts.h"
 #include "client/agent/gossip_pool.h"
 #include "client/gossip/node.h"
 #include "client/gossip/seal.h"
@@ -29,14 +29,12 @@ namespace cairn::agent {
 
 class GossipLink {
  public:
-  // It remembers some peers in `snapshot_dir`, so that an agent without `join` finds the pool after a
-  // restart.
   GossipLink(boost::asio::io_context& io, AgentLog& log, const GossipConfig& config,
              const std::string& snapshot_dir, std::function<void()> on_change);
 
   // UNAVAILABLE if the port cannot be used.
   absl::Status Listen();
-  // Takes new keys and `join` addresses.
+  // Takes the keys and the `join` addresses. Call it after Listen, and after each reload.
   void Apply(const GossipConfig& config);
 
   // The agent stays silent for up to two seconds after its start while instances are STARTING. A restart
@@ -64,33 +62,22 @@ class GossipLink {
   void AwaitDatagram();
   void Take(std::string_view datagram);
   void Flush();
-  void ResolveJoin();
-  void UpdateContacts();
-  void LoadPeers();
-  void SavePeers();
 
   AgentLog& log_;
   GossipConfig config_;
-  const std::string peers_file_;
   const std::function<void()> on_change_;
   const gossip::Millis started_at_;
   gossip::Seal seal_;
   gossip::Node node_;
   GossipPool pool_;
+  GossipContacts contacts_;
   boost::asio::ip::udp::socket socket_;
-  boost::asio::ip::udp::resolver resolver_;
   boost::asio::steady_timer tick_timer_;
   boost::asio::steady_timer stop_timer_;
   // One byte more than any valid datagram, so that a longer one shows.
   std::array<char, gossip::kDatagramBytes + 1> buffer_{};
   boost::asio::ip::udp::endpoint source_;
   bool is_gossiping_ = false;
-  std::map<std::string, std::vector<std::string>> resolved_;  // the ids behind each HOST:PORT of `join`
-  size_t lookups_ = 0;
-  std::vector<std::string> saved_peers_;
-  bool peers_changed_ = false;
-  gossip::Millis next_lookup_ = 0;
-  gossip::Millis next_save_ = 0;
   gossip::Millis next_alone_warning_;
   gossip::Millis next_datagram_warning_ = 0;
   Counts counts_;

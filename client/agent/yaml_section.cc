@@ -1,5 +1,8 @@
 #include "client/agent/yaml_section.h"
 
+#include <cerrno>
+#include <cstring>
+#include <fstream>
 #include <optional>
 
 #include "absl/strings/numbers.h"
@@ -113,6 +116,19 @@ void YamlSection::RefuseOthers() {
     file_.Fail(pair.key_position, absl::StrCat(what_, ": there is no setting '", formats::Shown(pair.key),
                                                "', there are: ", absl::StrJoin(asked_, ", ")));
   }
+}
+
+absl::StatusOr<std::string> ReadBounded(const std::string& file, size_t most) {
+  errno = 0;
+  std::ifstream stream(file, std::ios::binary);
+  std::string text(most + 1, '\0');
+  stream.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!stream.is_open() || stream.bad()) {
+    return absl::NotFoundError(
+        absl::StrCat("cannot read ", file, ": ", std::strerror(errno != 0 ? errno : EIO)));
+  }
+  text.resize(static_cast<size_t>(stream.gcount()));
+  return text;
 }
 
 }  // namespace cairn::agent

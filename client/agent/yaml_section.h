@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/formats/document.h"
 
@@ -68,6 +69,9 @@ class YamlSection {
   const std::string what_;
   std::set<std::string> asked_;
 };
+
+// At most `most` bytes and one more: then there are too many. NOT_FOUND: with the reason.
+absl::StatusOr<std::string> ReadBounded(const std::string& file, size_t most);
 
 }  // namespace cairn::agent
 

@@ -99,7 +99,7 @@ def test_on_stop_keeps_or_drains_until_the_agent_counts_as_dead(pool):
     first, second = pool.add(), pool.add(f"services: [{services}]")
     wait_for_healthy(first, "web", ["deregister", "drain", "keep"])
     second.process.terminate()
-    wait_until(lambda: first.ids("web") == ["drain", "keep"] and first.healthy("web") == ["keep"], SECONDS, "the last record")
+    wait_until(lambda: (first.ids("web"), first.healthy("web")) == (["drain", "keep"], ["keep"]), SECONDS, "the stop")
     wait_until(lambda: first.ids("web") == [], 2 * SECONDS, "the end of the instances")
 
 

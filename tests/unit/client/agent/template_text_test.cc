@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/agent/template_services.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 
@@ -131,6 +132,12 @@ TEST(TemplateTextTest, DepthAndModifiersAreLimited) {
   }
   EXPECT_EQ(*Render("{{a:j:j:j:j}}{{\"a:b:c:d:e:f\"}}{{!::::::}}", release), "12");
   EXPECT_THAT(Render("{{a:j:j:j:j:j}}", release).status().message(), HasSubstr("more than 4 modifiers"));
+}
+
+TEST(InstanceValueTest, CannotAddALineToAFile) {
+  v1::Instance instance;
+  (*instance.mutable_metadata())["rack"] = "12\r\n  server other 10.0.0.9:80";
+  EXPECT_EQ(InstanceValue(instance, "CAIRN_META_rack"), "12__  server other 10.0.0.9:80");
 }
 
 }  // namespace

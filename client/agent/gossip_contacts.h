@@ -1,0 +1,54 @@
+// Gives the gossip state machine the addresses that it starts from: those of `join`, and peers of the last
+// run. An agent without `join` finds the pool again by the latter.
+//
+// Thread safety: the thread that runs the io_context. It borrows what it is given.
+
+#ifndef CAIRN_CLIENT_AGENT_GOSSIP_CONTACTS_H_
+#define CAIRN_CLIENT_AGENT_GOSSIP_CONTACTS_H_
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "boost/asio/io_context.hpp"
+#include "boost/asio/ip/udp.hpp"
+#include "client/agent/agent_config.h"
+#include "client/agent/agent_log.h"
+#include "client/gossip/node.h"
+
+namespace cairn::agent {
+
+class GossipContacts {
+ public:
+  // Peers are not remembered if `snapshot_dir` is empty.
+  GossipContacts(boost::asio::io_context& io, AgentLog& log, gossip::Node& node,
+                 const std::string& snapshot_dir);
+
+  void SetJoin(std::vector<HostPort> join);
+  // Looks up names again and saves the peers, when that is due.
+  void Tick(gossip::Millis now);
+
+ private:
+  void LookUp(const HostPort& address);
+  void UpdateNode();
+  // Returns false after an error.
+  bool SavePeers();
+
+  AgentLog& log_;
+  gossip::Node& node_;
+  const std::string peers_file_;
+  boost::asio::ip::udp::resolver resolver_;
+  std::vector<HostPort> join_;
+  std::map<std::string, std::vector<std::string>> resolved_;  // the ids behind each NAME:PORT of `join`
+  size_t running_lookups_ = 0;
+  std::vector<std::string> saved_peers_;
+  gossip::Millis next_lookup_ = 0;
+  gossip::Millis next_save_ = 0;
+  // A handler may run after the destructor.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::agent
+
+#endif  // CAIRN_CLIENT_AGENT_GOSSIP_CONTACTS_H_

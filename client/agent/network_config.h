@@ -1,0 +1,20 @@
+// Reads the settings for gossip and DNS from the agent's file. Errors go to the YamlFile.
+//
+// Thread safety: free functions.
+
+#ifndef CAIRN_CLIENT_AGENT_NETWORK_CONFIG_H_
+#define CAIRN_CLIENT_AGENT_NETWORK_CONFIG_H_
+
+#include "client/agent/agent_config.h"
+#include "client/agent/yaml_section.h"
+
+namespace cairn::agent {
+
+// Reads `cluster` and `gossip`. `section` is the section of `root`.
+void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config);
+// Reads `dns` and `dns-domain`.
+void ReadDns(YamlSection& section, AgentConfig* config);
+
+}  // namespace cairn::agent
+
+#endif  // CAIRN_CLIENT_AGENT_NETWORK_CONFIG_H_
