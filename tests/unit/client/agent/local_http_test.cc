@@ -115,7 +115,7 @@ class NoDescriptors {
 
 TEST(LocalHttpAloneTest, WithoutDescriptorsItWaitsForSome) {
   boost::asio::io_context io;
-  auto http = LocalHttp::Listen(io, "127.0.0.1", 0, nullptr);
+  auto http = LocalHttp::Listen(io, "127.0.0.1", 0, LocalHttp::Methods::kOnlyGet, nullptr);
   ASSERT_TRUE(http.ok()) << http.status();
   tcp::socket socket(io, tcp::v4());
   {
@@ -140,7 +140,8 @@ TEST(LocalHttpAloneTest, WithoutDescriptorsItWaitsForSome) {
 }
 
 TEST_F(LocalHttpTest, APortThatIsTakenIsAnError) {
-  const auto second = LocalHttp::Listen(peer_, "127.0.0.1", http_->port(), nullptr);
+  const auto second =
+      LocalHttp::Listen(peer_, "127.0.0.1", http_->port(), LocalHttp::Methods::kOnlyGet, nullptr);
   EXPECT_TRUE(absl::IsUnavailable(second.status()));
   EXPECT_THAT(std::string(second.status().message()), HasSubstr("in use"));
 }
