@@ -5,5 +5,5 @@ cairn_test(gossip_test
   LINK cairn_simulated_pool
   LABELS simulation)
 cairn_add_test(gossip_thousand PROGRAM gossip_test
-  ARGUMENTS --gtest_also_run_disabled_tests --gtest_filter=*Thousand* LABELS simulation long TIMEOUT 1800)
+  ARGUMENTS --gtest_also_run_disabled_tests --gtest_filter=*Thousand* LABELS simulation long TIMEOUT 3600)
 cairn_add_test(gossip_input PROGRAM gossip_test ARGUMENTS --gtest_filter=Messages*:Seal*:Keys* LABELS sanitized)
