@@ -57,16 +57,16 @@ absl::Status GossipLink::Listen() {
   boost::system::error_code error;
   const udp::endpoint endpoint(boost::asio::ip::make_address(config_.listen.host, error),
                                config_.listen.port);
-  if (!error) socket_.open(endpoint.protocol(), error);
-  if (!error) socket_.bind(endpoint, error);
-  if (!error) socket_.non_blocking(true, error);
+  if (!error) error = socket_.open(endpoint.protocol(), error);
+  if (!error) error = socket_.bind(endpoint, error);
+  if (!error) error = socket_.non_blocking(true, error);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot gossip on ", config_.listen.host, ":",
                                                config_.listen.port, ": ", error.message(),
                                                "; give gossip another listen: …"));
   }
   // The kernel lowers the size to its own limit.
-  socket_.set_option(udp::socket::receive_buffer_size(kGossipReceiveBufferBytes), error);
+  error = socket_.set_option(udp::socket::receive_buffer_size(kGossipReceiveBufferBytes), error);
   pool_.Update(node_);
   ScheduleTick();
   log_.Info("gossiping", {{"address", config_.id}});

@@ -45,12 +45,12 @@ absl::Status LocalDns::Listen() {
   const boost::asio::ip::tcp::endpoint tcp_endpoint(ip, address_.port);
   boost::asio::ip::udp::socket socket(acceptor_.get_executor());
   boost::system::error_code error;
-  socket.open(udp_endpoint.protocol(), error);
-  if (!error) socket.bind(udp_endpoint, error);
-  if (!error) acceptor_.open(tcp_endpoint.protocol(), error);
-  if (!error) acceptor_.set_option(boost::asio::socket_base::reuse_address(true), error);
-  if (!error) acceptor_.bind(tcp_endpoint, error);
-  if (!error) acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
+  error = socket.open(udp_endpoint.protocol(), error);
+  if (!error) error = socket.bind(udp_endpoint, error);
+  if (!error) error = acceptor_.open(tcp_endpoint.protocol(), error);
+  if (!error) error = acceptor_.set_option(boost::asio::socket_base::reuse_address(true), error);
+  if (!error) error = acceptor_.bind(tcp_endpoint, error);
+  if (!error) error = acceptor_.listen(boost::asio::socket_base::max_listen_connections, error);
   if (error) {
     return absl::UnavailableError(absl::StrCat("cannot answer DNS on ", address_.host, ":", address_.port,
                                                ": ", error.message(), "; give it another address by dns: …"));
