@@ -19,7 +19,7 @@ using boost::asio::ip::udp;
 using gossip::Millis;
 
 constexpr Millis kLongestWaitForChecks = 2 * gossip::kSecond;
-constexpr Millis kFirstAloneWarning = 5 * gossip::kSecond;
+constexpr Millis kFirstAloneWarning = 6 * gossip::kSecond;  // the first agent of a pool is ready by then
 constexpr int kGossipReceiveBufferBytes = 1 << 20;
 
 // Unlike the steady clock, this one counts the time in which the machine sleeps.
@@ -117,9 +117,8 @@ void GossipLink::Tick() {
   contacts_.Tick(now);
   node_.Tick(now);
   Flush();
-  if (now >= next_alone_warning_ && !node_.ready() && !config_.join.empty() &&
-      node_.table().peer_count() == 0) {
-    log_.Warn("no agent under join answers: check the addresses, the key, and that UDP passes both ways");
+  if (now >= next_alone_warning_ && !node_.ready() && node_.table().peer_count() == 0) {
+    log_.Warn("no other agent answers: check join, the key, and that UDP passes both ways");
     next_alone_warning_ = now + gossip::kMinute;
   }
 }

@@ -15,6 +15,8 @@ namespace {
 
 // If no peer knows the pool, as when all start together, it is complete after this time without a newcomer.
 constexpr Millis kSettleTime = 5 * kSecond;
+// An agent whose former peers do not answer may be cut off. It must not take its own list for the whole.
+constexpr Millis kWaitForRemembered = 15 * kMinute;
 // A gap between two calls that shows that the process did not run.
 constexpr Millis kShortPause = 400;
 constexpr size_t kContactsWhileAlone = 4;
@@ -184,8 +186,10 @@ void Node::ContactMissing() {
 
 void Node::UpdateReady() {
   Run& run = *run_;
-  const bool has_asked_enough = run.repairs.has_completed() || (join_.empty() && run.table.peer_count() == 0);
-  const bool is_settled = has_asked_enough && now_ - run.grown_at >= kSettleTime;
+  const Millis quiet = now_ - run.grown_at;
+  const bool is_first =
+      join_.empty() && run.table.peer_count() == 0 && (remembered_.empty() || quiet >= kWaitForRemembered);
+  const bool is_settled = (run.repairs.has_completed() || is_first) && quiet >= kSettleTime;
   run.ready = (run.repairs.has_learnt_pool() || is_settled) && run.pulls.idle();
   if (run.ready || run.repairs.has_learnt_pool()) return;
   for (const Member* peer : run.table.RandomPeers(1, random_)) run.repairs.Start(peer->id, peer->run, now_);

@@ -141,7 +141,7 @@ def test_nothing_is_rendered_or_denied_before_the_pool_is_known(pool):
     second.write(f"watch: [web]\nfiles: [{json.dumps(file)}]")
     second.start()
     second.register("web", "10.0.0.2:80")
-    second.wait_for_log("no agent under join answers")
+    second.wait_for_log("no other agent answers")
     assert not target.exists()
     assert second.call("GET", "/discover/other")[0] == 503
     assert "SERVFAIL" in second.dig("other.service.cairn")
@@ -152,6 +152,18 @@ def test_nothing_is_rendered_or_denied_before_the_pool_is_known(pool):
     wait_until(lambda: history.read_text() == "10.0.0.1:80;10.0.0.2:80;\n", SECONDS, "only the whole list")
     first.stop()
     wait_until(lambda: target.read_text() == "10.0.0.2:80;\n", SECONDS, "the list without the first agent")
+
+
+def test_an_agent_without_join_waits_for_the_peers_of_its_last_run(pool):
+    first, second = pool.add(), pool.add("services: [{service: web, address: 10.0.0.2:80}]")
+    wait_until((first.path / "snapshots" / "peers.gossip").exists, SECONDS, "the list of peers")
+    for agent in first, second:
+        agent.stop(signal.SIGKILL)
+    first.start()
+    first.wait_for_log("no other agent answers")
+    assert first.ids("web") is None
+    second.start()
+    wait_for_healthy(first, "web", ["10.0.0.2:80"])
 
 
 def test_keys_rotate_without_a_restart(pool):
