@@ -1,5 +1,6 @@
 #include "client/agent/agent.h"
 
+#include <chrono>
 #include <filesystem>
 #include <system_error>
 #include <utility>
@@ -9,6 +10,9 @@
 
 namespace cairn::agent {
 namespace {
+
+// A watch reports changes, but not that it has fallen silent or is current again.
+constexpr std::chrono::milliseconds kFallbackInterval{100};
 
 absl::Status MakeDirectory(const std::string& path) {
   if (path.empty()) return absl::OkStatus();
@@ -27,26 +31,26 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
       listen_host_(config.listen_host),
       listen_port_(config.listen_port),
       snapshot_dir_(config.snapshot_dir),
+      has_cluster_(config.has_cluster),
       dns_config_(config.dns),
       registry_(client),
       gossip_(config.gossip ? std::make_unique<GossipLink>(io, log, *config.gossip, config.snapshot_dir,
                                                            [this] { InstancesChanged(); })
                             : nullptr),
-      services_(io, gossip_ == nullptr ? &registry_ : nullptr, log,
-                [this] {
-                  if (gossip_ != nullptr) gossip_->Announce(services_.Instances());
-                }),
-      registrations_(gossip_ == nullptr
-                         ? nullptr
-                         : std::make_unique<Registrations>(services_, log, config.snapshot_dir)),
-      watched_(client, gossip_ == nullptr ? nullptr : &gossip_->pool(), log, config.snapshot_dir,
+      services_(io, has_cluster_ ? &registry_ : nullptr, log, [this] { Announce(); }),
+      registrations_(has_cluster_ ? nullptr
+                                  : std::make_unique<Registrations>(services_, log, config.snapshot_dir)),
+      watched_(client, gossip_ == nullptr ? nullptr : &gossip_->pool(), log, config,
                [this, &io, alive = std::weak_ptr<bool>(alive_)] {
                  boost::asio::post(io, [this, alive] {
-                   if (!alive.expired()) InstancesChanged();
+                   if (alive.expired()) return;
+                   InstancesChanged();
+                   Announce();
                  });
                }),
       files_(client, log, config.snapshot_dir),
-      api_(services_, watched_, files_, gossip_.get(), registrations_.get()) {}
+      api_(services_, watched_, files_, gossip_.get(), registrations_.get()),
+      fallback_timer_(io) {}
 
 absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io, client::Client& client,
                                                     AgentLog& log, const AgentConfig& config) {
@@ -56,6 +60,7 @@ absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io,
   if (status.ok() && agent->registrations_ != nullptr) status = agent->registrations_->Load();
   if (status.ok()) status = agent->Apply(config);
   if (!status.ok()) return status;
+  if (config.has_cluster && config.gossip) agent->ScheduleFallbackUpdate();
   return agent;
 }
 
@@ -63,7 +68,7 @@ absl::Status Agent::Listen() {
   if (listen_port_ != 0) {
     absl::StatusOr<std::unique_ptr<LocalHttp>> http =
         LocalHttp::Listen(io_, listen_host_, listen_port_,
-                          gossip_ == nullptr ? LocalHttp::Methods::kOnlyGet : LocalHttp::Methods::kAll,
+                          has_cluster_ ? LocalHttp::Methods::kOnlyGet : LocalHttp::Methods::kAll,
                           [this](const LocalRequest& request) { return api_.Answer(request); });
     if (!http.ok()) return http.status();
     http_ = *std::move(http);
@@ -84,7 +89,8 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
   if (config.listen_host != listen_host_ || config.listen_port != listen_port_) return changed("listen");
   if (config.snapshot_dir != snapshot_dir_) return changed("snapshot-dir");
   if (config.dns != dns_config_) return changed("dns or dns-domain");
-  if (config.gossip.has_value() != (gossip_ != nullptr)) return changed("cluster");
+  if (config.has_cluster != has_cluster_) return changed("cluster");
+  if (config.gossip.has_value() != (gossip_ != nullptr)) return changed("the use of gossip");
   if (config.gossip &&
       (config.gossip->listen != gossip_->config().listen || config.gossip->id != gossip_->config().id)) {
     return changed("the address of gossip");
@@ -94,20 +100,38 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
 
 absl::Status Agent::Apply(const AgentConfig& config) {
   if (absl::Status unchanged = CheckUnchanged(config); !unchanged.ok()) return unchanged;
-  if (config.gossip) {
-    if (absl::Status fits = registrations_->SetFileServices(config.services); !fits.ok()) return fits;
-    gossip_->Apply(*config.gossip);
-  } else {
-    watched_.Set(config.watches);
+  if (has_cluster_) {
+    watched_.Set(config.watches, config.services);
     services_.Set(config.services);
+  } else if (absl::Status fits = registrations_->SetFileServices(config.services); !fits.ok()) {
+    return fits;
   }
+  if (config.gossip) gossip_->Apply(*config.gossip);
   files_.Set(config.files);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();
   return absl::OkStatus();
 }
 
+void Agent::Announce() {
+  if (gossip_ == nullptr) return;
+  std::vector<v1::Instance> instances = services_.Instances();
+  watched_.ImposeStates(instances);
+  gossip_->Announce(instances);
+}
+
+void Agent::ScheduleFallbackUpdate() {
+  fallback_timer_.expires_after(kFallbackInterval);
+  fallback_timer_.async_wait(
+      [this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
+        if (error || alive.expired()) return;
+        if (watched_.UpdateFallbacks()) InstancesChanged();
+        ScheduleFallbackUpdate();
+      });
+}
+
 void Agent::InstancesChanged() {
+  watched_.UpdateFallbacks();
   if (dns_ != nullptr) dns_->NoteChange();
   // Changes that arrive together share one update.
   if (std::exchange(update_is_posted_, true)) return;
@@ -126,9 +150,13 @@ void Agent::Stop(std::function<void()> done) {
     http_.reset();
     dns_.reset();
     if (gossip_ == nullptr) return done();
-    const std::vector<v1::Instance> remaining = services_.Instances();
-    if (!remaining.empty()) gossip_->Announce(remaining);
-    gossip_->Stop(/*leave=*/remaining.empty(), done);
+    const bool leaves = services_.Instances().empty();
+    if (!leaves) Announce();
+    // The pool is told first, because the registry may be away and let the agent wait.
+    gossip_->Stop(leaves, [this, done] {
+      if (has_cluster_) services_.TakeLeave();
+      done();
+    });
   });
 }
 

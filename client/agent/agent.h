@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "boost/asio/io_context.hpp"
+#include "boost/asio/steady_timer.hpp"
 #include "client/agent/agent_config.h"
 #include "client/agent/agent_log.h"
 #include "client/agent/gossip_link.h"
@@ -53,17 +54,20 @@ class Agent {
   absl::Status Listen();
   absl::Status CheckUnchanged(const AgentConfig& config) const;
   void InstancesChanged();
+  void Announce();
+  void ScheduleFallbackUpdate();
 
   boost::asio::io_context& io_;
   AgentLog& log_;
   const std::string listen_host_;
   const uint16_t listen_port_;
   const std::string snapshot_dir_;
+  const bool has_cluster_;
   const std::optional<DnsConfig> dns_config_;
   // A handler that a watch has posted may run after the destructor.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   client::RegistryClient registry_;
-  const std::unique_ptr<GossipLink> gossip_;  // nullptr with a cluster
+  const std::unique_ptr<GossipLink> gossip_;  // may be nullptr
   LocalServices services_;
   const std::unique_ptr<Registrations> registrations_;  // nullptr with a cluster
   WatchedServices watched_;
@@ -71,6 +75,7 @@ class Agent {
   LocalApi api_;
   std::unique_ptr<LocalHttp> http_;
   std::unique_ptr<LocalDns> dns_;
+  boost::asio::steady_timer fallback_timer_;
   bool update_is_posted_ = false;
 };
 

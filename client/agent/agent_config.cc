@@ -34,7 +34,7 @@ constexpr absl::Duration kLongest = absl::Hours(24);
 constexpr size_t kMostClientIdBytes = 256;  // proto/cairn/v1/config.proto
 
 // Where the description of a service comes from.
-enum class ServiceOrigin : uint8_t { kFileWithCluster, kFileWithGossip, kRequest };
+enum class ServiceOrigin : uint8_t { kFileWithCluster, kFileWithoutCluster, kRequest };
 
 // "HOST:PORT", as an instance's address is written.
 bool ParseTarget(const std::string& text, std::string* host, uint16_t* port) {
@@ -330,7 +330,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   ReadSource(file, root, section, &config);
   ReadDns(section, &config);
   const ServiceOrigin origin =
-      config.gossip ? ServiceOrigin::kFileWithGossip : ServiceOrigin::kFileWithCluster;
+      config.has_cluster ? ServiceOrigin::kFileWithCluster : ServiceOrigin::kFileWithoutCluster;
   std::set<std::tuple<std::string, std::string, std::string>> names;
   section.Each("services", kMostServices, [&](const formats::Node& each) {
     config.services.push_back(ReadService(file, each, origin));
@@ -354,7 +354,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   std::set<std::string> targets;
   section.Each("files", kMostFiles, [&](const formats::Node& each) {
     config.files.push_back(ReadRenderedFile(file, each, config.watches));
-    if (config.gossip && !config.files.back().name_space.empty()) {
+    if (!config.has_cluster && !config.files.back().name_space.empty()) {
       file.Fail(each, "file: config needs a cluster, because gossip carries only instances");
     }
     if (!targets.insert(config.files.back().target).second) {

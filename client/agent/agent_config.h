@@ -66,7 +66,7 @@ struct ServiceConfig {
   v1::Instance instance;  // with namespace
   OnStop on_stop = OnStop::kDeregister;
   std::vector<CheckConfig> checks;
-  // With gossip, a state that overrides the checks.
+  // Without a cluster, a state that overrides the checks.
   std::optional<v1::InstanceState> set_state;
 
   bool operator==(const ServiceConfig& other) const;
@@ -125,7 +125,8 @@ struct AgentConfig {
   std::vector<ServiceConfig> services;
   std::vector<WatchConfig> watches;
   std::vector<FileConfig> files;
-  std::optional<GossipConfig> gossip;  // set together with `cluster: none`
+  bool has_cluster = true;
+  std::optional<GossipConfig> gossip;  // always set if there is no cluster
   std::optional<DnsConfig> dns;
 };
 

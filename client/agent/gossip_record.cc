@@ -48,9 +48,9 @@ absl::Status CheckFitsIntoRecord(const std::vector<ServiceConfig>& services) {
   }
   const size_t bytes = EncodeRecord(instances).size();
   if (bytes <= gossip::kMostRecordBytes) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat("this agent's instances would take ", bytes,
-                                                   " bytes, and gossip carries ", gossip::kMostRecordBytes,
-                                                   ": remove instances, tags or metadata, or use a cluster"));
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "this agent's instances would take ", bytes, " bytes, and gossip carries ", gossip::kMostRecordBytes,
+      ": remove instances, tags or metadata, or use a cluster without gossip"));
 }
 
 }  // namespace cairn::agent

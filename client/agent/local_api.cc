@@ -140,11 +140,11 @@ LocalAnswer LocalApi::Answer(const LocalRequest& request) {
   } else if (request.method == "DELETE" && registrations_ != nullptr) {
     if (const auto name = NameBelow(path, "/unregister/")) return Unregister(*name, query);
   }
-  return Refuse(
-      absl::NotFoundError(absl::StrCat("there is no ", request.method, " ", JsonAnswer(path).json)),
-      absl::StrCat("the agent has /health, /discover/NAME and /v1/registry/discover",
-                   gossip_ == nullptr ? "; for all else ask a member"
-                                      : ", POST /register, DELETE /unregister/NAME and /gossip/members"));
+  return Refuse(absl::NotFoundError(absl::StrCat("there is no ", request.method, " ", JsonAnswer(path).json)),
+                absl::StrCat("the agent has /health, /discover/NAME and /v1/registry/discover",
+                             registrations_ == nullptr
+                                 ? "; for all else ask a member"
+                                 : ", POST /register, DELETE /unregister/NAME and /gossip/members"));
 }
 
 LocalAnswer LocalApi::Health() const {

@@ -98,7 +98,7 @@ std::vector<v1::Instance> LocalServices::Instances() const {
   std::vector<v1::Instance> instances;
   for (const auto& [name, service] : services_) {
     const ServiceConfig::OnStop on_stop = stopped_ ? service.config.on_stop : ServiceConfig::OnStop::kKeep;
-    if (on_stop == ServiceConfig::OnStop::kDeregister) continue;
+    if (on_stop == ServiceConfig::OnStop::kDeregister || !service.refused.empty()) continue;
     instances.emplace_back(service.config.instance)
         .set_state(on_stop == ServiceConfig::OnStop::kDrain
                        ? v1::INSTANCE_STATE_DRAINING
@@ -153,6 +153,7 @@ void LocalServices::Registered(const Name& name, v1::InstanceState state, const 
                            {"id", std::get<2>(name)},
                            {"generation", result.generation()},
                            {"ttl", absl::Seconds(result.ttl_s())}});
+  on_change_();
 }
 
 void LocalServices::Refused(const Name& name, const absl::Status& status) {
@@ -162,6 +163,7 @@ void LocalServices::Refused(const Name& name, const absl::Status& status) {
   found->second.checks.clear();
   log_.Error("the registry does not take it: correct the configuration file, then reload",
              {{"service", std::get<1>(name)}, {"id", std::get<2>(name)}, {"error", status}});
+  on_change_();
 }
 
 // The keeper tries again and again; a line each time would say nothing new.

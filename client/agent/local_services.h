@@ -1,5 +1,5 @@
 // The services of this machine that the agent answers for: keeps them registered, checks them, and tells the
-// registry how they are. Without a registry, it gives their states to gossip.
+// registry how they are. It also gives their states to gossip.
 //
 // Thread safety: the thread that runs the io_context.
 // Lifetime:      borrows everything it is given. Destroying it changes nothing in the registry.
@@ -41,7 +41,8 @@ class LocalServices {
   // use.
   void Set(const std::vector<ServiceConfig>& services);
 
-  // Each with its state. After StopKeeping, only those that their `on_stop` leaves in place.
+  // Each with its state, except those that the registry refuses. After StopKeeping, only those that their
+  // `on_stop` leaves in place.
   std::vector<v1::Instance> Instances() const;
 
   // The end: no more checks and heartbeats. Waits for the call that is under way.

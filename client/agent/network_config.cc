@@ -76,15 +76,13 @@ GossipConfig ReadGossip(YamlFile& file, const formats::Node& node) {
 }  // namespace
 
 void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
-  const bool without_cluster = section.Has("cluster");
-  if (without_cluster && section.Text("cluster") != "none") {
+  config->has_cluster = !section.Has("cluster");
+  if (!config->has_cluster && section.Text("cluster") != "none") {
     section.Fail("cluster", "write none, or leave it out and name the members by --endpoints");
-  } else if (without_cluster && !section.Has("gossip")) {
-    section.Fail("cluster", "without a cluster, the agent needs gossip: with listen and key-file");
-  } else if (without_cluster) {
-    config->gossip = ReadGossip(file, *root.Find("gossip"));
   } else if (section.Has("gossip")) {
-    section.Fail("gossip", "an agent uses either a cluster or gossip: add cluster: none");
+    config->gossip = ReadGossip(file, *root.Find("gossip"));
+  } else if (!config->has_cluster) {
+    section.Fail("cluster", "without a cluster, the agent needs gossip: with listen and key-file");
   }
 }
 

@@ -1,4 +1,4 @@
-// With gossip, joins the services of the agent's file with those that programs register over HTTP.
+// Without a cluster, joins the services of the agent's file with those that programs register over HTTP.
 //
 // Thread safety: the thread that runs the io_context. It borrows the services and the log.
 

@@ -18,6 +18,13 @@ namespace {
 using client::Json;
 using client::ServiceState;
 
+// An election or a change of member takes less, and the registry then stays the only source.
+constexpr std::chrono::seconds kFallbackAfter{5};
+
+bool HasLogin(const client::ClientOptions& options) {
+  return !options.user.empty() || !options.token_file.empty() || !options.cert_file.empty();
+}
+
 bool Matches(const v1::Instance& instance, const v1::Selector& selector) {
   const auto has_tag = [&](const std::string& tag) {
     return std::find(instance.tags().begin(), instance.tags().end(), tag) != instance.tags().end();
@@ -70,17 +77,79 @@ std::string SnapshotFileName(const WatchConfig& watch) {
 }  // namespace
 
 WatchedServices::WatchedServices(client::Client& client, const GossipPool* pool, AgentLog& log,
-                                 std::string snapshot_dir, std::function<void()> on_change)
+                                 const AgentConfig& config, std::function<void()> on_change)
     : client_(client),
       pool_(pool),
+      has_cluster_(config.has_cluster),
       log_(log),
-      snapshot_dir_(std::move(snapshot_dir)),
+      snapshot_dir_(config.snapshot_dir),
       on_change_(std::move(on_change)) {}
 
+const WatchedServices::Followed* WatchedServices::Find(const WatchConfig& watch) const {
+  const auto found = followed_.find(watch);
+  return found != followed_.end() && found->second.is_watched ? &found->second : nullptr;
+}
+
 std::shared_ptr<const ServiceState> WatchedServices::StateOf(const WatchConfig& watch) const {
-  if (pool_ != nullptr) return pool_->StateOf(watch);
-  const auto found = resolvers_.find(watch);
-  return found == resolvers_.end() ? nullptr : found->second->state();
+  if (!has_cluster_) return pool_->StateOf(watch);
+  const Followed* followed = Find(watch);
+  if (followed == nullptr) return nullptr;
+  return followed->merged != nullptr ? followed->merged : followed->resolver->state();
+}
+
+bool WatchedServices::UpdateFallbacks() {
+  if (pool_ == nullptr) return false;
+  bool changed = false;
+  for (auto& [watch, followed] : followed_) {
+    if (followed.is_watched) changed |= UpdateFallback(watch, followed);
+  }
+  return changed;
+}
+
+bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followed) {
+  const client::ServiceResolver& resolver = *followed.resolver;
+  const std::shared_ptr<const ServiceState> cached = resolver.state();
+  const std::shared_ptr<const ServiceState> gossiped = pool_->StateOf(watch);
+  // A login or a refusal shows that the cluster checks rights. The gossip key must not replace them.
+  const bool may_add = !HasLogin(client_.options()) && resolver.watch_status().ok();
+  const bool is_new =
+      cached != followed.cached || gossiped != followed.gossiped || may_add != followed.may_add;
+  followed.cached = cached;
+  followed.gossiped = gossiped;
+  followed.may_add = may_add;
+  if (is_new) followed.fallback.NoteOwners(cached->instances, gossiped->instances);
+
+  // An old snapshot does not show that the cluster is away, so a new watch gets its time too.
+  const bool is_away = resolver.age() >= absl::FromChrono(kFallbackAfter) &&
+                       std::chrono::steady_clock::now() - followed.started_at >= kFallbackAfter;
+  // Without a cached list, the agent would miss all instances that no agent owns.
+  const bool falls_back = is_away && cached->source != ServiceState::Source::kNone && pool_->ready();
+  if (falls_back != (followed.merged != nullptr)) {
+    falls_back
+        ? log_.Warn("the registry is silent; gossip keeps the health current", {{"service", watch.service}})
+        : log_.Info("gossip no longer decides the health", {{"service", watch.service}});
+  } else if (!falls_back || !is_new) {
+    return false;
+  }
+  followed.merged = nullptr;
+  if (falls_back) {
+    // The source is not kSnapshot, because rendered files must follow this list.
+    followed.merged = std::make_shared<ServiceState>(
+        ServiceState{ServiceState::Source::kCluster, cached->revision,
+                     followed.fallback.Merge(cached->instances, gossiped->instances, may_add)});
+  }
+  return true;
+}
+
+void WatchedServices::ImposeStates(std::vector<v1::Instance>& own) const {
+  for (v1::Instance& instance : own) {
+    const auto followed = followed_.find({instance.namespace_(), instance.service()});
+    if (followed == followed_.end() || instance.state() == v1::INSTANCE_STATE_DRAINING) continue;
+    const std::shared_ptr<const ServiceState> state = followed->second.resolver->state();
+    const auto registered = std::ranges::lower_bound(state->instances, instance.id(), {}, &v1::Instance::id);
+    if (registered != state->instances.end() && registered->id() == instance.id())
+      instance.set_state(ImposedStateOf(*registered).value_or(instance.state()));
+  }
 }
 
 bool WatchedServices::Knows(const WatchConfig& watch) const {
@@ -89,59 +158,74 @@ bool WatchedServices::Knows(const WatchConfig& watch) const {
   return state != nullptr && (state->source != ServiceState::Source::kNone || !state->instances.empty());
 }
 
+bool WatchedServices::AnswersByGossip(const WatchConfig& watch) const {
+  const Followed* followed = Find(watch);
+  return !has_cluster_ || (followed != nullptr && followed->merged != nullptr);
+}
+
 const char* WatchedServices::SourceOf(const WatchConfig& watch) const {
-  if (pool_ != nullptr) return "gossip";
-  const auto found = resolvers_.find(watch);
-  return found != resolvers_.end() && found->second->age() > absl::ZeroDuration() ? "cache" : "registry";
+  if (AnswersByGossip(watch)) return "gossip";
+  const Followed* followed = Find(watch);
+  return followed != nullptr && followed->resolver->age() > absl::ZeroDuration() ? "cache" : "registry";
 }
 
 std::string WatchedServices::FileOf(const WatchConfig& watch) const {
   return snapshot_dir_.empty() ? "" : absl::StrCat(snapshot_dir_, "/", SnapshotFileName(watch));
 }
 
-void WatchedServices::Set(const std::vector<WatchConfig>& watches) {
-  if (pool_ != nullptr) return;
-  const std::set<WatchConfig> wanted(watches.begin(), watches.end());
-  for (auto each = resolvers_.begin(); each != resolvers_.end();) {
+void WatchedServices::Set(const std::vector<WatchConfig>& watches, const std::vector<ServiceConfig>& own) {
+  if (!has_cluster_) return;
+  const std::set<WatchConfig> watched(watches.begin(), watches.end());
+  std::set<WatchConfig> wanted = watched;
+  if (pool_ != nullptr) {
+    for (const ServiceConfig& each : own)
+      wanted.insert({each.instance.namespace_(), each.instance.service()});
+  }
+  for (auto each = followed_.begin(); each != followed_.end();) {
     if (wanted.count(each->first) > 0) {
       ++each;
     } else {
       log_.Info("no longer watched", {{"service", each->first.service}});
-      each = resolvers_.erase(each);
+      each = followed_.erase(each);
     }
   }
   for (const WatchConfig& watch : wanted) {
-    if (resolvers_.count(watch) > 0) continue;
-    const auto log_watch = [&log = log_, service = watch.service](const absl::Status& status) {
-      if (status.ok()) return log.Info("the watch runs again", {{"service", service}});
-      log.Error("the watch was refused; the agent keeps the known instances and tries again",
-                {{"service", service}, {"error", status}});
-    };
-    absl::StatusOr<std::unique_ptr<client::ServiceResolver>> resolver =
-        client::ServiceResolver::Start(client_, {.name_space = watch.name_space,
-                                                 .service = watch.service,
-                                                 .client_name = "cairn agent",
-                                                 .snapshot_file = FileOf(watch),
-                                                 .on_change = [this](const ServiceState&) { on_change_(); },
-                                                 .on_watch_status = log_watch});
-    if (!resolver.ok()) {
-      log_.Error("cannot be watched", {{"service", watch.service}, {"error", resolver.status()}});
-      continue;
-    }
-    if (const absl::Status& snapshot = (*resolver)->snapshot_status(); !snapshot.ok()) {
-      log_.Warn("its snapshot cannot be used, and will be written anew",
-                {{"service", watch.service}, {"error", snapshot}});
-    }
-    const auto state = (*resolver)->state();
-    log_.Info("watched", {{"service", watch.service},
-                          {"known_from", SourceName(state->source)},
-                          {"instances", state->instances.size()}});
-    resolvers_.emplace(watch, *std::move(resolver));
+    if (!followed_.contains(watch)) Follow(watch);
   }
+  for (auto& [watch, followed] : followed_) followed.is_watched = watched.contains(watch);
+  UpdateFallbacks();
+}
+
+void WatchedServices::Follow(const WatchConfig& watch) {
+  const auto log_watch = [&log = log_, service = watch.service](const absl::Status& status) {
+    if (status.ok()) return log.Info("the watch runs again", {{"service", service}});
+    log.Error("the watch was refused; the agent keeps the known instances and tries again",
+              {{"service", service}, {"error", status}});
+  };
+  absl::StatusOr<std::unique_ptr<client::ServiceResolver>> resolver =
+      client::ServiceResolver::Start(client_, {.name_space = watch.name_space,
+                                               .service = watch.service,
+                                               .client_name = "cairn agent",
+                                               .snapshot_file = FileOf(watch),
+                                               .on_change = [this](const ServiceState&) { on_change_(); },
+                                               .on_watch_status = log_watch});
+  if (!resolver.ok()) {
+    log_.Error("cannot be watched", {{"service", watch.service}, {"error", resolver.status()}});
+    return;
+  }
+  if (const absl::Status& snapshot = (*resolver)->snapshot_status(); !snapshot.ok()) {
+    log_.Warn("its snapshot cannot be used, and will be written anew",
+              {{"service", watch.service}, {"error", snapshot}});
+  }
+  const auto state = (*resolver)->state();
+  log_.Info("watched", {{"service", watch.service},
+                        {"known_from", SourceName(state->source)},
+                        {"instances", state->instances.size()}});
+  followed_[watch].resolver = *std::move(resolver);
 }
 
 absl::Status WatchedServices::CheckAnswerable(const WatchConfig& what, const v1::ReadOptions& read) const {
-  if (pool_ != nullptr) {
+  if (!has_cluster_) {
     if (read.min_revision() != 0 || read.max_age_ms() != 0) {
       return absl::InvalidArgumentError(
           "min_revision and max_age_ms need a cluster, and this agent has none");
@@ -150,15 +234,15 @@ absl::Status WatchedServices::CheckAnswerable(const WatchConfig& what, const v1:
     return absl::UnavailableError(absl::StrCat("nothing is known of service '", what.service,
                                                "' yet: the agent has not learnt the whole pool"));
   }
-  const auto found = resolvers_.find(what);
-  if (found == resolvers_.end()) {
+  const Followed* found = Find(what);
+  if (found == nullptr) {
     return absl::NotFoundError(absl::StrCat("this agent does not watch service '", what.service,
                                             "' in namespace '", what.name_space, "'"));
   }
-  const std::shared_ptr<const ServiceState> state = found->second->state();
-  const absl::Duration age = found->second->age();
+  const std::shared_ptr<const ServiceState> state = found->resolver->state();
+  const absl::Duration age = found->resolver->age();
   if (state->source == ServiceState::Source::kNone) {
-    if (const absl::Status refusal = found->second->watch_status(); !refusal.ok()) {
+    if (const absl::Status refusal = found->resolver->watch_status(); !refusal.ok()) {
       return absl::UnavailableError(absl::StrCat("the cluster refuses the agent's watch of service '",
                                                  what.service, "': ", refusal.message()));
     }
@@ -182,11 +266,11 @@ absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::Discove
   const WatchConfig what{request.namespace_().empty() ? "default" : request.namespace_(), request.service()};
   if (absl::Status answerable = CheckAnswerable(what, request.read()); !answerable.ok()) return answerable;
   const std::shared_ptr<const ServiceState> state = StateOf(what);
-  const absl::Duration age = pool_ != nullptr ? absl::ZeroDuration() : resolvers_.at(what)->age();
+  const absl::Duration age = has_cluster_ ? followed_.at(what).resolver->age() : absl::ZeroDuration();
   v1::DiscoverResponse response;
   response.mutable_header()->set_revision(state->revision);
   response.mutable_header()->set_age_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(age)));
-  response.set_degraded((pool_ != nullptr && pool_->degraded()) ||
+  response.set_degraded((AnswersByGossip(what) && pool_->degraded()) ||
                         std::ranges::any_of(state->instances, &v1::Instance::held));
   for (const v1::Instance& instance : state->instances) {
     if (!Matches(instance, request.selector())) continue;
@@ -201,7 +285,8 @@ absl::StatusOr<v1::DiscoverResponse> WatchedServices::Discover(const v1::Discove
 
 Json WatchedServices::Report() const {
   Json report = Json::array();
-  for (const auto& [watch, resolver] : resolvers_) {
+  for (const auto& [watch, followed] : followed_) {
+    const client::ServiceResolver* resolver = followed.resolver.get();
     const auto state = resolver->state();
     Json each = {{"namespace", watch.name_space},
                  {"service", watch.service},
@@ -210,6 +295,7 @@ Json WatchedServices::Report() const {
                  {"instances", state->instances.size()}};
     if (state->source != ServiceState::Source::kNone)
       each["age_ms"] = absl::ToInt64Milliseconds(resolver->age());
+    if (followed.is_watched && state->source != ServiceState::Source::kNone) each["source"] = SourceOf(watch);
     if (const absl::Status refusal = resolver->watch_status(); !refusal.ok()) {
       each["watch_error"] = std::string(refusal.message());
     }

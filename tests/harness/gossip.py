@@ -1,4 +1,4 @@
-"""Agents that gossip on loopback, without a member."""
+"""Agents that gossip on loopback. They use members only if they get endpoints."""
 
 import http.client
 import json
@@ -26,8 +26,9 @@ def call(port, method, path, body=None, headers=None):
 
 
 class GossipAgent(Agent):
-    def __init__(self, cli, key):
-        super().__init__(cli, [f"127.0.0.1:{free_port()}"])
+    def __init__(self, cli, key, endpoints=None):
+        super().__init__(cli, endpoints or [f"127.0.0.1:{free_port()}"])
+        self.source = "" if endpoints else "cluster: none\n"
         self.gossip_port, self.dns_port = free_port(), free_port()
         self.address = f"127.0.0.1:{self.gossip_port}"
         self.listen = self.address
@@ -37,7 +38,7 @@ class GossipAgent(Agent):
 
     def write(self, text=""):
         gossip = {"listen": self.listen, "advertise": self.address, "key-file": str(self.key_file), "join": self.join}
-        super().write(f"cluster: none\ndns: 127.0.0.1:{self.dns_port}\ngossip: {json.dumps(gossip)}\n{text}")
+        super().write(f"{self.source}dns: 127.0.0.1:{self.dns_port}\ngossip: {json.dumps(gossip)}\n{text}")
 
     def call(self, method, path, body=None, headers=None):
         return call(self.port, method, path, body, headers)
@@ -67,8 +68,8 @@ class Pool:
     def __init__(self, cli):
         self.cli, self.key, self.agents = cli, new_key(cli), []
 
-    def add(self, text="", key=None, start=True):
-        agent = GossipAgent(self.cli, key or self.key)
+    def add(self, text="", key=None, start=True, endpoints=None):
+        agent = GossipAgent(self.cli, key or self.key, endpoints)
         agent.join = [first.address for first in self.agents[:1]]
         self.agents.append(agent)
         agent.write(text)

@@ -120,7 +120,7 @@ GOSSIP = "cluster: none\ngossip: {listen: 10.0.0.7, key-file: KEY}\n"
     ("text", "words"),
     [
         ("cluster: none", "needs gossip"),
-        (GOSSIP.replace("cluster: none", ""), "add cluster: none"),
+        (GOSSIP.replace("cluster: none", "cluster: prod"), "write none"),
         (GOSSIP.replace(", key-file: KEY", ""), "cairn gossip keygen"),
         (GOSSIP.replace("KEY", "/dev/null"), "holds no key"),
         (GOSSIP.replace("KEY", "KEY.missing"), "cannot read"),

@@ -6,6 +6,7 @@ cairn_test(agent_test
     check_state_test.cc
     command_test.cc
     file_swap_test.cc
+    gossip_fallback_test.cc
     local_http_test.cc
     probe_test.cc
     template_text_test.cc
