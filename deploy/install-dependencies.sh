@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
-# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd and
+# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd, Avahi and
 # ZooKeeper for ./test --all. The script prints nothing if all packages are installed.
 set -euo pipefail
 
@@ -21,11 +21,11 @@ quick_packages=(
 test_packages=(
   etcd-server etcd-client nghttp2-client haproxy python3-h2
   python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
-  python3-kazoo
+  python3-kazoo python3-zeroconf
   chromium chromium-driver python3-selenium fonts-dejavu-core
   bind9-dnsutils strace faketime iproute2 nftables mount
 )
-toolchain_packages=(debootstrap systemd zookeeper zookeeper-bin)
+toolchain_packages=(debootstrap systemd zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)

@@ -33,6 +33,7 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
       snapshot_dir_(config.snapshot_dir),
       has_cluster_(config.has_cluster),
       dns_config_(config.dns),
+      mdns_config_(config.mdns),
       registry_(client),
       gossip_(config.gossip ? std::make_unique<GossipLink>(io, log, *config.gossip, config.snapshot_dir,
                                                            [this] { InstancesChanged(); })
@@ -78,6 +79,7 @@ absl::Status Agent::Listen() {
     dns_ = std::make_unique<LocalDns>(io_, *dns_config_, watched_);
     if (absl::Status listening = dns_->Listen(); !listening.ok()) return listening;
   }
+  if (mdns_config_) mdns_ = std::make_unique<LocalMdns>(io_, log_, *mdns_config_);
   return gossip_ == nullptr ? absl::OkStatus() : gossip_->Listen();
 }
 
@@ -88,7 +90,11 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
   };
   if (config.listen_host != listen_host_ || config.listen_port != listen_port_) return changed("listen");
   if (config.snapshot_dir != snapshot_dir_) return changed("snapshot-dir");
-  if (config.dns != dns_config_) return changed("dns or dns-domain");
+  if (config.dns != dns_config_) return changed("dns, dns-domain or dns-browse");
+  if (config.mdns.has_value() != mdns_config_.has_value() ||
+      (config.mdns && mdns_config_ && config.mdns->interface != mdns_config_->interface)) {
+    return changed("mdns");
+  }
   if (config.has_cluster != has_cluster_) return changed("cluster");
   if (config.gossip.has_value() != (gossip_ != nullptr)) return changed("the use of gossip");
   if (config.gossip &&
@@ -114,10 +120,11 @@ absl::Status Agent::Apply(const AgentConfig& config) {
 }
 
 void Agent::Announce() {
-  if (gossip_ == nullptr) return;
+  if (gossip_ == nullptr && mdns_ == nullptr) return;
   std::vector<v1::Instance> instances = services_.Instances();
   watched_.ImposeStates(instances);
-  gossip_->Announce(instances);
+  if (gossip_ != nullptr) gossip_->Announce(instances);
+  if (mdns_ != nullptr) mdns_->Announce(instances);
 }
 
 void Agent::ScheduleFallbackUpdate() {
@@ -145,15 +152,14 @@ void Agent::InstancesChanged() {
 void Agent::Stop(std::function<void()> done) {
   services_.StopKeeping();
   boost::asio::post(io_, [this, done = std::move(done)] {
+    Announce();
     if (gossip_ == nullptr) services_.TakeLeave();
     files_.Stop();
     http_.reset();
     dns_.reset();
     if (gossip_ == nullptr) return done();
-    const bool leaves = services_.Instances().empty();
-    if (!leaves) Announce();
     // The pool is told first, because the registry may be away and let the agent wait.
-    gossip_->Stop(leaves, [this, done] {
+    gossip_->Stop(/*leave=*/services_.Instances().empty(), [this, done] {
       if (has_cluster_) services_.TakeLeave();
       done();
     });

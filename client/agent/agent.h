@@ -23,6 +23,7 @@
 #include "client/agent/local_api.h"
 #include "client/agent/local_dns.h"
 #include "client/agent/local_http.h"
+#include "client/agent/local_mdns.h"
 #include "client/agent/local_services.h"
 #include "client/agent/registrations.h"
 #include "client/agent/rendered_files.h"
@@ -64,6 +65,7 @@ class Agent {
   const std::string snapshot_dir_;
   const bool has_cluster_;
   const std::optional<DnsConfig> dns_config_;
+  const std::optional<MdnsConfig> mdns_config_;
   // A handler that a watch has posted may run after the destructor.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   client::RegistryClient registry_;
@@ -75,6 +77,7 @@ class Agent {
   LocalApi api_;
   std::unique_ptr<LocalHttp> http_;
   std::unique_ptr<LocalDns> dns_;
+  std::unique_ptr<LocalMdns> mdns_;
   boost::asio::steady_timer fallback_timer_;
   bool update_is_posted_ = false;
 };

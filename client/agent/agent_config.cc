@@ -329,6 +329,7 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   config.snapshot_dir = section.Text("snapshot-dir");
   ReadSource(file, root, section, &config);
   ReadDns(section, &config);
+  ReadMdns(file, root, section, &config);
   const ServiceOrigin origin =
       config.has_cluster ? ServiceOrigin::kFileWithCluster : ServiceOrigin::kFileWithoutCluster;
   std::set<std::tuple<std::string, std::string, std::string>> names;

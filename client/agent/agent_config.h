@@ -114,8 +114,14 @@ struct GossipConfig {
 struct DnsConfig {
   HostPort listen;
   std::string domain;
+  bool browse = false;
 
   bool operator==(const DnsConfig&) const = default;
+};
+
+struct MdnsConfig {
+  std::string interface;  // empty: all
+  std::string agent_id;   // the same at each start
 };
 
 struct AgentConfig {
@@ -128,6 +134,7 @@ struct AgentConfig {
   bool has_cluster = true;
   std::optional<GossipConfig> gossip;  // always set if there is no cluster
   std::optional<DnsConfig> dns;
+  std::optional<MdnsConfig> mdns;
 };
 
 // INVALID_ARGUMENT: where in the file what is wrong, and what to write instead. `file` is its name for that.

@@ -84,6 +84,13 @@ std::shared_ptr<const client::ServiceState> GossipPool::StateOf(const WatchConfi
   return service.state;
 }
 
+std::vector<WatchConfig> GossipPool::Names() const {
+  std::vector<WatchConfig> names;
+  names.reserve(services_.size());
+  for (const auto& [name, service] : services_) names.push_back(name);
+  return names;
+}
+
 std::vector<v1::Instance> GossipPool::InstancesOf(const WatchConfig& name, const Service& service) const {
   // If two agents have one id, as after a move, a reachable agent wins, and then the lower address.
   std::map<std::string, std::pair<const Peer*, const v1::Instance*>> by_id;

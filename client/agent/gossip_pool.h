@@ -28,6 +28,7 @@ class GossipPool {
 
   // Never returns nullptr. The source is kNone until the whole pool is known.
   std::shared_ptr<const client::ServiceState> StateOf(const WatchConfig& service) const;
+  std::vector<WatchConfig> Names() const;
   bool ready() const { return ready_; }
   // True if the lists may be incomplete or out of date.
   bool degraded() const { return degraded_ || !ready_; }

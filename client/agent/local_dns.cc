@@ -25,6 +25,7 @@ server::DnsResponderOptions ResponderOptionsOf(const DnsConfig& config) {
     return own.is_unspecified() ? std::vector<boost::asio::ip::address>() : std::vector{own};
   };
   options.serving = [] { return true; };
+  options.lists_services = config.browse;
   options.kept_bytes = 4 << 20;
   return options;
 }
@@ -83,6 +84,12 @@ bool LocalDns::Knows(const server::DnsSubject& subject) const {
 }
 
 void LocalDns::Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const {
+  if (service.empty()) {
+    for (const WatchConfig& each : watched_.Names()) {
+      if (each.name_space == name_space) Visit(name_space, each.service, visit);
+    }
+    return;
+  }
   const std::shared_ptr<const client::ServiceState> state = watched_.StateOf({name_space, service});
   if (state == nullptr) return;
   for (const v1::Instance& instance : state->instances) {

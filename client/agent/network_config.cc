@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "boost/asio/ip/host_name.hpp"
 #include "client/gossip/wire.h"
 #include "client/terminal/service_text.h"
 #include "common/dns/dns_name.h"
@@ -91,11 +92,25 @@ void ReadDns(YamlSection& section, AgentConfig* config) {
   if (const absl::Status valid = server::ParseDnsDomain(domain).status(); !valid.ok()) {
     section.Fail("dns-domain", std::string(valid.message()));
   }
+  const std::string browse = section.Text("dns-browse", "false");
+  if (browse != "true" && browse != "false") section.Fail("dns-browse", "write true or false");
   if (section.Has("dns")) {
-    config->dns = {ReadOwnAddress(section, "dns", kDnsPort), domain};
-  } else if (section.Has("dns-domain")) {
-    section.Fail("dns-domain", "it only has an effect together with dns: …");
+    config->dns = {ReadOwnAddress(section, "dns", kDnsPort), domain, browse == "true"};
+    return;
   }
+  for (const char* key : {"dns-domain", "dns-browse"}) {
+    if (section.Has(key)) section.Fail(key, "it only has an effect together with dns: …");
+  }
+}
+
+void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
+  if (!section.Has("mdns")) return;
+  YamlSection mdns(file, *root.Find("mdns"), "mdns");
+  boost::system::error_code ignored;
+  config->mdns = {mdns.Text("interface"), config->gossip ? config->gossip->id
+                                                         : absl::StrCat(boost::asio::ip::host_name(ignored),
+                                                                        ":", config->listen_port)};
+  mdns.RefuseOthers();
 }
 
 }  // namespace cairn::agent

@@ -12,8 +12,10 @@ namespace cairn::agent {
 
 // Reads `cluster` and `gossip`. `section` is the section of `root`.
 void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config);
-// Reads `dns` and `dns-domain`.
+// Reads `dns`, `dns-domain` and `dns-browse`.
 void ReadDns(YamlSection& section, AgentConfig* config);
+// Reads `mdns`, after ReadSource.
+void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config);
 
 }  // namespace cairn::agent
 

@@ -81,6 +81,7 @@ WatchedServices::WatchedServices(client::Client& client, const GossipPool* pool,
     : client_(client),
       pool_(pool),
       has_cluster_(config.has_cluster),
+      follows_own_(config.gossip || config.mdns),
       log_(log),
       snapshot_dir_(config.snapshot_dir),
       on_change_(std::move(on_change)) {}
@@ -95,6 +96,15 @@ std::shared_ptr<const ServiceState> WatchedServices::StateOf(const WatchConfig& 
   const Followed* followed = Find(watch);
   if (followed == nullptr) return nullptr;
   return followed->merged != nullptr ? followed->merged : followed->resolver->state();
+}
+
+std::vector<WatchConfig> WatchedServices::Names() const {
+  if (!has_cluster_) return pool_->Names();
+  std::vector<WatchConfig> names;
+  for (const auto& [watch, followed] : followed_) {
+    if (followed.is_watched) names.push_back(watch);
+  }
+  return names;
 }
 
 bool WatchedServices::UpdateFallbacks() {
@@ -177,7 +187,7 @@ void WatchedServices::Set(const std::vector<WatchConfig>& watches, const std::ve
   if (!has_cluster_) return;
   const std::set<WatchConfig> watched(watches.begin(), watches.end());
   std::set<WatchConfig> wanted = watched;
-  if (pool_ != nullptr) {
+  if (follows_own_) {
     for (const ServiceConfig& each : own)
       wanted.insert({each.instance.namespace_(), each.instance.service()});
   }

@@ -35,19 +35,21 @@ class WatchedServices {
   // Returns nullptr if the service is not watched. The pointer changes when the instances do.
   std::shared_ptr<const client::ServiceState> StateOf(const WatchConfig& watch) const;
 
+  // The services for which StateOf can have instances.
+  std::vector<WatchConfig> Names() const;
   // True if the agent can answer for the service.
   bool Knows(const WatchConfig& watch) const;
   // For the header X-Cairn-Source.
   const char* SourceOf(const WatchConfig& watch) const;
 
-  // Replaces all watches. With gossip, the agent also follows the services of its own instances, to learn of
-  // drains. It does not answer for those.
+  // Replaces all watches. With gossip or multicast, the agent also follows the services of its own instances,
+  // to learn of drains. It does not answer for those.
   void Set(const std::vector<WatchConfig>& watches, const std::vector<ServiceConfig>& own);
 
   // Starts, renews and ends the fall-back to gossip. Call it after each change, and as time passes. Returns
   // true if that changes a result of StateOf.
   bool UpdateFallbacks();
-  // Gives the agent's own instances their drains and manual states, so that gossip carries those too.
+  // Gives the agent's own instances their drains and manual states, before it announces them.
   void ImposeStates(std::vector<v1::Instance>& own) const;
 
   // As a member answers it (proto/cairn/v1/registry.proto), with the age of what is known. NOT_FOUND: it is
@@ -82,6 +84,7 @@ class WatchedServices {
   client::Client& client_;
   const GossipPool* const pool_;
   const bool has_cluster_;
+  const bool follows_own_;
   AgentLog& log_;
   const std::string snapshot_dir_;
   const std::function<void()> on_change_;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "common/dns/dns_sd.h"
 #include "common/hex.h"
 
 namespace cairn::server {
@@ -105,6 +106,15 @@ DnsSubject ParseService(Labels before, DnsSubject subject) {
         subject.service = before[1];
       }
       break;
+    case 3:
+      if (Is(before[0], "_services") && Is(before[1], "_dns-sd") && Is(before[2], "_udp")) {
+        subject.kind = DnsSubject::Kind::kServiceNames;
+        return subject;
+      }
+      if (!IsDnsSdLabel(before[0]) || !IsUnderscored(before[1]) || !IsUnderscored(before[2]))
+        return Of(DnsSubject::Kind::kUnknown);
+      subject.instance = before[0];
+      return ParseService(before.subspan(1), std::move(subject));
     default:
       return Of(DnsSubject::Kind::kUnknown);
   }

@@ -4,6 +4,8 @@
 //   TAG.NAME.service.DOMAIN                 those with the tag
 //   _NAME._PROTO.service.DOMAIN             as RFC 2782 writes it: PROTO is tcp, udp, a port's protocol or
 //                                           name, or a tag
+//   LABEL._NAME._PROTO.service.DOMAIN       one instance, as DNS-SD names it
+//   _services._dns-sd._udp.service.DOMAIN   the names of all services
 //   ….service.ZONE.zone.DOMAIN              those of a zone
 //   ….service[.ZONE.zone].NAMESPACE.ns.DOMAIN
 //   ….service.DATACENTER.DOMAIN             as Consul's clients write it; there is one datacenter
@@ -48,6 +50,7 @@ struct DnsSubject {
     kAddress,
     kNode,
     kNameServers,
+    kServiceNames,
   };
   Kind kind = Kind::kOutside;
 
@@ -57,6 +60,7 @@ struct DnsSubject {
   std::string tag;
   std::string zone;
   std::string protocol;
+  std::string instance;  // its DNS-SD label
 
   boost::asio::ip::address address;  // kAddress
   std::string node;                  // kNode; as spelled in the question

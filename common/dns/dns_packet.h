@@ -31,6 +31,7 @@ enum class DnsType : uint16_t {
   kCname = 5,
   kSoa = 6,
   kPtr = 12,
+  kTxt = 16,
   kAaaa = 28,
   kSrv = 33,
   kIxfr = 251,

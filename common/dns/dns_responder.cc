@@ -15,6 +15,7 @@ namespace {
 
 constexpr uint8_t kQueryOpcode = 0;
 constexpr size_t kEndpointBytes = 160;  // in memory, with its names
+constexpr size_t kLongestNameBytes = 255;
 constexpr size_t kVariants = 4;
 constexpr uint32_t kUsesOfVariant = 8;
 
@@ -35,6 +36,11 @@ size_t LimitOf(const DnsQuery& query, DnsTransport transport) {
 bool IsAddressType(DnsType type) { return type == DnsType::kA || type == DnsType::kAaaa; }
 
 bool AsksForSrv(DnsType type) { return type == DnsType::kSrv || type == DnsType::kAny; }
+
+DnsSdPart SdPartFor(DnsType type, const DnsSubject& subject) {
+  if (!subject.instance.empty()) return type == DnsType::kTxt ? DnsSdPart::kText : DnsSdPart::kNone;
+  return type == DnsType::kPtr && !subject.protocol.empty() ? DnsSdPart::kLabel : DnsSdPart::kNone;
+}
 
 // Addresses have no priority: those of a worse one are for when the better are gone. Nor have they a weight:
 // of an instance of weight 0 none is shown while there are others. So what is shown is what Pick chooses from
@@ -126,7 +132,7 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
   auto kept = kept_.find(key_);
   if (kept == kept_.end() || kept->second->version != version) {
     if (kept != kept_.end()) Forget(kept->second);
-    DnsService found = FindDnsService(source_, subject);
+    DnsService found = FindDnsService(source_, subject, SdPartFor(query.type, subject));
     CutToFit(query, limit, &found);
     // That none of a service fits is kept, too: of a large one that has failed each question would look at
     // all.
@@ -139,7 +145,8 @@ std::string_view DnsResponder::KeptAnswer(std::string_view message, const DnsQue
                                                                : NoRecords(DnsCode::kNameError);
       return Send(answer.code, RenderDnsAnswer(query, answer, limit));
     }
-    const size_t bytes = 2 * key_.size() + found.endpoints.size() * kEndpointBytes;
+    size_t bytes = 2 * key_.size();
+    for (const DnsEndpoint& endpoint : found.endpoints) bytes += kEndpointBytes + endpoint.sd_data.size();
     by_use_.push_front(Kept{key_, version, std::move(found), {}, 0, bytes});
     stats_.kept_bytes += bytes;
     kept = kept_.emplace(key_, by_use_.begin()).first;
@@ -192,6 +199,8 @@ void DnsResponder::CutToFit(const DnsQuery& query, size_t limit, DnsService* ser
     if (AsksForSrv(query.type) && endpoint.port != 0) {
       bytes += DnsAnswerRecordBytes(SrvRecord(query, endpoint).data.size());
     }
+    if (const std::optional<DnsRecord> record = SdRecord(query, endpoint))
+      bytes += DnsAnswerRecordBytes(record->data.size());
     if (endpoint.ip && Fits(query.type, *endpoint.ip) && IsAsGood(endpoint, best)) {
       const auto [address, is_new] = addresses.insert(DnsAddressData(*endpoint.ip));
       if (is_new) bytes += DnsAnswerRecordBytes(address->size());
@@ -219,8 +228,34 @@ DnsAnswer DnsResponder::ServiceAnswer(const DnsQuery& query, const DnsService& s
     // In the order of rank, so that the same addresses remain if not all of them fit.
     AddSrvTargets(service.endpoints, &answer);
   }
+  for (const DnsEndpoint& endpoint : shuffled) {
+    if (std::optional<DnsRecord> record = SdRecord(query, endpoint))
+      answer.answers.push_back(*std::move(record));
+  }
   if (!shuffled.empty()) AddAddresses(query, shuffled, &answer);
   return answer.answers.empty() && !answer.truncated ? NoRecords(DnsCode::kNoError) : answer;
+}
+
+std::optional<DnsRecord> DnsResponder::SdRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const {
+  if (endpoint.sd_data.empty() || endpoint.port == 0) return std::nullopt;
+  if (query.type == DnsType::kTxt) return DnsRecord{query.name, DnsType::kTxt, ttl_s_, endpoint.sd_data};
+  DnsLabels name = query.name;
+  name.insert(name.begin(), endpoint.sd_data);
+  DnsRecord record{query.name, DnsType::kPtr, ttl_s_, DnsNameData(name)};
+  return record.data.size() <= kLongestNameBytes ? std::optional(std::move(record)) : std::nullopt;
+}
+
+DnsAnswer DnsResponder::ServiceNamesAnswer(const DnsQuery& query, const DnsSubject& subject) const {
+  if (!options_.lists_services) return NoRecords(DnsCode::kNameError);
+  if (query.type != DnsType::kPtr) return NoRecords(DnsCode::kNoError);
+  DnsAnswer answer;
+  for (DnsLabels name : FindDnsServiceNames(source_, subject)) {
+    name.insert(name.end(), query.name.begin() + 3, query.name.end());  // what follows _services._dns-sd._udp
+    std::string data = DnsNameData(name);
+    if (data.size() <= kLongestNameBytes)
+      answer.answers.push_back({query.name, DnsType::kPtr, ttl_s_, std::move(data)});
+  }
+  return answer.answers.empty() ? NoRecords(DnsCode::kNoError) : answer;
 }
 
 DnsRecord DnsResponder::SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const {
@@ -295,6 +330,8 @@ DnsAnswer DnsResponder::Answer(const DnsQuery& query, const DnsSubject& subject)
       break;
     case DnsSubject::Kind::kNode:
       return NodeAnswer(query, subject.node);
+    case DnsSubject::Kind::kServiceNames:
+      return ServiceNamesAnswer(query, subject);
     case DnsSubject::Kind::kNameServers: {
       const std::vector<boost::asio::ip::address> servers = options_.name_servers();
       for (const boost::asio::ip::address& server : std::set(servers.begin(), servers.end())) {

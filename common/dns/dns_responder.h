@@ -38,6 +38,7 @@ struct DnsResponderOptions {
   std::function<bool()> serving;
   // Memory for answers that are kept, at most; an ordinary one takes a kilobyte or two with its variants.
   size_t kept_bytes = 32 << 20;
+  bool lists_services = false;  // answers _services._dns-sd._udp
 };
 
 enum class DnsTransport { kUdp, kTcp };
@@ -83,6 +84,9 @@ class DnsResponder {
   // Ranks the endpoints, and removes those whose records do not fit into `limit` bytes.
   void CutToFit(const DnsQuery& query, size_t limit, DnsService* service) const;
   DnsAnswer ServiceAnswer(const DnsQuery& query, const DnsService& service, size_t limit);
+  DnsAnswer ServiceNamesAnswer(const DnsQuery& query, const DnsSubject& subject) const;
+  // Returns the instance's PTR or TXT record, if the query is one of DNS-SD.
+  std::optional<DnsRecord> SdRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const;
   DnsAnswer NoRecords(DnsCode code) const;
   DnsRecord Soa() const;
   DnsRecord SrvRecord(const DnsQuery& query, const DnsEndpoint& endpoint) const;

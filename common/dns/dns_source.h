@@ -27,6 +27,7 @@ class DnsSource {
 
   // False if an answer about the subject could be wrong. The client then gets SERVFAIL.
   virtual bool Knows(const DnsSubject& subject) const = 0;
+  // An empty `service` stands for all of the namespace. `visit` must then return true.
   virtual void Visit(const std::string& name_space, const std::string& service,
                      const Visitor& visit) const = 0;
   // The responder keeps its answers about a service for as long as this stays the same.

@@ -10,6 +10,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "common/dns/dns_sd.h"
 
 namespace cairn::server {
 namespace {
@@ -38,17 +39,24 @@ uint16_t PortFor(const Instance& instance, const std::string& protocol) {
   return !protocol.empty() && HasTag(instance, protocol) ? PortFor(instance, "") : uint16_t{0};
 }
 
+bool IsShown(const Instance& instance, const DnsSubject& subject) {
+  const v1::InstanceState state = instance.state();
+  return (state == v1::INSTANCE_STATE_PASSING || state == v1::INSTANCE_STATE_WARNING) &&
+         (subject.tag.empty() || HasTag(instance, subject.tag)) &&
+         (subject.zone.empty() || absl::EqualsIgnoreCase(instance.zone(), subject.zone)) &&
+         (subject.instance.empty() || absl::EqualsIgnoreCase(DnsSdLabel(instance.id()), subject.instance));
+}
+
 DnsService Find(const DnsSource& source, const std::string& name_space, const std::string& service,
-                const DnsSubject& subject) {
+                const DnsSubject& subject, DnsSdPart part) {
   DnsService found;
   source.Visit(name_space, service, [&](const Instance& instance) {
     found.exists = true;
     found.degraded = found.degraded || instance.held();
-    const v1::InstanceState state = instance.state();
-    if (state != v1::INSTANCE_STATE_PASSING && state != v1::INSTANCE_STATE_WARNING) return true;
-    if (!subject.tag.empty() && !HasTag(instance, subject.tag)) return true;
-    if (!subject.zone.empty() && !absl::EqualsIgnoreCase(instance.zone(), subject.zone)) return true;
+    if (!IsShown(instance, subject)) return true;
     DnsEndpoint endpoint;
+    if (part == DnsSdPart::kLabel) endpoint.sd_data = DnsSdLabel(instance.id());
+    if (part == DnsSdPart::kText) endpoint.sd_data = DnsSdText(instance);
     endpoint.port = PortFor(instance, subject.protocol);
     endpoint.priority = static_cast<uint16_t>(std::min(instance.priority(), kMax16));
     endpoint.weight =
@@ -90,14 +98,28 @@ void OrderByWeight(std::vector<DnsEndpoint>* endpoints, const Draw& draw) {
 
 }  // namespace
 
-DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject) {
+DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject, DnsSdPart part) {
   const std::string name_space = absl::AsciiStrToLower(subject.name_space);
   const std::string service = absl::AsciiStrToLower(subject.service);
-  DnsService found = Find(source, name_space, service, subject);
+  DnsService found = Find(source, name_space, service, subject, part);
   if (found.exists || (name_space == subject.name_space && service == subject.service)) return found;
-  found = Find(source, subject.name_space, subject.service, subject);
+  found = Find(source, subject.name_space, subject.service, subject, part);
   found.lower_case = false;
   return found;
+}
+
+std::set<DnsLabels> FindDnsServiceNames(const DnsSource& source, const DnsSubject& subject) {
+  std::set<DnsLabels> names;
+  source.Visit(absl::AsciiStrToLower(subject.name_space), "", [&](const Instance& instance) {
+    const std::optional<DnsLabels> name = LabelsOfHost("_" + instance.service());
+    if (!IsShown(instance, subject) || !name || name->front().size() != 1 + instance.service().size())
+      return true;
+    for (const std::string protocol : {"tcp", "udp"}) {
+      if (PortFor(instance, protocol) != 0) names.insert({name->front(), "_" + protocol});
+    }
+    return true;
+  });
+  return names;
 }
 
 void ShuffleByWeight(std::vector<DnsEndpoint>* endpoints, balance::Random& random) {

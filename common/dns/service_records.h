@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,11 @@ struct DnsEndpoint {
   uint16_t priority = 0;
   uint16_t weight = 1;
   uint64_t id_hash = 0;
+  std::string sd_data;  // see DnsSdPart
 };
+
+// What `sd_data` holds: nothing, the instance's DNS-SD label, or the data of its TXT record.
+enum class DnsSdPart : uint8_t { kNone, kLabel, kText };
 
 struct DnsService {
   bool exists = false;     // there is an instance of it, healthy or not
@@ -36,7 +41,11 @@ struct DnsService {
 
 // The instances that fit the subject (a kService). DNS does not tell upper from lower case: a service or
 // namespace spelled in lower case goes first; where there is none, the question's own spelling is tried.
-DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject);
+DnsService FindDnsService(const DnsSource& source, const DnsSubject& subject,
+                          DnsSdPart part = DnsSdPart::kNone);
+
+// Returns {_NAME, _tcp} and {_NAME, _udp} for the services with such a port on a healthy instance.
+std::set<DnsLabels> FindDnsServiceNames(const DnsSource& source, const DnsSubject& subject);
 
 // By priority; those of the same priority at random, so that each stands first as often as its weight says
 // (RFC 2782). Those of weight 0 come last in their priority.

@@ -6,6 +6,7 @@ foreach(folder
     client/agent
     common/balance
     common/formats
+    common/mdns
     raft
     server
     server/api/admin

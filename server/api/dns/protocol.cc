@@ -49,7 +49,12 @@ constexpr Setting kDnsRateLimit{.name = "dns-rate-limit",
                                     "of IPv6), beyond which clients "
                                     "are sent to TCP; loopback is not limited; 0: no limit",
                                 .max = 1'000'000'000};
-constexpr Setting kDnsSettings[] = {kDnsPort, kDnsDomain, kDnsTtl, kDnsRateLimit};
+constexpr Setting kDnsBrowse{.name = "dns-browse",
+                             .group = "DNS",
+                             .placeholder = "",
+                             .default_value = "false",
+                             .description = "List the names of all services by DNS-SD; DNS has no login"};
+constexpr Setting kDnsSettings[] = {kDnsPort, kDnsDomain, kDnsTtl, kDnsRateLimit, kDnsBrowse};
 
 // A member is assumed to serve DNS at the address where it serves clients.
 std::vector<boost::asio::ip::address> AddressesOfMembers(const Kernel& kernel) {
@@ -70,6 +75,7 @@ DnsResponderOptions ResponderOptions(const Options& options, const Kernel& kerne
   responder.domain = *ParseDnsDomain(options.of_protocols.Text(kDnsDomain));
   responder.datacenter = options.datacenter;
   responder.ttl = options.of_protocols.Duration(kDnsTtl);
+  responder.lists_services = options.of_protocols.Boolean(kDnsBrowse);
   responder.name_servers = [&kernel] { return AddressesOfMembers(kernel); };
   responder.serving = [&kernel] {
     return kernel.GetIntegrity().quarantine.empty() && !kernel.IsCatchingUp();

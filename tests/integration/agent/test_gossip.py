@@ -60,6 +60,16 @@ def test_every_agent_answers_for_a_service_by_http_and_dns(pool):
     assert third.dig("+short", "web.service.cairn", "SRV") == ""
 
 
+def test_dns_sd_lists_the_services_of_the_pool_only_on_request(pool):
+    first, second = pool.add("services: [{service: db, address: 10.0.0.9:5432, zone: z}]"), pool.add("dns-browse: true")
+    wait_for_healthy(second, "db", ["10.0.0.9:5432"])
+    assert "NXDOMAIN" in first.dig("_services._dns-sd._udp.service.cairn", "PTR")
+    service = second.dig("+short", "_services._dns-sd._udp.service.cairn", "PTR").strip()
+    instance = second.dig("+short", service, "PTR").strip()
+    assert second.dig("+short", instance, "SRV") == "0 1 5432 0a000009.addr.cairn.\n"
+    assert second.dig("+short", instance, "TXT") == '"zone=z"\n'
+
+
 def test_a_killed_agent_loses_its_instances_and_brings_them_back(pool):
     first, second, third = pool.add(), pool.add(), pool.add()
     first.register("web", "10.0.0.1:80")

@@ -90,6 +90,7 @@ def test_the_unit_allows_every_socket_of_an_agent(server, cli, tmp_path):
         agent = Agent(str(traced), [cluster.endpoints[0].replace("127.0.0.1", "localhost")])
         try:
             agent.write("services:\n  - {service: web, id: a, address: '127.0.0.1:80'}\nwatch: [web]\n")
+            agent.file.write_text(agent.file.read_text() + "mdns: {interface: none-such}\n")
             agent.start()
             wait_until(lambda: agent.ids("web") == ["a"], SECONDS, "the agent to register its service")
             assert agent.stop() == 0
@@ -97,6 +98,7 @@ def test_the_unit_allows_every_socket_of_an_agent(server, cli, tmp_path):
         finally:
             agent.close()
     assert "socket(AF_INET" in trace
+    assert "socket(AF_NETLINK" in trace
     assert forbidden_families("cairn-agent.service", trace) == set()
 
 

@@ -210,3 +210,32 @@ def test_a_taken_address_is_named(dns, server, tmp_path):
 def test_wrong_settings_are_refused(server, tmp_path, flag, text):
     ended = subprocess.run([server, f"--data-dir={tmp_path}/data", flag], capture_output=True, text=True, timeout=30)
     assert ended.returncode != 0 and text in ended.stderr, ended
+
+
+def test_dns_sd_leads_from_a_service_to_each_healthy_instance(dns, registry, registry_api):
+    register(registry, registry_api, "browsed", 1, zone="z1", version="v2", tags=["a", "b", "c,d"])
+    register(registry, registry_api, "browsed", 2)
+    register(registry, registry_api, "browsed", 3, state=registry_api.Instance(state="INSTANCE_STATE_CRITICAL").state)
+    port, service = dns.dns_ports[0], "_browsed._tcp.service.cairn"
+    wait_until(lambda: len(dig(port, service, "PTR")[0]) == 2, 10, "both healthy instances")
+    first, second = sorted(record[4] for record in dig(port, service, "PTR")[0])
+    assert first.startswith("i1-") and first.endswith(f".{service}.")
+    assert [record[6] for record in dig(port, first, "SRV")[0]] == ["8001"]
+    assert [record[6] for record in dig(port, second.upper(), "SRV")[0]] == ["8002"]
+    assert [record[4:] for record in dig(port, first, "TXT")[0]] == [['"zone=z1"', '"version=v2"', '"tags=a,b"']]
+    assert [record[4:] for record in dig(port, second, "TXT")[0]] == [['""']]
+    assert dig(port, "_browsed._udp.service.cairn", "PTR")[0] == []
+    assert dig(port, "_services._dns-sd._udp.service.cairn", "PTR")[1] == "NXDOMAIN"
+
+
+def test_dns_browse_lists_the_services_of_one_namespace(server, registry_api):
+    with _cluster(server, ["--dns-browse"]) as cluster, Client(registry_api, cluster.endpoints[0]) as client:
+        register(client.Registry, registry_api, "no.label", 1)
+        register(client.Registry, registry_api, "db", 1, namespace="prod")
+        register(client.Registry, registry_api, "web", 1)
+
+        def listed(domain):
+            return [record[4] for record in dig(cluster.dns_ports[0], f"_services._dns-sd._udp.{domain}", "PTR")[0]]
+
+        wait_until(lambda: listed("service.cairn") == ["_web._tcp.service.cairn."], 10, "the list")
+        assert listed("service.prod.ns.cairn") == ["_db._tcp.service.prod.ns.cairn."]

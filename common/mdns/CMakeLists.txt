@@ -1,0 +1,5 @@
+# Multicast DNS (RFC 6762) over IPv4.
+set(cairn_precompiled none)
+cairn_library(cairn_mdns COLD
+  SOURCES announcer.cc interfaces.cc message.cc responder.cc
+  LINK cairn_dns_records cairn_log)

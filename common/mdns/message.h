@@ -1,0 +1,76 @@
+// Multicast DNS on the wire: queries are read, and responses are written.
+//
+// Thread safety: value types and pure functions.
+
+#ifndef CAIRN_COMMON_MDNS_MESSAGE_H_
+#define CAIRN_COMMON_MDNS_MESSAGE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "common/dns/dns_packet.h"
+
+namespace cairn::mdns {
+
+using server::DnsType;
+
+inline constexpr uint16_t kPort = 5353;
+inline constexpr size_t kLargestQueryBytes = 9000;
+inline constexpr size_t kResponseBytes = 1400;
+
+// Names are as on the wire, without compression.
+struct Question {
+  std::string name;
+  DnsType type = DnsType::kAny;
+};
+
+struct Record {
+  std::string name;
+  DnsType type = DnsType::kA;
+  std::string data;
+
+  auto operator<=>(const Record&) const = default;
+};
+
+struct Answer {
+  Record record;
+  uint32_t ttl_s = 0;
+  bool flushes_cache = false;
+};
+
+struct Query {
+  uint16_t id = 0;
+  std::vector<Question> questions;  // only those of the class IN
+  std::vector<Answer> known;
+};
+
+// Returns nullopt for a response, another opcode or a malformed packet.
+std::optional<Query> ParseQuery(std::string_view packet);
+
+// Builds one response of up to kResponseBytes.
+class ResponseWriter {
+ public:
+  explicit ResponseWriter(uint16_t id = 0);
+
+  // Call these in this order. Each returns false if its argument does not fit.
+  bool AddQuestion(const Question& question);
+  bool AddAnswer(const Answer& answer);
+  bool AddAdditional(const Answer& answer);
+
+  void MarkTruncated();
+  bool empty() const { return bytes_.size() == server::kDnsHeaderBytes; }
+  const std::string& bytes() const { return bytes_; }
+
+ private:
+  bool Append(const std::string& item, size_t count_at);
+
+  std::string bytes_;
+};
+
+}  // namespace cairn::mdns
+
+#endif  // CAIRN_COMMON_MDNS_MESSAGE_H_
