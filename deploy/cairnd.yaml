@@ -30,6 +30,10 @@ listen-consul-urls:
 initial-advertise-peer-urls: http://127.0.0.1:2380
 # All members, name=URL separated by commas, the same on every member.
 initial-cluster: default=http://127.0.0.1:2380
+# Instead of initial-cluster: a domain whose SRV records list the members, their number, and a suffix of the records.
+# discovery-srv: example.com
+# discovery-size: 3
+# discovery-srv-name: prod
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster

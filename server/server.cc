@@ -59,7 +59,7 @@ absl::Status Server::Start(OnEnd on_end) {
   if (absl::Status status = CheckForEtcdData(options_); !status.ok()) return status;
   if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
-  if (joining_ != nullptr) return absl::OkStatus();
+  if (joining_ != nullptr || srv_search_ != nullptr) return absl::OkStatus();
   return Run();
 }
 
@@ -69,17 +69,50 @@ absl::Status Server::FindIdentity() {
   if (!stored.ok()) {
     return Annotate(stored.status(), "cannot open the data directory " + options_.data_dir);
   }
-  if (!stored->has_value()) return FollowFlags();
+  if (!stored->has_value()) {
+    if (options_.srv.domain.empty()) return FollowFlags();
+    SearchDns();
+    return absl::OkStatus();
+  }
   identity_ = **stored;
   known_members_ = {
       KnownMember(identity_.member_id, options_.name, Strings(options_.initial_advertise_peer_urls))};
+  if (options_.srv.domain.empty()) ResumeFounding();
+  return absl::OkStatus();
+}
+
+void Server::ResumeFounding() {
   const absl::StatusOr<ClusterIdentity> flags =
       MakeClusterIdentity(options_.initial_cluster, options_.initial_cluster_token, options_.name);
   if (!options_.join_existing && flags.ok() && identity_.cluster_id == flags->cluster_id &&
       identity_.member_id == flags->self) {
     FoundCluster(*flags);
   }
-  return absl::OkStatus();
+}
+
+void Server::SearchDns() {
+  log_.Info("looking for the members in DNS", {{"domain", options_.srv.domain}});
+  srv_search_ =
+      std::make_unique<SrvSearch>(options_, loop_, log_, [this](std::vector<InitialMember> members) {
+        srv_search_.reset();
+        const absl::Status status = RunWith(std::move(members));
+        if (status.ok()) return;
+        log_.Error("cannot start", {{"reason", status}});
+        End(status);
+      });
+}
+
+absl::Status Server::RunWith(std::vector<InitialMember> members) {
+  options_.srv = {};
+  options_.initial_advertise_peer_urls =
+      std::ranges::find(members, options_.name, &InitialMember::name)->peer_urls;
+  options_.initial_cluster = std::move(members);
+  if (storage_.directory != nullptr) {
+    ResumeFounding();
+    return Run();
+  }
+  const absl::Status status = FollowFlags();
+  return status.ok() && joining_ == nullptr ? Run() : status;
 }
 
 absl::Status Server::FollowFlags() {
@@ -148,8 +181,15 @@ absl::Status Server::Run() {
               {{"urls", JoinUrls(options_.security.unprotected_urls)}});
   }
   absl::Status status = OpenStorage();
-  // One that joins has been told by the cluster whose the directory is.
-  if (status.ok() && !found_cluster_ && joining_ == nullptr) {
+  if (status.ok() && !options_.srv.domain.empty()) {
+    // A member that knows its cluster must start without DNS.
+    if (storage_.keeper->store().configuration().voters.empty() &&
+        storage_.log->initial_conf_changes().empty()) {
+      SearchDns();
+      return absl::OkStatus();
+    }
+  } else if (status.ok() && !found_cluster_ && joining_ == nullptr) {
+    // One that joins has been told by the cluster whose the directory is.
     if (storage_.IsUnused()) return BeginAgain();
     ReportFlags();
   }
@@ -367,6 +407,7 @@ void Server::Stop() {
   TellSystemd("STOPPING=1");
   if (node_ == nullptr) {  // it has not found its cluster yet
     joining_.reset();
+    srv_search_.reset();
     log_.Info("stopped", {{"name", options_.name}});
     return End(absl::OkStatus());
   }

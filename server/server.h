@@ -20,6 +20,7 @@
 #include "server/loop/memory_trimmer.h"
 #include "server/member_tls.h"
 #include "server/settings/options.h"
+#include "server/srv_search.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/transport/identity.h"
@@ -59,6 +60,10 @@ class Server final : private NodeObserver {
   absl::Status FindIdentity();
   // Who this member is on a directory without data: at once, or when `joining_` has ended.
   absl::Status FollowFlags();
+  // A founder that restarts before its first entry goes on founding.
+  void ResumeFounding();
+  void SearchDns();
+  absl::Status RunWith(std::vector<InitialMember> members);
   void FoundCluster(const ClusterIdentity& flags);
   void Join();
   // Everything after the identity is known.
@@ -97,7 +102,7 @@ class Server final : private NodeObserver {
   void OnSlowSync(absl::Duration took);
   void OnLogStalled(const absl::Status& reason);
 
-  const Options options_;
+  Options options_;  // changes only when DNS has named the initial members
   AsioLoop& loop_;
   Random& random_;
   Logger& log_;
@@ -108,6 +113,7 @@ class Server final : private NodeObserver {
   std::vector<MemberInfo> known_members_;
   bool found_cluster_ = false;
   std::unique_ptr<Joining> joining_;
+  std::unique_ptr<SrvSearch> srv_search_;
   SyncStats syncs_;
   std::unique_ptr<MemoryTrimmer> memory_trimmer_;
   bool stopping_ = false;

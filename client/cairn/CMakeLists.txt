@@ -2,5 +2,5 @@
 cairn_library(cairn_commands COLD
   SOURCES cli.cc connection_settings.cc
   LINK cairn_agent cairn_cli cairn_cli_gossip cairn_cli_migrate cairn_cli_security cairn_cli_xds cairn_cli_zookeeper
-       cairn_formats)
+       cairn_dns_records cairn_formats)
 cairn_program(cairn SOURCES main.cc LINK cairn_malloc cairn_commands)

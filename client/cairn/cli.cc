@@ -62,6 +62,12 @@ void AddGlobalOptions(CLI::App& app, GlobalOptions* options, ConnectionSettings*
       "Members to talk to, HOST:PORT, http://HOST:PORT or https://HOST:PORT, separated by commas")
       ->envname("CAIRN_ENDPOINTS")
       ->default_str(std::string(kDefaultEndpoint));
+  add("--discovery-srv", &flags->discovery_srv,
+      "Find the members in this domain's SRV records (CAIRN_DISCOVERY_SRV)")
+      ->type_name("DOMAIN");
+  add("--discovery-srv-name", &flags->discovery_srv_name,
+      "Use the records _etcd-client[-ssl]-NAME._tcp (CAIRN_DISCOVERY_SRV_NAME)")
+      ->type_name("NAME");
   add("--cacert", &flags->cacert, "The authority that has signed the members' certificates (CAIRN_CACERT)")
       ->type_name("FILE");
   add("--cert", &flags->cert, "The client certificate (CAIRN_CERT)")->type_name("FILE");
@@ -194,7 +200,9 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   const auto session = OpenSession(app, options, flags, streams);
   if (!session.ok()) {
     PrintError(streams.err, FormatOf(options), session.status(), "cairn --help");
-    return kExitUsage;
+    // systemd restarts an agent after a failure of DNS, but not after a wrong command line.
+    return absl::IsUnavailable(session.status()) || absl::IsFailedPrecondition(session.status()) ? kExitFailed
+                                                                                                 : kExitUsage;
   }
   const int code = action(**session);
   streams.out.flush();

@@ -15,6 +15,7 @@
 #include "client/credential_files.h"
 #include "client/endpoint.h"
 #include "client/terminal/text.h"
+#include "common/dns/srv_lookup.h"
 #include "common/formats/yaml_reader.h"
 
 namespace cairn::client {
@@ -158,6 +159,29 @@ absl::Status ResolveLogin(SettingSources sources, Streams streams, GlobalOptions
       absl::StrCat("user ", name, " needs a password: set CAIRN_PASSWORD, or write --user NAME:PASSWORD"));
 }
 
+// A forged answer must not turn TLS off, or lead a login to a stranger.
+absl::Status FindEndpointsInDns(const std::string& domain, const std::string& name, GlobalOptions* options) {
+  if (absl::Status valid = server::CheckSrvNames(domain, name); !valid.ok()) return valid;
+  const bool needs_tls = !options->ca_file.empty() || !options->cert_file.empty() || !options->user.empty() ||
+                         !options->token_file.empty();
+  server::SrvQuestion question{server::SrvQuestion::Port::kClient, /*tls=*/true, domain, name};
+  std::string asked = question.RecordName();
+  absl::StatusOr<std::vector<server::Url>> targets = server::LookUpSrv(question);
+  if (targets.ok() && targets->empty() && !needs_tls) {
+    question.tls = false;
+    absl::StrAppend(&asked, " or ", question.RecordName());
+    targets = server::LookUpSrv(question);
+  }
+  if (!targets.ok()) return targets.status();
+  if (targets->empty()) {
+    return absl::UnavailableError(absl::StrCat("DNS has no SRV record ", asked,
+                                               needs_tls ? ", and a login or a certificate needs TLS" : "",
+                                               ": add the records, or use --endpoints"));
+  }
+  options->endpoints = server::JoinUrls(*targets);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options) {
@@ -166,6 +190,15 @@ absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams,
   ConnectionSettings own = SettingsOfVariables("CAIRN_", /*with_tls=*/true);
   own.token_file = Variable("CAIRN_TOKEN_FILE");
   options->endpoints = FirstSetting({&flags, &*file}, &ConnectionSettings::endpoints, kDefaultEndpoint);
+  // `flags` also holds CAIRN_ENDPOINTS, which the systemd units always set.
+  const bool typed_endpoints = flags.endpoints.has_value() && flags.endpoints != Variable("CAIRN_ENDPOINTS");
+  if (!typed_endpoints) own.discovery_srv = Variable("CAIRN_DISCOVERY_SRV");
+  own.discovery_srv_name = Variable("CAIRN_DISCOVERY_SRV_NAME");
+  const std::string domain = FirstSetting({&flags, &own}, &ConnectionSettings::discovery_srv);
+  if (typed_endpoints && !domain.empty())
+    return absl::InvalidArgumentError("give --endpoints or --discovery-srv, not both");
+  if (flags.discovery_srv_name.has_value() && domain.empty())
+    return absl::InvalidArgumentError("--discovery-srv-name needs --discovery-srv");
   // The certificates of some etcd cluster must not turn TLS on for a plain cairn cluster.
   const ConnectionSettings etcdctl =
       SettingsOfVariables("ETCDCTL_", /*with_tls=*/absl::StrContains(options->endpoints, "https://"));
@@ -173,7 +206,9 @@ absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams,
   options->ca_file = FirstSetting(sources, &ConnectionSettings::cacert);
   options->cert_file = FirstSetting(sources, &ConnectionSettings::cert);
   options->key_file = FirstSetting(sources, &ConnectionSettings::key);
-  return ResolveLogin(sources, streams, options);
+  absl::Status login = ResolveLogin(sources, streams, options);
+  if (!login.ok() || domain.empty()) return login;
+  return FindEndpointsInDns(domain, FirstSetting(sources, &ConnectionSettings::discovery_srv_name), options);
 }
 
 }  // namespace cairn::client

@@ -22,10 +22,12 @@ struct ConnectionSettings {
   std::optional<std::string> user;  // NAME, or NAME:PASSWORD if `password` is not set
   std::optional<std::string> password;
   std::optional<std::string> token_file;
+  std::optional<std::string> discovery_srv;
+  std::optional<std::string> discovery_srv_name;
 };
 
 // Fills the endpoints, files and login of `options`. Asks for a missing password if there is a terminal. No
-// error quotes a password.
+// error quotes a password. UNAVAILABLE if DNS does not name the endpoints.
 absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options);
 
 }  // namespace cairn::client

@@ -22,7 +22,7 @@ constexpr std::string_view kIsGroup = "it is a group of settings in a YAML file"
 constexpr std::string_view kLogCut =
     "the log is cut by --snapshot-count and its size, and no snapshot is kept longer than it is needed";
 constexpr std::string_view kNoDiscovery =
-    "discovery does not work in this version, so list the members in --initial-cluster";
+    "cairn has no discovery service, so use --initial-cluster or --discovery-srv";
 constexpr std::string_view kOnlyWithDiscovery = "it applies only to discovery, which is off";
 constexpr std::string_view kNoProxy = "there is no proxy mode";
 constexpr std::string_view kV2 = "the v2 keys API is always served on --listen-client-urls";
@@ -69,10 +69,8 @@ constexpr EtcdSetting kEtcdSettings[] = {
     {"proxy-read-timeout", kNumber, kAny, kNoProxy},
     // Members
     {"discovery", kText, "", kNoDiscovery},
-    {"discovery-srv", kText, "", kNoDiscovery},
     {"discovery-token", kText, "", kNoDiscovery},
     {"discovery-endpoints", kText, "", kNoDiscovery},
-    {"discovery-srv-name", kText, kAny, kOnlyWithDiscovery},
     {"discovery-fallback", kText, kAny, kOnlyWithDiscovery},
     {"discovery-proxy", kText, kAny, kOnlyWithDiscovery},
     {"discovery-cert", kText, kAny, kOnlyWithDiscovery, kWasUnknown},

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
+#include "common/dns/srv_lookup.h"
 #include "server/settings/security_settings.h"
 #include "server/settings/setting_converter.h"
 #include "server/settings/settings.h"
@@ -109,6 +110,31 @@ void ReadCluster(Converter* in, Options* options) {
   for (const InitialMember& member : options->initial_cluster) {
     if (member.name == options->name) options->initial_advertise_peer_urls = member.peer_urls;
   }
+}
+
+void ReadSrvDiscovery(Converter* in, StartRequest* request) {
+  Options& options = request->options;
+  SrvDiscovery srv{in->Text("discovery-srv"), in->Text("discovery-srv-name"),
+                   static_cast<size_t>(in->Integer("discovery-size", 1, kMaxMembers))};
+  if (srv.domain.empty()) {
+    if (!srv.name.empty() || in->IsSet("discovery-size")) {
+      request->notes.push_back({LogLevel::kWarn, "a setting is ignored",
+                                srv.name.empty() ? "--discovery-size" : "--discovery-srv-name",
+                                "it applies only to --discovery-srv"});
+    }
+    return;
+  }
+  if (const absl::Status valid = CheckSrvNames(srv.domain, srv.name); !valid.ok())
+    return in->Fail("discovery-srv", std::string(valid.message()));
+  if (in->IsSet("initial-cluster")) {
+    // `cairn member add` prints a list, which is newer than DNS. For a new cluster, a forgotten list could
+    // make each machine found its own.
+    if (!options.join_existing) in->Fail("discovery-srv", "excludes --initial-cluster: remove one of them");
+    return;
+  }
+  options.srv = std::move(srv);
+  // The member's host is known only from the records.
+  options.security.peer_tls.own_hosts.clear();
 }
 
 constexpr std::string_view kAdvertise = "advertise-client-urls";
@@ -331,6 +357,7 @@ void ReadOptions(Converter* in, StartRequest* request) {
   CheckAdvertisedToClients(in, options, &request->notes);
   options.initial_cluster_token = in->Text("initial-cluster-token");
   options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
+  ReadSrvDiscovery(in, request);
   ReadDatacenter(in, &options);
   ReadHealth(in, &options);
   ReadLimits(in, &options);

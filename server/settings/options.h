@@ -46,6 +46,13 @@ struct SecurityOptions {
   std::vector<std::string> host_whitelist;
 };
 
+// The DNS SRV records that replace --initial-cluster.
+struct SrvDiscovery {
+  std::string domain;  // empty: none
+  std::string name;    // the suffix of the service's label; may be empty
+  size_t size = 0;     // of a new cluster
+};
+
 struct Options {
   std::string name;
   std::string data_dir;
@@ -69,6 +76,7 @@ struct Options {
   bool health_floor_is_explicit = false;
 
   std::vector<InitialMember> initial_cluster;
+  SrvDiscovery srv;  // While it is set, `initial_cluster` lists only this member.
   std::string initial_cluster_token;
   // Of a member without data: joins a cluster that runs, whose members have added it, instead of founding
   // one.

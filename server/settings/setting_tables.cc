@@ -53,6 +53,12 @@ constexpr Setting kSettings[] = {
      "runs, to which this member was added (cairn member add). Of no effect once there is data"},
     {"initial-cluster-token", kCluster, "TOKEN", "cairn-cluster",
      "Tells apart clusters that were set up with the same addresses"},
+    {"discovery-srv", kCluster, "DOMAIN", "",
+     "Find the members in this domain's SRV records _etcd-server-ssl._tcp, or _etcd-server._tcp for http, "
+     "instead of in --initial-cluster. Of no effect once there is data"},
+    {"discovery-srv-name", kCluster, "NAME", "", "Use the records _etcd-server[-ssl]-NAME._tcp"},
+    {"discovery-size", kCluster, "COUNT", "3",
+     "Members of a new cluster; they wait until --discovery-srv lists exactly so many"},
     {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "

@@ -23,15 +23,16 @@ class Agent:
         self.port = free_port()
         self.process = None
         self.starts = 0
-        self.options = []
+        self.prefix, self.options = [], []
 
     def write(self, text):
         self.file.write_text(f"listen: 127.0.0.1:{self.port}\nsnapshot-dir: {self.path / 'snapshots'}\n{text}")
 
     def start(self):
         with open(self.path / "log", "ab") as log:
-            command = [self.cli, "agent", "--config", str(self.file), "--endpoints", ",".join(self.endpoints)]
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command, *self.options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            command = [*self.prefix, self.cli, "agent", "--config", str(self.file), *self.options]
+            command += ["--endpoints", ",".join(self.endpoints)] if self.endpoints else []
+            self.process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.starts += 1
         self.wait_for_log("agent started", self.starts)
 

@@ -35,10 +35,7 @@ def over_there(network, *command):
 
 def start_over_there(network, pool, text, endpoints=None):
     agent = pool.add(text, start=False, endpoints=endpoints)
-    wrapper = agent.path / "cairn"
-    wrapper.write_text(f'#!/bin/sh\nexec {" ".join(over_there(network, agent.cli))} "$@"\n')
-    wrapper.chmod(0o700)
-    agent.cli = str(wrapper)
+    agent.prefix = over_there(network)
     agent.start()
     return agent
 
