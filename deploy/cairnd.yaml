@@ -76,7 +76,7 @@ dns-ttl: 1s
 # Answers a second over UDP to one source network. 0: no limit.
 dns-rate-limit: 1000
 # Lists the names of all services by DNS-SD. DNS has no login.
-dns-browse: false
+# dns-browse: false
 
 # --- Eureka ---
 # Where Eureka's API is served, for example http://127.0.0.1:8761. Nothing: not opened.

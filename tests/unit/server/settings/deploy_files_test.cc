@@ -57,6 +57,10 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   std::ostringstream text;
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
   const std::set<std::string_view> later = {"datacenter",
+                                            "discovery-size",
+                                            "discovery-srv",
+                                            "discovery-srv-name",
+                                            "dns-browse",
                                             "enable-grpc-gateway",
                                             "eureka-delta-retention",
                                             "finish-upgrades-after",
