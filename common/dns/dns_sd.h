@@ -17,6 +17,8 @@ namespace cairn::server {
 std::string DnsSdLabel(std::string_view text, std::string_view salt = "");
 // True if the label has the form of a result of DnsSdLabel, in any case.
 bool IsDnsSdLabel(std::string_view label);
+// True if `label` is DnsSdLabel(text), in any case. It is cheap for all other texts.
+bool IsDnsSdLabelOf(std::string_view label, std::string_view text);
 
 // Returns the data of a TXT record with zone, version and tags. Metadata stays out, because DNS has no login.
 std::string DnsSdText(const v1::Instance& instance);

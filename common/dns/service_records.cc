@@ -44,7 +44,7 @@ bool IsShown(const Instance& instance, const DnsSubject& subject) {
   return (state == v1::INSTANCE_STATE_PASSING || state == v1::INSTANCE_STATE_WARNING) &&
          (subject.tag.empty() || HasTag(instance, subject.tag)) &&
          (subject.zone.empty() || absl::EqualsIgnoreCase(instance.zone(), subject.zone)) &&
-         (subject.instance.empty() || absl::EqualsIgnoreCase(DnsSdLabel(instance.id()), subject.instance));
+         (subject.instance.empty() || IsDnsSdLabelOf(subject.instance, instance.id()));
 }
 
 DnsService Find(const DnsSource& source, const std::string& name_space, const std::string& service,
