@@ -1,10 +1,13 @@
 #include "client/endpoint_pool.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 
 #include "absl/strings/str_cat.h"
 #include "client/endpoint.h"
 #include "client/error.h"
+#include "client/host_routes.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/security/credentials.h"
 #include "grpcpp/support/channel_arguments.h"
@@ -34,6 +37,18 @@ std::string WithoutScheme(const std::string& address) {
   return end == std::string::npos ? address : address.substr(end + 3);
 }
 
+std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
+                                         const std::shared_ptr<grpc::ChannelCredentials>& tls) {
+  grpc::ChannelArguments arguments = Arguments();
+  if (const std::string name_server = NameServerFor(target); !name_server.empty()) {
+    target = absl::StrCat("dns://", name_server, "/", target);
+    arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);  // the address may change
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);                       // a proxy does not know the host
+  }
+  return grpc::CreateCustomChannel(target, tls != nullptr ? tls : grpc::InsecureChannelCredentials(),
+                                   arguments);
+}
+
 }  // namespace
 
 void AddToken(grpc::ClientContext& context, const std::string& token) {
@@ -43,8 +58,7 @@ void AddToken(grpc::ClientContext& context, const std::string& token) {
 Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls)
     : address_(address),
       uses_tls_(tls != nullptr),
-      channel_(grpc::CreateCustomChannel(WithoutScheme(address),
-                                         uses_tls_ ? tls : grpc::InsecureChannelCredentials(), Arguments())),
+      channel_(ChannelTo(WithoutScheme(address), tls)),
       kv_(etcdserverpb::KV::NewStub(channel_)),
       watch_(etcdserverpb::Watch::NewStub(channel_)),
       lease_(etcdserverpb::Lease::NewStub(channel_)),
@@ -81,7 +95,10 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
   etcdserverpb::StatusResponse response;
   const grpc::Status status = maintenance_->Status(&context, etcdserverpb::StatusRequest(), &response);
   if (status.ok() && response.leader() == 0) return "it knows of no leader";
-  return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
+  const std::string why = uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
+  // kAddressOfSilentHost causes this error.
+  const bool is_silent = why == std::strerror(ENETUNREACH) && !NameServerFor(WithoutScheme(address_)).empty();
+  return is_silent ? "nobody answers for this name" : why;
 }
 
 EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files) {

@@ -34,6 +34,9 @@ initial-cluster: default=http://127.0.0.1:2380
 # discovery-srv: example.com
 # discovery-size: 3
 # discovery-srv-name: prod
+# Or find the members by multicast: the cluster's name, and all members. Needs peer certificates.
+# discovery-mdns: prod
+# discovery-names: m1,m2,m3
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster

@@ -10,7 +10,7 @@ add_subdirectory(services)
 add_subdirectory(settings)
 add_subdirectory(api)
 
-cairn_library(cairn_joining COLD SOURCES joining.cc srv_search.cc LINK cairn_options cairn_transport)
+cairn_library(cairn_joining COLD SOURCES joining.cc member_mdns.cc srv_search.cc LINK cairn_mdns cairn_options cairn_transport)
 
 # The linker keeps the first copy of each template instance, so the fully optimised libraries come first.
 get_property(hot GLOBAL PROPERTY cairn_hot_protocols)

@@ -40,6 +40,14 @@ std::vector<std::string> Strings(const std::vector<Url>& urls) {
   return strings;
 }
 
+std::vector<std::string> PeerUrlsIn(const storage::Store& store) {
+  std::vector<std::string> urls;
+  for (const internal::MemberRecord& member : store.Members()) {
+    if (!member.removed()) urls.insert(urls.end(), member.peer_urls().begin(), member.peer_urls().end());
+  }
+  return urls;
+}
+
 }  // namespace
 
 Server::Server(Options options, const Dependencies& dependencies)
@@ -141,6 +149,7 @@ void Server::FoundCluster(const ClusterIdentity& flags) {
 void Server::Join() {
   Joining::Options options;
   options.transport.tls = tls_.peers();
+  options.transport.resolve = PeerResolver(options_.mdns_cluster);
   options.own = options_.initial_advertise_peer_urls;
   options.own_incarnation = identity_.incarnation_id;
   for (const InitialMember& member : options_.initial_cluster) {
@@ -202,6 +211,10 @@ absl::Status Server::Run() {
   node_->Start();
   guard_->Start();
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
+  if (!options_.mdns_cluster.empty()) {
+    mdns_ =
+        std::make_unique<MemberMdns>(options_, loop_, log_, [this] { return PeerUrlsIn(node_->store()); });
+  }
   memory_trimmer_ = std::make_unique<MemoryTrimmer>(loop_, MemoryTrimmer::ProcessMemory());
   return absl::OkStatus();
 }
@@ -315,6 +328,7 @@ absl::Status Server::ListenForPeers() {
   options.start = ShownStart(identity_.incarnation_id, storage_.start, *storage_.log);
   options.start.build = OwnBuild();
   options.tls = tls_.peers();
+  options.resolve = PeerResolver(options_.mdns_cluster);
   options.verify_peer_hosts = options_.security.verify_peer_hosts;
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   const std::vector<Url>& urls = options_.listen_peer_urls;
@@ -413,6 +427,7 @@ void Server::Stop() {
   }
   node_->HandOver([this] {
     frontend_->Close(kShutdownGrace, [this] {
+      mdns_.reset();
       node_->Stop();
       transport_->Stop();
       log_.Info("stopped", {{"name", options_.name}});

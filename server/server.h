@@ -18,6 +18,7 @@
 #include "server/joining.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
+#include "server/member_mdns.h"
 #include "server/member_tls.h"
 #include "server/settings/options.h"
 #include "server/srv_search.h"
@@ -125,6 +126,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Node> node_;
   std::unique_ptr<Guard> guard_;
   std::unique_ptr<Frontend> frontend_;
+  std::unique_ptr<MemberMdns> mdns_;
 };
 
 }  // namespace cairn::server

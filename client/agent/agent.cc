@@ -112,7 +112,8 @@ absl::Status Agent::Apply(const AgentConfig& config) {
   } else if (absl::Status fits = registrations_->SetFileServices(config.services); !fits.ok()) {
     return fits;
   }
-  if (config.gossip) gossip_->Apply(*config.gossip);
+  if (config.gossip) gossip_->Apply(*config.gossip, config.mdns);
+  if (config.gossip && mdns_ != nullptr) mdns_->AnnouncePool(*config.gossip);
   files_.Set(config.files);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();

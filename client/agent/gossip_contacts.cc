@@ -8,14 +8,19 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/clock.h"
+#include "client/agent/pool_records.h"
 #include "client/gossip/wire.h"
 #include "client/snapshot_envelope.h"
+#include "common/mdns/lookup.h"
 
 namespace cairn::agent {
 namespace {
 
 constexpr gossip::Millis kLookupInterval = 30 * gossip::kSecond;
 constexpr gossip::Millis kLookupIntervalWhileAlone = 2 * gossip::kSecond;
+// Every agent answers each query. With this pause for each peer, a whole pool asks once in about five
+// seconds.
+constexpr gossip::Millis kBrowsePausePerPeer = 5 * gossip::kSecond;
 constexpr gossip::Millis kSaveInterval = 2 * gossip::kSecond;
 constexpr gossip::Millis kSaveIntervalAfterError = gossip::kMinute;
 constexpr size_t kRememberedPeers = 32;
@@ -27,7 +32,8 @@ std::string NameAndPort(const HostPort& address) { return absl::StrCat(address.h
 
 GossipContacts::GossipContacts(boost::asio::io_context& io, AgentLog& log, gossip::Node& node,
                                const std::string& snapshot_dir)
-    : log_(log),
+    : io_(io),
+      log_(log),
       node_(node),
       peers_file_(snapshot_dir.empty() ? "" : snapshot_dir + "/peers.gossip"),
       resolver_(io) {
@@ -41,8 +47,10 @@ GossipContacts::GossipContacts(boost::asio::io_context& io, AgentLog& log, gossi
   }
 }
 
-void GossipContacts::SetJoin(std::vector<HostPort> join) {
-  join_ = std::move(join);
+void GossipContacts::Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns) {
+  join_ = config.join;
+  pool_name_ = mdns && join_.empty() ? NameOfPool(config.keys.front()) : "";
+  interface_ = mdns ? mdns->interface : "";
   next_lookup_ = 0;
   UpdateNode();
 }
@@ -53,6 +61,13 @@ void GossipContacts::Tick(gossip::Millis now) {
     for (const HostPort& address : join_) {
       if (!gossip::IdOf({address.host, address.port})) LookUp(address);
     }
+  }
+  // A pool keeps asking, so that two pools that began apart become one.
+  const gossip::Millis pause = kLookupIntervalWhileAlone +
+                               kBrowsePausePerPeer * static_cast<gossip::Millis>(node_.table().peer_count());
+  if (!pool_name_.empty() && (!browsed_at_ || now >= *browsed_at_ + pause)) {
+    browsed_at_ = now;
+    Browse();
   }
   if (now >= next_save_ && !peers_file_.empty() && node_.table().peer_count() > 0) {
     next_save_ = now + (SavePeers() ? kSaveInterval : kSaveIntervalAfterError);
@@ -82,8 +97,18 @@ void GossipContacts::LookUp(const HostPort& address) {
       });
 }
 
+void GossipContacts::Browse() {
+  mdns::LookUp(io_, {pool_name_, server::DnsType::kPtr}, interface_,
+               [this, pool = pool_name_, alive = std::weak_ptr<bool>(alive_)](const mdns::Found& found) {
+                 if (alive.expired() || !found.ok()) return;  // The announcer logs a missing interface.
+                 browsed_ = AgentsIn(*found, pool);
+                 UpdateNode();
+               });
+}
+
 void GossipContacts::UpdateNode() {
   std::vector<std::string> join;
+  if (!pool_name_.empty()) join = browsed_;
   for (const HostPort& address : join_) {
     const std::vector<std::string>& ids = resolved_[NameAndPort(address)];
     join.insert(join.end(), ids.begin(), ids.end());

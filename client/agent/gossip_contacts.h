@@ -1,5 +1,5 @@
 // Gives the gossip state machine the addresses that it starts from: those of `join`, and peers of the last
-// run. An agent without `join` finds the pool again by the latter.
+// run. Without `join`, it also takes the agents that answer by multicast, if `mdns` is on.
 //
 // Thread safety: the thread that runs the io_context. It borrows what it is given.
 
@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,16 +26,18 @@ class GossipContacts {
   GossipContacts(boost::asio::io_context& io, AgentLog& log, gossip::Node& node,
                  const std::string& snapshot_dir);
 
-  void SetJoin(std::vector<HostPort> join);
+  void Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns);
   // Looks up names again and saves the peers, when that is due.
   void Tick(gossip::Millis now);
 
  private:
   void LookUp(const HostPort& address);
+  void Browse();
   void UpdateNode();
   // Returns false after an error.
   bool SavePeers();
 
+  boost::asio::io_context& io_;
   AgentLog& log_;
   gossip::Node& node_;
   const std::string peers_file_;
@@ -42,6 +45,10 @@ class GossipContacts {
   std::vector<HostPort> join_;
   std::map<std::string, std::vector<std::string>> resolved_;  // the ids behind each NAME:PORT of `join`
   size_t running_lookups_ = 0;
+  std::string pool_name_;  // in multicast DNS; empty: the agent does not browse
+  std::string interface_;
+  std::vector<std::string> browsed_;
+  std::optional<gossip::Millis> browsed_at_;
   std::vector<std::string> saved_peers_;
   gossip::Millis next_lookup_ = 0;
   gossip::Millis next_save_ = 0;

@@ -73,10 +73,10 @@ absl::Status GossipLink::Listen() {
   return absl::OkStatus();
 }
 
-void GossipLink::Apply(const GossipConfig& config) {
+void GossipLink::Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns) {
   config_ = config;
   seal_.SetKeys(config.keys);
-  contacts_.SetJoin(config.join);
+  contacts_.Apply(config, mdns);
 }
 
 void GossipLink::Announce(const std::vector<v1::Instance>& instances) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,7 +36,7 @@ class GossipLink {
   // UNAVAILABLE if the port cannot be used.
   absl::Status Listen();
   // Takes the keys and the `join` addresses. Call it after Listen, and after each reload.
-  void Apply(const GossipConfig& config);
+  void Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns);
 
   // The agent stays silent for up to two seconds after its start while instances are STARTING. A restart
   // therefore does not take them out of use.

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/agent/pool_records.h"
 #include "client/registry_client.h"
 #include "common/dns/dns_sd.h"
 #include "common/dns/service_records.h"
@@ -82,6 +83,18 @@ void LocalMdns::Announce(const std::vector<v1::Instance>& instances) {
       AddMdnsRecords(instance, endpoint, agent_id_, records);
     }
   }
+  of_instances_ = std::move(records);
+  Publish();
+}
+
+void LocalMdns::AnnouncePool(const GossipConfig& config) {
+  of_pool_ = PoolRecords(config);
+  Publish();
+}
+
+void LocalMdns::Publish() {
+  std::set<mdns::Record> records = of_instances_;
+  records.insert(of_pool_.begin(), of_pool_.end());
   announcer_.Set(std::move(records));
 }
 

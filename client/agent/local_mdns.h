@@ -1,4 +1,5 @@
-// Announces the agent's healthy instances by multicast DNS, as DNS-SD services.
+// Announces the agent's healthy instances by multicast DNS, as DNS-SD services. It also announces the
+// address for gossip.
 //
 // Thread safety: the thread that runs the io_context. It borrows the log.
 
@@ -22,11 +23,16 @@ class LocalMdns {
 
   // Logs once why an instance is left out.
   void Announce(const std::vector<v1::Instance>& instances);
+  void AnnouncePool(const GossipConfig& config);
 
  private:
+  void Publish();
+
   AgentLog& log_;
   const std::string agent_id_;
   mdns::Announcer announcer_;
+  std::set<mdns::Record> of_instances_;
+  std::set<mdns::Record> of_pool_;
   std::set<std::vector<std::string>> skipped_;  // namespace, service and id
 };
 

@@ -68,6 +68,9 @@ void AddGlobalOptions(CLI::App& app, GlobalOptions* options, ConnectionSettings*
   add("--discovery-srv-name", &flags->discovery_srv_name,
       "Use the records _etcd-client[-ssl]-NAME._tcp (CAIRN_DISCOVERY_SRV_NAME)")
       ->type_name("NAME");
+  add("--discovery-mdns", &flags->discovery_mdns,
+      "Find the members of this cluster by multicast DNS (CAIRN_DISCOVERY_MDNS)")
+      ->type_name("CLUSTER");
   add("--cacert", &flags->cacert, "The authority that has signed the members' certificates (CAIRN_CACERT)")
       ->type_name("FILE");
   add("--cert", &flags->cert, "The client certificate (CAIRN_CERT)")->type_name("FILE");

@@ -12,6 +12,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "client/cairn/mdns_endpoints.h"
 #include "client/credential_files.h"
 #include "client/endpoint.h"
 #include "client/terminal/text.h"
@@ -60,6 +61,14 @@ ConnectionSettings SettingsOfVariables(const std::string& prefix, bool with_tls)
 std::string SettingsPath() {
   if (const auto folder = Variable("XDG_CONFIG_HOME")) return *folder + "/cairn/config.yaml";
   if (const auto home = Variable("HOME")) return *home + "/.config/cairn/config.yaml";
+  return "";
+}
+
+// Empty if the user has no home. systemd sets STATE_DIRECTORY, and separates several folders by colons.
+std::string CacheFolder() {
+  if (const auto folders = Variable("STATE_DIRECTORY")) return folders->substr(0, folders->find(':'));
+  if (const auto folder = Variable("XDG_CACHE_HOME")) return *folder + "/cairn";
+  if (const auto home = Variable("HOME")) return *home + "/.cache/cairn";
   return "";
 }
 
@@ -160,10 +169,14 @@ absl::Status ResolveLogin(SettingSources sources, Streams streams, GlobalOptions
 }
 
 // A forged answer must not turn TLS off, or lead a login to a stranger.
+bool DiscoveryNeedsTls(const GlobalOptions& options) {
+  return !options.ca_file.empty() || !options.cert_file.empty() || !options.user.empty() ||
+         !options.token_file.empty();
+}
+
 absl::Status FindEndpointsInDns(const std::string& domain, const std::string& name, GlobalOptions* options) {
   if (absl::Status valid = server::CheckSrvNames(domain, name); !valid.ok()) return valid;
-  const bool needs_tls = !options->ca_file.empty() || !options->cert_file.empty() || !options->user.empty() ||
-                         !options->token_file.empty();
+  const bool needs_tls = DiscoveryNeedsTls(*options);
   server::SrvQuestion question{server::SrvQuestion::Port::kClient, /*tls=*/true, domain, name};
   std::string asked = question.RecordName();
   absl::StatusOr<std::vector<server::Url>> targets = server::LookUpSrv(question);
@@ -192,11 +205,19 @@ absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams,
   options->endpoints = FirstSetting({&flags, &*file}, &ConnectionSettings::endpoints, kDefaultEndpoint);
   // `flags` also holds CAIRN_ENDPOINTS, which the systemd units always set.
   const bool typed_endpoints = flags.endpoints.has_value() && flags.endpoints != Variable("CAIRN_ENDPOINTS");
-  if (!typed_endpoints) own.discovery_srv = Variable("CAIRN_DISCOVERY_SRV");
+  if (!typed_endpoints && !flags.discovery_srv.has_value() && !flags.discovery_mdns.has_value()) {
+    own.discovery_srv = Variable("CAIRN_DISCOVERY_SRV");
+    own.discovery_mdns = Variable("CAIRN_DISCOVERY_MDNS");
+  }
   own.discovery_srv_name = Variable("CAIRN_DISCOVERY_SRV_NAME");
   const std::string domain = FirstSetting({&flags, &own}, &ConnectionSettings::discovery_srv);
+  const std::string cluster = FirstSetting({&flags, &own}, &ConnectionSettings::discovery_mdns);
   if (typed_endpoints && !domain.empty())
     return absl::InvalidArgumentError("give --endpoints or --discovery-srv, not both");
+  if (!cluster.empty() && (typed_endpoints || !domain.empty())) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "give ", typed_endpoints ? "--endpoints" : "--discovery-srv", " or --discovery-mdns, not both"));
+  }
   if (flags.discovery_srv_name.has_value() && domain.empty())
     return absl::InvalidArgumentError("--discovery-srv-name needs --discovery-srv");
   // The certificates of some etcd cluster must not turn TLS on for a plain cairn cluster.
@@ -206,9 +227,15 @@ absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams,
   options->ca_file = FirstSetting(sources, &ConnectionSettings::cacert);
   options->cert_file = FirstSetting(sources, &ConnectionSettings::cert);
   options->key_file = FirstSetting(sources, &ConnectionSettings::key);
-  absl::Status login = ResolveLogin(sources, streams, options);
-  if (!login.ok() || domain.empty()) return login;
-  return FindEndpointsInDns(domain, FirstSetting(sources, &ConnectionSettings::discovery_srv_name), options);
+  if (absl::Status login = ResolveLogin(sources, streams, options); !login.ok()) return login;
+  if (!domain.empty())
+    return FindEndpointsInDns(domain, FirstSetting(sources, &ConnectionSettings::discovery_srv_name),
+                              options);
+  if (cluster.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> found =
+      FindEndpointsByMulticast(cluster, DiscoveryNeedsTls(*options), CacheFolder());
+  if (found.ok()) options->endpoints = *found;
+  return found.status();
 }
 
 }  // namespace cairn::client

@@ -24,10 +24,11 @@ struct ConnectionSettings {
   std::optional<std::string> token_file;
   std::optional<std::string> discovery_srv;
   std::optional<std::string> discovery_srv_name;
+  std::optional<std::string> discovery_mdns;
 };
 
 // Fills the endpoints, files and login of `options`. Asks for a missing password if there is a terminal. No
-// error quotes a password. UNAVAILABLE if DNS does not name the endpoints.
+// error quotes a password. UNAVAILABLE if DNS or multicast does not name the endpoints.
 absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options);
 
 }  // namespace cairn::client

@@ -109,6 +109,12 @@ absl::StatusOr<std::vector<Key>> ParseKeys(std::string_view text) {
   return keys;
 }
 
+std::string FingerprintOf(const Key& key) {
+  // No datagram has a salt of this length, so none is sealed with this subkey.
+  const Key derived = SubkeyOf(key, "fingerprint");
+  return absl::BytesToHexString({reinterpret_cast<const char*>(derived.data()), 8});
+}
+
 Seal::Seal(std::string own_id, std::vector<Key> keys) : own_id_(std::move(own_id)) {
   SetKeys(std::move(keys));
 }

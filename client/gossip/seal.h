@@ -29,6 +29,8 @@ inline constexpr size_t kMostKeys = 3;
 std::string GenerateKey();
 // Reads one key from each line, apart from empty lines and comments. Errors never quote a line.
 absl::StatusOr<std::vector<Key>> ParseKeys(std::string_view text);
+// Returns 16 hexadecimal digits that identify the key and may be published.
+std::string FingerprintOf(const Key& key);
 
 class Seal {
  public:

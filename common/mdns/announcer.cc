@@ -1,18 +1,12 @@
 #include "common/mdns/announcer.h"
 
-#include <netinet/in.h>
-#include <sys/socket.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "boost/asio/ip/multicast.hpp"
 #include "boost/asio/ip/udp.hpp"
-#include "boost/asio/ip/unicast.hpp"
-#include "common/mdns/interfaces.h"
+#include "common/mdns/group.h"
 
 namespace cairn::mdns {
 namespace {
@@ -23,15 +17,6 @@ using Clock = std::chrono::steady_clock;
 // Answers wait for the next tick. That spreads the answers of many machines over 100 ms, as RFC 6762 asks.
 constexpr std::chrono::milliseconds kTickInterval{100};
 constexpr std::chrono::seconds kInterfaceInterval{2};
-constexpr int kHops = 255;
-
-udp::endpoint Group() { return {boost::asio::ip::address_v4({224, 0, 0, 251}), kPort}; }
-
-template <typename Value>
-boost::system::error_code SetIpOption(udp::socket& socket, int option, const Value& value) {
-  if (setsockopt(socket.native_handle(), IPPROTO_IP, option, &value, sizeof value) == 0) return {};
-  return {errno, boost::system::system_category()};
-}
 
 }  // namespace
 
@@ -41,20 +26,13 @@ class Announcer::Link : public std::enable_shared_from_this<Link> {
   Link(boost::asio::io_context& io, Interface interface) : interface_(std::move(interface)), socket_(io) {}
 
   boost::system::error_code Open() {
-    ip_mreqn membership{};
-    membership.imr_multiaddr.s_addr = htonl(Group().address().to_v4().to_uint());
-    membership.imr_address.s_addr = htonl(interface_.addresses.front().own.to_uint());
-    membership.imr_ifindex = interface_.index;
     boost::system::error_code error;
     error = socket_.open(udp::v4(), error);
     if (!error) error = socket_.set_option(udp::socket::reuse_address(true), error);
     // A socket on 0.0.0.0 would take the unicast queries that are meant for Avahi.
     if (!error) error = socket_.bind(Group(), error);
-    if (!error) error = SetIpOption(socket_, IP_MULTICAST_ALL, 0);  // only this interface's packets
-    if (!error) error = SetIpOption(socket_, IP_ADD_MEMBERSHIP, membership);
-    if (!error) error = SetIpOption(socket_, IP_MULTICAST_IF, membership);  // needs no multicast route
-    if (!error) error = socket_.set_option(boost::asio::ip::multicast::hops(kHops), error);
-    if (!error) error = socket_.set_option(boost::asio::ip::unicast::hops(kHops), error);
+    if (!error) error = JoinGroup(socket_, interface_);
+    if (!error) error = SendThrough(socket_, interface_);
     if (!error) error = socket_.non_blocking(true, error);
     if (!error) AwaitQuery();
     return error;
@@ -62,8 +40,10 @@ class Announcer::Link : public std::enable_shared_from_this<Link> {
 
   const Interface& interface() const { return interface_; }
 
-  void Set(const std::set<Record>& records) {
-    responder_.Set(records, Clock::now());
+  void Set(std::set<Record> records) {
+    if (records == records_) return;
+    records_ = std::move(records);
+    responder_.Set(records_, Clock::now());
     SendDue();
   }
 
@@ -103,8 +83,9 @@ class Announcer::Link : public std::enable_shared_from_this<Link> {
 
   const Interface interface_;
   udp::socket socket_;
+  std::set<Record> records_;
   Responder responder_;
-  std::array<char, kLargestQueryBytes + 1> buffer_{};
+  std::array<char, kLargestPacketBytes + 1> buffer_{};
 };
 
 Announcer::Announcer(boost::asio::io_context& io, Logger& log, std::string interface)
@@ -115,9 +96,12 @@ Announcer::Announcer(boost::asio::io_context& io, Logger& log, std::string inter
 Announcer::~Announcer() = default;
 
 void Announcer::Set(std::set<Record> records) {
-  if (records == records_) return;
-  records_ = std::move(records);
-  for (const auto& [name, link] : links_) link->Set(records_);
+  SetByInterface([records = std::move(records)](const Interface&) { return records; });
+}
+
+void Announcer::SetByInterface(RecordsOf records_of) {
+  records_of_ = std::move(records_of);
+  for (const auto& [name, link] : links_) link->Set(records_of_(link->interface()));
 }
 
 void Announcer::Tick() {
@@ -135,10 +119,8 @@ void Announcer::Tick() {
 }
 
 std::string Announcer::UpdateLinks() {
-  absl::StatusOr<std::vector<Interface>> interfaces = ListInterfaces();
+  absl::StatusOr<std::vector<Interface>> interfaces = ListInterfaces(interface_);
   if (!interfaces.ok()) return std::string(interfaces.status().message());
-  std::erase_if(*interfaces,
-                [this](const Interface& each) { return !interface_.empty() && each.name != interface_; });
   std::erase_if(links_, [&](const auto& each) {
     return std::ranges::find(*interfaces, each.second->interface()) == interfaces->end();
   });
@@ -155,7 +137,7 @@ std::string Announcer::UpdateLinks() {
       continue;
     }
     log_.Info("announcing by multicast", {{"interface", interface.name}});
-    link->Set(records_);
+    if (records_of_ != nullptr) link->Set(records_of_(interface));
     links_[interface.name] = link;
   }
   return trouble;

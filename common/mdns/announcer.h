@@ -6,6 +6,7 @@
 #ifndef CAIRN_COMMON_MDNS_ANNOUNCER_H_
 #define CAIRN_COMMON_MDNS_ANNOUNCER_H_
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -14,6 +15,7 @@
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/steady_timer.hpp"
 #include "common/log.h"
+#include "common/mdns/interfaces.h"
 #include "common/mdns/responder.h"
 
 namespace cairn::mdns {
@@ -26,6 +28,9 @@ class Announcer {
 
   // See Responder::Set. Goodbyes leave before the call returns, as far as the send rate allows.
   void Set(std::set<Record> records);
+  // The same for records that depend on the interface. The announcer keeps the function for new addresses.
+  using RecordsOf = std::function<std::set<Record>(const Interface&)>;
+  void SetByInterface(RecordsOf records_of);
 
  private:
   class Link;
@@ -37,7 +42,7 @@ class Announcer {
   boost::asio::io_context& io_;
   Logger& log_;
   const std::string interface_;
-  std::set<Record> records_;
+  RecordsOf records_of_;
   std::map<std::string, std::shared_ptr<Link>> links_;  // by interface
   boost::asio::steady_timer timer_;
   Time next_update_;

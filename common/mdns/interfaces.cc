@@ -34,7 +34,7 @@ bool Interface::Reaches(const boost::asio::ip::address_v4& other) const {
          });
 }
 
-absl::StatusOr<std::vector<Interface>> ListInterfaces() {
+absl::StatusOr<std::vector<Interface>> ListInterfaces(const std::string& only) {
   ifaddrs* first = nullptr;
   if (getifaddrs(&first) != 0) {
     return absl::UnavailableError(absl::StrCat("cannot list the network interfaces: ", std::strerror(errno),
@@ -46,6 +46,7 @@ absl::StatusOr<std::vector<Interface>> ListInterfaces() {
     if (!IsUsable(*entry)) continue;
     // A further address of eth0 can have the label eth0:1.
     const std::string name(entry->ifa_name, std::strcspn(entry->ifa_name, ":"));
+    if (!only.empty() && name != only) continue;
     auto known = std::ranges::find(interfaces, name, &Interface::name);
     if (known == interfaces.end())
       known = interfaces.insert(known, Interface{name, static_cast<int>(if_nametoindex(name.c_str())), {}});

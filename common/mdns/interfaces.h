@@ -30,8 +30,9 @@ struct Interface {
   bool operator==(const Interface&) const = default;
 };
 
-// Returns the running interfaces with multicast and IPv4, other than loopback and point-to-point links.
-absl::StatusOr<std::vector<Interface>> ListInterfaces();
+// Returns the running interfaces with multicast and IPv4, other than loopback and point-to-point links. If
+// `only` is not empty, it is the name of the one interface that counts.
+absl::StatusOr<std::vector<Interface>> ListInterfaces(const std::string& only);
 
 }  // namespace cairn::mdns
 

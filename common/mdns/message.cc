@@ -32,19 +32,42 @@ std::string WireOf(const Answer& answer) {
          BigEndian(static_cast<uint16_t>(record.data.size())) + record.data;
 }
 
-}  // namespace
+std::string WireOf(const Question& question) {
+  return question.name + BigEndian(static_cast<uint16_t>(question.type)) + BigEndian(server::kDnsInternet);
+}
 
-std::optional<Query> ParseQuery(std::string_view packet) {
-  // Most packets on a network are responses, and need no parsing. A query has 0 as its kind and its opcode.
-  if (packet.size() < server::kDnsHeaderBytes || packet.size() > kLargestQueryBytes ||
-      (static_cast<uint8_t>(packet[kFlagsAt]) & 0xf8) != 0) {
-    return std::nullopt;
+struct FreePacket {
+  void operator()(ldns_pkt* packet) const { ldns_pkt_free(packet); }
+};
+using ParsedPacket = std::unique_ptr<ldns_pkt, FreePacket>;
+
+// Returns nullptr unless the packet is of the wanted kind, with 0 as its opcode and its error code.
+ParsedPacket ParsePacket(std::string_view packet, bool is_response) {
+  if (packet.size() < server::kDnsHeaderBytes || packet.size() > kLargestPacketBytes ||
+      (static_cast<uint8_t>(packet[kFlagsAt]) & 0xf8) != (is_response ? 0x80 : 0)) {
+    return nullptr;
   }
   ldns_pkt* raw = nullptr;
   if (ldns_wire2pkt(&raw, reinterpret_cast<const uint8_t*>(packet.data()), packet.size()) != LDNS_STATUS_OK)
-    return std::nullopt;
-  const std::unique_ptr<ldns_pkt, void (*)(ldns_pkt*)> parsed(raw, ldns_pkt_free);
-  if (ldns_pkt_get_rcode(raw) != LDNS_RCODE_NOERROR) return std::nullopt;
+    return nullptr;
+  ParsedPacket parsed(raw);
+  if (ldns_pkt_get_rcode(raw) != LDNS_RCODE_NOERROR) return nullptr;
+  return parsed;
+}
+
+Record RecordOf(const ldns_rr* parsed) {
+  Record record{BytesOf(ldns_rr_owner(parsed)), static_cast<DnsType>(ldns_rr_get_type(parsed)), ""};
+  for (size_t field = 0; field < ldns_rr_rd_count(parsed); ++field)
+    record.data += BytesOf(ldns_rr_rdf(parsed, field));
+  return record;
+}
+
+}  // namespace
+
+std::optional<Query> ParseQuery(std::string_view packet) {
+  const ParsedPacket parsed = ParsePacket(packet, /*is_response=*/false);
+  if (parsed == nullptr) return std::nullopt;
+  const ldns_pkt* raw = parsed.get();
   Query query;
   query.id = ldns_pkt_id(raw);
   for (size_t i = 0; i < ldns_rr_list_rr_count(ldns_pkt_question(raw)); ++i) {
@@ -56,12 +79,31 @@ std::optional<Query> ParseQuery(std::string_view packet) {
   }
   for (size_t i = 0; i < ldns_rr_list_rr_count(ldns_pkt_answer(raw)); ++i) {
     const ldns_rr* known = ldns_rr_list_rr(ldns_pkt_answer(raw), i);
-    Record record{BytesOf(ldns_rr_owner(known)), static_cast<DnsType>(ldns_rr_get_type(known)), ""};
-    for (size_t field = 0; field < ldns_rr_rd_count(known); ++field)
-      record.data += BytesOf(ldns_rr_rdf(known, field));
-    query.known.push_back({std::move(record), ldns_rr_ttl(known)});
+    query.known.push_back({RecordOf(known), ldns_rr_ttl(known)});
   }
   return query;
+}
+
+std::optional<Response> ParseResponse(std::string_view packet) {
+  const ParsedPacket parsed = ParsePacket(packet, /*is_response=*/true);
+  if (parsed == nullptr) return std::nullopt;
+  Response response;
+  response.id = ldns_pkt_id(parsed.get());
+  for (const ldns_rr_list* section : {ldns_pkt_answer(parsed.get()), ldns_pkt_additional(parsed.get())}) {
+    for (size_t i = 0; i < ldns_rr_list_rr_count(section); ++i) {
+      ldns_rr* record = ldns_rr_list_rr(section, i);
+      if ((ldns_rr_get_class(record) & ~kTopBit) != LDNS_RR_CLASS_IN || ldns_rr_ttl(record) == 0) continue;
+      ldns_rr2canonical(record);
+      response.records.push_back(RecordOf(record));
+    }
+  }
+  return response;
+}
+
+std::string WriteQuery(uint16_t id, const Question& question) {
+  std::string header = BigEndian(id) + BigEndian(/*flags*/ 0) + BigEndian(/*questions*/ 1);
+  header.resize(server::kDnsHeaderBytes);
+  return header + WireOf(question);
 }
 
 ResponseWriter::ResponseWriter(uint16_t id) : bytes_(BigEndian(id) + BigEndian(kAuthoritativeResponse)) {
@@ -69,9 +111,7 @@ ResponseWriter::ResponseWriter(uint16_t id) : bytes_(BigEndian(id) + BigEndian(k
 }
 
 bool ResponseWriter::AddQuestion(const Question& question) {
-  return Append(
-      question.name + BigEndian(static_cast<uint16_t>(question.type)) + BigEndian(server::kDnsInternet),
-      kQuestionCountAt);
+  return Append(WireOf(question), kQuestionCountAt);
 }
 
 bool ResponseWriter::AddAnswer(const Answer& answer) { return Append(WireOf(answer), kAnswerCountAt); }

@@ -1,4 +1,4 @@
-// Multicast DNS on the wire: queries are read, and responses are written.
+// Multicast DNS on the wire.
 //
 // Thread safety: value types and pure functions.
 
@@ -19,8 +19,11 @@ namespace cairn::mdns {
 using server::DnsType;
 
 inline constexpr uint16_t kPort = 5353;
-inline constexpr size_t kLargestQueryBytes = 9000;
+inline constexpr size_t kLargestPacketBytes = 9000;
 inline constexpr size_t kResponseBytes = 1400;
+// The data of an SRV record has a priority, a weight, a port and a name.
+inline constexpr size_t kSrvPortAt = 4;
+inline constexpr size_t kSrvTargetAt = 6;
 
 // Names are as on the wire, without compression.
 struct Question {
@@ -50,6 +53,17 @@ struct Query {
 
 // Returns nullopt for a response, another opcode or a malformed packet.
 std::optional<Query> ParseQuery(std::string_view packet);
+
+struct Response {
+  uint16_t id = 0;
+  // The answers and additional records, without goodbyes. Names are in lower case, also in PTR and SRV data.
+  std::vector<Record> records;
+};
+
+// Returns nullopt for a query, another opcode or a malformed packet.
+std::optional<Response> ParseResponse(std::string_view packet);
+
+std::string WriteQuery(uint16_t id, const Question& question);
 
 // Builds one response of up to kResponseBytes.
 class ResponseWriter {

@@ -16,8 +16,6 @@ constexpr milliseconds kAnswerDelay{20};
 constexpr uint32_t kOneShotTtlSeconds = 10;
 constexpr int kAnnouncements = 2;
 
-constexpr size_t kSrvTargetAt = 6;
-
 }  // namespace
 
 std::string NameOfServiceList() { return server::DnsNameData({"_services", "_dns-sd", "_udp", "local"}); }

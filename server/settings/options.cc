@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
 #include "common/dns/srv_lookup.h"
+#include "server/settings/mdns_settings.h"
 #include "server/settings/security_settings.h"
 #include "server/settings/setting_converter.h"
 #include "server/settings/settings.h"
@@ -25,7 +26,6 @@ constexpr int64_t kMaxRequestBytes = 10 << 20;  // etcd advises against more; a 
 constexpr int64_t kMaxTxnOps = 100'000;
 constexpr int64_t kMaxRetentionHours = 100 * 365 * 24;
 constexpr size_t kMaxNameBytes = 255;
-constexpr size_t kMaxMembers = 15;
 
 // Listening needs an address of this machine; a name could mean anything.
 void CheckListenUrls(std::string_view name, const std::vector<Url>& urls, Converter* in) {
@@ -142,7 +142,7 @@ constexpr std::string_view kAdvertise = "advertise-client-urls";
 void ReadAddresses(Converter* in, Options* options) {
   options->insecure_listen = in->Boolean("insecure-listen");
   options->listen_client_urls = in->Urls("listen-client-urls");
-  options->listen_peer_urls = in->Urls("listen-peer-urls");
+  options->listen_peer_urls = ReadPeerListeners(in);
   CheckListenUrls("listen-client-urls", options->listen_client_urls, in);
   CheckListenUrls("listen-peer-urls", options->listen_peer_urls, in);
   for (const Url& url : options->listen_client_urls) {
@@ -353,10 +353,11 @@ void ReadOptions(Converter* in, StartRequest* request) {
   ReadAddresses(in, &options);
   ReadClientPorts(in, &options);
   ReadCluster(in, &options);
+  options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
+  ReadMdnsDiscovery(in, request);
   ReadSecurity(in, request);
   CheckAdvertisedToClients(in, options, &request->notes);
   options.initial_cluster_token = in->Text("initial-cluster-token");
-  options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
   ReadSrvDiscovery(in, request);
   ReadDatacenter(in, &options);
   ReadHealth(in, &options);
@@ -395,6 +396,13 @@ absl::StatusOr<StartRequest> ParseOptions(const OptionSources& sources) {
 absl::Status CheckInitialCluster(const Options& options) {
   const auto self = std::find_if(options.initial_cluster.begin(), options.initial_cluster.end(),
                                  [&](const InitialMember& m) { return m.name == options.name; });
+  if (self == options.initial_cluster.end() && !options.mdns_cluster.empty() && !options.join_existing) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("--discovery-names does not list \"", options.name,
+                     "\": set --name to one of the founders, or run cairn member add ", options.name,
+                     " --peer-urls ", JoinUrls(options.initial_advertise_peer_urls),
+                     " and start this member with --initial-cluster-state existing"));
+  }
   if (self == options.initial_cluster.end()) {
     return absl::InvalidArgumentError(
         absl::StrCat("--initial-cluster has no member named \"", options.name,

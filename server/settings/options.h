@@ -76,7 +76,8 @@ struct Options {
   bool health_floor_is_explicit = false;
 
   std::vector<InitialMember> initial_cluster;
-  SrvDiscovery srv;  // While it is set, `initial_cluster` lists only this member.
+  SrvDiscovery srv;          // While it is set, `initial_cluster` lists only this member.
+  std::string mdns_cluster;  // Not empty: members find each other by multicast DNS, under this name.
   std::string initial_cluster_token;
   // Of a member without data: joins a cluster that runs, whose members have added it, instead of founding
   // one.

@@ -23,6 +23,8 @@
 
 namespace cairn::server {
 
+inline constexpr size_t kMaxMembers = 15;
+
 // The converter keeps the first error. The results of later calls then have no meaning.
 class Converter {
  public:

@@ -59,6 +59,12 @@ constexpr Setting kSettings[] = {
     {"discovery-srv-name", kCluster, "NAME", "", "Use the records _etcd-server[-ssl]-NAME._tcp"},
     {"discovery-size", kCluster, "COUNT", "3",
      "Members of a new cluster; they wait until --discovery-srv lists exactly so many"},
+    {"discovery-mdns", kCluster, "CLUSTER", "",
+     "Find the members by multicast DNS, and announce this one as NAME-CLUSTER.local. Needs peer "
+     "certificates. "
+     "The default of --listen-peer-urls becomes https://0.0.0.0:2380"},
+    {"discovery-names", kCluster, "NAMES", "",
+     "With --discovery-mdns: all members of a new cluster, or of one to join, like m1,m2,m3"},
     {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "

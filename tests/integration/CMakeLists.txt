@@ -87,6 +87,7 @@ integration_test(hostile_peer_port hostile/test_hostile_peer_port.py TIMEOUT 300
 integration_test(snapshots cluster/test_snapshots.py TIMEOUT 300)
 integration_test(start cluster/test_start.py)
 integration_test(discovery_srv cluster/test_discovery_srv.py)
+integration_test(discovery_mdns cluster/test_discovery_mdns.py TIMEOUT 400)
 integration_test(etcd_start_lines cluster/test_etcd_start_lines.py)
 integration_test(locks apis/test_locks.py)
 integration_test(range_stream apis/test_range_stream.py)

@@ -134,11 +134,16 @@ void PeerLink::Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpo
 }
 
 void PeerLink::Secure(uint64_t attempt, Tcp::socket socket, const Url& url) {
+  // A name can lead to a stranger, whom only the address identifies.
+  std::string who = url.ToString();
+  boost::system::error_code error;
+  const Tcp::endpoint remote = socket.remote_endpoint(error);
+  if (!error && !url.IsAddress()) absl::StrAppend(&who, " at ", remote.address().to_string());
   SecureForUrl(context_.options, url, std::move(socket),
-               [self = shared_from_this(), attempt, url](absl::StatusOr<wire::Socket> secured) {
+               [self = shared_from_this(), attempt, who](absl::StatusOr<wire::Socket> secured) {
                  if (attempt != self->attempt_) return;
                  if (!secured.ok())
-                   return self->DialFailed(absl::StrCat(url.ToString(), ": ", secured.status().message()));
+                   return self->DialFailed(absl::StrCat(who, ": ", secured.status().message()));
                  self->SayHello(attempt, *std::move(secured));
                });
 }

@@ -57,6 +57,8 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
   std::ostringstream text;
   text << std::ifstream(kDeploy / "cairnd.yaml").rdbuf();
   const std::set<std::string_view> later = {"datacenter",
+                                            "discovery-mdns",
+                                            "discovery-names",
                                             "discovery-size",
                                             "discovery-srv",
                                             "discovery-srv-name",

@@ -1,0 +1,27 @@
+// Lets a program look up some of its members' hosts at a DNS server of its own. gRPC has no other way to
+// replace the resolver. The command line uses this for multicast DNS; it is not part of the library's
+// interface.
+//
+// Thread safety: free functions, from any thread.
+
+#ifndef CAIRN_CLIENT_HOST_ROUTES_H_
+#define CAIRN_CLIENT_HOST_ROUTES_H_
+
+#include <string>
+#include <string_view>
+
+namespace cairn::client {
+
+// The server's answer for a host that nobody has claimed. A connection to it fails at once. After "no such
+// name", gRPC would wait up to two minutes before it asks again.
+inline constexpr const char* kAddressOfSilentHost = "255.255.255.255";
+
+// Clients that are created later ask `name_server` (IP:PORT) for all hosts that end in `suffix`.
+void RouteHosts(std::string suffix, std::string name_server);
+
+// Returns the name server for the host of HOST:PORT, or an empty text if the system looks it up.
+std::string NameServerFor(std::string_view host_and_port);
+
+}  // namespace cairn::client
+
+#endif  // CAIRN_CLIENT_HOST_ROUTES_H_
