@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/endpoint.h"
 #include "client/error.h"
@@ -95,10 +96,11 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
   etcdserverpb::StatusResponse response;
   const grpc::Status status = maintenance_->Status(&context, etcdserverpb::StatusRequest(), &response);
   if (status.ok() && response.leader() == 0) return "it knows of no leader";
-  const std::string why = uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
   // kAddressOfSilentHost causes this error.
-  const bool is_silent = why == std::strerror(ENETUNREACH) && !NameServerFor(WithoutScheme(address_)).empty();
-  return is_silent ? "nobody answers for this name" : why;
+  if (absl::StrContains(status.error_message(), std::strerror(ENETUNREACH)) &&
+      !NameServerFor(WithoutScheme(address_)).empty())
+    return "nobody answers for this name";
+  return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
 }
 
 EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files) {

@@ -185,7 +185,9 @@ class NamespacedCluster(Cluster):
             _run("umount", str(mount), check=False)
         self._mounts.clear()
         super().close()
-        for holder in self._holders:
+        for i, holder in enumerate(self._holders):
+            # A connection that cannot close keeps the namespace and its link for minutes.
+            _run("ip", "link", "del", f"to-m{i}", check=False)
             holder.kill()
             holder.wait()
         self._holders.clear()

@@ -169,7 +169,7 @@ def test_a_stranger_who_answers_for_m2_never_votes(network, cli):
     m1.kill()
     wait_until(lambda: write_through(network, "m3", "a"), SECONDS, "the votes of m2 and m3")
     m2.kill()
-    network.client()("put", "k", "v", "--timeout", "3s", code=None)
+    assert "put at revision" not in network.client()("put", "k", "v", "--timeout", "3s", code=None)
     assert "peer connected" not in whole_log(stranger)
 
 
@@ -179,15 +179,15 @@ def test_a_login_goes_only_to_a_member_with_a_certificate(network):
     member.start()
     wait_until_healthy(network, members=1)
     set_up(network.client())
-    assert "OK" in as_root(network.client())("put", "k", "v")
+    assert "revision" in as_root(network.client())("put", "k", "v")
     assert "TLS" in as_root(network.client(tls=False))("get", "k", "--timeout", "2s", code=1)
     assert "no member of dev answers" in network.client(cluster="dev")("get", "k", code=1)
 
     member.terminate()
     member.set_flags(listen_client_urls="http://0.0.0.0:2379", cert_file=None, key_file=None)
     member.start()
-    wait_until(lambda: "http" not in network.client(tls=False)("member", "list", code=None).partition("\n")[0], SECONDS, "http")
-    wait_until(lambda: "m1-prod.local:2379" in (network.directory / "cairn/prod.members").read_text(errors="replace"), SECONDS, "the list")
+    wait_until(lambda: whole_log(member).count("ready to serve") == 2, SECONDS, "m1 to serve http")
+    assert "log in" in network.client(tls=False)("get", "k", code=1)
     assert "a login or a certificate needs TLS" in as_root(network.client(tls=False))("get", "k", code=1)
 
 
