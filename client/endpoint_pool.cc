@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/endpoint.h"
 #include "client/error.h"
-#include "client/host_routes.h"
+#include "common/host_routes.h"
 #include "grpcpp/create_channel.h"
 #include "grpcpp/security/credentials.h"
 #include "grpcpp/support/channel_arguments.h"

@@ -16,7 +16,7 @@
 #include "absl/strings/str_join.h"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/udp.hpp"
-#include "client/host_routes.h"
+#include "common/host_routes.h"
 #include "common/mdns/cluster_records.h"
 #include "common/mdns/lookup.h"
 

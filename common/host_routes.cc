@@ -1,4 +1,4 @@
-#include "client/host_routes.h"
+#include "common/host_routes.h"
 
 #include <map>
 #include <mutex>

@@ -1,11 +1,10 @@
-// Lets a program look up some of its members' hosts at a DNS server of its own. gRPC has no other way to
-// replace the resolver. The command line uses this for multicast DNS; it is not part of the library's
-// interface.
+// Lets a program's clients look up some hosts at a DNS server of its own. gRPC has no other way to replace
+// the resolver. The command line uses this for multicast DNS.
 //
 // Thread safety: free functions, from any thread.
 
-#ifndef CAIRN_CLIENT_HOST_ROUTES_H_
-#define CAIRN_CLIENT_HOST_ROUTES_H_
+#ifndef CAIRN_COMMON_HOST_ROUTES_H_
+#define CAIRN_COMMON_HOST_ROUTES_H_
 
 #include <string>
 #include <string_view>
@@ -24,4 +23,4 @@ std::string NameServerFor(std::string_view host_and_port);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_HOST_ROUTES_H_
+#endif  // CAIRN_COMMON_HOST_ROUTES_H_
