@@ -33,5 +33,5 @@ cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Th
 # Everything that uses Boost links this library. The client library does not.
 set(cairn_precompiled none)
 cairn_library(cairn_net
-  SOURCES asio.cc browser_rules.cc cidr.cc timer_queue.cc url.cc
+  SOURCES asio.cc browser_rules.cc cidr.cc member_set.cc timer_queue.cc url.cc
   LINK cairn_common Boost::headers Threads::Threads)

@@ -37,6 +37,9 @@ initial-cluster: default=http://127.0.0.1:2380
 # Or find the members by multicast: the cluster's name, and all members. Needs peer certificates.
 # discovery-mdns: prod
 # discovery-names: m1,m2,m3
+# Or let the hosts cairn-0.example.com to cairn-2.example.com found, join and rejoin by themselves.
+# member-set-size: 3
+# member-set-domain: example.com
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster

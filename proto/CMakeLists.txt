@@ -58,12 +58,19 @@ cairn_library(cairn_proto_grpc SOURCES ${service_sources} LINK cairn_proto gRPC:
 cairn_generate(gossip_sources PROTOS proto/internal/gossip.proto)
 cairn_library(cairn_gossip_messages SEPARATE ${gossip_sources} LINK protobuf::libprotobuf)
 
+# The same holds for the few files that use these.
+cairn_generate(member_set_sources PROTOS proto/internal/member_set.proto)
+cairn_library(cairn_member_set_messages SEPARATE ${member_set_sources} LINK protobuf::libprotobuf)
+
 if(CAIRN_SANITIZE MATCHES address)
+  target_link_libraries(cairn_member_set_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_gossip_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_messages PRIVATE cairn_uninstrumented)
 endif()
 
 # For whatever includes messages without linking them: precompiled headers.
-add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources} ${gossip_sources})
+add_custom_target(cairn_proto_headers DEPENDS ${message_sources} ${service_sources} ${gossip_sources}
+                                              ${member_set_sources})
+add_dependencies(cairn_member_set_messages cairn_proto_headers)
 add_dependencies(cairn_gossip_messages cairn_proto_headers)
 add_dependencies(cairn_messages cairn_proto_headers)

@@ -112,7 +112,9 @@ int EndLog(std::unique_ptr<Logger>& log, int exit_code) {
   return exit_code;
 }
 
-int Run(const Options& options, std::unique_ptr<Logger>& log) {
+// Runs one life of the member. It sets `start` if the member asks for another life.
+int Run(const Options& options, std::unique_ptr<Logger>& log, std::optional<SetStart>& start) {
+  const SetStart how = std::exchange(start, std::nullopt).value_or(SetStart::kUsual);
   SystemRandom random;
   AsioLoop loop;
   // From here on a signal waits for the loop: one that comes while the data is loaded ends in order, too.
@@ -127,10 +129,12 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
   auto server = std::make_unique<Server>(options, Server::Dependencies{loop, random, *log});
 
   absl::Status ended;
-  const absl::Status started = server->Start([&](const absl::Status& status) {
-    ended = status;
-    loop.Stop();
-  });
+  const absl::Status started = server->Start(
+      [&](const absl::Status& status) {
+        ended = status;
+        loop.Stop();
+      },
+      how);
   if (!started.ok()) {
     log->Error("cannot start", {{"reason", std::string(started.message())}});
     if (absl::IsInvalidArgument(started)) return kExitUsage;
@@ -141,6 +145,7 @@ int Run(const Options& options, std::unique_ptr<Logger>& log) {
   loop.Run();
   boost::system::error_code ignored;
   signals.clear(ignored);  // nobody answers them any more: from here on one ends the process
+  start = server->next_start();
   if (ended.ok()) return EXIT_SUCCESS;
   if (absl::IsUnauthenticated(ended)) return kExitRemoved;
   // What broke may be the disk: nothing is flushed or closed any more, the log on disk has all that was
@@ -180,7 +185,9 @@ int Main(int argc, char** argv) {
       log->Log(note.level, note.message, {{"setting", note.setting}, {"reason", note.reason}});
     }
   }
-  const int exit_code = Run(request->options, log);
+  std::optional<SetStart> start = SetStart::kUsual;
+  int exit_code = EXIT_SUCCESS;
+  while (start && exit_code == EXIT_SUCCESS) exit_code = Run(request->options, log, start);
   return EndLog(log, exit_code);
 }
 

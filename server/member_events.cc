@@ -15,6 +15,7 @@ void Server::OnLeader(raft::NodeId leader, raft::Term term) {
     log_.Warn("no leader", {{"term", term.value()}});
     return;
   }
+  if (set_joiner_ != nullptr) set_joiner_->OnLeader();
   log_.Info(leader == identity_.member_id ? "elected leader" : "following leader",
             {{"leader", NameOf(leader)}, {"id", FormatId(leader.value())}, {"term", term.value()}});
 }
@@ -91,6 +92,9 @@ void Server::OnWritesStopped(const std::string& why) {
 void Server::OnWritesResumed() { log_.Info("writes are taken again", {}); }
 
 void Server::OnFounding(const std::vector<raft::NodeId>& missing, const std::string& problem) {
+  if (!problem.empty() && set_joiner_ != nullptr &&
+      set_joiner_->OnRefused("another founder has a new data directory"))
+    return;
   std::vector<std::string> names;
   for (raft::NodeId member : missing) names.push_back(NameOf(member));
   const std::string who = absl::StrJoin(names, ",");
@@ -103,6 +107,7 @@ void Server::OnFounding(const std::vector<raft::NodeId>& missing, const std::str
 }
 
 void Server::OnRemoved(raft::NodeId by) {
+  if (set_joiner_ != nullptr) return set_joiner_->OnRemoved();
   log_.Error("this member has been removed from the cluster and ends",
              {{"member", FormatId(identity_.member_id.value())},
               {"by", by == identity_.member_id ? "its log" : NameOf(by)},
@@ -112,6 +117,9 @@ void Server::OnRemoved(raft::NodeId by) {
 }
 
 void Server::OnOutdated(raft::NodeId by, const std::string& why) {
+  if (set_joiner_ != nullptr &&
+      set_joiner_->OnRefused("the cluster has recorded another data directory for this id"))
+    return;
   log_.Error("this member is refused by another and ends; its data directory is not used again",
              {{"by", NameOf(by)}, {"reason", why}, {"data_dir", options_.data_dir}});
   absl::Status marked = storage_.directory->MarkOutdated(why);

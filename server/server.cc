@@ -61,11 +61,12 @@ Server::~Server() {
   if (node_ != nullptr) node_->SetAdmission(nullptr);
 }
 
-absl::Status Server::Start(OnEnd on_end) {
+absl::Status Server::Start(OnEnd on_end, SetStart start) {
   on_end_ = std::move(on_end);
   // This check comes first, because --auto-tls writes into the data directory.
   if (absl::Status status = CheckForEtcdData(options_); !status.ok()) return status;
   if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
+  if (options_.member_set) return StartInSet(start);
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
   if (joining_ != nullptr || srv_search_ != nullptr) return absl::OkStatus();
   return Run();
@@ -197,7 +198,7 @@ absl::Status Server::Run() {
       SearchDns();
       return absl::OkStatus();
     }
-  } else if (status.ok() && !found_cluster_ && joining_ == nullptr) {
+  } else if (status.ok() && !found_cluster_ && joining_ == nullptr && !options_.member_set) {
     // One that joins has been told by the cluster whose the directory is.
     if (storage_.IsUnused()) return BeginAgain();
     ReportFlags();
@@ -211,6 +212,7 @@ absl::Status Server::Run() {
   node_->Start();
   guard_->Start();
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
+  if (options_.member_set) AnswerSetWhileRunning();
   if (!options_.mdns_cluster.empty()) {
     mdns_ =
         std::make_unique<MemberMdns>(options_, loop_, log_, [this] { return PeerUrlsIn(node_->store()); });
@@ -331,6 +333,10 @@ absl::Status Server::ListenForPeers() {
   options.resolve = PeerResolver(options_.mdns_cluster);
   options.verify_peer_hosts = options_.security.verify_peer_hosts;
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
+  return BindPeerPorts(*transport_);
+}
+
+absl::Status Server::BindPeerPorts(Transport& transport) const {
   const std::vector<Url>& urls = options_.listen_peer_urls;
   for (const Url& url : urls) {
     const bool is_shared = HasOtherScheme(urls, url);
@@ -338,7 +344,7 @@ absl::Status Server::ListenForPeers() {
     const bool v6_only = std::any_of(urls.begin(), urls.end(), [&](const Url& other) {
       return other.port == url.port && other.host.find(':') == std::string::npos;
     });
-    const absl::StatusOr<uint16_t> port = transport_->Listen(url, v6_only, is_shared);
+    const absl::StatusOr<uint16_t> port = transport.Listen(url, v6_only, is_shared);
     if (!port.ok()) return port.status();
   }
   return absl::OkStatus();
@@ -354,7 +360,8 @@ absl::Status Server::CheckState() const {
                      " was written by a version without configurations in the log: begin with an empty data "
                      "directory"));
   }
-  if (!found_cluster_ && !options_.join_existing && configuration.voters.empty() && !in_log) {
+  const bool may_have_joined = options_.join_existing || options_.member_set.has_value();
+  if (!found_cluster_ && !may_have_joined && configuration.voters.empty() && !in_log) {
     return absl::FailedPreconditionError(absl::StrCat(options_.data_dir, " was made for cluster ",
                                                       FormatId(identity_.cluster_id), ", member ",
                                                       FormatId(identity_.member_id.value()),
@@ -415,10 +422,15 @@ absl::Status Server::OpenFrontend() {
 }
 
 void Server::Stop() {
+  next_start_.reset();
+  if (!stopping_) TellSystemd("STOPPING=1");
+  Shutdown();
+}
+
+void Server::Shutdown() {
   if (stopping_) return;
   stopping_ = true;
   log_.Info("stopping", {{"name", options_.name}});
-  TellSystemd("STOPPING=1");
   if (node_ == nullptr) {  // it has not found its cluster yet
     joining_.reset();
     srv_search_.reset();

@@ -5,7 +5,9 @@
 #ifndef CAIRN_SERVER_SERVER_H_
 #define CAIRN_SERVER_SERVER_H_
 
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,6 +15,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/core/guard/guard.h"
+#include "server/core/member_set/set_admission.h"
+#include "server/core/member_set/set_joiner.h"
 #include "server/core/node/node.h"
 #include "server/frontend.h"
 #include "server/joining.h"
@@ -30,7 +34,7 @@
 
 namespace cairn::server {
 
-class Server final : private NodeObserver {
+class Server final : private NodeObserver, private SetJoiner::Host {
  public:
   struct Dependencies {  // all outlive the server
     AsioLoop& loop;
@@ -47,7 +51,9 @@ class Server final : private NodeObserver {
   // Opens the data, binds the addresses and takes part in the cluster as soon as the loop runs. Blocks while
   // it loads. A member that is to join a running cluster does so later, on the loop, once it knows who it is.
   // INVALID_ARGUMENT: the options make no sense for a member without data.
-  absl::Status Start(OnEnd on_end);
+  absl::Status Start(OnEnd on_end, SetStart start = SetStart::kUsual);
+  // After the end: a member of a set may ask for a new Server, with this argument of Start().
+  std::optional<SetStart> next_start() const { return next_start_; }
 
   // Orderly: hands leadership over, sends clients to other members, answers what waits, closes.
   void Stop();
@@ -75,9 +81,23 @@ class Server final : private NodeObserver {
   absl::Status CheckState() const;
   absl::Status RemovedStatus() const;
   absl::Status ListenForPeers();
+  absl::Status BindPeerPorts(Transport& transport) const;
+  void Shutdown();
   void MakeNode();
   absl::Status OpenFrontend();
   void End(const absl::Status& status);
+
+  // --- In a numbered set (server_in_set.cc) ---
+  absl::Status StartInSet(SetStart start);
+  absl::Status WaitInSet();
+  void AnswerSetWhileRunning();
+  std::optional<ClusterIdentity> FoundersIdentity() const;
+  OwnDirectory DescribeDirectory() override;
+  std::optional<absl::Duration> TimeWithoutLeader() override;
+  void AskMember(size_t number, const internal::SetQuery& query, Answered done) override;
+  void BeginAs(const SetStep& step) override;
+  void Restart(SetStart start, const std::string& reason) override;
+  void ReportWait(const SetStep& step) override;
 
   // --- Events while it runs (member_events.cc) ---
   void OnLeader(raft::NodeId leader, raft::Term term) override;
@@ -115,6 +135,10 @@ class Server final : private NodeObserver {
   bool found_cluster_ = false;
   std::unique_ptr<Joining> joining_;
   std::unique_ptr<SrvSearch> srv_search_;
+  std::unique_ptr<SetJoiner> set_joiner_;
+  std::map<size_t, std::unique_ptr<MemberInquiry>> set_inquiries_;  // by number
+  std::map<size_t, size_t> set_rounds_;                             // by number
+  std::optional<SetStart> next_start_;
   SyncStats syncs_;
   std::unique_ptr<MemoryTrimmer> memory_trimmer_;
   bool stopping_ = false;
@@ -127,6 +151,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Guard> guard_;
   std::unique_ptr<Frontend> frontend_;
   std::unique_ptr<MemberMdns> mdns_;
+  std::unique_ptr<SetAdmission> set_admission_;
 };
 
 }  // namespace cairn::server

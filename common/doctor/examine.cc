@@ -12,6 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "common/format_id.h"
+#include "common/member_set.h"
 
 namespace cairn::doctor {
 namespace {
@@ -188,6 +189,29 @@ class Examination {
     }
   }
 
+  // Returns the size to which a numbered set has shrunk, if all members from that number on are silent.
+  std::optional<size_t> SizeOfSmallerSet() const {
+    size_t size = 0;
+    size_t listed = 0;
+    bool has_first = false;
+    for (const MemberFacts& member : facts_.members) {
+      const std::optional<size_t> number = NumberInSet(member.member);
+      if (!number) return std::nullopt;
+      has_first = has_first || *number == 0;
+      listed = std::max(listed, *number + 1);
+      if (Runs(member)) size = std::max(size, *number + 1);
+    }
+    return has_first && size > 0 && size < listed ? std::optional(size) : std::nullopt;
+  }
+
+  std::string StepForSilent(const v1::ClusterMember& member) const {
+    const std::optional<size_t> size = SizeOfSmallerSet();
+    return absl::StrCat("look at its machine and its log; if it is gone for good: cairn member replace",
+                        size && NumberInSet(member) >= size
+                            ? absl::StrCat("; if the set has become smaller: cairn member shrink ", *size)
+                            : "");
+  }
+
   void Silent() {
     for (const MemberFacts& member : facts_.members) {
       if (member.of_another_cluster) continue;     // said already
@@ -210,7 +234,7 @@ class Examination {
         Add(Finding::WARNING, "peer", member.member.id(),
             absl::StrCat(name, " does not answer at ", member.endpoint.empty() ? "any URL" : member.endpoint,
                          ": ", std::string(member.answer.message())),
-            "look at its machine and its log; if it is gone for good: cairn member replace");
+            StepForSilent(member.member));
       }
     }
   }
@@ -494,7 +518,12 @@ class Examination {
 
 }  // namespace
 
-std::vector<v1::Finding> Examine(const MemberList& list, const Answers& answers) {
+std::optional<size_t> NumberInSet(const v1::ClusterMember& member) {
+  if (member.peer_urls_size() != 1) return std::nullopt;
+  return server::NumberInName(server::ParseUrl(member.peer_urls(0)).value_or(server::Url()).host);
+}
+
+std::vector<Finding> Examine(const MemberList& list, const Answers& answers) {
   return Examination(list, answers).Run();
 }
 

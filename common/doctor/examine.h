@@ -63,6 +63,10 @@ struct Answers {
   bool KnowsAlarms(bool has_quorum) const { return has_quorum && alarms_told; }
 };
 
+// Returns 2 for a member with the peer URL https://cairn-2.example.com:2380, and nullopt outside a numbered
+// set.
+std::optional<size_t> NumberInSet(const v1::ClusterMember& member);
+
 // The worst finding comes first. No finding has the severity OK.
 std::vector<v1::Finding> Examine(const MemberList& list, const Answers& answers);
 

@@ -1,36 +1,15 @@
 #include "server/settings/mdns_settings.h"
 
-#include <algorithm>
 #include <set>
 #include <string>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "common/mdns/cluster_records.h"
+#include "server/settings/named_members.h"
 
 namespace cairn::server {
 namespace {
-
-constexpr uint16_t kUsualPeerPort = 2380;
-
-// Anybody on the link can answer for a name, so only certificates keep strangers out.
-void CheckPeerCertificates(Converter* in, const Options& options) {
-  if (in->Text("peer-cert-file").empty() || in->Text("peer-trusted-ca-file").empty()) {
-    in->Fail("discovery-mdns",
-             absl::StrCat("needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file, even with "
-                          "--insecure-listen, because anybody can answer a multicast: run cairn cert init, "
-                          "and cairn cert issue ",
-                          options.name, " --host ", mdns::HostOfMember(options.name, options.mdns_cluster)));
-  }
-  for (const Url& url : options.listen_peer_urls) {
-    if (url.tls && !url.IsLoopback()) continue;
-    in->Fail("listen-peer-urls",
-             absl::StrCat(url.ToString(),
-                          ": --discovery-mdns needs https and an address that other machines "
-                          "reach: remove this setting, or use https://0.0.0.0:",
-                          kUsualPeerPort));
-  }
-}
 
 std::set<std::string> ReadMemberNames(Converter* in) {
   std::set<std::string> names;
@@ -49,24 +28,7 @@ std::set<std::string> ReadMemberNames(Converter* in) {
   return names;
 }
 
-// Clients use the name too, because the certificate has it and the address may change.
-void AdvertiseNameToClients(Options* options) {
-  std::vector<Url> named;
-  for (Url url : options->advertise_client_urls) {
-    if (url.IsLoopback()) continue;
-    url.host = mdns::HostOfMember(options->name, options->mdns_cluster);
-    if (std::ranges::count(named, url) == 0) named.push_back(url);
-  }
-  if (!named.empty()) options->advertise_client_urls = named;
-}
-
 }  // namespace
-
-std::vector<Url> ReadPeerListeners(Converter* in) {
-  if (in->IsSet("listen-peer-urls") || in->Text("discovery-mdns").empty())
-    return in->Urls("listen-peer-urls");
-  return {{"0.0.0.0", kUsualPeerPort, /*tls=*/true}};
-}
 
 void ReadMdnsDiscovery(Converter* in, StartRequest* request) {
   Options& options = request->options;
@@ -82,21 +44,8 @@ void ReadMdnsDiscovery(Converter* in, StartRequest* request) {
   }
   if (!in->Text("discovery-srv").empty())
     in->Fail("discovery-mdns", "excludes --discovery-srv: remove one of them");
-  CheckPeerCertificates(in, options);
+  AdvertiseHost(in, "discovery-mdns", mdns::HostOfMember(options.name, options.mdns_cluster), &options);
   if (!in->status().ok()) return;
-  // Every member must compute the same URLs, so all have the same port.
-  const auto urls_of = [&options](const std::string& name) {
-    return std::vector<Url>{{mdns::HostOfMember(name, options.mdns_cluster),
-                             options.listen_peer_urls.front().port, /*tls=*/true}};
-  };
-  if (in->IsSet("initial-advertise-peer-urls") &&
-      options.initial_advertise_peer_urls != urls_of(options.name)) {
-    in->Fail("initial-advertise-peer-urls",
-             absl::StrCat("with --discovery-mdns it is ", JoinUrls(urls_of(options.name)),
-                          ": remove this setting"));
-  }
-  options.initial_advertise_peer_urls = urls_of(options.name);
-  if (!in->IsSet("advertise-client-urls")) AdvertiseNameToClients(&options);
   if (in->IsSet("initial-cluster")) {
     // `cairn member add` prints such a list for a member that joins.
     if (!options.join_existing) in->Fail("discovery-mdns", "excludes --initial-cluster: remove one of them");
@@ -105,7 +54,12 @@ void ReadMdnsDiscovery(Converter* in, StartRequest* request) {
   std::set<std::string> names = ReadMemberNames(in);
   if (options.join_existing) names.insert(options.name);
   options.initial_cluster.clear();
-  for (const std::string& name : names) options.initial_cluster.push_back({name, urls_of(name)});
+  // Every member must compute the same URLs, so all have the same port.
+  Url url = options.initial_advertise_peer_urls.front();
+  for (const std::string& name : names) {
+    url.host = mdns::HostOfMember(name, options.mdns_cluster);
+    options.initial_cluster.push_back({name, {url}});
+  }
 }
 
 }  // namespace cairn::server

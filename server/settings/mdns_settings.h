@@ -5,15 +5,10 @@
 #ifndef CAIRN_SERVER_SETTINGS_MDNS_SETTINGS_H_
 #define CAIRN_SERVER_SETTINGS_MDNS_SETTINGS_H_
 
-#include <vector>
-
 #include "server/settings/options.h"
 #include "server/settings/setting_converter.h"
 
 namespace cairn::server {
-
-// Returns --listen-peer-urls, whose default depends on --discovery-mdns.
-std::vector<Url> ReadPeerListeners(Converter* in);
 
 // With --discovery-mdns, replaces the initial cluster and the advertised URLs of `request`.
 void ReadMdnsDiscovery(Converter* in, StartRequest* request);

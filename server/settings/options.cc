@@ -13,6 +13,8 @@
 #include "common/absl_view.h"
 #include "common/dns/srv_lookup.h"
 #include "server/settings/mdns_settings.h"
+#include "server/settings/member_set_settings.h"
+#include "server/settings/named_members.h"
 #include "server/settings/security_settings.h"
 #include "server/settings/setting_converter.h"
 #include "server/settings/settings.h"
@@ -341,7 +343,7 @@ void DefaultCompactionByPorts(const Converter& in, StartRequest* request) {
 
 void ReadOptions(Converter* in, StartRequest* request) {
   Options& options = request->options;
-  options.name = in->Text("name");
+  options.name = ReadMemberName(*in);
   if (options.name.empty() || options.name.size() > kMaxNameBytes ||
       options.name.find_first_of(",=/") != std::string::npos) {
     in->Fail("name", absl::StrCat("\"", options.name, "\" must have 1 to ", kMaxNameBytes,
@@ -354,6 +356,7 @@ void ReadOptions(Converter* in, StartRequest* request) {
   ReadClientPorts(in, &options);
   ReadCluster(in, &options);
   options.join_existing = in->Choice<bool>("initial-cluster-state", {{"new", false}, {"existing", true}});
+  ReadMemberSet(in, &options);
   ReadMdnsDiscovery(in, request);
   ReadSecurity(in, request);
   CheckAdvertisedToClients(in, options, &request->notes);

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "common/cidr.h"
+#include "common/member_set.h"
 #include "common/url.h"
 #include "server/core/guard/auto_compaction.h"
 #include "server/settings/setting.h"
@@ -78,6 +79,7 @@ struct Options {
   std::vector<InitialMember> initial_cluster;
   SrvDiscovery srv;          // While it is set, `initial_cluster` lists only this member.
   std::string mdns_cluster;  // Not empty: members find each other by multicast DNS, under this name.
+  std::optional<MemberSet> member_set;  // With it, the member founds or joins its cluster by itself.
   std::string initial_cluster_token;
   // Of a member without data: joins a cluster that runs, whose members have added it, instead of founding
   // one.

@@ -65,6 +65,12 @@ constexpr Setting kSettings[] = {
      "The default of --listen-peer-urls becomes https://0.0.0.0:2380"},
     {"discovery-names", kCluster, "NAMES", "",
      "With --discovery-mdns: all members of a new cluster, or of one to join, like m1,m2,m3"},
+    {"member-set-size", kCluster, "COUNT", "",
+     "Found, join and rejoin by itself, as one of the hosts NAME-0 to NAME-(COUNT-1). Needs peer "
+     "certificates. The "
+     "default of --name becomes the host name, and that of --listen-peer-urls https://0.0.0.0:2380"},
+    {"member-set-domain", kCluster, "DOMAIN", "",
+     "With --member-set-size: the members are the hosts NAME-0.DOMAIN and so on"},
     {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "

@@ -18,6 +18,7 @@ constexpr int kFindingsForOnly = 4;
 
 sim::RunOptions OptionsFor(const Mutation& mutation, sim::RunOptions options) {
   options.wrong_states = mutation.wrong_states;
+  options.member_set = std::string(mutation.area) == "member-set";
   return options;
 }
 

@@ -35,16 +35,16 @@ def releases() -> list[str]:
 
 
 def released_programs(commit: str = FIRST_RELEASE) -> pathlib.Path | None:
-    """Returns a folder with cairnd, cairn, simulate and replay of a release, or None if none can run here.
+    """Returns a folder with the programs of a release, or None if none can run here.
 
-    It never builds them. Several processes may call it at once.
+    Only the first release has simulate and replay. It never builds them. Several processes may call it at once.
     """
-    return next((folder for folder in _candidates(commit) if _problem(folder) is None), None)
+    return next((folder for folder in _candidates(commit) if _problem(folder, commit) is None), None)
 
 
 def why_unavailable(commit: str = FIRST_RELEASE) -> str:
     """Returns the message for a test that is skipped because released_programs() returned None."""
-    problems = [problem for folder in _candidates(commit) if (problem := _problem(folder))]
+    problems = [problem for folder in _candidates(commit) if (problem := _problem(folder, commit))]
     reason = problems[0] if problems else "CAIRN_RELEASES names no folder that has them"
     return f"The programs of release {commit} are not available: {reason}. `./test --all` builds them."
 
@@ -60,9 +60,13 @@ def _candidates(commit: str) -> Iterator[pathlib.Path]:
         yield CACHE / commit / "built"
 
 
-def _problem(folder: pathlib.Path) -> str | None:
+def _programs_of(commit: str) -> tuple[str, ...]:
+    return PROGRAMS if commit == FIRST_RELEASE else PROGRAMS[:2]
+
+
+def _problem(folder: pathlib.Path, commit: str) -> str | None:
     """Returns why the programs in a folder cannot run, or None if they can."""
-    for name in PROGRAMS:
+    for name in _programs_of(commit):
         try:
             done = subprocess.run([folder / name, "--help"], stdin=subprocess.DEVNULL, capture_output=True, check=False)
         except OSError as error:
@@ -93,7 +97,7 @@ def _unpack(archive: pathlib.Path, commit: str) -> pathlib.Path:
         if not target.exists():
             partial = _empty_folder(CACHE / commit / "partial")
             with tarfile.open(archive) as opened:  # A minimal Debian has no xz program.
-                for name in PROGRAMS:
+                for name in _programs_of(commit):
                     (partial / name).write_bytes(opened.extractfile(name).read())
                     (partial / name).chmod(0o755)
             partial.rename(target)

@@ -30,7 +30,8 @@ cairn_library(cairn_simulation
     zookeeper_clients.cc
     zookeeper_link.cc
           cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
-  LINK cairn_config cairn_health cairn_registry cairn_guard cairn_node cairn_memory_engines
+  SEPARATE pod.cc pods.cc
+  LINK cairn_config cairn_health cairn_registry cairn_guard cairn_member_set cairn_node cairn_memory_engines
        cairn_zookeeper_core cairn_zookeeper_history)
 cairn_program(simulate SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
 if(NOT CAIRN_TESTS)
@@ -52,6 +53,7 @@ cairn_simulation_test(wrong_states 600 --seed 1 --seeds 200 --wrong-states)
 # Members exchange their builds, forwards and back, while the feature level rises.
 cairn_simulation_test(levels 600 --seed 40001 --seeds 200 --levels LABELS levels)
 cairn_simulation_test(zookeeper 600 --seed 50001 --seeds 30 --zookeeper)
+cairn_simulation_test(member_set 600 --seed 1 --seeds 200 --member-set)
 cairn_simulation_test(is_deterministic 300 --seed 1001 --seeds 20 --check-determinism)
 cairn_simulation_test(makes_no_system_calls 300 --seed 2001 --seeds 10 --no-system-calls)
 cairn_simulation_test(zookeeper_makes_no_system_calls 300 --seed 2001 --seeds 3 --zookeeper --no-system-calls)

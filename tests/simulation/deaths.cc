@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/check.h"
+#include "tests/simulation/pods.h"
 
 namespace cairn::sim {
 namespace {
@@ -82,7 +83,7 @@ void TellParent(const RunOptions& options, const RunReport& report) {
   for (; options.seed < end; ++options.seed) {
     told_to_parent->seed = options.seed;
     alarm(static_cast<unsigned>(kSecondsPerRun + absl::ToInt64Seconds(options.faulty_time) / kSecondsPerRun));
-    const RunReport report = Cluster(options).Run();
+    const RunReport report = Simulate(options);
     if (report.violation.empty()) continue;
     TellParent(options, report);
     _exit(kExitFailed);

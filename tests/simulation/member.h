@@ -107,6 +107,7 @@ class Member final : public server::NodeObserver {
   std::function<void(raft::NodeId by)> on_removed;
   // … when another has refused it: its disks are an older copy. A fatal error, unless this is set.
   std::function<void(raft::NodeId by, const std::string& why)> on_outdated;
+  std::function<void(const std::string& problem)> on_founding_problem;
   // … when the state of another member has taken the place of its own.
   std::function<void()> on_state_replaced;
   std::function<void()> on_quarantined;  // in the middle of its turn
@@ -131,7 +132,9 @@ class Member final : public server::NodeObserver {
   void OnFatal(const absl::Status& reason) override;
   void OnApplyStalled(const absl::Status& /*reason*/) override {}
   void OnApplyResumed(absl::Duration /*after*/) override {}
-  void OnFounding(const std::vector<raft::NodeId>& /*missing*/, const std::string& /*problem*/) override {}
+  void OnFounding(const std::vector<raft::NodeId>& /*missing*/, const std::string& problem) override {
+    if (!problem.empty() && on_founding_problem) on_founding_problem(problem);
+  }
   void OnRemoved(raft::NodeId by) override;
   void OnLevelRaised(storage::Level level) override;
   void OnSnapshotSent(raft::NodeId to, raft::LogIndex index) override;

@@ -67,12 +67,13 @@ struct RunOptions {
   int members = 0;  // 0: drawn from the seed, as are the next two
   int clients = 0;
   int watchers = 4;
-  absl::Duration faulty_time = absl::Seconds(20);       // how long faults go on
-  absl::Duration healing_time = absl::Seconds(12);      // then everything must be well within this
-  std::vector<FaultKind> without;                       // kinds that are left out
-  bool wrong_states = false;                            // kBadMemory may be drawn
-  bool levels = false;                                  // every seed has kBuilds
-  bool zookeeper = false;                               // every seed has ZooKeeper's clients
+  absl::Duration faulty_time = absl::Seconds(20);   // how long faults go on
+  absl::Duration healing_time = absl::Seconds(12);  // then everything must be well within this
+  std::vector<FaultKind> without;                   // kinds that are left out
+  bool wrong_states = false;                        // kBadMemory may be drawn
+  bool levels = false;                              // every seed has kBuilds
+  bool zookeeper = false;                           // every seed has ZooKeeper's clients
+  bool member_set = false;  // simulates pods that join by themselves (pods.h), instead of a Cluster
   storage::Level newest_level = storage::kNewestLevel;  // if lower, all members run that older build
   size_t kept_events = 40;                              // for the report
   uint64_t dies_at_step = 0;            // a check fails then, to see what is told of it; 0: never

@@ -88,6 +88,7 @@ std::string CommandLine(const RunOptions& options) {
   }
   if (options.wrong_states) absl::StrAppend(&line, " --wrong-states");
   if (options.levels) absl::StrAppend(&line, " --levels");
+  if (options.member_set) absl::StrAppend(&line, " --member-set");
   if (options.zookeeper) absl::StrAppend(&line, " --zookeeper");
   if (options.newest_level != usual.newest_level) {
     absl::StrAppend(&line, " --newest-level ", storage::NumberOf(options.newest_level));

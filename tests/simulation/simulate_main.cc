@@ -19,6 +19,7 @@
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/deaths.h"
 #include "tests/simulation/memory.h"
+#include "tests/simulation/pods.h"
 #include "tests/simulation/shrink.h"
 
 namespace cairn::sim {
@@ -210,13 +211,13 @@ int RunWithoutSystemCalls(const Arguments& arguments) {
   std::string before;
   for (uint64_t i = 0; i < arguments.seeds; ++i) {
     options.seed = arguments.run.seed + i;
-    before += Cluster(options).Run().violation;
+    before += Simulate(options).violation;
   }
   ForbidSystemCalls();
   uint64_t failed = 0;
   for (uint64_t i = 0; i < arguments.seeds; ++i) {
     options.seed = arguments.run.seed + i;
-    const RunReport report = Cluster(options).Run();
+    const RunReport report = Simulate(options);
     if (report.violation.empty()) continue;
     ++failed;
     PrintFailure(options, report);
@@ -232,9 +233,9 @@ int RunSeeds(const Arguments& arguments) {
   Totals totals;
   for (uint64_t i = 0; i < arguments.seeds && totals.failed < kEnoughFailures; ++i) {
     options.seed = arguments.run.seed + i;
-    RunReport report = Cluster(options).Run();
+    RunReport report = Simulate(options);
     if (arguments.check_determinism && report.violation.empty()) {
-      const RunReport again = Cluster(options).Run();
+      const RunReport again = Simulate(options);
       if (again.digest != report.digest) {
         report.violation = "two runs of the same seed differ";
         report.checker = Checker::kInvariant;
@@ -281,6 +282,8 @@ int Main(int argc, char** argv) {
                "Every seed exchanges the members' builds while the feature level rises, not only one in ten");
   app.add_flag("--zookeeper", arguments.run.zookeeper,
                "Every seed has ZooKeeper's clients, not only one in eleven");
+  app.add_flag("--member-set", arguments.run.member_set,
+               "Simulates pods that found and join their cluster by themselves");
   app.add_option("--newest-level", arguments.run.newest_level,
                  "All members run the build with this newest level")
       ->check(CLI::Range(1U, storage::NumberOf(storage::kNewestLevel)));

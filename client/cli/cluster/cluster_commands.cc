@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster/cluster_view.h"
+#include "client/cli/cluster/knock.h"
 #include "client/cli/commands.h"
 #include "client/endpoint.h"
 #include "client/terminal/table.h"
@@ -160,10 +161,18 @@ Health AskHealth(Client& client) {
   return health;
 }
 
-int CheckHealth(Session& session, bool whole_cluster) {
+Health AskHealthWithoutLogin(Client& client) {
+  const auto begun = std::chrono::steady_clock::now();
+  const absl::StatusOr<doctor::SignOfLife> sign = Knock(client);
+  return {sign.ok() && !sign->knows_leader ? absl::UnavailableError("it knows of no leader") : sign.status(),
+          absl::FromChrono(std::chrono::steady_clock::now() - begun)};
+}
+
+int CheckHealth(Session& session, bool whole_cluster, bool without_login) {
   const auto endpoints = EndpointsToAsk(session, whole_cluster);
   if (!endpoints.ok()) return session.Fail(endpoints.status());
-  const std::vector<Health> answers = AskEach(session, *endpoints, Session::Absent::kWait, AskHealth);
+  const std::vector<Health> answers =
+      AskEach(session, *endpoints, Session::Absent::kWait, without_login ? AskHealthWithoutLogin : AskHealth);
 
   Table table({"ENDPOINT", "HEALTH", ">TOOK", "ERROR"});
   Json members = Json::array();
@@ -232,8 +241,15 @@ void AddClusterCommands(CLI::App& app, Action* action) {
       "  cairn health\n"
       "  cairn health --cluster --timeout 1s");
   auto health_of_all = std::make_shared<bool>(false);
-  health->add_flag("--cluster", *health_of_all, "Ask every member of the cluster");
-  health->callback([=] { *action = [=](Session& session) { return CheckHealth(session, *health_of_all); }; });
+  CLI::Option* of_all = health->add_flag("--cluster", *health_of_all, "Ask every member of the cluster");
+  auto without_login = std::make_shared<bool>(false);
+  health
+      ->add_flag("--without-login", *without_login,
+                 "Check only that the member knows a leader, as for a container")
+      ->excludes(of_all);
+  health->callback([=] {
+    *action = [=](Session& session) { return CheckHealth(session, *health_of_all, *without_login); };
+  });
 
   CLI::App* move_leader = app.add_subcommand("move-leader", "Hand leadership to another member");
   move_leader->footer(

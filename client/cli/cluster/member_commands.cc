@@ -15,6 +15,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/cluster/cluster_view.h"
+#include "client/cli/cluster/shrink_command.h"
 #include "client/cli/commands.h"
 #include "client/endpoint.h"
 #include "client/terminal/progress.h"
@@ -554,6 +555,7 @@ void AddMemberCommands(CLI::App& app, Action* action) {
   AddReplace(*member, action);
   AddWait(*member, action);
   AddChanges(*member, action);
+  AddShrinkCommand(*member, action);
   AddMemberList(app, "members", action);  // its former name
 }
 

@@ -1,5 +1,6 @@
 #include "server/api/metrics/health.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -80,8 +81,16 @@ constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, Rea
 constexpr Check kLinearizableRead = {"linearizable_read", [](Kernel& kernel, ReadDone done) {
                                        TryRead(kernel, /*serializable=*/false, std::move(done));
                                      }};
+// A member that is meant to vote is a learner in Raft until it has caught up.
+bool IsLearning(Kernel& kernel) {
+  const std::vector<MemberInfo> members = kernel.Members();
+  const auto self = std::ranges::find(members, kernel.self(), &MemberInfo::id);
+  const bool has_begun = std::ranges::any_of(members, &MemberInfo::votes);
+  return kernel.is_learner() || (has_begun && (self == members.end() || !self->votes));
+}
+
 constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, ReadDone done) {
-                                 done(kernel.is_learner() ? "not supported for learner" : "");
+                                 done(IsLearning(kernel) ? "not supported for learner" : "");
                                }};
 
 // One request's checks, one after the other.

@@ -266,7 +266,12 @@ void Membership::Change(const Caller& caller, internal::MemberChange change, Ker
   if (learner_) return done(ClientError::kNotSupportedForLearner);
   // An older build cannot connect to an https address.
   const auto is_https = [](const std::string& url) { return url.starts_with("https:"); };
-  if (store().level() < storage::Level::kAuth && std::ranges::any_of(change.peer_urls(), is_https)) {
+  // A cluster with https members has no such build. Its level stays low if a founder is lost at once.
+  const auto has_https = [&is_https](const internal::MemberRecord& member) {
+    return std::ranges::any_of(member.peer_urls(), is_https);
+  };
+  if (store().level() < storage::Level::kAuth && std::ranges::any_of(change.peer_urls(), is_https) &&
+      std::ranges::none_of(members_, has_https)) {
     return done(ClientError::kLevelTooLow);
   }
   changes_.Add(caller, std::move(change), std::move(done), loop_.Now());

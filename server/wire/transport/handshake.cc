@@ -86,6 +86,7 @@ absl::Status Handshake::Check(const internal::Hello& hello) const {
                                                       ", this member speaks ", kPeerProtocolVersion,
                                                       ": run the same release of cairnd on all members"));
   }
+  if (cluster_id_ == 0) return absl::FailedPreconditionError("this member waits for a place in its set");
   if (hello.cluster_id() != cluster_id_) {
     return absl::FailedPreconditionError(absl::StrCat(
         "wrong cluster: ", FormatId(hello.cluster_id()), ", this member belongs to ", FormatId(cluster_id_),

@@ -10,9 +10,29 @@
 #include "server/wire/transport/peer_tls.h"
 
 namespace cairn::server {
+namespace {
+
+constexpr const char* kNoAnswerFrame =
+    "something else than an answer: not a cairn member, or of another version";
+
+absl::Status InquiryError(const Url& url, const std::string& reason) {
+  return absl::UnavailableError(absl::StrCat(url.ToString(), ": ", reason));
+}
+
+template <typename Answer>
+absl::StatusOr<Answer> ParseInquiryAnswer(const Url& url, const absl::StatusOr<std::string>& body) {
+  if (!body.ok()) return body.status();
+  Answer answer;
+  if (!answer.ParseFromString(*body)) return InquiryError(url, kNoAnswerFrame);
+  return answer;
+}
+
+}  // namespace
 
 class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
  public:
+  using Done = std::function<void(const absl::StatusOr<std::string>& body)>;
+
   Call(AsioLoop& loop, const TransportOptions& options, const Url& url, size_t round, Done done)
       : loop_(loop),
         options_(options),
@@ -22,7 +42,9 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
         names_(std::make_unique<NameLookups>(loop.io(), /*threads=*/1, options.resolve)),
         socket_(loop.io()) {}
 
-  void Start() {
+  void Start(FrameType type, const google::protobuf::MessageLite& query, FrameType answer_type) {
+    AppendFrame(type, query, &query_);
+    answer_type_ = answer_type;
     timer_ = loop_.After(options_.handshake_timeout, [this] {
       Fail(absl::StrCat("no answer within ", absl::FormatDuration(options_.handshake_timeout)));
     });
@@ -68,39 +90,32 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
   void Ask(wire::Socket socket) {
     connection_ = std::make_shared<PeerConnection>(std::move(socket), options_.unanswered_limit);
     connection_->AllowFrames(kMaxMemberAnswerBytes);
-    internal::MemberQuery query;
-    query.set_protocol_version(kPeerProtocolVersion);
-    AppendMemberQuery(query, connection_->outgoing());
+    connection_->outgoing()->append(query_);
     connection_->Start([this](const Frame& frame) { OnFrame(frame); },
                        [this](const std::string& reason) { Fail(reason); });
     connection_->Flush();
   }
 
   void OnFrame(const Frame& frame) {
-    internal::MemberAnswer answer;
-    if (frame.type != FrameType::kMemberAnswer ||
-        !answer.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size()))) {
-      return Fail("something else than an answer: not a cairn member, or of another version");
-    }
-    if (!answer.refused().empty()) return Fail(answer.refused());
-    Finish(std::move(answer));
+    if (frame.type != answer_type_) return Fail(kNoAnswerFrame);
+    Finish(std::string(frame.body));
   }
 
-  void Fail(const std::string& reason) {
-    Finish(absl::UnavailableError(absl::StrCat(url_.ToString(), ": ", reason)));
-  }
+  void Fail(const std::string& reason) { Finish(InquiryError(url_, reason)); }
 
-  void Finish(absl::StatusOr<internal::MemberAnswer> result) {
+  void Finish(const absl::StatusOr<std::string>& result) {
     const auto self = shared_from_this();  // `done` may drop the inquiry
     Done done = std::move(done_);
     End();
-    done(std::move(result));
+    done(result);
   }
 
   AsioLoop& loop_;
   const TransportOptions options_;
   const Url url_;
   const size_t round_;
+  std::string query_;  // a whole frame
+  FrameType answer_type_ = FrameType::kMemberAnswer;
   Done done_;
   std::unique_ptr<NameLookups> names_;
   Tcp::socket socket_;
@@ -111,8 +126,26 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
 
 MemberInquiry::MemberInquiry(AsioLoop& loop, const TransportOptions& options, const Url& url, size_t round,
                              Done done)
-    : call_(std::make_shared<Call>(loop, options, url, round, std::move(done))) {
-  call_->Start();
+    : call_(std::make_shared<Call>(loop, options, url, round,
+                                   [url, done = std::move(done)](const absl::StatusOr<std::string>& body) {
+                                     absl::StatusOr<internal::MemberAnswer> answer =
+                                         ParseInquiryAnswer<internal::MemberAnswer>(url, body);
+                                     if (answer.ok() && !answer->refused().empty())
+                                       answer = InquiryError(url, answer->refused());
+                                     done(std::move(answer));
+                                   })) {
+  internal::MemberQuery query;
+  query.set_protocol_version(kPeerProtocolVersion);
+  call_->Start(FrameType::kMemberQuery, query, FrameType::kMemberAnswer);
+}
+
+MemberInquiry::MemberInquiry(AsioLoop& loop, const TransportOptions& options, const Url& url, size_t round,
+                             const internal::SetQuery& query, SetDone done)
+    : call_(std::make_shared<Call>(loop, options, url, round,
+                                   [url, done = std::move(done)](const absl::StatusOr<std::string>& body) {
+                                     done(ParseInquiryAnswer<internal::SetAnswer>(url, body));
+                                   })) {
+  call_->Start(FrameType::kSetQuery, query, FrameType::kSetAnswer);
 }
 
 MemberInquiry::~MemberInquiry() { call_->End(); }

@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/url.h"
+#include "proto/internal/member_set.pb.h"
 #include "proto/internal/peer.pb.h"
 #include "server/loop/asio_loop.h"
 #include "server/wire/transport/transport_options.h"
@@ -25,6 +26,10 @@ class MemberInquiry {
   // Calls `done` once, in a later turn: with the answer, or UNAVAILABLE with the reason. Uses the time limits
   // of `options`. Of a name's addresses each `round` tries another one first.
   MemberInquiry(AsioLoop& loop, const TransportOptions& options, const Url& url, size_t round, Done done);
+  // The same for the question of a member in a numbered set.
+  using SetDone = std::function<void(absl::StatusOr<internal::SetAnswer>)>;
+  MemberInquiry(AsioLoop& loop, const TransportOptions& options, const Url& url, size_t round,
+                const internal::SetQuery& query, SetDone done);
   ~MemberInquiry();
   MemberInquiry(const MemberInquiry&) = delete;
   MemberInquiry& operator=(const MemberInquiry&) = delete;

@@ -77,13 +77,6 @@ bool FinishBatch(size_t start, std::string* out) {
   return true;
 }
 
-void AppendFrame(FrameType type, const google::protobuf::MessageLite& body, std::string* out) {
-  const size_t start = out->size();
-  out->append(kFrameHeaderBytes, '\0');
-  body.AppendToString(out);
-  FinishFrame(type, start, out);
-}
-
 // As protobuf does, fields that are zero (the type of a command, the data of a no-op) are left out.
 size_t EntrySize(const raft::Entry& entry) {
   size_t size = 2 + CodedOutputStream::VarintSize64(entry.term.value()) +
@@ -190,6 +183,13 @@ absl::StatusOr<SnapshotMessage> DecodeSnapshot(internal::SnapshotMessage* in) {
 }
 
 }  // namespace
+
+void AppendFrame(FrameType type, const google::protobuf::MessageLite& body, std::string* out) {
+  const size_t start = out->size();
+  out->append(kFrameHeaderBytes, '\0');
+  body.AppendToString(out);
+  FinishFrame(type, start, out);
+}
 
 void AppendHello(const internal::Hello& hello, std::string* out) {
   AppendFrame(FrameType::kHello, hello, out);
@@ -410,7 +410,7 @@ absl::StatusOr<std::optional<Frame>> FrameReader::Next() {
   const size_t length = ReadLittleEndian(header, 4);
   const uint32_t type = static_cast<uint32_t>(ReadLittleEndian(header + 4, 4));
   if (type < static_cast<uint32_t>(FrameType::kHello) ||
-      type > static_cast<uint32_t>(FrameType::kMemberAnswer)) {
+      type > static_cast<uint32_t>(FrameType::kSetAnswer)) {
     return absl::InvalidArgumentError(absl::StrCat("frame of unknown type ", type, ": not a cairn member"));
   }
   if (length > max_body_bytes_) {

@@ -1,9 +1,10 @@
 // Peer messages as bytes. One frame on the wire:
 //
 //   bytes 0-3    length of the body, little-endian; at most kMaxFrameBytes
-//   bytes 4-7    frame type, little-endian: 1 = Hello, 2 = PeerFrame, 3 = MemberQuery, 4 = MemberAnswer
+//   bytes 4-7    frame type, little-endian: 1 = Hello, 2 = PeerFrame, 3 = MemberQuery, 4 = MemberAnswer,
+//                5 = SetQuery, 6 = SetAnswer
 //   bytes 8-15   XXH3-64 of the body, seeded with type * 2^32 + length, little-endian
-//   then         the body: a message of proto/internal/peer.proto
+//   then         the body: a message of proto/internal/peer.proto or member_set.proto
 //
 // A reader closes the connection at the first frame it does not understand: what follows has no meaning.
 //
@@ -33,8 +34,16 @@ inline constexpr size_t kMaxHelloBytes = 4 << 10;
 inline constexpr size_t kMaxMemberAnswerBytes = 1 << 20;
 inline constexpr size_t kMaxFrameBytes = 64 << 20;
 
-enum class FrameType : uint32_t { kHello = 1, kBatch = 2, kMemberQuery = 3, kMemberAnswer = 4 };
+enum class FrameType : uint32_t {
+  kHello = 1,
+  kBatch = 2,
+  kMemberQuery = 3,
+  kMemberAnswer = 4,
+  kSetQuery = 5,
+  kSetAnswer = 6
+};
 
+void AppendFrame(FrameType type, const google::protobuf::MessageLite& body, std::string* out);
 void AppendHello(const internal::Hello& hello, std::string* out);
 void AppendMemberQuery(const internal::MemberQuery& query, std::string* out);
 void AppendMemberAnswer(const internal::MemberAnswer& answer, std::string* out);

@@ -115,7 +115,30 @@ void PeerListener::Welcome(wire::Socket socket) {
 
 void PeerListener::OnFirstFrame(StrangerList::iterator stranger, const Frame& frame) {
   if (!stranger->answered && frame.type == FrameType::kMemberQuery) return OnMemberQuery(stranger, frame);
+  if (!stranger->answered && frame.type == FrameType::kSetQuery) return OnSetQuery(stranger, frame);
   OnHello(stranger, frame);
+}
+
+void PeerListener::OnSetQuery(StrangerList::iterator stranger, const Frame& frame) {
+  internal::SetQuery query;
+  const wire::Socket& socket = stranger->connection->socket();
+  if (answer_set_ == nullptr)
+    return Drop(stranger, "the caller has --member-set-size, and this member does not");
+  if (!socket.is_tls() || !query.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size())))
+    return Drop(stranger, "a question of a member set without TLS, or a malformed one");
+  const std::string host = ParseUrl(query.join().peer_url()).value_or(Url()).host;
+  const bool is_impostor =
+      query.has_join() && context_.options.verify_peer_hosts && !socket.CertificateAllowsHost(host);
+  if (is_impostor) {
+    query.clear_join();
+    Refused(PeerRefusal::kMismatch, stranger->connection->remote(),
+            "its certificate does not name the host as which it asks to join");
+  }
+  internal::SetAnswer answer = answer_set_(query);
+  if (is_impostor) answer.set_join_problem(absl::StrCat("the peer certificate does not name ", host));
+  AppendFrame(FrameType::kSetAnswer, answer, stranger->connection->outgoing());
+  stranger->connection->Flush();
+  stranger->answered = true;
 }
 
 void PeerListener::OnMemberQuery(StrangerList::iterator stranger, const Frame& frame) {

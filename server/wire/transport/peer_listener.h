@@ -11,10 +11,12 @@
 #include <functional>
 #include <list>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/url.h"
+#include "proto/internal/member_set.pb.h"
 #include "server/telemetry/log_limiter.h"
 #include "server/wire/transport/peer_link.h"
 
@@ -34,6 +36,9 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   // takes IPv4, too, unless `v6_only`. With `allows_plain`, an https port also serves plain connections.
   absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only, bool allows_plain);
   void Start(OnMember on_member, DescribeMembers describe_members);
+  // As Transport::AnswerSet.
+  using SetAnswerer = std::function<internal::SetAnswer(const internal::SetQuery&)>;
+  void AnswerSet(SetAnswerer answer) { answer_set_ = std::move(answer); }
   void Stop();
 
   const PeerRefusals& refused() const { return refused_; }
@@ -62,12 +67,14 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
   void OnFirstFrame(StrangerList::iterator stranger, const Frame& frame);
   void OnHello(StrangerList::iterator stranger, const Frame& frame);
   void OnMemberQuery(StrangerList::iterator stranger, const Frame& frame);
+  void OnSetQuery(StrangerList::iterator stranger, const Frame& frame);
   void Drop(StrangerList::iterator stranger, const std::string& reason);
   void Refused(PeerRefusal kind, const std::string& remote, const std::string& reason);
 
   const TransportContext context_;
   OnMember on_member_;
   DescribeMembers describe_members_;
+  SetAnswerer answer_set_;  // null outside a set
   std::vector<std::unique_ptr<Address>> addresses_;
   StrangerList strangers_;
   PeerRefusals refused_{};

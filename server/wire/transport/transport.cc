@@ -37,6 +37,10 @@ void Transport::Start(NetEvents* events, std::function<internal::MemberAnswer()>
   for (ClusterMember& peer : waiting) AddLink(std::move(peer));
 }
 
+void Transport::AnswerSet(std::function<internal::SetAnswer(const internal::SetQuery&)> answer) {
+  listener_->AnswerSet(std::move(answer));
+}
+
 void Transport::Stop() {
   *running_ = false;
   listener_->Stop();

@@ -21,6 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/url.h"
+#include "proto/internal/member_set.pb.h"
 #include "proto/internal/peer.pb.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/ports.h"
@@ -48,8 +49,12 @@ class Transport final : public Net {
   absl::StatusOr<uint16_t> Listen(const Url& url, bool v6_only = false, bool allows_plain = false);
 
   // Begins to answer and to call the members of SetPeers. `events` outlives Stop(); `describe_members`
-  // answers those that are to join.
+  // answers those that are to join. With the cluster id 0 it accepts no member, and `events` may be null.
   void Start(NetEvents* events, std::function<internal::MemberAnswer()> describe_members);
+
+  // Also answers the members of a numbered set. A query has `join` only if the asker's certificate fits its
+  // URL.
+  void AnswerSet(std::function<internal::SetAnswer(const internal::SetQuery&)> answer);
 
   // Closes everything; no event after this.
   void Stop();

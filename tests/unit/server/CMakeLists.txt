@@ -3,6 +3,7 @@ cairn_test(server_base_test
     ${unit}/common/cidr_test.cc
     settings/deploy_files_test.cc
     settings/mdns_settings_test.cc
+    settings/member_set_settings_test.cc
     settings/options_test.cc
     wire/transport/identity_test.cc
     telemetry/log_test.cc

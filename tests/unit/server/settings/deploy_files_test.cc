@@ -61,6 +61,8 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "discovery-names",
                                             "discovery-size",
                                             "discovery-srv",
+                                            "member-set-domain",
+                                            "member-set-size",
                                             "discovery-srv-name",
                                             "dns-browse",
                                             "enable-grpc-gateway",

@@ -1,4 +1,4 @@
-#include "client/cli/doctor/knock.h"
+#include "client/cli/cluster/knock.h"
 
 #include <algorithm>
 #include <chrono>

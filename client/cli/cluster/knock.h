@@ -1,8 +1,8 @@
 // Learns without a login whether a member runs, and whether it knows a leader.
 //
 // Thread safety: a free function.
-#ifndef CAIRN_CLIENT_CLI_DOCTOR_KNOCK_H_
-#define CAIRN_CLIENT_CLI_DOCTOR_KNOCK_H_
+#ifndef CAIRN_CLIENT_CLI_CLUSTER_KNOCK_H_
+#define CAIRN_CLIENT_CLI_CLUSTER_KNOCK_H_
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
@@ -15,4 +15,4 @@ absl::StatusOr<doctor::SignOfLife> Knock(Client& member);
 
 }  // namespace cairn::client
 
-#endif  // CAIRN_CLIENT_CLI_DOCTOR_KNOCK_H_
+#endif  // CAIRN_CLIENT_CLI_CLUSTER_KNOCK_H_

@@ -1,0 +1,114 @@
+#include "server/core/member_set/set_admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/format_id.h"
+#include "server/core/member_set/set_rules.h"
+
+namespace cairn::server {
+namespace {
+
+bool IsStillThere(raft::NodeId member, const KernelStatus& status) {
+  const auto was_heard = [member](const raft::PeerStatus& peer) { return peer.id == member && peer.active; };
+  return member == status.leader || std::ranges::count(status.connected, member) > 0 ||
+         std::ranges::any_of(status.peers, was_heard);
+}
+
+internal::MemberChange ChangeFor(const std::string& peer_url, const internal::SetMember* holder,
+                                 uint64_t new_id) {
+  internal::MemberChange change;
+  // A successor has lost its data too. The table allows only two members with one URL, so it leaves first.
+  if (holder != nullptr && holder->replaces() != 0) {
+    change.set_kind(internal::MemberChange::REMOVE);
+    change.set_member_id(holder->id());
+    return change;
+  }
+  change.set_member_id(new_id);
+  change.add_peer_urls(peer_url);
+  if (holder == nullptr) {
+    change.set_kind(internal::MemberChange::ADD);
+    change.set_learner(true);
+    change.set_auto_promote(true);
+  } else {
+    change.set_kind(internal::MemberChange::REPLACE);
+    change.set_replaces(holder->id());
+  }
+  return change;
+}
+
+std::string ExplainRefusal(ClientError error) {
+  if (error == ClientError::kOk) return "";
+  if (error == ClientError::kTooManyLearners)
+    return "members join one at a time, and the cluster has a learner: see cairn member list";
+  return std::string(InfoOf(error).text);
+}
+
+}  // namespace
+
+SetAdmission::SetAdmission(MemberSet set, MemberKernel& kernel, Random& random, OnAdmitted on_admitted)
+    : set_(std::move(set)), kernel_(kernel), random_(random), on_admitted_(std::move(on_admitted)) {}
+
+internal::SetAnswer SetAdmission::Answer(const internal::SetQuery& query) {
+  const KernelStatus status = kernel_.GetStatus();
+  internal::SetAnswer answer = Describe(status);
+  if (query.has_join() && answer.leads()) answer.set_join_problem(Admit(query.join(), answer, status));
+  return answer;
+}
+
+internal::SetAnswer SetAdmission::Describe(const KernelStatus& status) {
+  internal::SetAnswer answer;
+  answer.set_has_data(status.term.value() != 0 || status.last_index.value() != 0);
+  answer.set_cluster_id(kernel_.cluster_id());
+  answer.set_member_id(kernel_.self().value());
+  answer.set_leads(status.leader == kernel_.self());
+  answer.set_applied_index(status.applied_index.value());
+  const raft::Configuration& configuration = kernel_.store().configuration();
+  for (const internal::MemberRecord& record : kernel_.store().Members()) {
+    const raft::NodeId id(record.member_id());
+    internal::SetMember& row = *answer.add_members();
+    row.set_id(id.value());
+    row.set_name(record.name());
+    *row.mutable_peer_urls() = record.peer_urls();
+    row.set_incarnation(record.incarnation());
+    row.set_replaces(record.replaces());
+    row.set_learner(record.learner());
+    row.set_removed(record.removed());
+    row.set_votes(std::ranges::count(configuration.voters, id) +
+                      std::ranges::count(configuration.voters_outgoing, id) >
+                  0);
+  }
+  return answer;
+}
+
+std::string SetAdmission::Admit(const internal::SetQuery::Join& join, const internal::SetAnswer& table,
+                                const KernelStatus& status) {
+  // The leader's own size is no limit, because the members get a new size one after the other.
+  if (!set_.NumberOf(join.peer_url())) {
+    return absl::StrCat("the leader's set has URLs like ", set_.PeerUrlOf(0).ToString(),
+                        ": give all members the same name before the number, domain and peer port");
+  }
+  // A late request must not replace the member that its sender has become since.
+  const internal::SetMember* holder = HolderOf(table, join.peer_url());
+  if (join.replaces() != (holder == nullptr ? 0 : holder->id())) return "";
+  if (holder != nullptr && holder->incarnation() == 0) return "";  // The asker can take this place.
+  if (holder != nullptr && IsStillThere(raft::NodeId(holder->id()), status))
+    return absl::StrCat("member ", FormatId(holder->id()),
+                        " has this name and is still connected to the leader");
+  std::string problem = ExplainRefusal(last_errors_[join.peer_url()]);
+  if (std::exchange(is_changing_, true)) return problem;
+  const internal::MemberChange change = ChangeFor(join.peer_url(), holder, random_.Next() | 1);
+  kernel_.ChangeMembers(
+      MemberKernel::own(), change,
+      [this, change, url = join.peer_url(), alive = std::weak_ptr<bool>(alive_)](ClientError error) {
+        if (alive.expired()) return;
+        is_changing_ = false;
+        last_errors_[url] = error;
+        if (error == ClientError::kOk && change.kind() != internal::MemberChange::REMOVE)
+          on_admitted_(change);
+      });
+  return problem;
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,49 @@
+// A running member's answers to the others of its numbered set. The leader also adds those who ask for a
+// place.
+//
+// Thread safety: none; belongs to the core loop. Deterministic. It borrows the kernel and the random source.
+
+#ifndef CAIRN_SERVER_CORE_MEMBER_SET_SET_ADMISSION_H_
+#define CAIRN_SERVER_CORE_MEMBER_SET_SET_ADMISSION_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "common/member_set.h"
+#include "proto/internal/member_set.pb.h"
+#include "server/core/kernel/member_kernel.h"
+
+namespace cairn::server {
+
+class SetAdmission {
+ public:
+  // Is told of each member that the cluster has added.
+  using OnAdmitted = std::function<void(const internal::MemberChange&)>;
+
+  SetAdmission(MemberSet set, MemberKernel& kernel, Random& random, OnAdmitted on_admitted);
+
+  // The caller has checked that the asker may have the URL of `query.join`. The answer does not wait for the
+  // change, so the asker sees it in a later answer.
+  internal::SetAnswer Answer(const internal::SetQuery& query);
+
+ private:
+  internal::SetAnswer Describe(const KernelStatus& status);
+  // Returns why the asker has no place yet, or an empty text.
+  std::string Admit(const internal::SetQuery::Join& join, const internal::SetAnswer& table,
+                    const KernelStatus& status);
+
+  const MemberSet set_;
+  MemberKernel& kernel_;
+  Random& random_;
+  const OnAdmitted on_admitted_;
+  bool is_changing_ = false;
+  std::map<std::string, ClientError> last_errors_;  // by peer URL
+  // A change may end after the destructor.
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_CORE_MEMBER_SET_SET_ADMISSION_H_

@@ -1,0 +1,72 @@
+"""The pods of a numbered set, each in a network namespace. All have the same command line, and know each other by name."""
+
+import shutil
+import subprocess
+
+from .logins import Cairn
+from .namespaces import SUBNET, NamespacedCluster
+from .waiting import wait_until
+
+SECONDS = 60
+DOMAIN = "cairn.test"
+_ENTER = 'mount --bind "$0" /etc/hosts && echo "$1" > /proc/sys/kernel/hostname && shift && exec "$@"'
+
+
+class Pods(NamespacedCluster):
+    """`members` are the pods cairn-0, cairn-1, … None runs yet."""
+
+    def __init__(self, program, cli, count=5):
+        self.cli = cli
+        super().__init__(program, count, start=False)
+        self.certs, self.hosts = self.directory / "certs", self.directory / "hosts"
+        Cairn(cli)("cert", "init", "--dir", self.certs)
+        Cairn(cli)("cert", "issue", "pod", "--dir", self.certs, "--host", ",".join(self.host(n) for n in range(count)))
+        self.hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{SUBNET}.{n + 1} {self.host(n)}\n" for n in range(count)))
+        for number, pod in enumerate(self.members):
+            pod.name, pod.endpoint = f"cairn-{number}", f"{pod.address}:2379"
+            pod.command = [*self.inside(pod), self.program]
+            pod.set_flags(
+                member_set_size=3, member_set_domain=DOMAIN, data_dir=self.directory / f"{pod.name}.data",
+                listen_client_urls="http://0.0.0.0:2379", insecure_listen="true", bcrypt_cost=4,
+                peer_cert_file=self.certs / "pod-peer.crt", peer_key_file=self.certs / "pod-peer.key",
+                peer_trusted_ca_file=self.certs / "peer-ca.crt",
+            )  # fmt: skip
+
+    @staticmethod
+    def host(number):
+        return f"cairn-{number}.{DOMAIN}"
+
+    def inside(self, pod):
+        """Returns the words that run a command in the pod, with its host name and the names of the others."""
+        return ["nsenter", f"--net={pod.namespace}", "unshare", "--mount", "--uts", "sh", "-c", _ENTER, str(self.hosts), pod.name]
+
+    def cairn(self, number=0):
+        return Cairn(*self.inside(self.members[number]), self.cli, "--timeout", "10s")
+
+    def run(self, numbers, size=None):
+        for number in numbers:
+            if size is not None:
+                self.members[number].set_flags(member_set_size=size)
+            self.members[number].start()
+
+    def lose_volume(self, number):
+        self.members[number].kill()
+        shutil.rmtree(self.members[number].flag("data-dir"))
+
+    def is_ready(self, number):
+        probe = ["curl", "-fsS", "-m", "10", "--noproxy", "*", f"http://{self.members[number].endpoint}/readyz"]
+        return subprocess.run(probe, capture_output=True, check=False).returncode == 0
+
+    def listed(self, through=0):
+        return self.cairn(through).json("member", "list")["members"]
+
+    def wait_until_whole(self, size):
+        """Returns the id of each pod."""
+
+        def ids():
+            assert all(self.is_ready(number) for number in range(size))
+            members = sorted(self.listed(), key=lambda member: member["name"])
+            assert [(each["name"], each["votes"]) for each in members] == [(f"cairn-{n}", True) for n in range(size)], members
+            return [each["id"] for each in members]
+
+        return wait_until(ids, SECONDS, f"{size} ready voters")
