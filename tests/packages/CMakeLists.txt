@@ -1,4 +1,4 @@
-# The ways in which users get cairn: `cmake --install`, Debian packages and FetchContent.
+# The ways in which users get cairn: `cmake --install`, Debian packages, the image and FetchContent.
 
 foreach(name version install fetch_content)
   add_test(NAME packages_${name}
@@ -6,8 +6,11 @@ foreach(name version install fetch_content)
   set_tests_properties(packages_${name} PROPERTIES TIMEOUT 300 ENVIRONMENT CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR})
 endforeach()
 
-add_test(NAME packages_debian COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/debian.sh ${CMAKE_BINARY_DIR})
-set_tests_properties(packages_debian PROPERTIES SKIP_RETURN_CODE 77)
+foreach(name container debian)
+  add_test(NAME packages_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${CMAKE_BINARY_DIR})
+  set_tests_properties(packages_${name} PROPERTIES SKIP_RETURN_CODE 77 RESOURCE_LOCK cpack)
+endforeach()
 
-# These two take minutes, so only ./test --all runs them.
-set_tests_properties(packages_debian packages_fetch_content PROPERTIES LABELS packages TIMEOUT 2400 COST 400)
+# These take minutes, so only ./test --all runs them.
+set_tests_properties(packages_container packages_debian packages_fetch_content
+                     PROPERTIES LABELS packages TIMEOUT 2400 COST 400)
