@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
-# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd, Avahi, podman
-# and ZooKeeper for ./test --all. The script prints nothing if all packages are installed.
+# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd, Avahi, podman,
+# promtool and ZooKeeper for ./test --all. The script prints nothing if all packages are installed.
 set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
@@ -26,7 +26,7 @@ test_packages=(
   bind9-dnsutils strace faketime iproute2 nftables mount
 )
 toolchain_packages=(debootstrap systemd zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon
-  podman podman-compose runc netavark aardvark-dns iptables)
+  podman podman-compose runc netavark aardvark-dns iptables 'promtool | prometheus')
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)

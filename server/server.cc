@@ -331,6 +331,7 @@ absl::Status Server::ListenForPeers() {
   options.start.build = OwnBuild();
   options.tls = tls_.peers();
   options.resolve = PeerResolver(options_.mdns_cluster);
+  options.heartbeat_interval = options_.heartbeat_interval;
   options.verify_peer_hosts = options_.security.verify_peer_hosts;
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   return BindPeerPorts(*transport_);

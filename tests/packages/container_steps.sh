@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
-# usage: container_steps.sh WORK_FOLDER
-#
-# The part of container.sh that uses podman. It must run in mount and PID namespaces of its own.
+# Uses the image alone and with Compose. with_image.sh runs it.
 set -euo pipefail
-self=$(readlink -f "$0")
-project=$(dirname "$self")/../..
-work=$1
-most_added_bytes=75000000
+project=$(dirname "$(readlink -f "$0")")/../..
+work=$(mktemp -d)
+trap 'rm -r "$work"' EXIT
+touch "$work/log"
 
 fail() {
   echo "FAILED: $1"
@@ -22,19 +20,6 @@ eventually() {
     [ "$SECONDS" -lt "$end" ] || fail "$1: $(cat "$work/last")"
     sleep 0.5 # allowed-sleep: between two tries
   done
-}
-
-build_image() {
-  mount -t tmpfs tmpfs /run
-  tar -C "$work/system" -c . | podman import --quiet - cairn-base
-  echo "== Building the image"
-  podman build --isolation chroot --format docker --http-proxy --build-arg BASE=localhost/cairn-base \
-    --build-context "packages=$work/packages" -t cairn -f "$project/deploy/Containerfile" "$project/" >"$work/log" 2>&1 ||
-    fail "the build"
-  local added=$(($(podman image inspect -f '{{.Size}}' cairn) - $(podman image inspect -f '{{.Size}}' cairn-base)))
-  echo "The image adds $added bytes to its base."
-  [ "$added" -le "$most_added_bytes" ] || fail "the image is too large"
-  [ "$(podman image inspect -f '{{.Config.User}}' cairn)" = 2379:2379 ] || fail "the user is not numeric"
 }
 
 get() { curl -fsS -m 10 --noproxy '*' "http://127.0.0.1:$1"; }
@@ -70,11 +55,6 @@ use_compose() {
   compose down
 }
 
-if [ "${2:-}" = use ]; then
-  ip link set lo up
-  use_alone
-  use_compose
-else
-  build_image
-  unshare --net "$self" "$work" use
-fi
+[ "$(podman image inspect -f '{{.Config.User}}' cairn)" = 2379:2379 ] || fail "the user is not numeric"
+use_alone
+use_compose

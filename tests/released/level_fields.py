@@ -14,7 +14,7 @@ import programs
 import recorded
 
 # These files hold what members send each other outside the log. A member's Hello decides what it is sent.
-PEER_FILES = {"proto/internal/peer.proto", "proto/internal/snapshot.proto"}
+PEER_FILES = {"proto/internal/member_set.proto", "proto/internal/peer.proto", "proto/internal/snapshot.proto"}
 # These messages are neither logged nor stored. Every other message of proto/internal is assumed to be.
 NOT_STORED = {
     "cairn.internal.ConfigResult",

@@ -82,6 +82,15 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
   out->Gauge("cairn_build_info", "The version of this program, as a label.", 1, {{"version", kVersion}});
 }
 
+// etcd's limit is 100 ms. The nearest bound of the histogram is 128 ms.
+uint64_t CountSlow(const DurationHistogram& times) {
+  uint64_t slow = 0;
+  for (size_t bucket = 1; bucket <= DurationHistogram::kBounds; ++bucket) {
+    if (DurationHistogram::Bound(bucket - 1) >= absl::Milliseconds(100)) slow += times.in_bucket(bucket);
+  }
+  return slow;
+}
+
 void AddState(Kernel& kernel, const KernelStatus& status, const KernelStats& stats, MetricFamilies* out) {
   const storage::StoreStatus& store = kernel.store_status();
   out->Gauge("cairn_feature_level", "The cluster's feature level, as this member has applied it.",
@@ -101,6 +110,9 @@ void AddState(Kernel& kernel, const KernelStatus& status, const KernelStats& sta
                  stats.apply);
   out->Histogram("etcd_disk_backend_commit_duration_seconds",
                  "Writing a batch of changes to the state's engine.", stats.commit);
+  out->Counter("etcd_server_slow_apply_total",
+               "Batches whose apply, or whose write to the state's engine, took more than 128 ms.",
+               CountSlow(stats.apply) + CountSlow(stats.commit));
   out->Gauge("cairn_engine_refuses_writes", "Whether the state's engine takes no writes now: 1 is yes.",
              stats.engine_refuses ? 1 : 0);
   out->Gauge("cairn_reads_waiting", "Linearizable reads that wait for their confirmation.",

@@ -45,7 +45,18 @@ bool PeerLink::Send(const PeerBatch& batch) {
   }
   traffic_.sent_bytes += frames.size() - before;
   outgoing_->Flush();
+  CountLateHeartbeat(batch);
   return true;
+}
+
+void PeerLink::CountLateHeartbeat(const PeerBatch& batch) {
+  const auto heartbeat = std::ranges::find(batch.raft, raft::MessageType::kHeartbeat, &raft::Message::type);
+  if (heartbeat == batch.raft.end()) return;
+  const absl::Duration now = context_.loop.Now();
+  if (heartbeat->term == heartbeat_term_ && now - heartbeat_at_ > 2 * context_.options.heartbeat_interval)
+    ++traffic_.late_heartbeats;
+  heartbeat_term_ = heartbeat->term;
+  heartbeat_at_ = now;
 }
 
 PeerTraffic PeerLink::traffic() const {
@@ -181,6 +192,7 @@ void PeerLink::OnAnswer(const Frame& frame) {
   dialling_ = false;
   failures_ = 0;
   last_failure_.clear();
+  heartbeat_term_ = {};
   up_ = true;
   outgoing_->SetCallbacks([this](const Frame&) { Break("unexpected frame on the connection dialled here"); },
                           [this](const std::string& reason) { Break(reason); });

@@ -61,6 +61,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
  private:
   using Tcp = boost::asio::ip::tcp;
 
+  void CountLateHeartbeat(const PeerBatch& batch);
   void Dial();
   void LookUp(uint64_t attempt, const Url& url);
   void Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpoints, const Url& url);
@@ -93,6 +94,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   int failures_ = 0;  // in a row
   size_t next_url_ = 0;
   // This peer's own, with a thread for each URL: a name that nobody answers for holds up no other.
+  raft::Term heartbeat_term_;  // of the last heartbeat on this connection
+  absl::Duration heartbeat_at_;
   std::unique_ptr<NameLookups> names_;  // made with the first lookup
   // Those under way, with the last attempt at that URL: a late answer serves it.
   std::map<Url, uint64_t> lookups_;

@@ -90,6 +90,8 @@ void Transport::SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeI
 TransportStats Transport::stats() const {
   TransportStats stats;
   for (const auto& [id, link] : links_) stats.peers[id] = link->traffic();
+  stats.late_heartbeats = late_heartbeats_of_dropped_;
+  for (const auto& [id, traffic] : stats.peers) stats.late_heartbeats += traffic.late_heartbeats;
   stats.refused = listener_->refused();
   stats.refused[static_cast<size_t>(PeerRefusal::kUnlisted)] += unlisted_refused_;
   return stats;
@@ -123,6 +125,7 @@ void Transport::DropLink(raft::NodeId id) {
   const std::shared_ptr<PeerLink> link = std::move(found->second);
   links_.erase(found);
   const bool was_up = link->up();
+  late_heartbeats_of_dropped_ += link->traffic().late_heartbeats;
   link->Stop();
   // A turn later, since it may be this very link that brought the news: it must outlive its own call.
   loop_.Post([this, id, was_up, link, running = running_] {

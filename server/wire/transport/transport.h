@@ -84,6 +84,7 @@ class Transport final : public Net {
   std::map<raft::NodeId, std::shared_ptr<PeerLink>> links_;
   std::set<raft::NodeId> listed_;  // of links_, those of the last SetPeers
   uint64_t unlisted_refused_ = 0;
+  uint64_t late_heartbeats_of_dropped_ = 0;
   NetEvents* events_ = nullptr;  // set by Start
   std::shared_ptr<bool> running_ = std::make_shared<bool>(true);
 };

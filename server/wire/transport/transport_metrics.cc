@@ -36,6 +36,8 @@ void AddTransportMetrics(raft::NodeId self, const TransportStats& stats, MetricF
         "The way to a member and back, as TCP measures it, looked at once a second while something is sent.",
         traffic.round_trips, {{"To", FormatEtcdId(id.value())}});
   }
+  out->Counter("etcd_server_heartbeat_send_failures_total",
+               "Heartbeats that left more than two intervals after the previous one.", stats.late_heartbeats);
   constexpr const char* kReasons[kPeerRefusals] = {"wrong_cluster", "removed",  "outdated",
                                                    "mismatch",      "unlisted", "no_hello"};
   for (size_t i = 0; i < kPeerRefusals; ++i) {

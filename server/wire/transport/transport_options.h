@@ -24,6 +24,9 @@ struct TransportOptions {
   // A calling member's certificate must fit the host of one of that member's peer URLs.
   bool verify_peer_hosts = true;
 
+  // Only for counting late heartbeats.
+  absl::Duration heartbeat_interval = absl::Milliseconds(100);
+
   // Bytes waiting for one peer; above it Send refuses.
   size_t max_queued_bytes = 64 << 20;
 

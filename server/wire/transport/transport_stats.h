@@ -22,6 +22,7 @@ struct PeerTraffic {
   uint64_t sent_failures = 0;      // batches not sent: no connection, a full queue, one too large
   uint64_t received_failures = 0;  // frames that were broken or made no sense; each ends the connection
   uint64_t disconnects = 0;        // of connections that stood
+  uint64_t late_heartbeats = 0;    // sent over two intervals after the previous one of the term
   absl::Duration round_trip;       // as TCP measures it, smoothed; zero while no connection stands
   DurationHistogram round_trips;   // the same, now and then while something is sent
 };
@@ -40,6 +41,7 @@ using PeerRefusals = std::array<uint64_t, kPeerRefusals>;  // by PeerRefusal
 
 struct TransportStats {
   std::map<raft::NodeId, PeerTraffic> peers;
+  uint64_t late_heartbeats = 0;  // also to former members
   PeerRefusals refused{};
 };
 

@@ -148,11 +148,15 @@ def test_a_new_cluster_is_secured_and_maintained(operator):
     operator.follow(step for step in STEPS if step.section not in SECTIONS_OF_A_RUNNING_CLUSTER)
     assert "blue" in operator.run("cairn get shop/color")
 
-    # Only a member with TLS has these metrics. test_http.py compares all others with their page.
+    # Only a member with TLS has these metrics.
     login = "--cacert $CAIRN_CACERT --cert $CAIRN_CERT --key $CAIRN_KEY"
     metrics = operator.run(f"curl --silent --show-error {login} https://{NETWORK}1:2379/metrics")
-    documented = re.findall(r"`(\w+)\{port\}`", (SOURCE_ROOT / "docs" / "metrics.md").read_text())
-    assert set(re.findall(r"^cairn_tls_\w+", metrics, re.MULTILINE)) == set(documented)
+    expected = """
+        certificate_expiry_timestamp_seconds handshake_failures_total handshakes_open handshakes_running
+        handshakes_total plain_connections_open plain_connections_total reload_failed reloads_total
+        revoked_connections_total
+    """
+    assert set(re.findall(r"^cairn_tls_(\w+)", metrics, re.MULTILINE)) == set(expected.split())
 
 
 def test_a_plain_cluster_moves_to_tls_and_logins(operator):

@@ -1,0 +1,158 @@
+# Prometheus rules for the jobs whose name contains "cairn". Each link is a path in cairn's source.
+groups:
+  - name: cairn
+    rules:
+      - alert: CairnClusterDown
+        expr: sum by (job) (up{job=~".*cairn.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No member of {{ $labels.job }} answers."
+          runbook_url: docs/recovery.md#a-lost-quorum
+      - alert: CairnMemberDown
+        expr: up{job=~".*cairn.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} does not answer."
+          runbook_url: docs/recovery.md#a-dead-member
+      - alert: CairnNoLeader
+        expr: etcd_server_has_leader{job=~".*cairn.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Member {{ $labels.instance }} knows no leader, so it takes no writes."
+          runbook_url: docs/recovery.md#a-lost-quorum
+      - alert: CairnPeerUnreachable
+        expr: etcd_network_active_peers{job=~".*cairn.*"} == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} has no connection to member {{ $labels.Remote }}."
+          runbook_url: docs/recovery.md#a-dead-member
+      - alert: CairnLeaderChanges
+        expr: increase(etcd_server_leader_changes_seen_total{job=~".*cairn.*"}[10m]) > 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} sees frequent elections."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnLateHeartbeats
+        expr: rate(etcd_server_heartbeat_send_failures_total{job=~".*cairn.*"}[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader {{ $labels.instance }} sends its heartbeats late."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnSlowSyncs
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*cairn.*"}[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} delays writes."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnSlowApplies
+        expr: rate(etcd_server_slow_apply_total{job=~".*cairn.*"}[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} applies writes slowly."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnSlowNetwork
+        expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket{job=~".*cairn.*"}[5m])) > 0.15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The network from {{ $labels.instance }} to member {{ $labels.To }} is slow."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnSlowRequests
+        expr: histogram_quantile(0.99, rate(grpc_server_handling_seconds_bucket{job=~".*cairn.*", grpc_service="etcdserverpb.KV", grpc_type="unary"}[5m])) > 0.15
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients of {{ $labels.instance }} wait long for {{ $labels.grpc_method }}."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnFailedWrites
+        expr: rate(etcd_server_proposals_failed_total{job=~".*cairn.*"}[5m]) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes through {{ $labels.instance }} fail."
+          runbook_url: docs/operations.md#a-slow-cluster
+      - alert: CairnQuotaFilling
+        expr: etcd_mvcc_db_total_size_in_bytes{job=~".*cairn.*"} / (etcd_server_quota_backend_bytes{job=~".*cairn.*"} > 0) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.instance }} is near its quota."
+          runbook_url: docs/operations.md#alarms-and-quota
+      - alert: CairnNoSpace
+        expr: max by (job) (cairn_alarms{job=~".*cairn.*", alarm="NOSPACE"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} refuses writes that need space."
+          runbook_url: docs/operations.md#alarms-and-quota
+      - alert: CairnDiskFilling
+        expr: cairn_disk_free_bytes{job=~".*cairn.*"} / cairn_disk_total_bytes{job=~".*cairn.*"} < 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full."
+          runbook_url: docs/recovery.md#a-full-disk
+      - alert: CairnDiskRefusesWrites
+        expr: cairn_engine_refuses_writes{job=~".*cairn.*"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Member {{ $labels.instance }} cannot write its state."
+          runbook_url: docs/recovery.md#a-full-disk
+      - alert: CairnCorruptMember
+        expr: max by (job) (cairn_alarms{job=~".*cairn.*", alarm="CORRUPT"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A member of {{ $labels.job }} has wrong data, and has not been rebuilt."
+          runbook_url: docs/recovery.md#a-corrupt-member
+      - alert: CairnStatesDiffer
+        expr: max by (job) (cairn_states_disputed{job=~".*cairn.*"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The members of {{ $labels.job }} disagree without a majority, and take no writes."
+          runbook_url: docs/recovery.md#a-corrupt-member
+      - alert: CairnBackupStopped
+        expr: max by (job, backup) (cairn_backup_last_report_age_seconds{job=~".*cairn.*"}) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup {{ $labels.backup }} has stopped."
+          runbook_url: docs/backups.md#when-the-backup-stops
+      - alert: CairnCertificateExpires
+        expr: cairn_tls_certificate_expiry_timestamp_seconds{job=~".*cairn.*"} - time() < 30 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.port }} certificate of {{ $labels.instance }} expires within 30 days."
+          runbook_url: docs/security.md#renewing
+      - alert: CairnCertificateUnusable
+        expr: cairn_tls_reload_failed{job=~".*cairn.*"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} cannot use its new {{ $labels.port }} certificate."
+          runbook_url: docs/security.md#a-members-own-check
+      - alert: CairnServicesDegraded
+        expr: max by (job) (cairn_registry_degraded_services{job=~".*cairn.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} offers failed instances, because a service has too few healthy ones."
+          runbook_url: docs/registry.md#health-floor
+      - alert: CairnRolloutAborted
+        expr: sum by (job) (increase(cairn_config_guard_aborts_total{job=~".*cairn.*"}[10m])) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "A guard of {{ $labels.job }} has aborted a rollout."
+          runbook_url: docs/configuration.md#rollouts

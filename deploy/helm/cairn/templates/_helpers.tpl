@@ -1,0 +1,121 @@
+{{/* It always contains "cairn", and leaves room for suffixes. */}}
+{{- define "cairn.name" -}}
+{{- if contains "cairn" (trunc 34 .Release.Name) }}{{ trunc 40 .Release.Name | trimSuffix "-" }}
+{{- else }}{{ trunc 34 .Release.Name | trimSuffix "-" }}-cairn{{ end }}
+{{- end }}
+
+{{- define "cairn.membersDomain" -}}
+{{ include "cairn.name" . }}-members.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "cairn.serviceHost" -}}
+{{ include "cairn.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{/* The names in the certificate of the client ports, as JSON. `localhost` is for kubectl port-forward. */}}
+{{- define "cairn.serverHosts" -}}
+{{- $name := include "cairn.name" . }}
+{{- $short := printf "%s.%s" $name .Release.Namespace }}
+{{- $members := printf "*.%s" (include "cairn.membersDomain" .) }}
+{{- concat (list $name $short (printf "%s.svc" $short) (include "cairn.serviceHost" .) $members "localhost") .Values.tls.extraHosts | toJson }}
+{{- end }}
+
+{{/* A common name is a login, so the members' own must not be a user's name. */}}
+{{- define "cairn.certificates" -}}
+- {name: server, authority: ca, commonName: cairn member, usages: [server auth], hosts: {{ include "cairn.serverHosts" . }}}
+- {name: peer, authority: peer-ca, commonName: cairn member, usages: [server auth, client auth], hosts: ["*.{{ include "cairn.membersDomain" . }}"]}
+- {name: root, authority: ca, commonName: root, usages: [client auth], hosts: []}
+{{- end }}
+
+{{- define "cairn.passwordSecret" -}}
+{{ .Values.rootPasswordSecret | default (printf "%s-root-password" (include "cairn.name" .)) }}
+{{- end }}
+
+{{- define "cairn.instanceLabels" -}}
+app.kubernetes.io/name: cairn
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "cairn.labels" -}}
+{{ include "cairn.instanceLabels" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "cairn.memberLabels" -}}
+{{ include "cairn.instanceLabels" . }}
+app.kubernetes.io/component: member
+{{- end }}
+
+{{/* The ports for clients, as JSON. `flag` is the setting that opens one. */}}
+{{- define "cairn.ports" -}}
+{{- $ports := list (dict "name" "client" "port" 2379 "protocol" "TCP" "flag" "client" "scheme" "https") }}
+{{- range $key, $value := .Values.protocols }}
+{{- if $value.enabled }}
+{{- $name := kebabcase $key }}
+{{- $scheme := print (get (dict "zookeeper" "zk" "dns" "dns") $key | default "http") (ternary "s" "" (eq (toString $value.tls) "true")) }}
+{{- $ports = append $ports (dict "name" $name "port" $value.port "protocol" "TCP" "flag" $name "scheme" $scheme) }}
+{{- if eq $key "dns" }}{{ $ports = append $ports (dict "name" "dns-udp" "port" $value.port "protocol" "UDP") }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $ports }}
+{{- end }}
+
+{{/* What all pods share. It meets the `restricted` pod security level. */}}
+{{- define "cairn.pod" -}}
+automountServiceAccountToken: false
+# Kubernetes would otherwise set variables such as CAIRN_PORT, which look like settings.
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 2379
+  runAsGroup: 2379
+  fsGroup: 2379
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+{{- range . }}
+  - name: {{ quote . }}
+{{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{ toJson . }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{- define "cairn.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* A container that runs `cairn` as root, against the members that `replicas` keeps. It needs cairn.rootVolume. */}}
+{{- define "cairn.rootClient" -}}
+{{- $endpoints := list }}
+{{- range until (int .Values.replicas) }}
+{{- $endpoints = append $endpoints (printf "https://%s-%d.%s:2379" (include "cairn.name" $) . (include "cairn.membersDomain" $)) }}
+{{- end -}}
+{{ include "cairn.container" . }}
+env:
+  - {name: CAIRN_ENDPOINTS, value: {{ join "," $endpoints | quote }}}
+  - {name: CAIRN_CACERT, value: /tls/root/ca.crt}
+  - {name: CAIRN_CERT, value: /tls/root/tls.crt}
+  - {name: CAIRN_KEY, value: /tls/root/tls.key}
+resources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 512Mi}
+{{- end }}
+
+{{- define "cairn.rootVolume" -}}
+name: root
+secret: {secretName: {{ include "cairn.name" . }}-root-tls, defaultMode: 0440}
+{{- end }}

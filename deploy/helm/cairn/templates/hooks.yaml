@@ -1,0 +1,51 @@
+{{- define "cairn.hook" }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "cairn.name" .root }}-{{ .name }}
+  labels: {{- include "cairn.labels" .root | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ .when }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 2
+  activeDeadlineSeconds: 900
+  template:
+    metadata:
+      labels:
+        {{- include "cairn.instanceLabels" .root | nindent 8 }}
+        app.kubernetes.io/component: {{ .name }}
+    spec:
+      {{- include "cairn.pod" .root | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: cairn
+          {{- include "cairn.rootClient" .root | nindent 10 }}
+          command: [sh, -ec, {{ toJson .script }}]
+          volumeMounts:
+            - {name: root, mountPath: /tls/root, readOnly: true}
+            - {name: password, mountPath: /password, readOnly: true}
+      volumes:
+        - {{ include "cairn.rootVolume" .root | indent 10 | trim }}
+        - name: password
+          secret: {secretName: {{ include "cairn.passwordSecret" .root | quote }}, defaultMode: 0440}
+{{- end }}
+
+{{- /* It also runs after an upgrade, in case the installation was interrupted. It never changes a password. */}}
+{{- define "cairn.loginScript" -}}
+until cairn get cairn-is-ready --count-only; do sleep 2; done
+cairn -o json auth status | grep -q '"enabled":true' || cairn auth setup --password-file /password/password --closed --yes
+{{- end }}
+{{- include "cairn.hook" (dict "root" . "name" "login" "when" "post-install,post-upgrade" "script" (include "cairn.loginScript" .)) }}
+
+{{- /* An upgrade that keeps all members must also work without a quorum, so it has no such hook. */}}
+{{- $shrink := printf "cairn member shrink %d --yes" (int .Values.replicas) }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "cairn.name" .) }}
+{{- if and $running (gt (int $running.spec.replicas) (int .Values.replicas)) }}
+{{- include "cairn.hook" (dict "root" . "name" "shrink" "when" "pre-upgrade" "script" $shrink) }}
+{{- end }}
+
+{{- /* A rollback uses the hooks of the revision that it returns to, which cannot know the size by then. */}}
+{{- $script := printf "cairn get cairn-is-ready --count-only || exit 0\n%s" $shrink }}
+{{- include "cairn.hook" (dict "root" . "name" "rollback" "when" "pre-rollback" "script" $script) }}

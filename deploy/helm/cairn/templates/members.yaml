@@ -1,0 +1,116 @@
+{{- $name := include "cairn.name" . }}
+{{- $ports := include "cairn.ports" . | fromJsonArray }}
+{{- $any := ternary "[::]" "0.0.0.0" .Values.ipv6 }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "cairn.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}-members
+  # No member is ready before the others run.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "cairn.memberLabels" . | nindent 8 }}
+      annotations: {{ toJson .Values.podAnnotations }}
+    spec:
+      {{- include "cairn.pod" . | nindent 6 }}
+      topologySpreadConstraints:
+        {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.nodes }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $rule }}
+          labelSelector:
+            matchLabels: {{- include "cairn.memberLabels" $ | nindent 14 }}
+        {{- end }}
+      containers:
+        - name: cairnd
+          {{- include "cairn.container" . | nindent 10 }}
+          args:
+            - --member-set-size={{ .Values.replicas }}
+            - --member-set-domain={{ include "cairn.membersDomain" . }}
+            - --data-dir=/var/lib/cairn/data
+            - --listen-peer-urls=https://{{ $any }}:2380
+            - --peer-cert-file=/tls/peer/tls.crt
+            - --peer-key-file=/tls/peer/tls.key
+            - --peer-trusted-ca-file=/tls/peer/ca.crt
+            - --cert-file=/tls/server/tls.crt
+            - --key-file=/tls/server/tls.key
+            - --trusted-ca-file=/tls/server/ca.crt
+            # Until authentication is on, only a certificate gets in.
+            - --client-cert-auth
+            - --client-cert-optional
+            {{- $plain := false }}
+            {{- range $ports }}
+            {{- if .flag }}
+            - --listen-{{ .flag }}-urls={{ .scheme }}://{{ $any }}:{{ .port }}
+            {{- $plain = or $plain (has .scheme (list "http" "zk")) }}
+            {{- end }}
+            {{- end }}
+            {{- if $plain }}
+            - --insecure-listen
+            {{- end }}
+            {{- range $key, $value := .Values.settings }}
+            {{- /* Helm reads a large number as a float, and would print it with an exponent. */}}
+            - {{ printf "--%s=%v" $key (ternary (int64 $value) $value (kindIs "float64" $value)) | replace "$(" "$$(" | quote }}
+            {{- end }}
+          env:
+            # These are for `kubectl exec … cairn`.
+            - {name: CAIRN_ENDPOINTS, value: "https://localhost:2379"}
+            - {name: CAIRN_CACERT, value: /tls/server/ca.crt}
+          ports:
+            - {name: peer, containerPort: 2380}
+            {{- range $ports }}
+            - {name: {{ .name }}, containerPort: {{ .port }}, protocol: {{ .protocol }}}
+            {{- end }}
+          # A member opens the client port when it has loaded its data, or has found its place.
+          startupProbe:
+            httpGet: {scheme: HTTPS, port: client, path: "/livez?exclude=serializable_read"}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1800
+          # It does not read, because a restart would interrupt the repair of a corrupt state.
+          livenessProbe:
+            httpGet: {scheme: HTTPS, port: client, path: "/livez?exclude=serializable_read"}
+            periodSeconds: 15
+            timeoutSeconds: 10
+            failureThreshold: 8
+          readinessProbe:
+            httpGet: {scheme: HTTPS, port: client, path: /readyz}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          resources: {{ toJson .Values.resources }}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/cairn}
+            - {name: peer, mountPath: /tls/peer, readOnly: true}
+            - {name: server, mountPath: /tls/server, readOnly: true}
+      volumes:
+        - name: peer
+          secret: {secretName: {{ $name }}-peer-tls, defaultMode: 0440}
+        - name: server
+          secret: {secretName: {{ $name }}-server-tls, defaultMode: 0440}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}
+{{- if gt (int .Values.replicas) 1 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels: {{- include "cairn.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+{{- end }}

@@ -1,0 +1,29 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "cairn.name" . }}
+  labels: {{- include "cairn.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+  # Members may call anybody, because they run health checks.
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- include "cairn.memberLabels" . | nindent 14 }}
+      ports:
+        - port: 2380
+    - from:
+        # The chart's own jobs and the backup
+        - podSelector:
+            matchLabels: {{- include "cairn.instanceLabels" . | nindent 14 }}
+        {{- range .Values.networkPolicy.clients }}
+        - {{ toJson . }}
+        {{- end }}
+      ports:
+        {{- range include "cairn.ports" . | fromJsonArray }}
+        - {port: {{ .port }}, protocol: {{ .protocol }}}
+        {{- end }}
+{{- end }}

@@ -1,0 +1,76 @@
+# docs/kubernetes.md explains the chart.
+
+# 1, 3, 5 or 7. Change it with helm, not with kubectl scale.
+replicas: 3
+
+# Build it from deploy/Containerfile, and push it where your nodes can pull it.
+image:
+  repository: cairn
+  tag: ""  # empty: the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # names
+
+# The volume of each member. Kubernetes does not let these change after the installation.
+storage:
+  size: 10Gi
+  className: ""  # empty: the default class
+
+# `cairn plan` estimates what a load needs.
+resources:
+  requests: {cpu: 250m, memory: 512Mi}
+  limits: {memory: 2Gi}
+
+tls:
+  # generated: the chart makes certificates for ten years, and keeps them.
+  # cert-manager: cert-manager issues and renews them.
+  # existing: you create the secrets that docs/kubernetes.md lists.
+  source: generated
+  extraHosts: []  # further names under which clients reach the members
+
+# A secret with root's password under the key `password`. Empty: the chart makes one, and keeps it.
+rootPasswordSecret: ""
+
+# The client port 2379 always serves etcd's API, cairn's own, xDS and the console. `tls: false` sends logins in clear.
+protocols:
+  consul: {enabled: false, port: 8500, tls: true}
+  eureka: {enabled: false, port: 8761, tls: true}
+  springConfig: {enabled: false, port: 8888, tls: true}
+  zookeeper: {enabled: false, port: 2181, tls: true}
+  dns: {enabled: false, port: 8600}  # DNS has neither TLS nor logins.
+
+# Further settings of cairnd, by the names that `cairnd --help` lists.
+settings:
+  auto-compaction-retention: 1h
+
+# A continuous backup onto a volume of its own.
+backup:
+  enabled: false
+  keep: 7d
+  size: 50Gi
+  className: ""
+
+networkPolicy:
+  enabled: false
+  # Who may reach the client ports, as the `from` of a NetworkPolicy. Include Prometheus.
+  clients:
+    - podSelector: {}
+
+# Members spread over zones and over nodes. DoNotSchedule makes that a must.
+spread:
+  zones: ScheduleAnyway
+  nodes: ScheduleAnyway
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+clusterDomain: cluster.local
+ipv6: false  # true if pods have IPv6 addresses
+
+monitoring:
+  # A PodMonitor and a PrometheusRule. They need the Prometheus operator.
+  prometheus: false
+  # A ConfigMap that Grafana's sidecar loads.
+  dashboard: false
+  labels: {}  # for these objects
+  # Where your copy of cairn's source is served. The alerts' links to the manual begin with it.
+  sourceUrl: ""

@@ -1,0 +1,89 @@
+"""Prometheus' own tool on the alert rules and on the dashboard's queries."""
+
+import json
+import pathlib
+import subprocess
+
+import yaml
+
+HERE = pathlib.Path(__file__).resolve().parent
+MONITORING = HERE.parents[1] / "deploy/helm/cairn/monitoring"
+RULES = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"][0]["rules"]
+
+
+def buckets(name, labels=""):
+    """Returns a histogram whose observations are all below 1 ms, and one whose observations are all near a second."""
+    quick, slow = (f'{name}_bucket{{{labels}le="{bound}"}}' for bound in ("0.001", "1"))
+    rest = {slow: "0+60x30", f'{name}_bucket{{{labels}le="+Inf"}}': "0+60x30"}
+    return {quick: "0+60x30"} | rest, {quick: "0x30"} | rest
+
+
+def values(name, good, bad, **others):
+    return {name: good} | others, {name: bad} | others
+
+
+# For each alert: the series of a good half hour, and those of a bad one. There is one sample a minute.
+CASES = {
+    "CairnClusterDown": values("up", "1x30", "0x30"),
+    "CairnMemberDown": values("up", "1x16 0 0 1x12", "0x30"),
+    "CairnNoLeader": values("etcd_server_has_leader", "1x19 0 1x10", "0x30"),
+    "CairnPeerUnreachable": values("etcd_network_active_peers", "1x17 0 0 0 1x10", "0x30"),
+    "CairnLeaderChanges": values("etcd_server_leader_changes_seen_total", "1x12 2 3x17", "0+1x30"),
+    "CairnLateHeartbeats": values("etcd_server_heartbeat_send_failures_total", "0+1x30", "0+60x30"),
+    "CairnSlowSyncs": buckets("etcd_disk_wal_fsync_duration_seconds"),
+    "CairnSlowApplies": values("etcd_server_slow_apply_total", "0+1x30", "0+60x30"),
+    "CairnSlowNetwork": buckets("etcd_network_peer_round_trip_time_seconds"),
+    "CairnSlowRequests": buckets("grpc_server_handling_seconds", 'grpc_service="etcdserverpb.KV",grpc_type="unary",'),
+    "CairnFailedWrites": values("etcd_server_proposals_failed_total", "0x10 500x20", "0+600x30"),
+    "CairnQuotaFilling": (
+        {"etcd_mvcc_db_total_size_in_bytes": "90x30", "etcd_server_quota_backend_bytes": "0x30"},  # no quota
+        {"etcd_mvcc_db_total_size_in_bytes": "90x30", "etcd_server_quota_backend_bytes": "100x30"},
+    ),
+    "CairnNoSpace": values('cairn_alarms{alarm="NOSPACE"}', "0x30", "1x30"),
+    "CairnDiskFilling": values("cairn_disk_free_bytes", "20x30", "5x30", cairn_disk_total_bytes="100x30"),
+    "CairnDiskRefusesWrites": values("cairn_engine_refuses_writes", "0x30", "1x30"),
+    "CairnCorruptMember": values('cairn_alarms{alarm="CORRUPT"}', "0x15 1x15", "1x30"),
+    "CairnStatesDiffer": values("cairn_states_disputed", "0x30", "1x30"),
+    "CairnBackupStopped": values("cairn_backup_last_report_age_seconds", "20x30", "0+60x30"),
+    "CairnCertificateExpires": values("cairn_tls_certificate_expiry_timestamp_seconds", "2700000x30", "2500000x30"),
+    "CairnCertificateUnusable": values("cairn_tls_reload_failed", "0x30", "1x30"),
+    "CairnServicesDegraded": values("cairn_registry_degraded_services", "0x30", "1x30"),
+    "CairnRolloutAborted": values("cairn_config_guard_aborts_total", "1x30", "0x15 1x15"),
+}
+
+
+def promtool(folder, command, content):
+    (folder / "input.yaml").write_text(yaml.safe_dump(content))
+    done = subprocess.run(["promtool", command, "rules", folder / "input.yaml"], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def rule_test(alert, series, job, fires):
+    def labelled(name):
+        metric, _, labels = name.removesuffix("}").partition("{")
+        return f'{metric}{{job="{job}",instance="m1",{labels}}}'
+
+    return {
+        "name": f"{alert} in {job}",
+        "input_series": [{"series": labelled(name), "values": samples} for name, samples in series.items()],
+        "promql_expr_test": [{
+            "expr": f'count(ALERTS{{alertname="{alert}", alertstate="firing"}})', "eval_time": "20m",
+            "exp_samples": [{"labels": "{}", "value": 1}] if fires else [],
+        }],
+    }  # fmt: skip
+
+
+def test_each_alert_fires_only_in_its_bad_case_and_only_for_cairn(tmp_path):
+    assert list(CASES) == [rule["alert"] for rule in RULES]
+    tests = []
+    for alert, (good, bad) in CASES.items():
+        tests += [rule_test(alert, good, "shop/cairn", False), rule_test(alert, bad, "shop/cairn", True), rule_test(alert, bad, "etcd", False)]
+    promtool(tmp_path, "test", {"rule_files": [str(MONITORING / "alerts.yaml")], "tests": [each | {"interval": "1m"} for each in tests]})
+
+
+def test_the_queries_of_the_dashboard_are_valid(tmp_path):
+    panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
+    queries = [target["expr"].replace("$__rate_interval", "1m") for panel in panels for target in panel.get("targets", [])]
+    assert len(queries) > 20
+    rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(queries)]
+    promtool(tmp_path, "check", {"groups": [{"name": "dashboard", "rules": rules}]})
