@@ -1,4 +1,4 @@
-"""A name server on 127.0.0.1:53 with A and SRV records. It needs a network namespace of its own."""
+"""A name server on port 53 with A and SRV records. It needs a network namespace of its own."""
 
 import ipaddress
 import socketserver
@@ -15,7 +15,7 @@ def _wire(name):
 class NameServer:
     """`hosts` maps names to addresses, and `services` maps names to lists of (host, port)."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, address="127.0.0.1"):
         self.hosts, self.services, self.fails = {}, {}, False
         self._settings = folder / "resolv.conf"
         self._settings.write_text("nameserver 127.0.0.1\noptions timeout:1 attempts:1\n")
@@ -26,7 +26,7 @@ class NameServer:
                 query, own = self.request
                 own.sendto(answer(query), self.client_address)
 
-        self._server = socketserver.UDPServer(("127.0.0.1", 53), Handler)
+        self._server = socketserver.UDPServer((address, 53), Handler)
         threading.Thread(target=self._server.serve_forever, args=[0.02], daemon=True).start()
 
     @property

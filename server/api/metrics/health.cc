@@ -29,16 +29,22 @@ HttpResponse JsonResponse(int status, const Json& json) {
 using ReadDone = absl::AnyInvocable<void(std::string_view)>;
 
 void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
-  etcdserverpb::RangeRequest request;
-  request.set_key("health");
-  request.set_keys_only(true);
-  request.set_serializable(serializable);
-  // A probe needs no login. A refusal also shows that the member can read, because it follows the barrier.
-  kernel.Range(Caller::Anonymous(), std::move(request),
-               [done = std::move(done)](storage::Result&& result) mutable {
-                 const bool works = result.error == ClientError::kOk || storage::IsRefusal(result.error);
-                 done(works ? std::string_view() : InfoOf(result.error).text);
-               });
+  const Caller caller = Caller::Anonymous();
+  auto finish = [done = std::move(done)](storage::Result&& result) mutable {
+    const bool works = result.error == ClientError::kOk || storage::IsRefusal(result.error);
+    done(works ? std::string_view() : InfoOf(result.error).text);
+  };
+  if (kernel.Allows(caller, {storage::Need::Kind::kRead, "health"})) {
+    etcdserverpb::RangeRequest request;
+    request.set_key("health");
+    request.set_keys_only(true);
+    request.set_serializable(serializable);
+    return kernel.Range(caller, std::move(request), std::move(finish));
+  }
+  // A probe needs no login. It reads nothing then, because each refusal would be a line in the audit log.
+  if (serializable) return kernel.Scan(caller, {}, nullptr, std::move(finish));
+  kernel.LinearizableBarrier(
+      caller, [finish = std::move(finish)](ClientError error) mutable { finish({.error = error}); });
 }
 
 // --- /health ---

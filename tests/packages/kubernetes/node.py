@@ -13,6 +13,7 @@ import threading
 import urllib.error
 
 from control_plane import open_without_checks
+from harness.name_server import NameServer
 
 NETWORK = "10.89.7"
 
@@ -31,8 +32,7 @@ class Node(threading.Thread):
         self.addresses = {}  # by the pod's uid, which is also the container's name
         self.finished_jobs, self.failure, self.stopping = [], None, threading.Event()
         self._numbers = itertools.count(2)
-        self.hosts = folder / "hosts"
-        self.hosts.touch(0o644)
+        self.names = NameServer(folder, "0.0.0.0")
         podman("network", "create", "--disable-dns", f"--subnet={NETWORK}.0/24", "pods")
 
     def run(self):
@@ -42,11 +42,15 @@ class Node(threading.Thread):
         except BaseException as error:
             self.failure = error
 
+    def close(self):
+        self.stopping.set()
+        self.join()
+        print(self.finished_jobs, *(podman("logs", "--tail=15", uid, check=False) for uid in self.addresses), sep="\n")
+        podman("network", "rm", "--force", "--time=0", "pods")
+        self.names.close()
+
     def uid_of(self, name):
         return self.api.call("GET", f"{self.path}/pods/{name}")["metadata"]["uid"]
-
-    def logs(self):
-        return "".join(podman("logs", "--tail=15", uid, check=False) + "\n" for uid in list(self.addresses))
 
     def _follow(self):
         pods = {pod["metadata"]["uid"]: pod for pod in self.api.call("GET", f"{self.path}/pods")["items"]}
@@ -70,8 +74,8 @@ class Node(threading.Thread):
         security = spec["securityContext"] | container["securityContext"]
         address = f"{NETWORK}.{next(self._numbers)}"
         options = [
-            f"--name={uid}", f"--hostname={pod['metadata']['name']}", "--network=pods", f"--ip={address}", "--dns=127.0.0.1",
-            "--no-hosts", f"--volume={self.hosts}:/etc/hosts:ro", "--no-healthcheck", "--image-volume=ignore",
+            f"--name={uid}", f"--hostname={pod['metadata']['name']}", "--network=pods", f"--ip={address}", f"--dns={NETWORK}.1",
+            "--dns-option=ndots:5", f"--dns-search={self.namespace}.svc.cluster.local", "--no-healthcheck", "--image-volume=ignore",
             f"--user={security['runAsUser']}:{security['runAsGroup']}", "--security-opt=no-new-privileges",
             f"--read-only={security['readOnlyRootFilesystem']}", "--read-only-tmpfs=false",
             *(f"--cap-drop={each}" for each in security["capabilities"]["drop"]),
@@ -104,18 +108,17 @@ class Node(threading.Thread):
         return folder
 
     def _publish_names(self, pods):
-        lines = ["127.0.0.1 localhost"]
+        hosts = {}
         domain = f"{self.namespace}.svc.cluster.local"
         for service in self.api.call("GET", f"{self.path}/services")["items"]:
             name, spec = service["metadata"]["name"], service["spec"]
             for uid, pod in pods.items():
                 is_ready = {"type": "Ready", "status": "True"}.items() <= pod["status"].get("conditions", [{}])[0].items()
                 if spec["selector"].items() <= pod["metadata"]["labels"].items() and (is_ready or spec.get("publishNotReadyAddresses")):
-                    own = f"{pod['spec']['hostname']}.{name}.{domain}" if pod["spec"].get("subdomain") == name else ""
-                    lines.append(f"{self.addresses[uid]} {name}.{domain} {own}")
-        text = "\n".join(lines) + "\n"
-        if self.hosts.read_text() != text:
-            self.hosts.write_text(text)
+                    hosts[f"{name}.{domain}"] = self.addresses[uid]
+                    if pod["spec"].get("subdomain") == name:
+                        hosts[f"{pod['spec']['hostname']}.{name}.{domain}"] = self.addresses[uid]
+        self.names.hosts = hosts
 
     def _passes(self, uid, container, kind):
         if kind not in container:

@@ -19,7 +19,7 @@ from node import Node, podman  # noqa: E402
 
 CHART = ROOT / "deploy/helm/cairn"
 NAMESPACE = "/api/v1/namespaces/shop"
-SECONDS = 300
+SECONDS = 240
 
 
 def helm(*arguments, code=0):
@@ -103,10 +103,7 @@ def release(tmp_path):
     node = Node(api, "shop", tmp_path)
     node.start()
     yield Release(api, node)
-    node.stopping.set()
-    node.join()
-    print(node.logs(), node.finished_jobs)
-    podman("rm", "--all", "--force", "--volumes", "--time=0")
+    node.close()
     api.close()
     assert node.failure is None
 
@@ -119,7 +116,8 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     assert "put at revision" in release.cairn("--endpoints", "https://cairn.shop.svc.cluster.local:2379", "put", "k", "kept")
     assert "kept" not in release.cairn("get", "k", as_root=False)
     assert json.loads(release.cairn("-o", "json", "auth", "status"))["enabled"]
-    wait_until(lambda: "backup" in release.cairn("doctor"), SECONDS, "the backup", every=1)
+    (backup,) = release.api.call("GET", f"{NAMESPACE}/pods?labelSelector=app.kubernetes.io/component=backup")["items"]
+    wait_until(lambda: "is up to date" in podman("logs", backup["metadata"]["uid"], check=False), SECONDS, "the backup", every=1)
     assert json.loads(release.cairn("-o", "json", "doctor"))["worst"] in ("ok", "note"), release.cairn("doctor")
 
     # The claim is removed when its pod is gone, and the StatefulSet makes both again.
