@@ -1,4 +1,4 @@
-"""The pods of a numbered set, each in a network namespace. All have the same command line, and know each other by name."""
+"""The pods of a numbered set, each in a network namespace. All have the same command line."""
 
 import shutil
 import subprocess
@@ -21,7 +21,9 @@ class Pods(NamespacedCluster):
         self.certs, self.hosts = self.directory / "certs", self.directory / "hosts"
         Cairn(cli)("cert", "init", "--dir", self.certs)
         Cairn(cli)("cert", "issue", "pod", "--dir", self.certs, "--host", ",".join(self.host(n) for n in range(count)))
-        self.hosts.write_text("127.0.0.1 localhost\n" + "".join(f"{SUBNET}.{n + 1} {self.host(n)}\n" for n in range(count)))
+        self.hosts.write_text(
+            "127.0.0.1 localhost\n" + "".join(f"{SUBNET}.{n + 1} {self.host(n)}\n" for n in range(count))
+        )
         for number, pod in enumerate(self.members):
             pod.name, pod.endpoint = f"cairn-{number}", f"{pod.address}:2379"
             pod.command = [*self.inside(pod), self.program]
@@ -38,7 +40,18 @@ class Pods(NamespacedCluster):
 
     def inside(self, pod):
         """Returns the words that run a command in the pod, with its host name and the names of the others."""
-        return ["nsenter", f"--net={pod.namespace}", "unshare", "--mount", "--uts", "sh", "-c", _ENTER, str(self.hosts), pod.name]
+        return [
+            "nsenter",
+            f"--net={pod.namespace}",
+            "unshare",
+            "--mount",
+            "--uts",
+            "sh",
+            "-c",
+            _ENTER,
+            str(self.hosts),
+            pod.name,
+        ]
 
     def cairn(self, number=0):
         return Cairn(*self.inside(self.members[number]), self.cli, "--timeout", "10s")
@@ -66,7 +79,9 @@ class Pods(NamespacedCluster):
         def ids():
             assert all(self.is_ready(number) for number in range(size))
             members = sorted(self.listed(), key=lambda member: member["name"])
-            assert [(each["name"], each["votes"]) for each in members] == [(f"cairn-{n}", True) for n in range(size)], members
+            assert [(each["name"], each["votes"]) for each in members] == [(f"cairn-{n}", True) for n in range(size)], (
+                members
+            )
             return [each["id"] for each in members]
 
         return wait_until(ids, SECONDS, f"{size} ready voters")

@@ -54,7 +54,9 @@ CASES = {
 
 def promtool(folder, command, content):
     (folder / "input.yaml").write_text(yaml.safe_dump(content))
-    done = subprocess.run(["promtool", command, "rules", folder / "input.yaml"], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["promtool", command, "rules", folder / "input.yaml"], capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr
 
 
@@ -77,13 +79,23 @@ def test_each_alert_fires_only_in_its_bad_case_and_only_for_cairn(tmp_path):
     assert list(CASES) == [rule["alert"] for rule in RULES]
     tests = []
     for alert, (good, bad) in CASES.items():
-        tests += [rule_test(alert, good, "shop/cairn", False), rule_test(alert, bad, "shop/cairn", True), rule_test(alert, bad, "etcd", False)]
-    promtool(tmp_path, "test", {"rule_files": [str(MONITORING / "alerts.yaml")], "tests": [each | {"interval": "1m"} for each in tests]})
+        tests += [
+            rule_test(alert, good, "shop/cairn", False),
+            rule_test(alert, bad, "shop/cairn", True),
+            rule_test(alert, bad, "etcd", False),
+        ]
+    promtool(
+        tmp_path,
+        "test",
+        {"rule_files": [str(MONITORING / "alerts.yaml")], "tests": [each | {"interval": "1m"} for each in tests]},
+    )
 
 
 def test_the_queries_of_the_dashboard_are_valid(tmp_path):
     panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
-    queries = [target["expr"].replace("$__rate_interval", "1m") for panel in panels for target in panel.get("targets", [])]
+    queries = [
+        target["expr"].replace("$__rate_interval", "1m") for panel in panels for target in panel.get("targets", [])
+    ]
     assert len(queries) > 20
     rules = [{"record": f"query{number}", "expr": query} for number, query in enumerate(queries)]
     promtool(tmp_path, "check", {"groups": [{"name": "dashboard", "rules": rules}]})

@@ -71,7 +71,7 @@ absl::StatusOr<std::unique_ptr<Client>> ClientOfStayingMember(Session& session, 
 // Repeats the removal while the cluster is between two leaders or two configurations.
 absl::Status RemoveUntil(Client& client, uint64_t id, std::chrono::steady_clock::time_point deadline) {
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
-    const absl::Status status = client.MemberRemove(id).status();
+    absl::Status status = client.MemberRemove(id).status();
     if (status.ok() || absl::IsNotFound(status)) return absl::OkStatus();
     const bool may_pass =
         absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || OutcomeUnknown(status);

@@ -34,14 +34,15 @@ void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
     const bool works = result.error == ClientError::kOk || storage::IsRefusal(result.error);
     done(works ? std::string_view() : InfoOf(result.error).text);
   };
-  if (kernel.Allows(caller, {storage::Need::Kind::kRead, "health"})) {
+  // A member that is catching up may not know yet that authentication is on.
+  if (kernel.Allows(caller, {storage::Need::Kind::kRead, "health"}) && !kernel.IsCatchingUp()) {
     etcdserverpb::RangeRequest request;
     request.set_key("health");
     request.set_keys_only(true);
     request.set_serializable(serializable);
     return kernel.Range(caller, std::move(request), std::move(finish));
   }
-  // A probe needs no login. It reads nothing then, because each refusal would be a line in the audit log.
+  // A probe needs no login. It reads no key then, because each refusal would be a line in the audit log.
   if (serializable) return kernel.Scan(caller, {}, nullptr, std::move(finish));
   kernel.LinearizableBarrier(
       caller, [finish = std::move(finish)](ClientError error) mutable { finish({.error = error}); });

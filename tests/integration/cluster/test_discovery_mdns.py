@@ -43,8 +43,9 @@ def write_through(network, name, value):
     """The member needs a quorum for this."""
     machine = next(each for each in network.members if each.name == name)
     body = json.dumps({"key": "aw==", "value": value.encode().hex() * 2})
+    host = f"{name}-prod.local:2379"
     run_on(machine, "curl", "-fsS", "-m", "3", "--noproxy", "*", "--cacert", network.certs / "ca.crt",
-           "--resolve", f"{name}-prod.local:2379:127.0.0.1", "-d", body, f"https://{name}-prod.local:2379/v3/kv/put")  # fmt: skip
+           "--resolve", f"{host}:127.0.0.1", "-d", body, f"https://{host}/v3/kv/put")  # fmt: skip
     return True
 
 
@@ -200,7 +201,9 @@ def test_zeroconf_sees_the_members_and_only_the_addresses_of_its_network(network
     member.start()
     wait_for_log(member, "announcing by multicast interface=other0")
     with contextlib.closing(zeroconf.Zeroconf(interfaces=[HERE])) as stack:
-        info = wait_until(lambda: stack.get_service_info("_cairn._tcp.local.", "m1-prod._cairn._tcp.local."), SECONDS, "m1")
+        info = wait_until(
+            lambda: stack.get_service_info("_cairn._tcp.local.", "m1-prod._cairn._tcp.local."), SECONDS, "m1"
+        )
     assert (info.server, info.port, info.parsed_addresses()) == ("m1-prod.local.", 2379, [member.address])
     assert info.properties[b"scheme"] == b"https"
 
@@ -217,14 +220,18 @@ def forged_answers(addresses):
                 if query[2] & 0x80:
                     continue
                 queries.append(query)
-                records = [b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 10, 4) + socket.inet_aton(each) for each in addresses]
+                records = [
+                    b"\xc0\x0c" + struct.pack("!HHIH", 1, 1, 10, 4) + socket.inet_aton(each) for each in addresses
+                ]
                 answer = query[:2] + struct.pack("!5H", 0x8400, 1, len(records), 0, 0) + query[12:] + b"".join(records)
                 for packet in (answer[:-3], answer[:12] + b"\xc0\x0c" * 20, answer):
                     own.sendto(packet, source)
 
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as own:
         own.bind(("", 5353))
-        own.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton("224.0.0.251") + socket.inet_aton(HERE))
+        own.setsockopt(
+            socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, socket.inet_aton("224.0.0.251") + socket.inet_aton(HERE)
+        )
         own.settimeout(0.1)
         thread = threading.Thread(target=serve, args=(own,))
         thread.start()

@@ -112,7 +112,11 @@ def test_five_pods_found_one_cluster_that_mends_itself_with_logins_on(pods):
         wait_until(lambda n=number: pods.is_ready(n), SECONDS, "the new member")
         # A ready pod has caught up and votes.
         assert "kept" in as_root(pods.cairn(number))("get", "k", "--serializable")
-        named = [each for each in as_root(pods.cairn(number)).json("member", "list")["members"] if pods.host(number) in each["peer_urls"][0]]
+        named = [
+            each
+            for each in as_root(pods.cairn(number)).json("member", "list")["members"]
+            if pods.host(number) in each["peer_urls"][0]
+        ]
         assert [each["votes"] for each in named] == [True]
         pods.cairn(number)("health", "--without-login")
         assert "user name is empty" not in whole_log(pods.members[number]), "a probe is no refusal"

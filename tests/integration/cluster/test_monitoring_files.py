@@ -16,12 +16,28 @@ PANELS = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
 
 
 def test_a_live_member_has_every_metric_and_label_that_they_name(server, cli, tmp_path):
-    queries = [rule["expr"] for rule in RULES] + [target["expr"] for panel in PANELS for target in panel.get("targets", [])]
-    selectors = {found for query in queries for found in re.findall(r"(\w+)\{job=~?\"[^\"]*\"([^}]*)\}", query) if found[0] != "up"}
+    queries = [rule["expr"] for rule in RULES] + [
+        target["expr"] for panel in PANELS for target in panel.get("targets", [])
+    ]
+    selectors = {
+        found
+        for query in queries
+        for found in re.findall(r"(\w+)\{job=~?\"[^\"]*\"([^}]*)\}", query)
+        if found[0] != "up"
+    }
     assert len(selectors) > 30
     with TlsCluster(server) as cluster:
         leader = cluster.leader()
-        login = ["--endpoints", cluster.endpoints[leader], "--cacert", cluster.trusted, "--cert", cluster.root.cert, "--key", cluster.root.key]
+        login = [
+            "--endpoints",
+            cluster.endpoints[leader],
+            "--cacert",
+            cluster.trusted,
+            "--cert",
+            cluster.root.cert,
+            "--key",
+            cluster.root.key,
+        ]
 
         def has_all():
             samples = prometheus.parse(cluster.metrics_text(leader))

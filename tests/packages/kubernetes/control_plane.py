@@ -32,7 +32,8 @@ class ControlPlane:
             "--bind-address=127.0.0.1", f"--secure-port={port}", "--advertise-address=10.96.0.1",
             "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
             f"--token-auth-file={folder}/tokens", "--service-account-issuer=https://localhost",
-            f"--service-account-key-file={folder}/accounts.key", f"--service-account-signing-key-file={folder}/accounts.key",
+            f"--service-account-key-file={folder}/accounts.key",
+            f"--service-account-signing-key-file={folder}/accounts.key",
         )  # fmt: skip
         wait_until(lambda: self.call("GET", "/api/v1/namespaces/default"), 120, "the API server", every=0.5)
         self._run("kube-controller-manager", f"--kubeconfig={self.kubeconfig}", f"--controllers={CONTROLLERS}",
@@ -45,8 +46,8 @@ class ControlPlane:
 
     def call(self, method, path, body=None):
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
-        request = urllib.request.Request(self.url + path, body and json.dumps(body).encode(), method=method,
-                                         headers={"Authorization": f"Bearer {self.token}", "Content-Type": kind})  # fmt: skip
+        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
+        request = urllib.request.Request(self.url + path, body and json.dumps(body).encode(), headers, method=method)
         with open_without_checks(request) as answer:
             return json.load(answer)
 

@@ -74,8 +74,9 @@ class Node(threading.Thread):
         security = spec["securityContext"] | container["securityContext"]
         address = f"{NETWORK}.{next(self._numbers)}"
         options = [
-            f"--name={uid}", f"--hostname={pod['metadata']['name']}", "--network=pods", f"--ip={address}", f"--dns={NETWORK}.1",
-            "--dns-option=ndots:5", f"--dns-search={self.namespace}.svc.cluster.local", "--no-healthcheck", "--image-volume=ignore",
+            f"--name={uid}", f"--hostname={pod['metadata']['name']}", "--network=pods", f"--ip={address}",
+            f"--dns={NETWORK}.1", "--dns-option=ndots:5", f"--dns-search={self.namespace}.svc.cluster.local",
+            "--no-healthcheck", "--image-volume=ignore",
             f"--user={security['runAsUser']}:{security['runAsGroup']}", "--security-opt=no-new-privileges",
             f"--read-only={security['readOnlyRootFilesystem']}", "--read-only-tmpfs=false",
             *(f"--cap-drop={each}" for each in security["capabilities"]["drop"]),
@@ -95,13 +96,17 @@ class Node(threading.Thread):
         if "secret" in volume:
             folder = self.folder / f"{uid}-{volume['name']}"
             folder.mkdir(0o755)
-            for name, text in self.api.call("GET", f"{self.path}/secrets/{volume['secret']['secretName']}")["data"].items():
+            for name, text in self.api.call("GET", f"{self.path}/secrets/{volume['secret']['secretName']}")[
+                "data"
+            ].items():
                 (folder / name).write_bytes(base64.b64decode(text))
                 (folder / name).chmod(volume["secret"]["defaultMode"])
                 os.chown(folder / name, 0, group)
             return folder
         claim = f"{self.path}/persistentvolumeclaims/{volume['persistentVolumeClaim']['claimName']}"
-        folder = self.folder / self.api.call("PATCH", f"{claim}/status", {"status": {"phase": "Bound"}})["metadata"]["uid"]
+        folder = (
+            self.folder / self.api.call("PATCH", f"{claim}/status", {"status": {"phase": "Bound"}})["metadata"]["uid"]
+        )
         folder.mkdir(exist_ok=True)
         os.chown(folder, 0, group)
         folder.chmod(0o2775)
@@ -113,8 +118,12 @@ class Node(threading.Thread):
         for service in self.api.call("GET", f"{self.path}/services")["items"]:
             name, spec = service["metadata"]["name"], service["spec"]
             for uid, pod in pods.items():
-                is_ready = {"type": "Ready", "status": "True"}.items() <= pod["status"].get("conditions", [{}])[0].items()
-                if spec["selector"].items() <= pod["metadata"]["labels"].items() and (is_ready or spec.get("publishNotReadyAddresses")):
+                is_ready = {"type": "Ready", "status": "True"}.items() <= pod["status"].get("conditions", [{}])[
+                    0
+                ].items()
+                if spec["selector"].items() <= pod["metadata"]["labels"].items() and (
+                    is_ready or spec.get("publishNotReadyAddresses")
+                ):
                     hosts[f"{name}.{domain}"] = self.addresses[uid]
                     if pod["spec"].get("subdomain") == name:
                         hosts[f"{pod['spec']['hostname']}.{name}.{domain}"] = self.addresses[uid]
@@ -126,7 +135,9 @@ class Node(threading.Thread):
         probe = container[kind]["httpGet"]
         port = next(each["containerPort"] for each in container["ports"] if each["name"] == probe["port"])
         try:
-            open_without_checks(f"{probe['scheme'].lower()}://{self.addresses[uid]}:{port}{probe['path']}", timeout=2).close()
+            open_without_checks(
+                f"{probe['scheme'].lower()}://{self.addresses[uid]}:{port}{probe['path']}", timeout=2
+            ).close()
         except OSError:
             return False
         return True
@@ -140,7 +151,13 @@ class Node(threading.Thread):
         if phase != was["phase"] and phase != "Running":
             self.finished_jobs.append((pod["metadata"]["labels"]["job-name"], phase, podman("logs", uid, check=False)))
         probes = ("startupProbe", "livenessProbe", "readinessProbe")
-        is_ready = state["State"] == "running" and all(self._passes(uid, pod["spec"]["containers"][0], each) for each in probes)
+        is_ready = state["State"] == "running" and all(
+            self._passes(uid, pod["spec"]["containers"][0], each) for each in probes
+        )
         status = {"phase": phase, "conditions": [{"type": "Ready", "status": str(is_ready)}]}
         if phase != was["phase"] or str(is_ready) != was.get("conditions", [{}])[0].get("status"):
-            self.api.call("PATCH", f"{self.path}/pods/{pod['metadata']['name']}/status", {"metadata": {"uid": uid}, "status": status})
+            self.api.call(
+                "PATCH",
+                f"{self.path}/pods/{pod['metadata']['name']}/status",
+                {"metadata": {"uid": uid}, "status": status},
+            )

@@ -54,12 +54,18 @@ def test_cert_manager_is_asked_for_every_secret_that_a_pod_mounts():
     mounted = {volume["secret"]["secretName"] for pod in pods for volume in pod["volumes"] if "secret" in volume}
     certificates = [each["spec"] for each in objects if each["kind"] == "Certificate"]
     assert mounted == {each["secretName"] for each in certificates if not each.get("isCA")} | {"own"}
-    assert {each["issuerRef"]["name"] for each in certificates} == {each["metadata"]["name"] for each in objects if each["kind"] == "Issuer"}
+    assert {each["issuerRef"]["name"] for each in certificates} == {
+        each["metadata"]["name"] for each in objects if each["kind"] == "Issuer"
+    }
     assert not any(each["kind"] == "Secret" for each in objects)
 
 
 def test_the_alerts_of_a_release_select_its_own_job():
-    (rule,) = [each for each in rendered("monitoring.prometheus=true", "monitoring.sourceUrl=https://git.test/c/") if each["kind"] == "PrometheusRule"]
+    (rule,) = [
+        each
+        for each in rendered("monitoring.prometheus=true", "monitoring.sourceUrl=https://git.test/c/")
+        if each["kind"] == "PrometheusRule"
+    ]
     alerts = rule["spec"]["groups"][0]["rules"]
     assert len(alerts) > 20
     assert all('job="default/cairn"' in each["expr"] and "=~" not in each["expr"] for each in alerts)
@@ -71,7 +77,17 @@ class Release:
         self.api, self.node = api, node
 
     def helm(self, command, *arguments):
-        printed = helm(command, "cairn", *arguments, "--kubeconfig", self.api.kubeconfig, "-n", "shop", "--wait", f"--timeout={SECONDS}s")
+        printed = helm(
+            command,
+            "cairn",
+            *arguments,
+            "--kubeconfig",
+            self.api.kubeconfig,
+            "-n",
+            "shop",
+            "--wait",
+            f"--timeout={SECONDS}s",
+        )
         assert "PodSecurity" not in printed
 
     def secrets(self):
@@ -89,7 +105,9 @@ class Release:
 
         def ids():
             members = json.loads(self.cairn("-o", "json", "member", "list"))["members"]
-            assert sorted((each["name"], each["votes"]) for each in members) == [(f"cairn-{n}", True) for n in range(count)]
+            assert sorted((each["name"], each["votes"]) for each in members) == [
+                (f"cairn-{n}", True) for n in range(count)
+            ]
             return {each["name"]: each["id"] for each in members}
 
         return wait_until(ids, SECONDS, f"{count} voters", every=1)
@@ -110,19 +128,38 @@ def release(tmp_path):
 
 def test_a_release_is_secure_mends_itself_and_scales(release):
     protocols = [f"protocols.{each}.enabled=true" for each in ("consul", "eureka", "springConfig", "zookeeper", "dns")]
-    values = ["image.tag=latest", "backup.enabled=true", "networkPolicy.enabled=true", "monitoring.dashboard=true", *protocols]
+    values = [
+        "image.tag=latest",
+        "backup.enabled=true",
+        "networkPolicy.enabled=true",
+        "monitoring.dashboard=true",
+        *protocols,
+    ]
     release.helm("install", CHART, "--set", ",".join(values))
     founders, secrets = release.voters(3), release.secrets()
-    assert "put at revision" in release.cairn("--endpoints", "https://cairn.shop.svc.cluster.local:2379", "put", "k", "kept")
+    assert "put at revision" in release.cairn(
+        "--endpoints", "https://cairn.shop.svc.cluster.local:2379", "put", "k", "kept"
+    )
     assert "kept" not in release.cairn("get", "k", as_root=False)
     assert json.loads(release.cairn("-o", "json", "auth", "status"))["enabled"]
     (backup,) = release.api.call("GET", f"{NAMESPACE}/pods?labelSelector=app.kubernetes.io/component=backup")["items"]
-    wait_until(lambda: "is up to date" in podman("logs", backup["metadata"]["uid"], check=False), SECONDS, "the backup", every=1)
+    wait_until(
+        lambda: "is up to date" in podman("logs", backup["metadata"]["uid"], check=False),
+        SECONDS,
+        "the backup",
+        every=1,
+    )
     assert json.loads(release.cairn("-o", "json", "doctor"))["worst"] in ("ok", "note"), release.cairn("doctor")
 
     # The claim is removed when its pod is gone, and the StatefulSet makes both again.
     release.api.call("DELETE", f"{NAMESPACE}/persistentvolumeclaims/data-cairn-1")
-    wait_until(lambda: not release.api.call("GET", f"{NAMESPACE}/persistentvolumeclaims?fieldSelector=metadata.name=data-cairn-1")["items"], SECONDS, "the loss")
+    wait_until(
+        lambda: not release.api.call(
+            "GET", f"{NAMESPACE}/persistentvolumeclaims?fieldSelector=metadata.name=data-cairn-1"
+        )["items"],
+        SECONDS,
+        "the loss",
+    )
     release.api.call("DELETE", f"{NAMESPACE}/pods/cairn-1")
     wait_until(lambda: release.voters(3)["cairn-1"] != founders["cairn-1"], SECONDS, "a new member", every=1)
     mended = release.voters(3)

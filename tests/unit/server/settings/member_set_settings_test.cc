@@ -33,7 +33,7 @@ TEST(MemberSetSettingsTest, RefusesWhatCouldLetAStrangerInOrSplitTheCluster) {
   const std::vector<std::pair<std::vector<std::string>, std::string>> cases = {
       {{"--insecure-listen", "--peer-trusted-ca-file="}, "even with --insecure-listen"},
       {{"--insecure-listen", "--listen-peer-urls=http://0.0.0.0:2380"}, "needs https"},
-      {{"--member-set-size="}, "needs --member-set-size"},
+      {{"--member-set-size", ""}, "needs --member-set-size"},
       {{"--member-set-size=10"}, "from 1 to 9"},
       {{"--name=cairn"}, "a name like cairn-0"},
       {{"--name=cairn-01"}, "a name like cairn-0"},
