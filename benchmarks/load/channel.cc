@@ -121,10 +121,11 @@ Channel::StreamId Channel::OpenStream(std::string_view path, OnMessage on_messag
   return Submit(path, std::move(stream));
 }
 
-void Channel::Send(StreamId id, std::string_view message) {
+void Channel::Send(StreamId id, std::string_view message, bool is_last) {
   Stream* stream = Find(id);
   if (stream == nullptr || broken_) return;
   AppendFramed(message, &stream->out);
+  stream->out_ends = is_last;
   if (std::exchange(stream->deferred, false)) nghttp2_session_resume_data(session_, id);
   FlushSoon();
 }

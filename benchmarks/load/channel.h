@@ -45,7 +45,8 @@ class Channel final : public Reactor::Handler {
   void Call(std::string_view path, std::string_view message, OnDone done);
 
   StreamId OpenStream(std::string_view path, OnMessage on_message, OnEnd on_end);
-  void Send(StreamId stream, std::string_view message);
+  // etcd answers a call with one request only after the end of the request stream, which `is_last` sends.
+  void Send(StreamId stream, std::string_view message, bool is_last = false);
 
   bool broken() const { return broken_; }
 

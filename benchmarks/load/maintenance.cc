@@ -87,7 +87,7 @@ absl::Status RunSnapshot(const Options& options, Meter& meter) {
         code = ended;
         reactor.Stop();
       });
-  (*channel)->Send(stream, etcdserverpb::SnapshotRequest().SerializeAsString());
+  (*channel)->Send(stream, etcdserverpb::SnapshotRequest().SerializeAsString(), /*is_last=*/true);
   if (!reactor.Run(began + kMaintenancePatience))
     return absl::DeadlineExceededError("the snapshot does not end");
   meter.Set("took_s", Seconds(Clock::now() - began));
