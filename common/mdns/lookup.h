@@ -22,8 +22,8 @@
 
 namespace cairn::mdns {
 
-// Empty if nobody has answered. It has no addresses outside the networks of the interfaces. UNAVAILABLE if no
-// query could be sent.
+// The records of all answers, or none if nobody has answered. The lookup drops addresses outside the networks
+// of the interfaces. The status is UNAVAILABLE if it could not send a query.
 using Found = absl::StatusOr<std::set<Record>>;
 
 // The name must be in lower case. An empty `interface` stands for all. `done` runs later, on `io`.

@@ -108,7 +108,7 @@ std::optional<absl::Duration> Pod::TimeWithoutLeader() {
   return volume_->node().TimeWithoutLeader();
 }
 
-// The question and the answer can each be late. Whichever comes first of answer and timeout counts.
+// The question and the answer can each be late. The asker gets the answer or the timeout, once.
 void Pod::AskMember(size_t number, const internal::SetQuery& query, Answered done) {
   const auto finish = [this, life = lives_, once = std::make_shared<Answered>(std::move(done))](
                           absl::StatusOr<internal::SetAnswer> answer) {
