@@ -5,5 +5,6 @@ cairn_library(cairn_storage
           log_meta.cc log_record.cc log_tail.cc member_storage.cc rocksdb_log_opening.cc rocksdb_log_reads.cc
           rocksdb_log_store.cc rocksdb_state_engine.cc rocksdb_state_keeper.cc rocksdb_util.cc
           snapshot_meta.cc steady_rate_limiter.cc table_choice.cc torn_wal.cc wal_check.cc wal_needs.cc
+          wal_reserve.cc
   SEPARATE rocksdb_log_sync.cc
   LINK cairn_mvcc cairn_workers RocksDB::rocksdb-shared)

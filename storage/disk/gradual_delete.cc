@@ -14,6 +14,7 @@
 #include "common/worker_pool.h"
 #include "rocksdb/file_system.h"
 #include "storage/disk/file_util.h"
+#include "storage/disk/wal_reserve.h"
 
 namespace cairn::storage {
 namespace {
@@ -46,6 +47,14 @@ class GradualFileSystem : public rocksdb::FileSystemWrapper {
                                rocksdb::IODebugContext* debug) override {
     if (DeleteGradually(path.c_str()) == 0) return rocksdb::IOStatus::OK();
     return target()->DeleteFile(path, options, debug);  // says why
+  }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+    if (status.ok() && path.ends_with(".log")) *file = WithReserve(std::move(*file));
+    return status;
   }
 };
 

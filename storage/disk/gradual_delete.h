@@ -19,7 +19,8 @@ int DeleteGradually(const char* path);
 // Bytes of deleted files that are still to be given back: statvfs(2) does not count them as free yet.
 uint64_t SpaceComingBack();
 
-// RocksDB's default one, but for files that are deleted. Lives as long as the process.
+// RocksDB's default one, except that files are deleted gradually and write-ahead logs have a reserve
+// (wal_reserve.h). Lives as long as the process.
 rocksdb::Env* DefaultEnv();
 
 }  // namespace cairn::storage

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "storage/disk/rocksdb_util.h"
+#include "storage/disk/wal_reserve.h"
 #include "storage/ports/coding.h"
 
 namespace cairn::storage {
@@ -18,7 +19,6 @@ namespace {
 // checksum (of type and payload), the payload's length, the type.
 constexpr uint64_t kBlockBytes = 32 << 10;
 constexpr uint64_t kHeaderBytes = 7;
-constexpr uint64_t kSectorBytes = 512;
 enum Type : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
 // So many zeros in one sector prove that the sector was not written. A record rarely has as many of its own.
@@ -179,6 +179,33 @@ bool HasTornSectors(std::string_view log, uint64_t whole, uint64_t min_zeros) {
   return zeros && !AnotherFollows(log, torn);
 }
 
+// Only the bytes after the whole records can be the reserve, because a client's value may look like one.
+void DropReserve(LogFile* wal) {
+  std::string& log = wal->content;
+  const auto sector = [&log](uint64_t at) { return std::string_view(log).substr(at, kSectorBytes); };
+  const uint64_t whole = EndOfWholeRecords(log);
+  const uint64_t first = (whole + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
+  std::optional<uint64_t> hole;  // the first unused sector
+  std::optional<uint64_t> tail;  // the first one after which nothing was written
+  for (uint64_t at = first; at < log.size(); at += kSectorBytes) {
+    if (IsUnusedSector(sector(at))) {
+      log.replace(at, kSectorBytes, kSectorBytes, '\0');
+      hole = hole.value_or(at);
+      tail = tail.value_or(at);
+    } else if (!AllZero(sector(at))) {
+      tail.reset();
+    }
+  }
+  if (!hole) return;
+  wal->has_reserve = true;
+  if (tail) log.resize(*tail);
+  if (hole != tail) {
+    if (!AnotherFollows(log, SkipTrailer(whole))) log.resize(std::max(*hole, whole + 1));
+  } else if (log.size() <= EndOfPadding(whole) && AllZero(std::string_view(log).substr(whole))) {
+    log.resize(whole);
+  }
+}
+
 TornFile CutAt(const LogFile& file, uint64_t whole) {
   return {file.path, whole, file.content.size() - whole};
 }
@@ -194,6 +221,12 @@ absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path) {
   const rocksdb::Status status = rocksdb::ReadFileToString(env, file.path, &file.content);
   if (!status.ok()) return FromFailedOpen(status, absl::StrCat("reading ", file.path));
   return file;
+}
+
+absl::StatusOr<LogFile> ReadWal(rocksdb::Env* env, std::string path) {
+  absl::StatusOr<LogFile> wal = ReadLogFile(env, std::move(path));
+  if (wal.ok()) DropReserve(&*wal);
+  return wal;
 }
 
 absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory) {
@@ -256,11 +289,14 @@ absl::StatusOr<std::optional<TornFile>> FindTornWal(rocksdb::Env* env, const std
   const absl::StatusOr<std::map<uint64_t, std::string>> wals = ListWals(env, directory);
   if (!wals.ok()) return wals.status();
   for (auto newest = wals->rbegin(); newest != wals->rend(); ++newest) {
-    const absl::StatusOr<LogFile> wal = ReadLogFile(env, newest->second);
+    const absl::StatusOr<LogFile> wal = ReadWal(env, newest->second);
     if (!wal.ok()) return wal.status();
     if (wal->content.empty()) continue;
     const uint64_t whole = EndOfWholeRecords(wal->content);
-    if (!HasTornSectors(wal->content, whole, kWalZeros)) break;
+    // RocksDB accepts a file that ends inside a record, but not a record that ends inside the reserve.
+    const bool torn = wal->has_reserve ? whole < wal->content.size() && !IsWalDamaged(wal->content, whole)
+                                       : HasTornSectors(wal->content, whole, kWalZeros);
+    if (!torn) break;
     return CutAt(*wal, whole);
   }
   return std::nullopt;

@@ -10,6 +10,9 @@
 //   record | rec?rd | record                   damaged: another record follows
 //   record | rec?rd                            damaged: no sector is zeros
 //
+// In a WAL with a reserve (wal_reserve.h), an unwritten sector is an unused one. ReadWal() turns such a file
+// into the file that the same crash would have left without a reserve.
+//
 // RocksDB does not draw this line. It reports some torn ends as corruption. It also drops records without an
 // error after a zeroed header, and after a length that points beyond the file's end.
 //
@@ -33,8 +36,11 @@ namespace cairn::storage {
 struct LogFile {
   std::string path;
   std::string content;
+  bool has_reserve = false;
 };
 absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path);
+// Leaves the reserve out.
+absl::StatusOr<LogFile> ReadWal(rocksdb::Env* env, std::string path);
 // Reads the MANIFEST that CURRENT names.
 absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory);
 // Returns the paths of the WALs by file number.

@@ -29,7 +29,7 @@ struct ScannedWal {
 };
 
 absl::StatusOr<ScannedWal> ScanWal(rocksdb::Env* env, uint64_t number, const std::string& path) {
-  const absl::StatusOr<LogFile> file = ReadLogFile(env, path);
+  const absl::StatusOr<LogFile> file = ReadWal(env, path);
   if (!file.ok()) return file.status();
   ScannedWal wal{.path = path, .number = number};
   const uint64_t whole = VisitWholeRecords(file->content, [&wal](std::string_view record) {

@@ -33,7 +33,7 @@ class Original:
     """A copy of a stopped member's directory, or a folder with a backup."""
 
     path: pathlib.Path
-    # For each acknowledged write: the newest WAL's name and size, and the content after the write.
+    # For each acknowledged write: the newest WAL's name, the end of its records, and the content after the write.
     history: list
 
     def files(self):
@@ -42,6 +42,18 @@ class Original:
 
 def newest_wal(directory):
     return max(directory.glob("raft/*.log"))
+
+
+def end_of_records(wal, end):
+    """Follows the headers from the end of a known record. The file's size also counts the reserve."""
+    with open(wal, "rb") as file:
+        while True:
+            left_in_block = -end % 32768
+            at = file.seek(end + left_in_block if left_in_block < 7 else end)
+            header = file.read(7)
+            if len(header) < 7 or header[6] == 0:
+                return end
+            end = at + 7 + int.from_bytes(header[4:6], "little")
 
 
 def is_flushed(directory, old_tables):
@@ -71,7 +83,8 @@ class Writer:
 
     def acknowledged(self):
         wal = newest_wal(self.directory)
-        self.history.append((wal.name, wal.stat().st_size, (dict(self.keys), set(self.leases))))
+        known = self.history[-1][1] if self.history and self.history[-1][0] == wal.name else 0
+        self.history.append((wal.name, end_of_records(wal, known), (dict(self.keys), set(self.leases))))
 
     def put(self, client, values, lease=0):
         puts = [{"request_put": {"key": key, "value": value, "lease": lease}} for key, value in values.items()]
