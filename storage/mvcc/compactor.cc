@@ -9,7 +9,7 @@
 namespace cairn::storage {
 namespace {
 constexpr size_t kPruneSlice = 64;
-constexpr size_t kRemovalOps = 256;
+constexpr size_t kRemovalOps = 64;
 constexpr size_t kManyRemovals = 1000;
 constexpr uint64_t kMuchSpace = 16 << 20;
 }  // namespace

@@ -1,5 +1,6 @@
 #include "server/core/node/applier.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cairn::server {
@@ -12,9 +13,13 @@ constexpr size_t kApplyEntries = 64;
 constexpr size_t kApplyBytes = 512 << 10;
 constexpr absl::Duration kEngineRetry = absl::Milliseconds(2);
 constexpr absl::Duration kStallReported = absl::Seconds(1);
-// Background work gets at most a fifth of the loop, because all members do it at the same time.
-constexpr absl::Duration kBackgroundSlice = absl::Milliseconds(1);
-constexpr absl::Duration kBackgroundPause = absl::Milliseconds(4);
+// Background work gets a small share of the loop, because all members do it at the same time. Short slices
+// delay calls the least. Where the loop's turns are long, the slices grow, so that the work still keeps up
+// with writes.
+constexpr int kBackgroundShare = 7;  // one part in so many
+constexpr absl::Duration kShortestSlice = absl::Microseconds(200);
+constexpr absl::Duration kLongestSlice = absl::Milliseconds(1);
+constexpr absl::Duration kBackgroundPause = absl::Microseconds(1400);
 
 }  // namespace
 
@@ -98,7 +103,10 @@ void Applier::RunBackground() {
 void Applier::BackgroundSlice() {
   background_due_ = false;
   if (blocked_) return;  // Background writes must not overtake the refused batch.
-  const storage::BackgroundWork left = store().DoBackgroundWork(kBackgroundSlice);
+  const absl::Duration slice =
+      std::clamp((loop_.Now() - slice_ended_) / kBackgroundShare, kShortestSlice, kLongestSlice);
+  const storage::BackgroundWork left = store().DoBackgroundWork(slice);
+  slice_ended_ = loop_.Now();
   if (left == storage::BackgroundWork::kNone) return;
   background_due_ = true;
   const absl::Duration pause = left == storage::BackgroundWork::kRefused ? kEngineRetry : kBackgroundPause;

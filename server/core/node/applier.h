@@ -59,6 +59,7 @@ class Applier : NodePart {
   bool stall_reported_ = false;
   std::unique_ptr<Timer> retry_timer_;
   bool background_due_ = false;
+  absl::Duration slice_ended_;
   std::unique_ptr<Timer> background_timer_;
   DurationHistogram apply_times_;
   DurationHistogram commit_times_;
