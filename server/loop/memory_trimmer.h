@@ -25,8 +25,8 @@ class MemoryTrimmer {
   static Memory ProcessMemory();
 
   static constexpr absl::Duration kInterval = absl::Seconds(5);
-  // So much is worth it.
-  static constexpr size_t kWorthBytes = size_t{24} << 20;
+  // Less than one flushed memtable, so that a steady load does not keep the memory of its peaks.
+  static constexpr size_t kWorthBytes = size_t{2} << 20;
 
   MemoryTrimmer(Loop& loop, Memory memory);
 

@@ -51,17 +51,20 @@ rocksdb::BlockBasedTableOptions TableOptions() {
 rocksdb::ColumnFamilyOptions MetaFamilyOptions() {
   rocksdb::ColumnFamilyOptions family;
   family.compression = rocksdb::kNoCompression;
-  family.write_buffer_size = 4 << 20;
+  family.write_buffer_size = 1 << 20;
+  // Most writes store a hard state, and only a start reads one. Entries come in order, and are read from
+  // LogTail while they are new. An array that is sorted at the flush costs both families less than a skip
+  // list.
+  family.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(TableOptions()));
   return family;
 }
 
 rocksdb::ColumnFamilyOptions LogFamilyOptions() {
   rocksdb::ColumnFamilyOptions family = MetaFamilyOptions();
-  family.write_buffer_size = 16 << 20;
-  // Entries come in order and are read from LogTail while they are new: an array to be sorted at the flush
-  // costs less than a skip list.
-  family.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
+  // Small memtables keep a steady load cheap. A burst of large entries fills several before writes must wait.
+  family.write_buffer_size = 4 << 20;
+  family.max_write_buffer_number = 8;
   // Files are moved from level 0 to level 1 and stay there: nothing overlaps, so nothing is rewritten.
   family.target_file_size_base = 64 << 20;
   family.max_bytes_for_level_base = uint64_t{1} << 40;

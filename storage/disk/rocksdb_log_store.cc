@@ -150,11 +150,16 @@ void RocksDbLogStore::OnSynced(std::vector<Submitted> writes, const SyncResult& 
 }
 
 void RocksDbLogStore::EvictDurable() {
-  if (tail_.memory_bytes() <= options_.tail_bytes) return;
+  if (tail_.memory_bytes() <= std::min(options_.tail_bytes, options_.lasting_tail_bytes)) return;
   // What is not durable must stay: it cannot be read back yet.
   LogIndex durable = tail_.last_index();
   for (LogIndex first : unsynced_) durable = std::min(durable, LogIndex(first.value() - 1));
   tail_.Evict(options_.tail_bytes, durable);
+  const auto now = std::chrono::steady_clock::now();
+  if (absl::FromChrono(now - aging_since_) < options_.tail_time) return;
+  tail_.Evict(options_.lasting_tail_bytes, std::min(aging_, durable));
+  aging_ = durable;
+  aging_since_ = now;
 }
 
 }  // namespace cairn::storage

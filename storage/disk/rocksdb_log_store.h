@@ -13,6 +13,7 @@
 #ifndef CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
 #define CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
 
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -58,6 +59,9 @@ struct RocksDbLogStoreOptions {
 
   size_t tail_bytes = 32 << 20;    // newest entries kept in memory, once durable
   size_t loaded_bytes = 16 << 20;  // older ones, read for slow followers and kept for a while
+  // Entries leave the tail after one to two times this long, except for the newest `lasting_tail_bytes`.
+  absl::Duration tail_time = absl::Seconds(2);
+  size_t lasting_tail_bytes = 1 << 20;
 
   // Space of cut entries is given back when there are so many, or so many bytes of them.
   uint64_t cut_entries = 64 << 10;
@@ -196,6 +200,8 @@ class RocksDbLogStore : public LogStore {
   Level initial_level_ = Level::kFirstRelease;
   std::vector<raft::LogIndex> conf_changes_;  // where the entries of that type are; ascending
   LogTail tail_;
+  raft::LogIndex aging_;  // the last durable index at `aging_since_`
+  std::chrono::steady_clock::time_point aging_since_;
   LogSizes sizes_;
   raft::LogIndex trimmed_to_;            // space was given back up to here
   uint64_t untrimmed_bytes_ = 0;         // cut since then

@@ -1,10 +1,14 @@
 // Events of recently written or read revisions, kept in memory under a budget of bytes, for reads and for the
 // previous values of watchers. What nobody asked for since the last round goes first (second chance).
 //
+// The cache starts with a small part of its budget, and grows only when reads miss it. A member whose values
+// nobody reads therefore stays small.
+//
 // Thread safety: none.
 #ifndef CAIRN_STORAGE_MVCC_VALUE_CACHE_H_
 #define CAIRN_STORAGE_MVCC_VALUE_CACHE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -20,7 +24,7 @@ using SharedWire = std::shared_ptr<const std::string>;
 
 class ValueCache {
  public:
-  explicit ValueCache(size_t budget_bytes) : budget_(budget_bytes) {}
+  explicit ValueCache(size_t budget_bytes) : budget_(budget_bytes), limit_(budget_bytes / 32) {}
 
   // nullptr when it is not here.
   const SharedWire* Find(EventPosition position) {
@@ -32,14 +36,17 @@ class ValueCache {
 
   void Insert(EventPosition position, SharedWire wire) {
     const size_t bytes = Cost(*wire);
-    if (bytes > budget_ / 4) return;
+    if (bytes > limit_ / 4) return;
     auto [it, fresh] = entries_.try_emplace(KeyOf(position));
     if (!fresh) return;
     it->second.wire = std::move(wire);
     bytes_ += bytes;
     order_.push_back(it->first);
-    while (bytes_ > budget_) EvictOne();
+    while (bytes_ > limit_) EvictOne();
   }
+
+  // A read had to fetch `wire` from the engine.
+  void OnMiss(const std::string& wire) { limit_ = std::min(budget_, limit_ + kGrowthPerMiss * Cost(wire)); }
 
   size_t bytes() const { return bytes_; }
 
@@ -49,6 +56,8 @@ class ValueCache {
     SharedWire wire;
     bool asked = false;
   };
+
+  static constexpr size_t kGrowthPerMiss = 4;
 
   static Key KeyOf(EventPosition position) { return {position.main.value(), position.sub}; }
   // The string, its control block, the table's slot and the queue's.
@@ -68,6 +77,7 @@ class ValueCache {
   }
 
   const size_t budget_;
+  size_t limit_;  // at most budget_
   size_t bytes_ = 0;
   absl::flat_hash_map<Key, Entry> entries_;
   std::deque<Key> order_;

@@ -24,6 +24,7 @@ absl::Status ValueFetcher::Fill(EventPosition position, std::string bytes, bool 
   if (!status.ok()) return status;
   bytes.erase(0, bytes.size() - record.wire.size());  // The event ends the record, so it can keep the buffer.
   *wire = std::make_shared<const std::string>(std::move(bytes));
+  cache_.OnMiss(**wire);
   if (remember) cache_.Insert(position, *wire);
   return status;
 }

@@ -1,5 +1,6 @@
 #include "server/core/watch/event_ring.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/check.h"
@@ -31,8 +32,10 @@ HeldRevision& EventRing::Append(storage::RevisionEvents&& events) {
   return held;
 }
 
-void EventRing::Trim() {
-  while (bytes_ > max_bytes_) {
+void EventRing::Trim(bool needed) {
+  constexpr size_t kUnneededBytes = 1 << 20;
+  const size_t limit = needed ? max_bytes_ : std::min(max_bytes_, kUnneededBytes);
+  while (bytes_ > limit) {
     bytes_ -= revisions_.front().bytes;
     revisions_.pop_front();
     ++first_;

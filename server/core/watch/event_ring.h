@@ -39,8 +39,9 @@ class EventRing {
   void Reset(storage::Revision next);
   // `events.revision` is next().
   HeldRevision& Append(storage::RevisionEvents&& events);
-  // Forgets the oldest until the size is within the limit.
-  void Trim();
+  // Forgets the oldest until the size is within the limit. Unless `needed` by a watcher that is behind, the
+  // ring keeps only enough for a client that reconnects at once.
+  void Trim(bool needed);
 
   storage::Revision first() const { return first_; }  // the oldest held; next() when empty
   storage::Revision next() const { return first_ + static_cast<int64_t>(revisions_.size()); }

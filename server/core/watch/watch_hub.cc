@@ -86,7 +86,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     round_.Begin(HeaderAt(position_.revision));
     for (size_t i = 0; i < round_.groups(); ++i) DeliverToSynced(round_.group(i));
     round_.End();
-    ring_.Trim();
+    ring_.Trim(/*needed=*/behind_ > 0);
     AnswerDueProgress();
   }
 

@@ -658,6 +658,22 @@ TEST_F(RocksDbLogStoreTest, OpeningReadsOnlyTheNewestEntriesIntoMemory) {
   EXPECT_EQ(store_->TermAt(LogIndex(501)).value(), Term(2));
 }
 
+TEST_F(RocksDbLogStoreTest, OldEntriesLeaveTheTailBeforeItIsFull) {
+  RocksDbLogStoreOptions options = Options(true);
+  options.tail_time = absl::ZeroDuration();
+  options.lasting_tail_bytes = 10'000;
+  ASSERT_TRUE(Open(std::move(options)).ok());
+  const auto is_in_memory = [this](uint64_t index) {
+    return store_->Entries(LogIndex(index), LogIndex(index + 1), kNoLimit).ok();
+  };
+  ASSERT_TRUE(AppendAndWait(MakeWrite(1, 100, 1, std::string(1000, 'x'))).ok());
+  EXPECT_TRUE(is_in_memory(1));
+  ASSERT_TRUE(AppendAndWait(MakeWrite(101, 101, 1)).ok());
+  EXPECT_TRUE(is_in_memory(95));
+  EXPECT_FALSE(is_in_memory(1));
+  loop_.RunUntil([&] { return is_in_memory(1); });
+}
+
 // Raft §5.3: a deposed leader may have had much that nobody else did.
 TEST_F(RocksDbLogStoreTest, OpensWhereMuchBehindTheEndWasReplaced) {
   ASSERT_TRUE(Open(Options(true)).ok());

@@ -124,6 +124,22 @@ TEST_F(WatchHubTest, DoesNotDelayOthersBehindAFullStream) {
   hub().CloseStream(slow);
 }
 
+TEST_F(WatchHubTest, TheRingIsLargeOnlyWhileAWatcherIsBehind) {
+  const std::string value(100'000, 'v');
+  Watch("a");
+  for (int i = 0; i < 30; ++i) Put("a", value);
+  EXPECT_LE(hub().stats().ring_bytes, 1u << 20);
+  sink_.SetRoom(0);
+  for (int i = 0; i < 30; ++i) Put("a", value);
+  EXPECT_GT(hub().stats().ring_bytes, 30 * value.size());
+  Unblock();
+  loop_.RunUntilIdle();
+  EXPECT_EQ(hub().stats().behind, 0u);
+  EXPECT_EQ(store_.scans(), 0);
+  Put("a", value);
+  EXPECT_LE(hub().stats().ring_bytes, 1u << 20);
+}
+
 TEST_F(WatchHubTest, ReadsTheStoreForAWatcherThatFellOutOfTheRing) {
   options_.ring_bytes = 1;
   Watch("a");
