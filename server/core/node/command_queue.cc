@@ -8,8 +8,6 @@
 namespace cairn::server {
 namespace {
 
-// The longest time for which commands wait until a quorum has the previous entry.
-constexpr absl::Duration kShareEntry = absl::Milliseconds(1);
 // The limit for unsent commands of this member, and again for those that followers have forwarded.
 constexpr size_t kMaxQueuedBytes = 64 << 20;
 
@@ -159,26 +157,13 @@ void CommandQueue::RefuseAllForwarded(ClientError error) {
 }
 
 void CommandQueue::Drive() {
+  spare_followers_.Drive();
   if (!proposals_.has_queued() && forwarded_.empty()) return;
   if (raft_.leader() != self()) return ForwardQueued();
   if (raft_.transferring()) return;
   // A new cluster raises its level once the leader's first entry is applied. Commands follow the raise.
   if (upgrades_.IsBelowFoundingLevel(log_writer_.directory_level()) && !TermIsApplied()) return;
-  if (!WaitsForPreviousEntry()) AppendQueued();
-}
-
-// Commands that arrive while an entry is in flight share the next entry, and its messages and syncs. The wait
-// for a distant quorum is bounded, so that distance costs no throughput.
-bool CommandQueue::WaitsForPreviousEntry() {
-  if (raft_.commit() >= appended_) return false;
-  if (log_writer_.persisted() < appended_) return true;
-  if (loop_.Now() - appended_at_ >= kShareEntry) return false;
-  if (batching_timer_ != nullptr) return true;
-  batching_timer_ = loop_.After(appended_at_ + kShareEntry - loop_.Now(), [this] {
-    batching_timer_.reset();
-    context_.ScheduleDrive();
-  });
-  return true;
+  if (!pacer_.Waits(proposals_.queued() + forwarded_.size())) AppendQueued();
 }
 
 void CommandQueue::AppendQueued() {
@@ -211,10 +196,13 @@ void CommandQueue::AppendQueued() {
     for (const Forwarded& batch : batches) Refuse(batch.from, batch.commands, ClientError::kTooManyRequests);
     return;
   }
-  appended_ = raft_.last_index();
-  appended_at_ = loop_.Now();
+  pacer_.OnAppended();
+  std::vector<raft::NodeId> origins;
+  origins.reserve(batches.size());
+  for (const Forwarded& batch : batches) origins.push_back(batch.from);
+  spare_followers_.OnAppended(origins);
   if (!changes_members) return;
-  member_change_ = appended_;
+  member_change_ = raft_.last_index();
   member_change_term_ = raft_.term();
 }
 
@@ -229,8 +217,8 @@ void CommandQueue::ForwardQueued() {
 }
 
 void CommandQueue::OnLeadershipChanged() {
-  // The log may be shorter now. Commands must not wait for an entry that no longer exists.
-  appended_ = raft::LogIndex();
+  pacer_.Reset();
+  spare_followers_.Reset();
   if (!is_leader()) RefuseAllForwarded(ClientError::kLeaderChanged);
 }
 
@@ -274,7 +262,8 @@ void CommandQueue::OnQuarantined() {
 }
 
 void CommandQueue::Stop() {
-  batching_timer_.reset();
+  pacer_.Reset();
+  spare_followers_.Reset();
   RefuseAllForwarded(ClientError::kStopped);
   for (Compaction& one : std::exchange(compactions_, {})) one.done({.error = ClientError::kStopped});
   proposals_.FailAll(ClientError::kStopped);

@@ -10,8 +10,10 @@
 #include "server/core/kernel/admission.h"
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/node/command_level.h"
+#include "server/core/node/entry_pacer.h"
 #include "server/core/node/log_writer.h"
 #include "server/core/node/proposals.h"
+#include "server/core/node/spare_followers.h"
 
 namespace cairn::server {
 
@@ -59,6 +61,7 @@ class CommandQueue : NodePart {
 
   // True if this leader has appended a change of members that is not applied yet.
   bool MemberChangeIsPending() const;
+  SpareFollowers& spare_followers() { return spare_followers_; }
   Proposals& proposals() { return proposals_; }
   const Proposals& proposals() const { return proposals_; }
 
@@ -89,7 +92,6 @@ class CommandQueue : NodePart {
   ClientError Refusal(Write& write);
   bool GateAllows(const Write& write) const;
   bool NeedsHigherLevel(const internal::Command& command);
-  bool WaitsForPreviousEntry();
   void AppendQueued();
   void ForwardQueued();
   void RefuseAllForwarded(ClientError error);
@@ -109,12 +111,12 @@ class CommandQueue : NodePart {
   std::vector<Compaction> compactions_;
   raft::Term applied_term_ = store().applied_term();
 
-  // The newest entry that this leader has appended, and the newest one with a change of members.
-  raft::LogIndex appended_;
-  absl::Duration appended_at_;
+  EntryPacer pacer_{context_, log_writer_};
+  SpareFollowers spare_followers_{context_, log_writer_};
+
+  // The newest entry with a change of members that this leader has appended.
   raft::LogIndex member_change_;
   raft::Term member_change_term_;
-  std::unique_ptr<Timer> batching_timer_;
 };
 
 }  // namespace cairn::server

@@ -267,7 +267,8 @@ void Node::HandleReady(raft::Ready ready) {
 
 void Node::SendOutbox() {
   for (auto& [peer, batch] : peers_.outbox()) {
-    if (!batch.empty()) peers_.Withhold(peer, log_writer_.directory_level(), &batch);
+    if (batch.empty() || commands_.spare_followers().Holds(peer, batch)) continue;
+    peers_.Withhold(peer, log_writer_.directory_level(), &batch);
     if (batch.empty()) continue;
     const bool had_raft = !batch.raft.empty();
     const std::vector<raft::Payload> forwarded = batch.forward;

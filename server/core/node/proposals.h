@@ -75,6 +75,7 @@ class Proposals {
   void FailAll(ClientError error);
 
   size_t waiting() const { return waiting_; }
+  size_t queued() const { return queued_.size(); }
   size_t queued_bytes() const { return queued_bytes_; }
   uint64_t failed() const { return failed_; }  // ended by something else than Complete
 

@@ -8,8 +8,9 @@ cairn_test(state_hashes_test SOURCES state_hashes_test.cc LINK cairn_node LABELS
 cairn_test(snapshot_transfer_test SOURCES snapshot_transfer_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(membership_rules_test SOURCES command_level_test.cc founding_test.cc member_changes_test.cc peer_starts_test.cc reconcile_test.cc state_lag_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(node_parts_test
-  SOURCES applier_test.cc command_queue_test.cc integrity_test.cc leadership_test.cc leases_test.cc log_writer_test.cc
-          membership_test.cc peers_test.cc reads_test.cc state_transfer_part_test.cc
+  SOURCES applier_test.cc command_queue_test.cc entry_pacer_test.cc integrity_test.cc leadership_test.cc leases_test.cc
+          log_writer_test.cc membership_test.cc peers_test.cc reads_test.cc spare_followers_test.cc
+          state_transfer_part_test.cc
   LINK cairn_node cairn_memory_engines
   LABELS unit sanitized)
 cairn_test(node_test SOURCES node_test.cc LINK cairn_simulation LABELS unit sanitized)
