@@ -33,6 +33,8 @@ void Tune(int fd, absl::Duration unanswered_limit) {
 PeerConnection::PeerConnection(Socket socket, absl::Duration unanswered_limit)
     : socket_(std::move(socket)), remote_(socket_.RemoteName()), reader_(kMaxHelloBytes) {
   Tune(socket_.tcp().native_handle(), unanswered_limit);
+  boost::system::error_code error;
+  writes_at_once_ = !socket_.tcp().non_blocking(true, error);
 }
 
 void PeerConnection::Start(OnFrame on_frame, OnBroken on_broken) {
@@ -47,6 +49,12 @@ void PeerConnection::SetCallbacks(OnFrame on_frame, OnBroken on_broken) {
 
 void PeerConnection::Flush() {
   if (closed_ || !writing_.empty() || waiting_.empty()) return;
+  // A write that completes here needs no further turn of the loop. The write below reports any error.
+  if (writes_at_once_ && waiting_.capacity() <= kKeepWriteBufferBytes && !socket_.is_tls()) {
+    boost::system::error_code error;
+    waiting_.erase(0, socket_.write_some(boost::asio::buffer(waiting_), error));
+    if (waiting_.empty()) return;
+  }
   writing_.swap(waiting_);
   boost::asio::async_write(socket_, boost::asio::buffer(writing_),
                            [self = shared_from_this()](const boost::system::error_code& error, size_t) {

@@ -62,6 +62,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   OnBroken on_broken_;
   std::string waiting_;
   std::string writing_;  // not empty: a write is under way
+  bool writes_at_once_ = false;
   bool closed_ = false;
   bool malformed_ = false;
 };
