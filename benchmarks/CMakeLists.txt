@@ -1,5 +1,6 @@
 add_subdirectory(load)
 add_subdirectory(micro)
+add_subdirectory(slow)
 
 if(CAIRN_TESTS)
   # A few hundred operations of every workload against cairn: all succeed. Measures nothing.

@@ -89,7 +89,8 @@ class Load:
 class Cluster:
     """`size` members of one system in a fresh directory. Use as a context manager."""
 
-    def __init__(self, system, size, directory, count_syncs=False, tls=False, auth=False, program=None):
+    def __init__(self, system, size, directory, count_syncs=False, tls=False, auth=False, program=None, relayed=False):
+        """With `relayed`, the members run below a wrapper, and the caller relays `peer_ports` to `listen_peer_ports`."""
         self.system = system
         self.directory = pathlib.Path(directory) / f"{system}-{size}"
         self.count_syncs = count_syncs
@@ -98,8 +99,10 @@ class Cluster:
         self.program = program or [PROGRAMS[system]]
         self.tls, self.auth = tls, auth
         self.credentials = make_certificates(self.directory) if tls else {}
-        ports = free_ports(2 * size)
-        self.client_ports, self.peer_ports = ports[:size], ports[size:]
+        self.is_wrapped = count_syncs or relayed
+        ports = free_ports((3 if relayed else 2) * size)
+        self.client_ports, self.peer_ports = ports[:size], ports[size : 2 * size]
+        self.listen_peer_ports = ports[2 * size :] if relayed else self.peer_ports
         self.processes = [None] * size
         self.traced = [None] * size
 
@@ -157,7 +160,8 @@ class Cluster:
         cluster = ",".join(f"{name}={scheme}://127.0.0.1:{port}" for name, port in zip(names, self.peer_ports))
         command = [*self.program, "--name", names[i], "--data-dir", str(self.directory / names[i])]
         command += ["--listen-client-urls", client, "--advertise-client-urls", client]
-        command += ["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer]
+        command += ["--listen-peer-urls", f"{scheme}://127.0.0.1:{self.listen_peer_ports[i]}"]
+        command += ["--initial-advertise-peer-urls", peer]
         command += ["--initial-cluster", cluster, "--initial-cluster-token", "benchmark"]
         for side in ("--", "--peer-") if self.tls else ():
             command += [f"{side}cert-file={self.credentials['cert']}", f"{side}key-file={self.credentials['key']}"]
@@ -192,7 +196,7 @@ class Cluster:
                 if time.monotonic() > deadline:
                     raise RuntimeError(f"{self.system} is not ready: {error}") from None
                 time.sleep(0.1)
-        if self.count_syncs:
+        if self.is_wrapped:
             for i, process in enumerate(self.processes):
                 children = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
                 self.traced[i] = int(children[0])

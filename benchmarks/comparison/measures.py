@@ -4,7 +4,7 @@ import statistics
 import subprocess
 import time
 
-from .cluster import Load
+from .cluster import Cluster, Load
 
 KIB = 1024
 MIB = 1024 * 1024
@@ -20,11 +20,13 @@ class Plan:
         self.seconds = 2 if quick else 5
         self.settle_seconds = 2 if quick else 5
         self.rest_seconds = 10 if quick else 30
+        self.steady_seconds = 10 if quick else 60
+        self.steady_rate = 1500
         self.failovers = 3 if quick else 7
         self.many_keys = 100_000 if quick else 1_000_000
         self.idle_watches = 6_000 if quick else 30_000
         self.sync_puts = 5_000 if quick else 20_000
-        self.superseded = 50_000 if quick else 200_000
+        self.superseded = 50_000 if quick else 1_000_000
         self.quiet_seconds = 3 if quick else 10
         self.gaps = 3 if quick else 20
         self.keys = 100_000
@@ -42,6 +44,8 @@ class SmokePlan(Plan):
     def __init__(self):
         super().__init__(quick=True)
         self.settle_seconds = 0
+        self.steady_seconds = 1
+        self.steady_rate = 200
         self.failovers = 1
         self.keys = 2_000
         self.many_keys = 2_000
@@ -93,6 +97,19 @@ def rest(cluster, plan):
         "cpu_percent": 100 * used / plan.rest_seconds,
         "resident_mib": sum(cluster.resident_bytes()) / MIB,
     }
+
+
+def steady(cluster: Cluster, plan: Plan) -> dict[str, float]:
+    """Puts at an everyday rate through all members of a new cluster. Then a watcher on a follower times such puts."""
+    results: dict[str, float] = cluster.load.run(
+        "paced", rate=plan.steady_rate, seconds=plan.steady_seconds, keys=plan.keys
+    )
+    results["resident_mib"] = sum(cluster.resident_bytes()) / MIB
+    # The watcher's one connection goes to the first endpoint.
+    first = (cluster.leader() + 1) % len(cluster.endpoints)
+    load = cluster.client(cluster.endpoints[first:] + cluster.endpoints[:first])
+    watched = load.run("watch", connections=1, streams=1, watchers=1, rate=plan.steady_rate, seconds=plan.seconds)
+    return results | {"watch_p50_us": watched["p50_us"]}
 
 
 def idle_watches(cluster, plan):

@@ -21,6 +21,11 @@ def _cpu(title, measure):
 
 
 ROWS = [
+    _cpu("put 256 B, a steady 1,500 a second", "steady"),
+    Row("  time", "steady", "p50_us", "µs p50"),
+    Row("  time", "steady", "p99_us", "µs p99"),
+    Row("  time to a watcher on a follower", "steady", "watch_p50_us", "µs p50"),
+    Row("  memory of all three members afterwards", "steady", "resident_mib", "MiB"),
     _cpu("put 256 B, 64 outstanding on 8 connections", "put-64"),
     _cpu("put 256 B, 1,000 outstanding on 100 connections", "put-1000"),
     _cpu("put, one at a time", "put-1"),
@@ -65,6 +70,11 @@ ROWS = [
     Row("at rest, all three members: memory", "rest", "resident_mib", "MiB"),
     _cpu("five members: put 256 B, 64 outstanding", "five-put-64"),
     _cpu("five members: get, linearizable, 64 outstanding", "five-get-linearizable"),
+    Row("five members, slow links and disks: put at the leader", "real-hardware", "p50_us", "µs p50"),
+    Row("  against one round trip and one sync", "real-hardware", "p50_ratio", "x"),
+    Row("  puts a second, 1,000 outstanding", "real-hardware", "per_second", "/s", statistic=max),
+    Row("  round trip", "real-hardware", "round_trip_us", "µs", statistic=statistics.median),
+    Row("  sync", "real-hardware", "sync_us", "µs", statistic=statistics.median),
     Row("puts a second, 64 outstanding", "put-64", "per_second", "/s", statistic=max),
     Row("puts a second, 1,000 outstanding", "put-1000", "per_second", "/s", statistic=max),
     Row("linearizable gets a second", "get-linearizable", "per_second", "/s", statistic=max),
