@@ -228,6 +228,10 @@ class Cluster:
     def cpu_seconds(self):
         return sum(cpu_seconds_of(pid) for pid in self.pids)
 
+    def main_thread_seconds(self) -> list[float]:
+        """The CPU time of each member's first thread, which is cairn's core loop."""
+        return [int(pathlib.Path(f"/proc/{pid}/schedstat").read_text().split()[0]) / 1e9 for pid in self.pids]
+
     def syncs(self):
         count = 0
         for path in self.directory.glob("*.syncs"):
