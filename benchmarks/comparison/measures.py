@@ -26,7 +26,7 @@ class Plan:
         self.many_keys = 100_000 if quick else 1_000_000
         self.idle_watches = 6_000 if quick else 30_000
         self.sync_puts = 5_000 if quick else 20_000
-        self.superseded = 50_000 if quick else 1_000_000
+        self.superseded = 50_000 if quick else 200_000
         self.quiet_seconds = 3 if quick else 10
         self.gaps = 3 if quick else 20
         self.keys = 100_000
