@@ -126,8 +126,9 @@ void Quota::SetFull(bool full) {
 
 // An operator has compacted and disarmed the alarm, so the member judges the space anew.
 void Quota::ForgetFullIfDisarmed() {
-  if (full_ && kernel_.store().compact_revision() != compacted_when_full_ && !alarm_.standing())
-    SetFull(false);
+  if (!full_ || kernel_.store().compact_revision() == compacted_when_full_ || alarm_.standing()) return;
+  advanced_ = 0;
+  SetFull(false);
 }
 
 void Quota::NoteMarks() {

@@ -240,6 +240,19 @@ TEST_F(SpaceTest, EndlessCompactionDoesNotLiftTheQuota) {
   EXPECT_TRUE(kernel_.NoSpace());
 }
 
+TEST_F(SpaceTest, CompactionAndDisarmAllowAnotherHalfQuota) {
+  Begin(static_cast<int64_t>(10 * kMiB));
+  GuardStore& store = kernel_.fake_store();
+  store.frees_space = true;
+  Used(10 * kMiB);
+  for (int i = 0; i < 4; ++i) ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+  ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kNoSpace);
+  Pass();
+  store.compacted = storage::Revision(5);
+  store.alarms.clear();
+  EXPECT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+}
+
 TEST_F(SpaceTest, ADisarmWithoutCompactionChangesNothing) {
   Begin();
   Used(kQuota);
