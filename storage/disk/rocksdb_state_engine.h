@@ -116,7 +116,7 @@ class RocksDbStateEngine : public StateEngine {
   mutable std::mutex flushing_;  // held while the engine's threads flush; never on the loop
   // Two, so that a flush never waits behind a compaction.
   WorkerPool flusher_;
-  mutable WorkerPool compactor_{/*threads=*/1, /*niceness=*/10};
+  mutable WorkerPool compactor_;
 };
 
 }  // namespace cairn::storage
