@@ -202,6 +202,7 @@ TEST_F(IntegrityScenesTest, WithoutALeaderAMemberGoesOnAlthoughAReadMeetsDamage)
     if (member.get() != &last) member->Crash(/*silent=*/false);
   }
   ASSERT_TRUE(RunUntil([&] { return last.node().TimeWithoutLeader() > absl::ZeroDuration(); }));
+  ASSERT_EQ(Read(last, /*serializable=*/true), ClientError::kOk);  // The small value is now in memory.
   last.RotState();
   EXPECT_EQ(Read(last, /*serializable=*/true, nullptr, kLargeKey), ClientError::kCorrupt);
   RunFor(absl::Seconds(1));
