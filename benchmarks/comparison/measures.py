@@ -28,7 +28,7 @@ class Plan:
         self.sync_puts = 5_000 if quick else 20_000
         self.superseded = 50_000 if quick else 200_000
         self.quiet_seconds = 3 if quick else 10
-        self.gaps = 3 if quick else 20
+        self.gaps = 3 if quick else 5
         self.keys = 100_000
         self.connections = 10_000
 

@@ -60,9 +60,9 @@ def _fill(cluster, plan):
     time.sleep(2 * plan.settle_seconds)
 
 
-def _during(cluster, plan, action, rate=500, longest=60, aftermath=0):
+def _during(cluster, plan, action, rate=500, longest=60, aftermath=0, tolerate_errors=False):
     """Runs `action` under a steady load and returns its result with what the load saw until then, and for `aftermath` seconds."""
-    steady = Steady(cluster, rate, plan.quiet_seconds + longest, plan.many_keys)
+    steady = Steady(cluster, rate, plan.quiet_seconds + longest, plan.many_keys, tolerate_errors=tolerate_errors)
     quiet = time.monotonic() + 0.5
     time.sleep(plan.quiet_seconds)
     began = time.monotonic()
@@ -120,8 +120,10 @@ def compaction(cluster, plan):
             took += Load([endpoint]).run("defragment")["took_s"]
         return {"defragment_s": took}
 
+    # A member that defragments may block for so long that puts time out.
+    defragmented = _during(cluster, plan, defragment, tolerate_errors=not plan.operations)
     return result | {f"defragment_{k}".replace("defragment_defragment", "defragment"): v
-                     for k, v in _during(cluster, plan, defragment).items()}
+                     for k, v in defragmented.items()}
 
 
 def gaps(cluster, plan):
