@@ -119,7 +119,7 @@ def steady(cluster: Cluster, plan: Plan) -> dict[str, float]:
 
 def idle_watches(cluster, plan):
     """Memory of watches on keys that never change, each on a stream of its own, many streams on a connection."""
-    time.sleep(2 * plan.settle_seconds)  # cairn gives memory back a few seconds after its start.
+    time.sleep(0 if plan.operations else 7)  # cairn gives memory back five seconds after its start.
     before = sum(cluster.resident_bytes())
     command = cluster.load.command(
         "watch", rate=-1, connections=30, streams=plan.idle_watches, watchers=plan.idle_watches
