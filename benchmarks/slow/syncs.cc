@@ -22,7 +22,7 @@
 
 namespace {
 
-// More syncs than these at one time wait for each other.
+// The number of threads that delay syncs. Further syncs wait for a free thread.
 constexpr int kSyncsAtOnce = 4;
 
 [[noreturn]] void Fail(const char* what) {

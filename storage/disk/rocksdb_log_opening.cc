@@ -52,9 +52,8 @@ rocksdb::ColumnFamilyOptions MetaFamilyOptions() {
   rocksdb::ColumnFamilyOptions family;
   family.compression = rocksdb::kNoCompression;
   family.write_buffer_size = 1 << 20;
-  // Most writes store a hard state, and only a start reads one. Entries come in order, and are read from
-  // LogTail while they are new. An array that is sorted at the flush costs both families less than a skip
-  // list.
+  // Both families are rarely read: the hard state only at a start, and new entries come from LogTail. An
+  // array that is sorted at the flush therefore costs less than a skip list.
   family.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
   family.table_factory.reset(rocksdb::NewBlockBasedTableFactory(TableOptions()));
   return family;

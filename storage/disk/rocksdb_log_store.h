@@ -59,7 +59,8 @@ struct RocksDbLogStoreOptions {
 
   size_t tail_bytes = 32 << 20;    // newest entries kept in memory, once durable
   size_t loaded_bytes = 16 << 20;  // older ones, read for slow followers and kept for a while
-  // Entries leave the tail after one to two times this long, except for the newest `lasting_tail_bytes`.
+  // A sync evicts entries that are older than this, at most once in this time. The newest
+  // `lasting_tail_bytes` stay.
   absl::Duration tail_time = absl::Seconds(2);
   size_t lasting_tail_bytes = 1 << 20;
 

@@ -200,9 +200,10 @@ void DropReserve(LogFile* wal) {
   wal->has_reserve = true;
   if (tail) log.resize(*tail);
   if (hole != tail) {
+    // Written bytes follow an unused sector. A tear explains that, unless they hold another record.
     if (!AnotherFollows(log, SkipTrailer(whole))) log.resize(std::max(*hole, whole + 1));
   } else if (log.size() <= EndOfPadding(whole) && AllZero(std::string_view(log).substr(whole))) {
-    log.resize(whole);
+    log.resize(whole);  // Only the padding was left.
   }
 }
 
