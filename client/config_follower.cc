@@ -40,7 +40,7 @@ std::string Reason(const absl::Status& status) {
 
 const std::string* Configuration::Find(const std::string& key) const {
   const auto found = items.find(key);
-  return found == items.end() ? nullptr : &found->second.value();
+  return found == items.end() || found->second.withheld() ? nullptr : &found->second.value();
 }
 
 absl::StatusOr<std::unique_ptr<ConfigFollower>> ConfigFollower::Start(Client& client,
@@ -101,6 +101,7 @@ v1::WatchConfigRequest ConfigFollower::Watch() const {
   watch.set_namespace_(options_.name_space);
   *watch.mutable_client() = options_.client;
   watch.set_client_name(options_.client_name);
+  watch.set_withhold_secrets(options_.withhold_secrets);
   return watch;
 }
 

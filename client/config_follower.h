@@ -58,7 +58,7 @@ struct Configuration {
   int64_t revision = 0;
   std::map<std::string, v1::ConfigItem> items;  // by key
 
-  // Null: there is no such item.
+  // Null: there is no such item, or its value is withheld.
   const std::string* Find(const std::string& key) const;
 };
 
@@ -77,6 +77,9 @@ struct ConfigFollowerOptions {
   // If set, a refused watch is tried again every 1 to 30 s, so that it recovers once it has a login and the
   // right. The function gets each new refusal, and OK after the recovery. If unset, a refusal ends the watch.
   std::function<void(const absl::Status&)> on_watch_status = nullptr;
+  // Secrets come without their values, and with ConfigItem::withheld. Otherwise a configuration with a secret
+  // needs the right `config reveal`.
+  bool withhold_secrets = false;
 };
 
 class ConfigFollower {

@@ -19,8 +19,8 @@ add_library(cairn_protocols INTERFACE)
 target_link_libraries(cairn_protocols INTERFACE ${hot} ${cold})
 # A whole member except for its list of protocols, so that a test can link it with another list.
 cairn_library(cairn_member
-  SOURCES access_control.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc server.cc
-          server_in_set.cc systemd.cc
+  SOURCES access_control.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc secret_key_file.cc
+          server.cc server_in_set.cc systemd.cc
   LINK cairn_member_set cairn_node ${hot} cairn_rpc cairn_transport cairn_loop cairn_watch cairn_storage cairn_mvcc cairn_raft cairn_http
        cairn_registry cairn_config cairn_guard cairn_messages cairn_net
        cairn_access_api ${cold} cairn_options cairn_joining cairn_prober)

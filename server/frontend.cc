@@ -29,8 +29,9 @@ RegistryOptions RegistryOptionsOf(const Options& options, const CheckTargets& ta
   return registry;
 }
 
-ConfigOptions ConfigOptionsOf(Logger& log) {
+ConfigOptions ConfigOptionsOf(const SecretKeysInUse& secret_keys, Logger& log) {
   ConfigOptions config;
+  config.secret_keys = &secret_keys;
   config.on_deleted = [&log](const ConfigDeleted& deleted) {
     log.Info("a configuration was deleted",
              {{"namespace", deleted.name_space}, {"release", deleted.release}, {"author", deleted.author}});
@@ -46,7 +47,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
       check_targets_(CheckTargetsOf(options)),
       registry_(member.kernel, member.queries,
                 RegistryOptionsOf(options, check_targets_, member.kernel, member.random)),
-      config_(member.kernel, member.queries, ConfigOptionsOf(member.log)),
+      config_(member.kernel, member.queries, ConfigOptionsOf(member.secret_keys, member.log)),
       prober_(member.loop, check_targets_),
       health_checks_({.floor_percent = options.health_floor_percent,
                       .floor_is_explicit = options.health_floor_is_explicit},

@@ -27,6 +27,7 @@ class Frontend {
     MemberQueries& queries;
     Upgrades& upgrades;
     const MemberTls& tls;
+    const SecretKeysInUse& secret_keys;
     const SyncStats& syncs;
     Logger& log;
     std::function<void(MetricFamilies*)> add_metrics;  // of the member's other parts

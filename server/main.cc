@@ -95,7 +95,7 @@ void ReloadOnHangup(boost::asio::posix::stream_descriptor& hangups, Server& serv
                        if (error) return;
                        signalfd_siginfo received;
                        while (read(hangups.native_handle(), &received, sizeof received) > 0)
-                         server.ReloadTls();
+                         server.ReloadKeys();
                        ReloadOnHangup(hangups, server);
                      });
 }

@@ -66,6 +66,7 @@ absl::Status Server::Start(OnEnd on_end, SetStart start) {
   // This check comes first, because --auto-tls writes into the data directory.
   if (absl::Status status = CheckForEtcdData(options_); !status.ok()) return status;
   if (absl::Status status = tls_.Open(loop_.io(), options_.security, log_); !status.ok()) return status;
+  if (absl::Status status = secret_keys_.Open(options_.security.secret_key_file); !status.ok()) return status;
   if (options_.member_set) return StartInSet(start);
   if (absl::Status status = FindIdentity(); !status.ok()) return status;
   if (joining_ != nullptr || srv_search_ != nullptr) return absl::OkStatus();
@@ -418,7 +419,7 @@ absl::Status Server::OpenFrontend() {
   };
   frontend_ = std::make_unique<Frontend>(
       options_, Frontend::Dependencies{loop_, random_, *node_, node_->queries(), node_->upgrades(), tls_,
-                                       syncs_, log_, add_metrics});
+                                       secret_keys_.in_use(), syncs_, log_, add_metrics});
   return frontend_->Open();
 }
 

@@ -24,6 +24,7 @@
 #include "server/loop/memory_trimmer.h"
 #include "server/member_mdns.h"
 #include "server/member_tls.h"
+#include "server/secret_key_file.h"
 #include "server/settings/options.h"
 #include "server/srv_search.h"
 #include "server/telemetry/log.h"
@@ -58,8 +59,11 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   // Orderly: hands leadership over, sends clients to other members, answers what waits, closes.
   void Stop();
 
-  // Looks at the TLS files now.
-  void ReloadTls() { tls_.Reload(); }
+  // Looks at the TLS files and at the keys for secrets now.
+  void ReloadKeys() {
+    tls_.Reload();
+    secret_keys_.Reload();
+  }
 
  private:
   // For those that are to join.
@@ -129,6 +133,7 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   Logger& log_;
   OnEnd on_end_;
   MemberTls tls_;
+  SecretKeyFile secret_keys_{loop_, log_};
   // Who this member is. Then whom else the flags or the cluster named.
   storage::Identity identity_;
   std::vector<MemberInfo> known_members_;

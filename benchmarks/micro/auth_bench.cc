@@ -31,6 +31,7 @@ class NoLeases final : public storage::StoreFacts {
  public:
   std::string_view CreatorOfSession(std::string_view /*session*/) const override { return {}; }
   bool knows_grants() const override { return true; }
+  bool knows_secrets() const override { return true; }
   bool AllKeysOfSession(std::string_view, absl::FunctionRef<bool(std::string_view)>) const override {
     return true;
   }

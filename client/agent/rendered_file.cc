@@ -12,6 +12,8 @@
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -168,14 +170,30 @@ void RenderedFile::Recognise(const std::string& snapshot_file) {
     return;
   }
   const absl::StatusOr<std::string> text = template_.Render(config_.name_space, *known);
-  if (!text.ok() || !IsInPlace(*text)) return;
+  if (!text.ok() || !IsInPlace(*text, ModeOf(*text, *known, {}))) return;
   std::lock_guard lock(mutex_);
   release_ = known->release;
   status_ = absl::OkStatus();
 }
 
-bool RenderedFile::IsInPlace(const std::string& text) const {
-  return HasMode(config_.target, config_.mode) && TextOf(config_.target) == text;
+// The text has a secret if other values of the secrets change it. This also finds an escaped secret.
+std::optional<mode_t> RenderedFile::ModeOf(const std::string& text,
+                                           const client::Configuration& configuration,
+                                           const ServiceLists& lists) const {
+  const auto is_secret = [](const auto& entry) { return entry.second.secret(); };
+  if (std::ranges::none_of(configuration.items, is_secret)) return config_.mode;
+  client::Configuration without_secrets = configuration;
+  for (auto& [key, item] : without_secrets.items) {
+    if (item.secret()) item.clear_value();
+  }
+  const absl::StatusOr<std::string> other = template_.Render(config_.name_space, without_secrets, lists);
+  if (other.ok() && *other == text) return config_.mode;
+  // A service may read its file through the group, so an explicit mode loses only the bits for others.
+  return config_.mode.value_or(0600) & ~mode_t{S_IRWXO};
+}
+
+bool RenderedFile::IsInPlace(const std::string& text, std::optional<mode_t> mode) const {
+  return HasMode(config_.target, mode) && TextOf(config_.target) == text;
 }
 
 RenderedFile::~RenderedFile() {
@@ -271,15 +289,17 @@ absl::Status RenderedFile::Install(const client::Configuration& configuration, c
   if (absl::Status left = FileSwap::TakeBackInterrupted(config_.target).status(); !left.ok()) return left;
   const absl::StatusOr<std::string> text = template_.Render(config_.name_space, configuration, lists);
   if (!text.ok()) return text.status();
-  if (IsInPlace(*text)) return absl::OkStatus();
-  return Replace(*text);
+  const std::optional<mode_t> mode = ModeOf(*text, configuration, lists);
+  if (IsInPlace(*text, mode)) return absl::OkStatus();
+  return Replace(*text, mode, configuration);
 }
 
-absl::Status RenderedFile::Replace(const std::string& text) {
-  absl::StatusOr<FileSwap> swap = FileSwap::Prepare(config_.target, text, config_.mode);
+absl::Status RenderedFile::Replace(const std::string& text, std::optional<mode_t> mode,
+                                   const client::Configuration& configuration) {
+  absl::StatusOr<FileSwap> swap = FileSwap::Prepare(config_.target, text, mode);
   if (!swap.ok()) return swap.status();
   if (!config_.check.empty()) {
-    if (absl::Status checked = RunCheck(swap->new_path()); !checked.ok()) return checked;
+    if (absl::Status checked = RunCheck(swap->new_path(), configuration); !checked.ok()) return checked;
   }
   if (absl::Status committed = swap->Commit(); !committed.ok()) return committed;
   if (config_.reload.empty()) return swap->Finish();
@@ -294,11 +314,17 @@ absl::Status RenderedFile::Replace(const std::string& text) {
   return reloaded;
 }
 
-absl::Status RenderedFile::RunCheck(const std::string& new_path) {
+absl::Status RenderedFile::RunCheck(const std::string& new_path, const client::Configuration& configuration) {
   std::vector<std::string> words = config_.check;
   for (std::string& word : words) absl::StrReplaceAll({{"{}", new_path}}, &word);
   const CommandResult result =
       RunToEnd(std::move(words), config_.check_timeout, Command::Output::kKept, stop_.get_token());
+  for (const auto& [key, item] : configuration.items) {
+    const absl::string_view value = absl::StripAsciiWhitespace(item.value());
+    if (item.secret() && !value.empty() && absl::StrContains(result.output, value))
+      return StatusOf("check", result,
+                      "its output is withheld, because it quotes the secret " + client::Printable(key));
+  }
   return StatusOf("check", result, FirstLine(result.output));
 }
 

@@ -17,6 +17,7 @@
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -58,7 +59,10 @@ class RenderedFile {
   void ApplySnapshot(const std::string& snapshot_file);
   // Before the cluster has answered: the file there may be what an earlier agent made of the snapshot.
   void Recognise(const std::string& snapshot_file);
-  bool IsInPlace(const std::string& text) const;
+  // Returns the mode for `text`, which was rendered from the other arguments. Unset: that of the file there.
+  std::optional<mode_t> ModeOf(const std::string& text, const client::Configuration& configuration,
+                               const ServiceLists& lists) const;
+  bool IsInPlace(const std::string& text, std::optional<mode_t> mode) const;
   absl::Status Apply(const client::Configuration& configuration);
   void FollowInstances();
   // Installs the file, and logs and records the result.
@@ -67,8 +71,9 @@ class RenderedFile {
   // Returns the first listed service whose instances have not arrived, or nullptr.
   const WatchConfig* AwaitedService() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Install(const client::Configuration& configuration, const ServiceLists& lists);
-  absl::Status Replace(const std::string& text);
-  absl::Status RunCheck(const std::string& new_path);
+  absl::Status Replace(const std::string& text, std::optional<mode_t> mode,
+                       const client::Configuration& configuration);
+  absl::Status RunCheck(const std::string& new_path, const client::Configuration& configuration);
   absl::Status RunReload();
 
   AgentLog& log_;

@@ -19,7 +19,7 @@ cairn_library(cairn_cli COLD
           upgrade/upgrade_finish.cc upgrade/upgrade_status.cc upgrade/upgrade_view.cc upgrade/upgrade_wait.cc
           keys/watch_command.cc backup/backup_command.cc backup/backup_run.cc backup/copy_log.cc backup/keep_bases.cc
           backup/log_call.cc backup/send_reports.cc config/large_edits.cc config/spring_import.cc doctor/xds_findings.cc
-          cluster/shrink_command.cc
+          cluster/shrink_command.cc config/config_reencrypt.cc doctor/config_findings.cc
   LINK cairn_cli_files cairn_doctor cairn_offline OpenSSL::Crypto)
 
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.

@@ -8,12 +8,10 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "client/gossip/limits.h"
 #include "common/check.h"
+#include "common/key_lines.h"
 
 namespace cairn::gossip {
 namespace {
@@ -87,26 +85,7 @@ bool Decrypt(const Key& subkey, std::string_view datagram, std::string_view rece
 std::string GenerateKey() { return absl::Base64Escape(RandomBytes(Key().size())); }
 
 absl::StatusOr<std::vector<Key>> ParseKeys(std::string_view text) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  std::vector<Key> keys;
-  int number = 0;
-  for (absl::string_view line : absl::StrSplit(absl::string_view(text.data(), text.size()), '\n')) {
-    ++number;
-    line = absl::StripAsciiWhitespace(line);
-    if (line.empty() || line.front() == '#') continue;
-    std::string bytes;
-    if (!absl::Base64Unescape(line, &bytes) || bytes.size() != Key().size()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat("line ", number, " is not 32 bytes in base64: `cairn gossip keygen` prints a key"));
-    }
-    std::ranges::copy(bytes, keys.emplace_back().begin());
-  }
-  if (keys.empty()) return absl::InvalidArgumentError("it holds no key: `cairn gossip keygen` prints one");
-  if (keys.size() > kMostKeys) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("it holds more than ", kMostKeys, " keys: remove the oldest"));
-  }
-  return keys;
+  return ParseKeyLines(text, kMostKeys, "cairn gossip keygen");
 }
 
 std::string FingerprintOf(const Key& key) {

@@ -36,10 +36,11 @@ absl::StatusOr<v1::KeyPermission> KeysAskedFor(const CanArguments& arguments) {
 
 absl::StatusOr<v1::Grant> GrantAskedFor(const CanArguments& arguments) {
   const std::map<std::string, std::vector<std::string>> short_forms = {
-      {"register", {"service", "write"}},  {"discover", {"service", "read"}},
-      {"draft", {"config", "draft"}},      {"publish", {"config", "publish"}},
-      {"rollout", {"config", "rollout"}},  {"approve", {"config", "approve"}},
-      {"operate", {"cluster", "operate"}}, {"backup", {"cluster", "backup"}}};
+      {"register", {"service", "write"}}, {"discover", {"service", "read"}},
+      {"draft", {"config", "draft"}},     {"publish", {"config", "publish"}},
+      {"rollout", {"config", "rollout"}}, {"approve", {"config", "approve"}},
+      {"reveal", {"config", "reveal"}},   {"operate", {"cluster", "operate"}},
+      {"backup", {"cluster", "backup"}}};
   const auto form = short_forms.find(arguments.action);
   const bool is_short = form != short_forms.end();
   if (!is_short && arguments.action != "service" && arguments.action != "config" &&
@@ -117,7 +118,7 @@ void AddAuthCanCommand(CLI::App& auth, Action* action) {
       "Actions and their targets:\n"
       "  get|put KEY\n"
       "  register|discover SERVICE\n"
-      "  draft|publish|rollout|approve CONFIGURATION\n"
+      "  draft|publish|rollout|approve|reveal CONFIGURATION\n"
       "  operate, backup\n"
       "  service read|write SERVICE, config ACTION CONFIGURATION, cluster ACTION\n"
       "  zookeeper read|write PATH (the node's own ACL also applies)\n\n"

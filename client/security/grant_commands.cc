@@ -132,9 +132,9 @@ void AddGrantCommands(CLI::App& role, Action* action) {
   };
   add("grant", "Give a role a right on services, configurations, ZooKeeper nodes or the cluster",
       RunRoleGrant,
-      "Kinds and their actions. Each action includes read:\n"
+      "Kinds and their actions. Each action but reveal includes read:\n"
       "  service    read, write\n"
-      "  config     read, draft, publish, rollout, approve\n"
+      "  config     read, draft, publish, rollout, approve, reveal (the values of secrets)\n"
       "  zookeeper  read, write\n"
       "  cluster    read, operate, backup (operate and backup give access to all data)\n\n"
       "Examples:\n"

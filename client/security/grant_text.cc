@@ -28,7 +28,7 @@ std::string ActionWord(const v1::Grant& grant) {
 absl::StatusOr<v1::Grant> GrantOfWords(const std::string& kind, const std::string& action) {
   const std::map<std::string, std::vector<std::string>> actions_of_kind = {
       {"service", {"read", "write"}},
-      {"config", {"read", "draft", "publish", "rollout", "approve"}},
+      {"config", {"read", "draft", "publish", "rollout", "approve", "reveal"}},
       {"zookeeper", {"read", "write"}},
       {"cluster", {"read", "operate", "backup"}}};
   const auto actions = actions_of_kind.find(kind);

@@ -55,6 +55,8 @@ class Examination {
     Upgrade();
     Clocks();
     LeaderSettings();
+    SecretKeys();
+    RejectedReleases();
     Connections();
     Lag();
     Integrity();
@@ -387,6 +389,43 @@ class Examination {
                  "only the leader's settings act, so give all members the same --auto-compaction-retention, "
                  "--listen-zookeeper-urls and --zookeeper-services-path");
     }
+  }
+
+  void SecretKeys() {
+    std::map<std::vector<uint64_t>, std::vector<std::string>> names;  // by their keys
+    std::set<std::set<uint64_t>> sets;
+    for (const MemberFacts& member : facts_.members) {
+      if (!member.diagnosis.has_value()) continue;
+      const auto& keys = member.diagnosis->secret_keys();
+      names[{keys.begin(), keys.end()}].push_back(NameOf(member.member));
+      sets.emplace(keys.begin(), keys.end());
+    }
+    if (names.size() < 2) return;
+    std::vector<std::string> parts;
+    parts.reserve(names.size());
+    for (const auto& [keys, who] : names) {
+      const std::string ids =
+          absl::StrJoin(keys, " and ", [](std::string* out, uint64_t id) { out->append(FormatId(id)); });
+      parts.push_back(absl::StrCat(keys.empty() ? "none" : ids, " on ", absl::StrJoin(who, ", ")));
+    }
+    const bool only_order = sets.size() == 1;
+    Add(only_order ? Finding::NOTE : Finding::WARNING, "secrets", 0,
+        absl::StrCat("the keys for secrets differ", only_order ? " in their order: " : ": ",
+                     absl::StrJoin(parts, "; ")),
+        "give all members the same --secret-key-file");
+  }
+
+  // The caller may have no right on configurations, so this finding names none.
+  void RejectedReleases() {
+    uint64_t clients = 0;
+    for (const MemberFacts& member : facts_.members) {
+      if (member.diagnosis.has_value()) clients += member.diagnosis->rejecting_clients();
+    }
+    if (clients == 0) return;
+    Add(Finding::WARNING, "config", 0,
+        absl::StrCat(clients, clients == 1 ? " client rejects" : " clients reject",
+                     " the current release of a configuration"),
+        "cairn config list shows the configurations, and cairn config describe shows the reasons");
   }
 
   void Connections() {

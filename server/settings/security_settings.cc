@@ -185,6 +185,7 @@ void ReadSecurity(Converter* in, StartRequest* request) {
   }
   ReadLogins(in, request);
   ReadAudit(in, &security);
+  security.secret_key_file = in->Text("secret-key-file");
   security.cors = ListSetting(*in, "cors");
   security.host_whitelist = ListSetting(*in, "host-whitelist");
 }

@@ -157,6 +157,9 @@ constexpr Setting kSettings[] = {
      "simple, or etcd's jwt,OPTIONS, of which only ttl counts: cairn always uses its own tokens"},
     {"auth-token-ttl", kSecurity, "COUNT", "300", "Seconds for which an unused session token stays valid"},
     {"bcrypt-cost", kSecurity, "COUNT", "10", "Cost of new password hashes, from 4 to 31"},
+    {"secret-key-file", kSecurity, "FILE", "",
+     "Keys for secrets in configurations, the same on all members: one a line, from openssl rand -base64 32; "
+     "the first encrypts"},
     {"audit-log", kSecurity, "WHERE", "log",
      "off; log: failed logins, refusals and changes of rights or members; or a file, which also gets every "
      "write"},

@@ -36,6 +36,9 @@ class Decision {
         return AllowsSession(need.kind, need.key);
       case Need::Kind::kAnyKey:
         return Has([](const MergedRights& rights) { return !rights.read.empty() || !rights.write.empty(); });
+      case Need::Kind::kContinuousBackup:
+        if (!facts_.knows_secrets()) return ByAnonymous(table_.is_open());
+        [[fallthrough]];
       case Need::Kind::kGrant:
         return Has([&](const MergedRights& rights) {
           return rights.grants->Allows(need.right, need.key, need.range_end);

@@ -33,6 +33,8 @@ class StoreFacts {
 
   // True from feature level kGrants on.
   virtual bool knows_grants() const = 0;
+  // True from feature level kSecrets on.
+  virtual bool knows_secrets() const = 0;
 
   // True if `test` accepts each key of etcd's space that the lease holds. The order of the keys is arbitrary.
   virtual bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const = 0;

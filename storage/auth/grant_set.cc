@@ -11,17 +11,41 @@ namespace {
 
 constexpr size_t kMaxGrantNameBytes = 1024;
 
-// The right that each right of the same kind includes.
-internal::Right ReadRightOf(internal::Right right) {
-  if (right <= internal::SERVICE_WRITE) return internal::SERVICE_READ;
-  if (right <= internal::CONFIG_APPROVE) return internal::CONFIG_READ;
-  return right <= internal::CLUSTER_BACKUP ? internal::CLUSTER_READ : internal::ZOOKEEPER_READ;
+// Returns the read right that has the same kind of subject, or RIGHT_UNSPECIFIED for an unknown right.
+internal::Right KindOf(internal::Right right) {
+  switch (right) {
+    case internal::SERVICE_READ:
+    case internal::SERVICE_WRITE:
+      return internal::SERVICE_READ;
+    case internal::CONFIG_READ:
+    case internal::CONFIG_DRAFT:
+    case internal::CONFIG_PUBLISH:
+    case internal::CONFIG_ROLLOUT:
+    case internal::CONFIG_APPROVE:
+    case internal::CONFIG_REVEAL:
+      return internal::CONFIG_READ;
+    case internal::CLUSTER_READ:
+    case internal::CLUSTER_OPERATE:
+    case internal::CLUSTER_BACKUP:
+      return internal::CLUSTER_READ;
+    case internal::ZOOKEEPER_READ:
+    case internal::ZOOKEEPER_WRITE:
+      return internal::ZOOKEEPER_READ;
+    default:
+      return internal::RIGHT_UNSPECIFIED;
+  }
+}
+
+// Returns one bit for each right that a grant gives. A service that inherits a secret needs `config reveal`
+// on the parent, and should not get the parent's history with it.
+uint32_t RightsGivenBy(internal::Right right) {
+  return right == internal::CONFIG_REVEAL ? 1U << right : 1U << right | 1U << KindOf(right);
 }
 
 // A prefix grant covers each subject that begins with the grant's own subject. The separators keep
 // `acme/prod` from covering `acme/production`.
 std::string SubjectOf(internal::Right right, std::string_view name_space, std::string_view name) {
-  const internal::Right kind = ReadRightOf(right);
+  const internal::Right kind = KindOf(right);
   std::string subject(1, static_cast<char>(kind));
   if (name_space.empty() || (kind == internal::ZOOKEEPER_READ && name_space == "/")) return subject;
   subject.append(name_space).push_back(kind == internal::SERVICE_READ ? '\0' : '/');
@@ -42,11 +66,11 @@ bool IsConfigScope(const std::string& path, bool prefix) {
 }  // namespace
 
 bool IsValidGrant(const internal::GrantRecord& grant) {
-  if (grant.right() < internal::SERVICE_READ || grant.right() > internal::ZOOKEEPER_WRITE) return false;
+  if (KindOf(grant.right()) == internal::RIGHT_UNSPECIFIED) return false;
   if (!IsGrantName(grant.namespace_()) || !IsGrantName(grant.name())) return false;
   const bool has_namespace = !grant.namespace_().empty();
   const bool has_name = !grant.name().empty();
-  switch (ReadRightOf(grant.right())) {
+  switch (KindOf(grant.right())) {
     case internal::SERVICE_READ:
       return grant.prefix() ? has_namespace || !has_name : has_namespace && has_name;
     case internal::CONFIG_READ:
@@ -64,7 +88,7 @@ GrantSet::GrantSet() {
 }
 
 void GrantSet::Add(const internal::GrantRecord& grant) {
-  const uint32_t rights = 1U << grant.right() | 1U << ReadRightOf(grant.right());
+  const uint32_t rights = RightsGivenBy(grant.right());
   const std::string subject = SubjectOf(grant.right(), grant.namespace_(), grant.name());
   all_rights_ |= rights;
   (grant.prefix() ? prefixes_ : exact_)[subject] |= rights;

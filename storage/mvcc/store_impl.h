@@ -116,6 +116,7 @@ class StoreImpl : public Store {
                         absl::FunctionRef<bool(std::string_view key)> test) const override;
   std::string_view CreatorOfSession(std::string_view session) const override;
   bool knows_grants() const override { return level() >= Level::kGrants; }
+  bool knows_secrets() const override { return level() >= Level::kSecrets; }
 
   BackgroundWork DoBackgroundWork(absl::Duration budget) override;
   void Flush() override { flusher_.Start(); }

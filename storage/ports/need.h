@@ -29,6 +29,7 @@ struct Need {
     kLogin,
     kEverything,              // role `root`, or the grant `everything`
     kEverythingBeforeGrants,  // the same below feature level kGrants, and nothing from that level on
+    kContinuousBackup,        // kEverything below feature level kSecrets, and `right` from that level on
     kRoot,
     kUserOrRoot,  // `key` is the user's name
     kRoleOrRoot,  // `key` is the role's name

@@ -141,3 +141,44 @@ def test_html_in_a_configuration_and_its_aborted_rollout_is_shown_as_text(consol
     console.act("Abort", {"Reason": HTML}, confirm=name)
     console.expect("is aborted", f"Reason: {HTML}")
     assert calls.items(name) == {HTML: HTML}
+
+
+def test_a_secret_is_masked_until_it_is_asked_for(console, calls):
+    name = "secret/prod/shop"
+    console.open("configs")
+    fields = {"Configuration": name, "Key": "password", "Value": "planted-1", "Store it as a secret": True}
+    assert "planted" not in console.act("New configuration", fields)
+    console.expect("its values are not shown", "The draft can be published.")
+    console.act("Publish")
+    console.click("password")
+    console.expect("(secret)", within="aside")
+    assert "planted" not in console.driver.page_source
+    console.click("Reveal")
+    console.expect("planted-1", within="aside")
+    console.click("Mask")
+    console.expect_gone("planted-1")
+
+    command = console.act("Edit", {"New value": "planted-2"})
+    assert command == f"cairn config set {name} password --secret --format text --draft draft"
+    console.act("Publish")
+    console.expect("Release 2 current")
+    assert "planted" not in console.driver.page_source
+    assert calls.items(name) == {"password": "planted-2"}
+
+
+def test_a_rejected_release_and_a_failing_service_show(console, calls, watch):
+    name = "rejected/prod/shop"
+    calls.publish(name, {"workers": "many"})
+    calls.register({"service": "a-failing-one", "id": "1", "state": "INSTANCE_STATE_CRITICAL"})
+    for client in ("web-1", "web-2"):
+        watch("config", namespace=name, id=client)
+    assert report(calls, name, "web-1")
+    assert report(calls, name, "web-2", rejected=True, reason=HTML)
+    console.open("config", namespace=name)
+    console.expect("rejected by 1", HTML, "web-2", "Release 1 current, rejected", "Running\n1\nRejecting\n1")
+    console.open("configs", prefix="rejected/")
+    console.expect("rejected by 1")
+    console.open("overview")
+    console.expect("rejected by clients", name, "failing", "a-failing-one", "the current release of a configuration")
+    calls.publish(name, {"workers": "2"})
+    console.expect_gone(name)

@@ -45,7 +45,10 @@ CARRIED_AS_BYTES = {
 GATED_BY_A_SERVICE = {
     "cairn.v1.Check.address": 3,
     "cairn.v1.Check.tls_server_name": 3,
+    "cairn.v1.ConfigItem.ciphertext": 10,
     "cairn.v1.ConfigItem.literal_dots": 3,
+    "cairn.v1.ConfigItem.secret": 10,
+    "cairn.v1.ConfigItem.withheld": 10,
     "cairn.v1.HttpCheck.body": 3,
     "cairn.v1.HttpCheck.disable_redirects": 3,
     "cairn.v1.HttpCheck.headers": 3,

@@ -148,6 +148,7 @@ class DifferingStore final : public storage::Store {
     return real_.CreatorOfSession(session);
   }
   bool knows_grants() const override { return real_.knows_grants(); }
+  bool knows_secrets() const override { return real_.knows_secrets(); }
   const storage::AuthTable& auth() const override { return real_.auth(); }
   std::vector<internal::MemberRecord> Members() const override { return real_.Members(); }
   const raft::Configuration& configuration() const override { return real_.configuration(); }

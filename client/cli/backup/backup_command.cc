@@ -123,8 +123,9 @@ void AddContinuousBackupCommands(CLI::App& app, Action* action) {
   CLI::App* run = backup->add_subcommand("run", "Copy every change into a folder, until ended");
   run->footer(
       "Saves a base, which is a backup of the whole store, and then the cluster's log once a second.\n"
-      "Continues where it stopped. Needs role root. List all members in --endpoints, so that the backup\n"
-      "outlives each of them. cairn snapshot status and cairn snapshot restore read the folder.\n\n"
+      "Continues where it stopped. Needs the right cluster backup. List all members in --endpoints, so that\n"
+      "the backup outlives each of them. cairn snapshot status and cairn snapshot restore read the "
+      "folder.\n\n"
       "Example:\n"
       "  cairn backup run /backup/cairn --keep 7d");
   run->add_option("folder", run_arguments->folder, "Where to keep the backup; created if missing")
@@ -141,7 +142,7 @@ void AddContinuousBackupCommands(CLI::App& app, Action* action) {
   auto end_arguments = std::make_shared<BackupEndArguments>();
   CLI::App* end = backup->add_subcommand("end", "Tell the cluster that a backup was stopped on purpose");
   end->footer(
-      "cairn doctor then no longer warns of the backup. The files stay. Needs role root.\n\n"
+      "cairn doctor then no longer warns of the backup. The files stay. Needs the right cluster backup.\n\n"
       "Examples:\n"
       "  cairn backup end /backup/cairn\n"
       "  cairn backup end 5f3c9a1e7b2d4c68      with the id that cairn doctor prints");

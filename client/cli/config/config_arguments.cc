@@ -59,6 +59,10 @@ void AddAuthor(CLI::App& command, std::string* author) {
 
 void AddYes(CLI::App& command, bool* yes) { command.add_flag("-y,--yes", *yes, "Do not ask"); }
 
+void AddReveal(CLI::App& command, bool* reveal) {
+  command.add_flag("--reveal", *reveal, "Show the values of secrets; needs the right config reveal");
+}
+
 void ConfigClientArguments::AddTo(CLI::App& command) {
   command.add_option("--id", id,
                      "What the client with this id gets; without an id: what those outside of a rollout get");
@@ -152,12 +156,14 @@ int FailPublication(Session& session, const PublicationArguments& arguments, con
     v1::GetDraftRequest request;
     request.set_namespace_(arguments.name_space);
     request.set_draft(draft);
+    request.set_withhold_secrets(true);
     if (const auto response = config.GetDraft(request); response.ok()) base = response->draft().base();
   }
   if (!base.has_value()) return code;
   v1::DiffReleasesRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_from(*base);
+  request.set_withhold_secrets(true);
   const auto response = config.Diff(request);
   if (!response.ok()) return code;  // that release is no longer kept
   if (session.json()) {
@@ -229,6 +235,7 @@ void AddConfigCommands(CLI::App& app, Action* action) {
   AddConfigReleases(*config, action);
   AddConfigRollout(*config, action);
   AddConfigFiles(*config, action);
+  AddConfigReencrypt(*config, action);
 }
 
 }  // namespace cairn::client

@@ -21,6 +21,8 @@ void AddConfigNamespace(CLI::App& command, std::string* name_space);
 // --author, by default CAIRN_AUTHOR or else the user's login name.
 void AddAuthor(CLI::App& command, std::string* author);
 void AddYes(CLI::App& command, bool* yes);
+// Without --reveal, a command asks the member to withhold all secrets.
+void AddReveal(CLI::App& command, bool* reveal);
 
 // Of which client the effective configuration is meant.
 struct ConfigClientArguments {
@@ -58,6 +60,7 @@ void FillIn(const PublicationArguments& arguments, Request* request) {
   request->set_force(arguments.force);
   request->set_abort_rollout(arguments.abort_rollout);
   request->set_dry_run(arguments.dry_run);
+  request->set_withhold_secrets(true);
   if (arguments.base.has_value()) request->set_base(*arguments.base);
 }
 
@@ -82,6 +85,7 @@ void AddConfigChanges(CLI::App& config, Action* action);   // set, remove, paren
 void AddConfigReleases(CLI::App& config, Action* action);  // draft, publish, rollback, retention, delete
 void AddConfigRollout(CLI::App& config, Action* action);   // rollout start, status, promote, abort, watch
 void AddConfigFiles(CLI::App& config, Action* action);     // import, export
+void AddConfigReencrypt(CLI::App& config, Action* action);
 
 }  // namespace cairn::client
 

@@ -29,7 +29,7 @@ constexpr size_t kSchemaBytes = 256 << 10;
 struct SetArguments {
   EditArguments edit;
   std::string key, value, file, format;
-  bool has_value = false, hide = false;
+  bool has_value = false, hide = false, secret = false, no_secret = false;
 };
 
 // The item as it is by now, in the draft if that is what is edited; an empty one when there is none of that
@@ -42,6 +42,7 @@ absl::StatusOr<v1::ConfigItem> ItemNow(Session& session, const SetArguments& arg
     request.set_namespace_(arguments.edit.publication.name_space);
     request.set_draft(arguments.edit.draft);
     request.set_items(true);
+    request.set_withhold_secrets(true);
     const auto response = config.GetDraft(request);
     if (!response.ok() && !absl::IsNotFound(response.status())) return response.status();
     has_draft = response.ok();
@@ -54,6 +55,7 @@ absl::StatusOr<v1::ConfigItem> ItemNow(Session& session, const SetArguments& arg
   v1::GetConfigRequest request;
   request.set_namespace_(arguments.edit.publication.name_space);
   request.add_keys(arguments.key);
+  request.set_withhold_secrets(true);
   const auto response = config.Get(request);
   if (!response.ok()) return response.status();
   // An item of the namespace itself that the draft has not is removed there.
@@ -65,28 +67,68 @@ v1::ConfigFormat FormatToSet(const SetArguments& arguments) {
   return arguments.format.empty() ? FormatOfFile(arguments.file) : ParseFormat(arguments.format);
 }
 
+// A member of an older build ignores the mark, and would store the value in clear.
+absl::Status CheckKnowsSecrets(Session& session, const std::string& name_space) {
+  v1::ListConfigsRequest request;
+  request.set_prefix(name_space);
+  request.set_limit(1);
+  const auto response = ConfigClient(session.client()).List(request);
+  if (!response.ok() || response->knows_secrets()) return response.status();
+  return absl::FailedPreconditionError(
+      "secrets need feature level 10: upgrade all members, then run cairn upgrade finish");
+}
+
+// echo and editors add a line's end, and some add a byte order mark. Neither belongs to a password.
+std::string AsPassword(std::string text) {
+  if (text.find('\n') < text.size() - 1) return text;
+  if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+  if (text.ends_with('\n')) text.resize(text.size() - (text.ends_with("\r\n") ? 2 : 1));
+  return text;
+}
+
+absl::StatusOr<std::string> ValueToSet(Session& session, const SetArguments& arguments) {
+  if (arguments.file.empty() && !arguments.secret) return arguments.value;
+  if (arguments.file.empty()) {
+    if (session.interactive())
+      return session.AskPassword(absl::StrCat("Value of ", Printable(arguments.key), ": "));
+    return absl::InvalidArgumentError(
+        "there is no terminal to ask for the secret: add --file FILE, or --file - for standard input");
+  }
+  absl::StatusOr<std::string> value = ReadInput(session, arguments.file, kItemValueBytes);
+  if (!value.ok()) return value;
+  // Many parsers refuse a byte order mark. Only text that is UTF-8 already is kept byte for byte.
+  const bool is_document = FormatToSet(arguments) > v1::CONFIG_FORMAT_TEXT;
+  const bool is_utf16 = value->starts_with("\xff\xfe") || value->starts_with("\xfe\xff");
+  if (is_document || is_utf16) *value = formats::ToUtf8(*value);
+  return value;
+}
+
 int Set(Session& session, const SetArguments& arguments) {
-  const int given =
-      (arguments.has_value ? 1 : 0) + (arguments.file.empty() ? 0 : 1) + (arguments.hide ? 1 : 0);
+  if (arguments.secret && arguments.has_value) {
+    return session.FailUsage(absl::InvalidArgumentError(
+        "a secret on the command line shows in the shell's history and in the list of processes: leave the "
+        "value out to be asked for it, or use --file"));
+  }
+  const int given = (arguments.has_value ? 1 : 0) + (arguments.file.empty() && !arguments.secret ? 0 : 1) +
+                    (arguments.hide ? 1 : 0);
   if (given != 1) {
     return session.FailUsage(absl::InvalidArgumentError(
         absl::StrCat("what is ", Printable(arguments.key),
                      " to be? Give one of them: a value (cairn config set NAMESPACE KEY VALUE), --file FILE "
-                     "(- for standard input) or --hide")));
+                     "(- for standard input), --secret or --hide")));
   }
   v1::ConfigEdit edit;
   v1::ConfigItem* item = edit.add_set();
   item->set_key(arguments.key);
   item->set_hidden(arguments.hide);
-  item->set_value(arguments.value);
-  if (!arguments.file.empty()) {
-    absl::StatusOr<std::string> value = ReadInput(session, arguments.file, kItemValueBytes);
-    if (!value.ok()) return session.FailUsage(value.status());
-    // Many parsers refuse a byte order mark. Only text that is UTF-8 already is kept byte for byte.
-    const bool is_document = FormatToSet(arguments) > v1::CONFIG_FORMAT_TEXT;
-    const bool is_utf16 = value->starts_with("\xff\xfe") || value->starts_with("\xfe\xff");
-    item->set_value(is_document || is_utf16 ? formats::ToUtf8(*value) : *std::move(value));
+  if (arguments.secret || arguments.no_secret) item->set_secret(arguments.secret);
+  if (arguments.secret) {
+    const absl::Status known = CheckKnowsSecrets(session, arguments.edit.publication.name_space);
+    if (!known.ok()) return session.Fail(known);
   }
+  absl::StatusOr<std::string> value = ValueToSet(session, arguments);
+  if (!value.ok()) return session.FailUsage(value.status());
+  item->set_value(*std::move(value));
   if (!IsUtf8(item->value())) {
     return session.FailUsage(
         absl::InvalidArgumentError("the value is no UTF-8: convert it first, as in iconv -f latin1 -t utf8"));
@@ -97,7 +139,12 @@ int Set(Session& session, const SetArguments& arguments) {
     if (!now.ok()) return session.Fail(now.status());
     item->set_format(now->hidden() || now->key().empty() ? v1::CONFIG_FORMAT_TEXT : now->format());
     *item->mutable_literal_dots() = now->literal_dots();
+    if (now->secret() && now->from().empty() && !item->has_secret()) item->set_secret(true);
   }
+  if (item->secret() && item->format() == v1::CONFIG_FORMAT_TEXT) item->set_value(AsPassword(item->value()));
+  // As when the command that should have written it has failed.
+  if (item->secret() && item->value().empty())
+    return session.FailUsage(absl::InvalidArgumentError("the secret is empty: give it a value"));
   return CarryOut(session, arguments.edit, std::move(edit));
 }
 
@@ -106,11 +153,12 @@ void AddSet(CLI::App& config, Action* action) {
   CLI::App* command = config.add_subcommand("set", "Set an item: a release of its own, or into a draft");
   command->footer(
       "The format is that of --format, or what the file's name ends with (.json, .yaml, .yml, .toml,\n"
-      ".properties), or what the item had, or text.\n\n"
+      ".properties), or what the item had, or text. An item that was a secret stays one.\n\n"
       "Examples:\n"
       "  cairn config set acme/prod/shop port 8080\n"
       "  cairn config set acme/prod/shop limits --file limits.json -m 'more for the sale'\n"
       "  generate | cairn config set acme/prod/shop routes --file - --format yaml\n"
+      "  cairn config set acme/prod/shop db.password --secret  asks for the value\n"
       "  cairn config set acme/prod/shop debug --hide          not there, though a parent has it\n"
       "  cairn config set acme/prod/shop port 8081 --dry-run\n"
       "  cairn config set acme/prod/shop port 8081 --draft next");
@@ -121,7 +169,16 @@ void AddSet(CLI::App& config, Action* action) {
   command->add_option("--file", arguments->file, "Read the value from this file; - is standard input");
   command->add_option("--format", arguments->format, "How the value is written, and what it is checked for")
       ->check(CLI::IsMember(FormatNames()));
-  command->add_flag("--hide", arguments->hide, "The item is not there, and hides what parents have");
+  CLI::Option* hide =
+      command->add_flag("--hide", arguments->hide, "The item is not there, and hides what parents have");
+  CLI::Option* secret = command
+                            ->add_flag("--secret", arguments->secret,
+                                       "Store the value encrypted; it comes from --file or a prompt")
+                            ->excludes(hide);
+  command
+      ->add_flag("--no-secret", arguments->no_secret,
+                 "Store the value in clear, although the item was a secret")
+      ->excludes(secret);
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, Set);
 }
@@ -243,6 +300,7 @@ int ShowSchema(Session& session, const SchemaArguments& arguments) {
   v1::GetReleaseRequest request;
   request.set_namespace_(arguments.edit.publication.name_space);
   request.set_number(arguments.release);
+  request.set_withhold_secrets(true);
   const auto response = ConfigClient(session.client()).GetRelease(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   const std::string& schema = response->release().schema();

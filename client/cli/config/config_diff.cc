@@ -110,9 +110,9 @@ class Printer {
   const bool colours_;
 };
 
-// "json", "hidden"
+// "json", "secret json", "hidden"
 std::string KindNameOf(const v1::ConfigItem& item) {
-  return item.hidden() ? "hidden" : FormatName(item.format());
+  return item.hidden() ? "hidden" : (item.secret() ? "secret " : "") + FormatName(item.format());
 }
 
 std::string TitleOf(const v1::ConfigItemChange& change) {
@@ -131,6 +131,8 @@ void PrintDiff(std::ostream& out, const v1::ConfigDiff& diff, bool colours) {
   Printer printer(out, colours);
   for (const v1::ConfigItemChange& change : diff.items()) {
     printer.Title(TitleOf(change));
+    // The last value in clear often is the secret's first value.
+    if (change.before().withheld() || change.after().withheld()) continue;
     const auto lines = [](bool there, const v1::ConfigItem& item) {
       return there && !item.hidden() ? LinesOf(item.value()) : std::vector<std::string_view>();
     };

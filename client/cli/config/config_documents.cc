@@ -311,7 +311,9 @@ ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat
     if (!had.hidden() && !item.hidden()) {
       if (format == FileFormat::kJson && IsSameInJson(had, item)) item.set_value(had.value());
       // The file cannot tell the format, or shows the value as a string.
-      if (!HasTypes(format) || had.value() == item.value()) item.set_format(had.format());
+      if (!HasTypes(format) || had.value() == item.value() ||
+          (had.withheld() && item.format() == v1::CONFIG_FORMAT_TEXT))
+        item.set_format(had.format());
     }
     const bool is_same_value =
         had.hidden() == item.hidden() &&

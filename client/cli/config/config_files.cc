@@ -58,10 +58,12 @@ ConfigItems ByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& item
   return by_key;
 }
 
-absl::StatusOr<Known> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number) {
+absl::StatusOr<Known> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number,
+                                  bool reveal = false) {
   v1::GetReleaseRequest request;
   request.set_namespace_(name_space);
   request.set_number(number);
+  request.set_withhold_secrets(!reveal);
   const auto response = config.GetRelease(request);
   if (response.ok()) {
     return Known{response->release().number(), ByKey(response->items()), ToJson(response->header()),
@@ -78,6 +80,7 @@ absl::StatusOr<Known> ReadDraft(ConfigClient& config, const std::string& name_sp
   request.set_namespace_(name_space);
   request.set_draft(draft);
   request.set_items(true);
+  request.set_withhold_secrets(true);
   const auto response = config.GetDraft(request);
   if (response.ok()) return Known{response->draft().base(), ByKey(response->items()), {}, {}};
   if (absl::IsNotFound(response.status())) return ReadRelease(config, name_space, 0);
@@ -120,7 +123,8 @@ v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
   }
   if (!arguments.replace) return edit;
   for (const auto& [key, item] : before) {
-    const bool can_be_said = HasTypes(format) || !item.hidden();
+    // An export leaves out secrets, so their absence from a file says nothing.
+    const bool can_be_said = (HasTypes(format) || !item.hidden()) && !item.secret();
     if (can_be_said && key.starts_with(prefix) && !read.contains(key.substr(prefix.size()))) {
       edit.add_remove(key);
     }
@@ -241,7 +245,7 @@ void AddImport(CLI::App& config, Action* action) {
       ->delimiter(',')
       ->allow_extra_args(false);
   command->add_flag("--replace", arguments->replace,
-                    "Also remove the items (with the prefix) that are not in the file");
+                    "Also remove the items (with the prefix) that are not in the file, except secrets");
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, Import);
 }
@@ -252,7 +256,7 @@ struct ExportArguments {
   std::string name_space, file, format, prefix;
   uint64_t release = 0;
   ConfigClientArguments client;
-  bool effective = false, env_names = false, yes = false;
+  bool effective = false, env_names = false, reveal = false, yes = false;
 };
 
 absl::StatusOr<Known> ReadEffective(ConfigClient& config, const ExportArguments& arguments,
@@ -260,6 +264,7 @@ absl::StatusOr<Known> ReadEffective(ConfigClient& config, const ExportArguments&
   v1::GetConfigRequest request;
   request.set_namespace_(arguments.name_space);
   *request.mutable_client() = client;
+  request.set_withhold_secrets(!arguments.reveal);
   const auto response = config.Get(request);
   if (!response.ok()) return response.status();
   return Known{response->release(), ByKey(response->items()), {}, {}};
@@ -284,7 +289,7 @@ absl::StatusOr<ConfigItems> WithEnvNames(const ConfigItems& items) {
 }
 
 int PrintExported(Session& session, const ExportArguments& arguments, uint64_t release,
-                  const std::string& format, const std::string& content) {
+                  const std::string& format, const std::string& content, FileReaders readers) {
   const bool to_file = !arguments.file.empty() && arguments.file != "-";
   if (to_file) {
     if (access(arguments.file.c_str(), F_OK) == 0) {
@@ -292,7 +297,7 @@ int PrintExported(Session& session, const ExportArguments& arguments, uint64_t r
           session.Confirm(absl::StrCat(arguments.file, " exists and will be replaced"), arguments.yes);
       if (!confirmed.ok()) return session.Fail(confirmed);
     }
-    if (absl::Status written = ReplaceFile(arguments.file, content); !written.ok())
+    if (absl::Status written = ReplaceFile(arguments.file, content, readers); !written.ok())
       return session.Fail(written);
   }
   if (session.json()) {
@@ -325,9 +330,9 @@ int Export(Session& session, const ExportArguments& arguments) {
   const absl::StatusOr<v1::ConfigClientIdentity> client = arguments.client.Parse();
   if (!client.ok()) return session.FailUsage(client.status());
   ConfigClient config(session.client());
-  absl::StatusOr<Known> known = arguments.effective
-                                    ? ReadEffective(config, arguments, *client)
-                                    : ReadRelease(config, arguments.name_space, arguments.release);
+  absl::StatusOr<Known> known =
+      arguments.effective ? ReadEffective(config, arguments, *client)
+                          : ReadRelease(config, arguments.name_space, arguments.release, arguments.reveal);
   if (!known.ok()) return session.FailOrNo(known.status());
   if (known->release == 0) {
     return session.FailOrNo(
@@ -335,11 +340,15 @@ int Export(Session& session, const ExportArguments& arguments) {
                                          ": see cairn config list for those that there are")));
   }
   ConfigItems items;
-  std::vector<std::string> left_out;
+  std::vector<std::string> left_out, withheld;
+  FileReaders readers = FileReaders::kAsBefore;
   for (auto& [key, item] : WithoutPrefix(known->items, arguments.prefix)) {
-    if (item.hidden() && !HasTypes(*format)) {
+    if (item.withheld()) {
+      withheld.push_back(item.key());
+    } else if (item.hidden() && !HasTypes(*format)) {
       left_out.push_back(item.key());
     } else {
+      if (item.secret()) readers = FileReaders::kOwner;
       items.emplace(key, std::move(item));
     }
   }
@@ -357,9 +366,13 @@ int Export(Session& session, const ExportArguments& arguments) {
     session.Note(absl::StrCat("without what is hidden, which this format cannot say: ",
                               Printable(absl::StrJoin(left_out, " "))));
   }
+  if (!withheld.empty()) {
+    session.Note(absl::StrCat("these secrets are left out unless you add --reveal: ",
+                              Printable(absl::StrJoin(withheld, " "))));
+  }
   const auto names = FileFormatNames();
   return PrintExported(session, arguments, known->release, names[static_cast<size_t>(*format)],
-                       WriteDocument(items, *format));
+                       WriteDocument(items, *format), readers);
 }
 
 void AddExport(CLI::App& config, Action* action) {
@@ -388,6 +401,7 @@ void AddExport(CLI::App& config, Action* action) {
   arguments->client.AddTo(*command);
   for (const char* option : {"--id", "--label", "--zone"}) command->get_option(option)->needs("--effective");
   command->add_flag("--env-names", arguments->env_names, "Keys as variables are called: db.host as DB_HOST");
+  AddReveal(*command, &arguments->reveal);
   AddYes(*command, &arguments->yes);
   Runs(command, action, arguments, Export);
 }

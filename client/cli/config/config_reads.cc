@@ -30,7 +30,7 @@ struct ConfigGetArguments {
   std::string prefix, max_age;
   ConfigClientArguments client;
   uint64_t release = 0;
-  bool own = false, value_only = false, stale = false;
+  bool own = false, value_only = false, stale = false, reveal = false;
 };
 
 bool IsAsked(const ConfigGetArguments& arguments, const v1::ConfigItem& item) {
@@ -45,6 +45,11 @@ int PrintGot(Session& session, const ConfigGetArguments& arguments, Json json,
     json["items"] = ConfigListToJson(items);
     session.PrintJson(json);
   } else if (arguments.value_only) {
+    // A script must not take a mask for the password.
+    if (const auto secret = std::ranges::find_if(items, &v1::ConfigItem::withheld); secret != items.end()) {
+      return session.Fail(absl::FailedPreconditionError(
+          absl::StrCat(Printable(secret->key()), " is a secret: add --reveal to print its value")));
+    }
     for (const v1::ConfigItem& item : items) session.out() << item.value() << '\n';
   } else if (!items.empty()) {
     PrintItems(session.out(), items);
@@ -59,6 +64,7 @@ int GetOwn(Session& session, const ConfigGetArguments& arguments, const v1::Read
   v1::GetReleaseRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_number(arguments.release);
+  request.set_withhold_secrets(!arguments.reveal);
   *request.mutable_read() = read;
   const auto response = ConfigClient(session.client()).GetRelease(request);
   if (!response.ok()) return session.FailOrNo(response.status());
@@ -86,6 +92,7 @@ int GetConfig(Session& session, const ConfigGetArguments& arguments) {
   v1::GetConfigRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_prefix(arguments.prefix);
+  request.set_withhold_secrets(!arguments.reveal);
   absl::StatusOr<v1::ConfigClientIdentity> client = arguments.client.Parse();
   if (!client.ok()) return session.FailUsage(client.status());
   *request.mutable_client() = *std::move(client);
@@ -118,6 +125,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
       "  cairn config get acme/prod/shop\n"
       "  cairn config get acme/prod/shop port --value-only\n"
       "  cairn config get acme/prod/shop --prefix db.\n"
+      "  cairn config get acme/prod/shop db.password --reveal --value-only\n"
       "  cairn config get acme/prod/shop --id web-1 --label canary=yes      what a rollout gives that "
       "client\n"
       "  cairn config get acme/prod/shop --release 3                        one release, with what it hides");
@@ -136,6 +144,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
     command->get_option(option)->excludes(release)->excludes(own);
   }
   command->add_flag("--value-only", arguments->value_only, "Print values, nothing else");
+  AddReveal(*command, &arguments->reveal);
   command->add_flag("--stale", arguments->stale, "Also answer without a quorum: it may be old");
   command->add_option("--max-age", arguments->max_age, "Stale, but by no more than this, as in 10s");
   Runs(command, action, arguments, GetConfig);
@@ -147,11 +156,26 @@ struct ConfigListArguments {
   std::string prefix;
 };
 
+std::string ClientsCell(const v1::ConfigClientCounts& clients) {
+  std::string text = CountsText(clients);
+  if (!clients.rejections().empty() && !clients.rejections(0).reason().empty())
+    absl::StrAppend(&text, ": ", Cell(clients.rejections(0).reason()));
+  return text.empty() ? "-" : text;
+}
+
+void NoteUnanswered(Session& session, uint32_t members) {
+  if (members == 0) return;
+  session.Note(absl::StrCat("the clients of ", members, members == 1 ? " member" : " members",
+                            " are not counted: cairn config clients says why"));
+}
+
 int ListConfigs(Session& session, const ConfigListArguments& arguments) {
   ConfigClient config(session.client());
   v1::ListConfigsRequest request;
   request.set_prefix(arguments.prefix);
-  Table table({"NAMESPACE", ">RELEASE", ">ITEMS", ">SIZE", "ROLLOUT", ">DRAFTS"});
+  request.set_count_clients(true);
+  Table table({"NAMESPACE", ">RELEASE", ">ITEMS", ">SIZE", "ROLLOUT", ">DRAFTS", "CLIENTS"});
+  uint32_t unanswered = 0;
   Json configs = Json::array();
   v1::ConfigHeader header;
   for (bool more = true; more;) {
@@ -161,7 +185,9 @@ int ListConfigs(Session& session, const ConfigListArguments& arguments) {
     for (const v1::ConfigSummary& each : response->configs()) {
       table.Add({Printable(each.namespace_()), each.release() == 0 ? "-" : absl::StrCat(each.release()),
                  absl::StrCat(each.items()), FormatBytes(static_cast<int64_t>(each.bytes())),
-                 each.rolling_out() ? "under way" : "-", absl::StrCat(each.drafts())});
+                 each.rolling_out() ? "under way" : "-", absl::StrCat(each.drafts()),
+                 ClientsCell(each.clients())});
+      unanswered = std::max(unanswered, each.clients().unanswered_members());
       configs.push_back(ToJson(each));
       request.set_after(each.namespace_());
     }
@@ -171,6 +197,7 @@ int ListConfigs(Session& session, const ConfigListArguments& arguments) {
     session.PrintJson({{"header", ToJson(header)}, {"configs", std::move(configs)}});
   } else {
     table.Print(session.out());
+    NoteUnanswered(session, unanswered);
   }
   return kExitOk;
 }
@@ -203,6 +230,7 @@ std::string RetentionText(const v1::ConfigRetention& retention) {
 int Describe(Session& session, const NamespaceArguments& arguments) {
   v1::DescribeConfigRequest request;
   request.set_namespace_(arguments.name_space);
+  request.set_count_clients(true);
   const auto response = ConfigClient(session.client()).Describe(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   if (session.json()) {
@@ -222,6 +250,14 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
     PrintRelease(out, response->current());
   } else {
     out << Printable(arguments.name_space) << " has no release yet\n";
+  }
+  if (response->summary().has_clients()) {
+    const v1::ConfigClientCounts& clients = response->summary().clients();
+    const std::string counts = CountsText(clients);
+    out << "clients    " << (counts.empty() ? "none" : counts) << '\n';
+    for (const v1::ConfigRejection& rejection : clients.rejections())
+      out << "rejected   by " << Printable(RejectionText(arguments.name_space, rejection)) << '\n';
+    NoteUnanswered(session, clients.unanswered_members());
   }
   if (response->newest() != 0) {
     out << "kept       releases " << response->oldest() << " to " << response->newest() << " ("
@@ -245,7 +281,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
 void AddDescribe(CLI::App& config, Action* action) {
   auto arguments = std::make_shared<NamespaceArguments>();
   CLI::App* command = config.add_subcommand(
-      "describe", "Show what is known of a namespace: release, drafts, rollout, retention");
+      "describe", "Show what is known of a namespace: release, clients, drafts, rollout, retention");
   command->footer("Example:\n  cairn config describe acme/prod/shop");
   AddConfigNamespace(*command, &arguments->name_space);
   Runs(command, action, arguments, Describe);
@@ -312,6 +348,7 @@ void AddHistory(CLI::App& config, Action* action) {
 struct DiffArguments {
   std::string name_space, draft;
   std::optional<uint64_t> from, to;
+  bool reveal = false;
 };
 
 int Diff(Session& session, const DiffArguments& arguments) {
@@ -319,6 +356,7 @@ int Diff(Session& session, const DiffArguments& arguments) {
   v1::DiffReleasesRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_draft(arguments.draft);
+  request.set_withhold_secrets(!arguments.reveal);
   if (arguments.from.has_value()) {
     request.set_from(*arguments.from);
     request.set_to(arguments.to.value_or(0));
@@ -358,6 +396,7 @@ void AddDiff(CLI::App& config, Action* action) {
   CLI::Option* from = command->add_option("from", arguments->from, "The release before; 0: nothing at all");
   command->add_option("to", arguments->to, "The release after; the current one when left out");
   command->add_option("--draft", arguments->draft, "This draft against its base")->excludes(from);
+  AddReveal(*command, &arguments->reveal);
   Runs(command, action, arguments, Diff);
 }
 

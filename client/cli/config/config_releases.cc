@@ -55,6 +55,7 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   request.set_namespace_(arguments.name_space);
   request.set_draft(arguments.draft);
   request.set_items(arguments.items);
+  request.set_withhold_secrets(true);
   const auto response = config.GetDraft(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   const v1::ConfigDraft& draft = response->draft();
@@ -79,6 +80,7 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   v1::DiffReleasesRequest compare;
   compare.set_namespace_(arguments.name_space);
   compare.set_draft(arguments.draft);
+  compare.set_withhold_secrets(true);
   const auto compared = config.Diff(compare);
   if (!compared.ok()) return session.FailOrNo(compared.status());
   PrintDiff(session.out(), compared->diff(), session.colours());

@@ -25,7 +25,24 @@ std::string EnumName(int value, const std::string& full, std::string_view prefix
 
 std::string OrDash(const std::string& text) { return text.empty() ? "-" : Cell(text); }
 
-std::string ValueCell(const v1::ConfigItem& item) { return item.hidden() ? "(hidden)" : Cell(item.value()); }
+Json CountsToJson(const v1::ConfigClientCounts& clients) {
+  Json rejections = Json::array();
+  for (const v1::ConfigRejection& rejection : clients.rejections()) {
+    rejections.push_back({{"reason", BytesToJson(rejection.reason())},
+                          {"clients", rejection.clients()},
+                          {"client_id", BytesToJson(rejection.client_id())},
+                          {"namespace", rejection.namespace_()}});
+  }
+  return {{"running", clients.running()},
+          {"lagging", clients.lagging()},
+          {"rejecting", clients.rejecting()},
+          {"silent", clients.silent()},
+          {"in_rollout", clients.in_rollout()},
+          {"left_after_rejecting", clients.left_after_rejecting()},
+          {"rejected", clients.rejected()},
+          {"rejections", std::move(rejections)},
+          {"unanswered_members", clients.unanswered_members()}};
+}
 
 Json ParentsToJson(const google::protobuf::RepeatedPtrField<v1::ConfigParent>& parents) {
   Json list = Json::array();
@@ -108,9 +125,11 @@ Json ToJson(const v1::ConfigItem& item) {
   if (item.hidden()) {
     json["hidden"] = true;
   } else {
-    json["value"] = BytesToJson(item.value());
+    if (!item.withheld()) json["value"] = BytesToJson(item.value());
     json["format"] = FormatName(item.format());
   }
+  if (item.secret()) json["secret"] = true;
+  if (item.withheld()) json["withheld"] = true;
   if (item.release() != 0) json["release"] = item.release();
   if (!item.from().empty()) json["from"] = item.from();
   return json;
@@ -152,13 +171,15 @@ Json ToJson(const v1::ConfigRetention& retention) {
 }
 
 Json ToJson(const v1::ConfigSummary& summary) {
-  return {{"namespace", summary.namespace_()},
-          {"release", summary.release()},
-          {"items", summary.items()},
-          {"bytes", summary.bytes()},
-          {"mod_revision", summary.mod_revision()},
-          {"rolling_out", summary.rolling_out()},
-          {"drafts", summary.drafts()}};
+  Json json = {{"namespace", summary.namespace_()},
+               {"release", summary.release()},
+               {"items", summary.items()},
+               {"bytes", summary.bytes()},
+               {"mod_revision", summary.mod_revision()},
+               {"rolling_out", summary.rolling_out()},
+               {"drafts", summary.drafts()}};
+  if (summary.has_clients()) json["clients"] = CountsToJson(summary.clients());
+  return json;
 }
 
 Json ToJson(const v1::ConfigDiff& diff) {
@@ -222,6 +243,30 @@ Json ToJson(const v1::ConfigClientInfo& client) {
 }
 
 // --- For people ---
+
+std::string ValueCell(const v1::ConfigItem& item) {
+  if (item.withheld()) return "(secret)";
+  return item.hidden() ? "(hidden)" : Cell(item.value());
+}
+
+std::string CountsText(const v1::ConfigClientCounts& clients) {
+  std::vector<std::string> parts;
+  for (const auto& [count, words] :
+       {std::pair(clients.running(), " running"), std::pair(clients.lagging(), " lagging"),
+        std::pair(clients.silent(), " silent"), std::pair(clients.in_rollout(), " in the rollout"),
+        std::pair(clients.rejecting(), " rejecting"),
+        std::pair(clients.left_after_rejecting(), " left after rejecting")}) {
+    if (count > 0) parts.push_back(absl::StrCat(count, words));
+  }
+  return absl::StrJoin(parts, ", ");
+}
+
+std::string RejectionText(const std::string& name_space, const v1::ConfigRejection& rejection) {
+  return absl::StrCat(rejection.client_id(),
+                      rejection.clients() > 1 ? absl::StrCat(" and ", rejection.clients() - 1, " more") : "",
+                      rejection.namespace_() == name_space ? "" : " of " + rejection.namespace_(), ": ",
+                      rejection.reason().empty() ? "no reason given" : rejection.reason());
+}
 
 void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items) {
   const bool inherited = std::any_of(items.begin(), items.end(),

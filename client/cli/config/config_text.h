@@ -52,6 +52,13 @@ Json ConfigListToJson(const Messages& messages) {
   return list;
 }
 
+// The item's value for a table, or a mask if the value is withheld.
+std::string ValueCell(const v1::ConfigItem& item);
+// "2 running, 1 rejecting". Empty if there is no client.
+std::string CountsText(const v1::ConfigClientCounts& clients);
+// "web-1 and 2 more: the port is in use". Names the clients' namespace unless it is `name_space`.
+std::string RejectionText(const std::string& name_space, const v1::ConfigRejection& rejection);
+
 // A table, a row each. Where items come from is shown when one comes from a parent.
 void PrintItems(std::ostream& out, const std::vector<v1::ConfigItem>& items);
 // All that is known of one, a line each.

@@ -25,7 +25,7 @@ struct ConfigWatchArguments {
   std::string name_space, report, reason;
   ConfigClientArguments client;
   int64_t count = 0;
-  bool progress = false;
+  bool progress = false, reveal = false;
 };
 
 void PrintConfigUpdate(Session& session, const ConfigUpdate& update) {
@@ -52,7 +52,7 @@ void PrintConfigUpdate(Session& session, const ConfigUpdate& update) {
   } else {
     out << update.revision << "  release " << update.release << '\n';
     for (const v1::ConfigItem& item : update.items) {
-      out << update.revision << "  set      " << Printable(item.key()) << " = " << Cell(item.value()) << "  ("
+      out << update.revision << "  set      " << Printable(item.key()) << " = " << ValueCell(item) << "  ("
           << FormatName(item.format()) << ")\n";
     }
     for (const std::string& key : update.removed)
@@ -67,6 +67,7 @@ int WatchOnly(Session& session, const ConfigWatchArguments& arguments,
   request.set_namespace_(arguments.name_space);
   *request.mutable_client() = client;
   request.set_client_name(kClientName);
+  request.set_withhold_secrets(!arguments.reveal);
   const std::unique_ptr<Client> watching = session.WatchingClient();
   ConfigWatcher watcher(*watching, request);
   for (int64_t seen = 0; arguments.count == 0 || seen < arguments.count;) {
@@ -89,7 +90,7 @@ ConfigUpdate UpdateBetween(const Configuration& before, const Configuration& aft
   for (const auto& [key, item] : after.items) {
     const auto had = before.items.find(key);
     if (had == before.items.end() || had->second.value() != item.value() ||
-        had->second.format() != item.format()) {
+        had->second.format() != item.format() || (item.secret() && had->second.release() != item.release())) {
       update.items.push_back(item);
     }
   }
@@ -116,9 +117,11 @@ int WatchAndReport(Session& session, const ConfigWatchArguments& arguments,
     return arguments.report == "applied" ? absl::OkStatus() : absl::FailedPreconditionError(arguments.reason);
   };
   const std::unique_ptr<Client> watching = session.WatchingClient();
-  auto follower = ConfigFollower::Start(
-      *watching,
-      {.name_space = arguments.name_space, .client = client, .client_name = kClientName, .apply = apply});
+  auto follower = ConfigFollower::Start(*watching, {.name_space = arguments.name_space,
+                                                    .client = client,
+                                                    .client_name = kClientName,
+                                                    .apply = apply,
+                                                    .withhold_secrets = !arguments.reveal});
   if (!follower.ok()) return session.FailUsage(follower.status());
   constexpr std::chrono::milliseconds kBetweenLooks{200};
   std::unique_lock lock(mutex);
@@ -167,6 +170,7 @@ void AddConfigWatch(CLI::App& config, Action* action) {
                             ->check(CLI::IsMember({"applied", "rejected"}))
                             ->excludes(progress);
   command->add_option("--reason", arguments->reason, "Why it is rejected")->needs(report);
+  AddReveal(*command, &arguments->reveal);
   Runs(command, action, arguments, WatchConfig);
 }
 

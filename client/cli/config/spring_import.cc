@@ -112,10 +112,11 @@ absl::StatusOr<FolderImport> ReadFolder(Session& session, const std::string& ten
 absl::Status RemoveOtherItems(Session& session, const std::string& name, ImportedNamespace* target) {
   v1::GetReleaseRequest request;
   request.set_namespace_(name);
+  request.set_withhold_secrets(true);
   const auto current = ConfigClient(session.client()).GetRelease(request);
   if (!current.ok()) return absl::IsNotFound(current.status()) ? absl::OkStatus() : current.status();
   for (const v1::ConfigItem& item : current->items()) {
-    if (!target->paths.contains(item.key())) target->edit.add_remove(item.key());
+    if (!target->paths.contains(item.key()) && !item.secret()) target->edit.add_remove(item.key());
   }
   return absl::OkStatus();
 }

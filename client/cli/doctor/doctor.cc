@@ -8,6 +8,11 @@ namespace cairn::client {
 std::vector<v1::Finding> Examine(const ClusterFacts& facts) {
   std::vector<v1::Finding> findings = doctor::Examine({facts.view.members, facts.view.linearizable}, facts);
   findings.insert(findings.end(), facts.xds.begin(), facts.xds.end());
+  if (!facts.rejected_releases.empty()) {
+    // These findings have names and reasons, which the members' own count lacks.
+    std::erase_if(findings, [](const v1::Finding& finding) { return finding.check() == "config"; });
+    findings.insert(findings.end(), facts.rejected_releases.begin(), facts.rejected_releases.end());
+  }
   std::ranges::stable_sort(findings, std::greater(), &v1::Finding::severity);
   return findings;
 }

@@ -18,6 +18,7 @@ using doctor::MemberFacts;
 struct ClusterFacts : doctor::Answers {
   ClusterView view;
   std::vector<v1::Finding> xds = {};
+  std::vector<v1::Finding> rejected_releases = {};
 };
 
 // The worst first. Nothing of severity OK.

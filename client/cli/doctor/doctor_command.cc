@@ -14,6 +14,7 @@
 #include "absl/time/clock.h"
 #include "client/cli/cluster/knock.h"
 #include "client/cli/commands.h"
+#include "client/cli/doctor/config_findings.h"
 #include "client/cli/doctor/doctor.h"
 #include "client/cli/doctor/xds_findings.h"
 #include "client/cli/upgrade/upgrade_view.h"
@@ -218,6 +219,11 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     if (std::ranges::any_of(facts.members,
                             [](const MemberFacts& member) { return member.diagnosis.has_value(); }))
       facts.xds = AskAboutXds(session.client());
+    const auto has_rejections = [](const MemberFacts& member) {
+      return member.diagnosis.has_value() && member.diagnosis->rejecting_clients() > 0;
+    };
+    if (std::ranges::any_of(facts.members, has_rejections))
+      facts.rejected_releases = AskAboutRejectedReleases(session.client());
   }
   const bool lacks_diagnosis = std::ranges::any_of(facts.members, [](const MemberFacts& member) {
     return member.answers() && !member.diagnosis.has_value();

@@ -27,6 +27,7 @@ constexpr PublicRight kPublicRights[] = {
     {internal::CONFIG_PUBLISH, Grant::KIND_CONFIG, Grant::ACTION_PUBLISH},
     {internal::CONFIG_ROLLOUT, Grant::KIND_CONFIG, Grant::ACTION_ROLLOUT},
     {internal::CONFIG_APPROVE, Grant::KIND_CONFIG, Grant::ACTION_APPROVE},
+    {internal::CONFIG_REVEAL, Grant::KIND_CONFIG, Grant::ACTION_REVEAL},
     {internal::CLUSTER_READ, Grant::KIND_CLUSTER, Grant::ACTION_READ},
     {internal::CLUSTER_OPERATE, Grant::KIND_CLUSTER, Grant::ACTION_OPERATE},
     {internal::CLUSTER_BACKUP, Grant::KIND_CLUSTER, Grant::ACTION_BACKUP},
@@ -42,8 +43,8 @@ absl::Status InvalidGrant(Grant::Kind kind) {
           "prefix");
     case Grant::KIND_CONFIG:
       return absl::InvalidArgumentError(
-          "cairn: a grant on configurations needs the action read, draft, publish, rollout or approve, and "
-          "no name. Its namespace is "
+          "cairn: a grant on configurations needs the action read, draft, publish, rollout, approve or "
+          "reveal, and no name. Its namespace is "
           "TENANT/ENVIRONMENT/APPLICATION, or with the option prefix the first parts of that");
     case Grant::KIND_CLUSTER:
       return absl::InvalidArgumentError(

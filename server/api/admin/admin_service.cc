@@ -13,6 +13,7 @@
 #include "proto/internal/command.pb.h"
 #include "server/api/admin/diagnosis.h"
 #include "server/api/admin/move_to_tls.h"
+#include "server/api/admin/secret_findings.h"
 #include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/member_requests.h"
 #include "server/wire/transport/identity.h"
@@ -215,8 +216,13 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
     if (const auto move = JudgeMoveToTls(measured.self, state, measured.members))
       measured.security.push_back(*move);
   }
+  const ConfigHealth config = options.config == nullptr ? ConfigHealth() : options.config->health();
+  for (const v1::Finding& finding : JudgeSecretKeys(measured.self.value(), config))
+    measured.security.push_back(finding);
 
   v1::DiagnoseResponse response;
+  response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());
+  response.set_rejecting_clients(config.rejecting_clients);
   response.set_member_id(measured.self.value());
   response.set_name(options.name);
   response.set_version(kVersion);

@@ -17,6 +17,7 @@
 #include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
+#include "server/services/config/config.h"
 #include "server/services/registry/registry.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/rpc/server.h"
@@ -35,6 +36,7 @@ struct AdminOptions {
   const Registry* registry = nullptr;                           // may be null
   std::function<std::vector<v1::Finding>()> backups = nullptr;  // may be unset
   std::string leader_settings = {};                             // as in DiagnoseResponse
+  const Config* config = nullptr;                               // may be null
 };
 
 // The message lacks what only the leader knows.

@@ -31,11 +31,15 @@ void AnswerBackupCall(rpc::Call& call, ClientError error, const Response& respon
 // `backup` is null if the cluster does not know the id. `count` is the number of backups that it knows.
 using OnBackupFound = absl::AnyInvocable<void(const internal::BackupRecord* backup, int count)>;
 
-// Reads the record linearizably. Ends the call if that fails.
+// Checks the caller, and reads the record linearizably. Ends the call if that fails.
 void FindBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id, OnBackupFound found) {
   kernel.LinearizableBarrier(
       call->caller(), [&kernel, call, id, found = std::move(found)](ClientError error) mutable {
         if (error != ClientError::kOk) return call->Finish(InfoOf(error).code, InfoOf(error).text);
+        const absl::Status allowed =
+            kernel.Check(call->caller(), NeedOfContinuousBackup(kernel.store_status().level()));
+        if (!allowed.ok())
+          return call->Finish(static_cast<GrpcCode>(allowed.code()), std::string(allowed.message()));
         const absl::StatusOr<internal::BackupRecords> records = ReadBackups(kernel, call->caller());
         if (!records.ok())
           return call->Finish(GrpcCode::kUnavailable, "cairn: this member cannot read the list of backups");
@@ -107,11 +111,11 @@ void EndBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id) {
 
 void RegisterBackupReports(rpc::Server& server, Kernel& kernel) {
   server.AddUnary<v1::ReportBackupRequest>(
-      "/cairn.v1.Admin/ReportBackup", Rule::kRoot,
+      "/cairn.v1.Admin/ReportBackup", Rule::kClusterBackup,
       [&kernel](const rpc::CallPtr& call, v1::ReportBackupRequest& request) {
         ReportBackup(kernel, call, request);
       });
-  server.AddUnary<v1::EndBackupRequest>("/cairn.v1.Admin/EndBackup", Rule::kRoot,
+  server.AddUnary<v1::EndBackupRequest>("/cairn.v1.Admin/EndBackup", Rule::kClusterBackup,
                                         [&kernel](const rpc::CallPtr& call, v1::EndBackupRequest& request) {
                                           EndBackup(kernel, call, request.id());
                                         });

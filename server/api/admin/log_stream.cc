@@ -199,9 +199,9 @@ class LogStreams final : public Api {
 
 std::unique_ptr<Api> RegisterLogStream(rpc::Server& server, Kernel& kernel) {
   auto streams = std::make_unique<LogStreams>();
-  server.AddStream("/cairn.v1.Admin/FollowLog", Rule::kRoot, [&open = *streams, &kernel](rpc::CallPtr call) {
-    return open.Open(kernel, std::move(call));
-  });
+  server.AddStream(
+      "/cairn.v1.Admin/FollowLog", Rule::kClusterBackup,
+      [&open = *streams, &kernel](rpc::CallPtr call) { return open.Open(kernel, std::move(call)); });
   return streams;
 }
 

@@ -48,7 +48,8 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .security = context.security,
                            .registry = &context.registry,
                            .backups = [&context] { return JudgeBackups(context.kernel, context.member); },
-                           .leader_settings = LeaderSettingsOf(context.options)};
+                           .leader_settings = LeaderSettingsOf(context.options),
+                           .config = &context.config};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(

@@ -64,6 +64,7 @@ absl::Status XdsService::WatchSettings() {
   v1::WatchConfigRequest request;
   request.set_namespace_(kXdsConfigPrefix + name_.Cluster());
   request.set_client_name("xds");
+  request.set_withhold_secrets(true);  // xDS shows its settings to callers without a right on configurations.
   if (!CheckConfigNamespace(request.namespace_()).ok()) {
     has_settings_ = true;
     return absl::OkStatus();

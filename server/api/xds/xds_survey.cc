@@ -30,6 +30,7 @@ void XdsSurveys::FindNext(Survey survey) {
 void XdsSurveys::ReadLast(Survey survey) {
   v1::GetConfigRequest request;
   request.set_namespace_(survey.last);
+  request.set_withhold_secrets(true);
   request.mutable_read()->set_stale(true);
   context_.config.Get(
       context_.member, std::move(request), "",

@@ -32,6 +32,7 @@ enum class QueryKind : uint32_t {
   kConfigReportOfUser = 10,    // an internal.UserReport; a cairn.v1.ReportConfigResponse
   kConfigTakeBackOfUser = 11,  // an internal.UserReport; nothing
   kXdsStatus = 12,             // the request of the xDS status call; the response of that member alone
+  kConfigClientCounts = 13,  // a cairn.v1.ListConfigsResponse with names; the same with that member's counts
 };
 
 class MemberQueries {

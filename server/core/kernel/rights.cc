@@ -14,7 +14,8 @@ bool IsReadNeed(const storage::Need& need) {
   using enum storage::Need::Kind;
   return need.kind == kRead || need.kind == kReadPrefix ||
          (need.kind == kGrant &&
-          (need.right == internal::SERVICE_READ || need.right == internal::CONFIG_READ));
+          (need.right == internal::SERVICE_READ || need.right == internal::CONFIG_READ ||
+           need.right == internal::CONFIG_REVEAL));
 }
 
 std::shared_ptr<const storage::GrantSet> NoGrants() {

@@ -201,7 +201,8 @@ void Node::TakeSnapshot(const Caller& caller, SnapshotDone done) {
 void Node::FollowLog(const Caller& caller, std::optional<LogPosition> after, FollowDone done) {
   // After the barrier, a position beyond this member's state cannot belong to this cluster.
   reads_.Barrier([this, caller, after, done = std::move(done)](ClientError error) mutable {
-    if (error == ClientError::kOk) error = rights_.Check(caller, storage::Need{storage::Need::Kind::kRoot});
+    if (error == ClientError::kOk)
+      error = rights_.Check(caller, NeedOfContinuousBackup(store_status().level()));
     if (error != ClientError::kOk) return done(StatusOf(error));
     absl::StatusOr<std::shared_ptr<LogFollower>> follower = feed_.Follow(after);
     if (follower.ok()) rights_.audit().Record({caller, "follow the log"});

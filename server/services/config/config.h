@@ -10,8 +10,11 @@
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
 #define CAIRN_SERVER_SERVICES_CONFIG_CONFIG_H_
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -20,6 +23,19 @@
 #include "server/core/kernel/table_watch.h"
 
 namespace cairn::server {
+
+// What `cairn doctor` needs to know of configurations on one member.
+struct ConfigHealth {
+  // The numbers of namespaces that need one key for their secrets.
+  struct KeyUse {
+    size_t current = 0;  // for the current release, or for the target of a rollout
+    size_t earlier = 0;  // only for other releases in the history
+  };
+  std::vector<uint64_t> secret_keys;    // the ids of this member's keys; the first key encrypts
+  std::string key_file_problem;         // why the key file's newest content is not in use; may be empty
+  std::map<uint64_t, KeyUse> key_uses;  // by id; also of keys that this member lacks
+  uint32_t rejecting_clients = 0;       // as in DiagnoseResponse
+};
 
 class Config {
  public:
@@ -81,6 +97,8 @@ class Config {
                       Done<v1::ReportConfigResponse> done) = 0;
   virtual void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
                        Done<v1::ListConfigClientsResponse> done) = 0;
+
+  virtual ConfigHealth health() const = 0;
 };
 
 }  // namespace cairn::server

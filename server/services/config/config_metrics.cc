@@ -1,5 +1,7 @@
 #include "server/services/config/config_metrics.h"
 
+#include <utility>
+
 namespace cairn::server {
 
 void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out) {
@@ -27,6 +29,16 @@ void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out) {
   out->Counter("cairn_config_reports_total", "Reports of clients that watch on this member.",
                stats.watches.reports);
   out->Counter("cairn_config_rejections_total", "Of these, rejections.", stats.watches.rejections);
+  const v1::ConfigClientCounts& clients = stats.clients;
+  for (const auto& [state, count] :
+       {std::pair("running", clients.running()), std::pair("lagging", clients.lagging()),
+        std::pair("rejecting", clients.rejecting()), std::pair("silent", clients.silent()),
+        std::pair("in_rollout", clients.in_rollout()),
+        std::pair("left_after_rejecting", clients.left_after_rejecting())}) {
+    out->Gauge("cairn_config_clients",
+               "Clients of this member, by how they fare with the current release of their configuration.",
+               count, {{"state", state}});
+  }
 }
 
 }  // namespace cairn::server

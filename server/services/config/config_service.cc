@@ -13,10 +13,11 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
     : kernel_(kernel),
       queries_(queries),
       options_(std::move(options)),
+      secrets_(kernel, options_.secret_keys),
       releases_(kernel),
       catalog_(releases_),
       views_(releases_),
-      watches_(TableWatches::PortsOf(kernel), catalog_, views_,
+      watches_(TableWatches::PortsOf(kernel), catalog_, views_, secrets_,
                [this](storage::Revision revision, uint64_t age_ms) { return Header(revision, age_ms); }),
       reads_(kernel),
       checks_(kernel.loop()),
@@ -37,6 +38,8 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
       })) {
   queries_.SetHandler(QueryKind::kConfigClients,
                       [this](std::string_view question) { return AnswerClients(question); });
+  queries_.SetHandler(QueryKind::kConfigClientCounts,
+                      [this](std::string_view question) { return AnswerClientCounts(question); });
   for (const bool has_user : {false, true}) {
     queries_.SetHandler(has_user ? QueryKind::kConfigReportOfUser : QueryKind::kConfigReport,
                         [this, has_user](std::string_view question) {
@@ -64,7 +67,7 @@ void ConfigService::Stop() {
   if (feed_.stopped()) return;
   for (const QueryKind kind :
        {QueryKind::kConfigClients, QueryKind::kConfigReport, QueryKind::kConfigTakeBack,
-        QueryKind::kConfigReportOfUser, QueryKind::kConfigTakeBackOfUser}) {
+        QueryKind::kConfigReportOfUser, QueryKind::kConfigTakeBackOfUser, QueryKind::kConfigClientCounts}) {
     queries_.SetHandler(kind, nullptr);
   }
   desk_->SetPaused(true);
@@ -134,7 +137,24 @@ ConfigStats ConfigService::stats() const {
   }
   stats.ready = feed_.ready();
   stats.watches = watches_.stats();
+  stats.clients = watches_.CountAllClients().clients;
   return stats;
+}
+
+ConfigHealth ConfigService::health() const {
+  ConfigHealth health;
+  health.secret_keys = secrets_.keys().ids();
+  health.key_file_problem = secrets_.in_use().file_problem;
+  for (const auto& [name, name_space] : catalog_.namespaces()) {
+    for (const internal::ConfigHead::SecretKey& key : name_space.head.secret_keys()) {
+      const bool in_target =
+          name_space.rolling_out() && key.newest_release() == name_space.head.rollout().target();
+      ConfigHealth::KeyUse& use = health.key_uses[key.id()];
+      ++(key.in_current() || in_target ? use.current : use.earlier);
+    }
+  }
+  health.rejecting_clients = watches_.CountAllClients().rejecting;
+  return health;
 }
 
 }  // namespace cairn::server

@@ -4,6 +4,7 @@
 //                        if another is current by then                                       (publishing.cc)
 //   drafts, retention, deletion, rollouts ─▶ a command each                                  (writes.cc)
 //   everything that is read ─▶ the catalog and releases, as fresh as was asked for           (reads.cc)
+//   who watches, and what they report ─▶ a question to all members                           (clients.cc)
 //   every call ─▶ the caller's rights first                                                  (rights.cc)
 //   watches ─▶ ConfigWatches; rollouts' totals and guards ─▶ RolloutDesk; what deletions left ─▶ Sweeper
 //
@@ -29,6 +30,7 @@
 #include "server/services/config/config.h"
 #include "server/services/config/releases.h"
 #include "server/services/config/rollout_desk.h"
+#include "server/services/config/secrets.h"
 #include "server/services/config/sweeper.h"
 #include "server/services/config/system_reads.h"
 #include "server/services/config/view.h"
@@ -48,6 +50,8 @@ struct ConfigOptions {
   // A namespace was deleted by way of this member, and nothing of it tells who did it: for the log. May be
   // empty.
   std::function<void(const ConfigDeleted& deleted)> on_deleted;
+  // Borrowed, and changed only on the core loop. Null: the member has no keys.
+  const SecretKeysInUse* secret_keys = nullptr;
 };
 
 // Since the process began.
@@ -60,6 +64,7 @@ struct ConfigStats {
   size_t rollouts = 0;  // that run
   bool ready = false;
   ConfigWatchStats watches;
+  v1::ConfigClientCounts clients;  // of all namespaces, without reasons
 };
 
 class ConfigService final : public Config, private TableFeed::Owner {
@@ -110,6 +115,7 @@ class ConfigService final : public Config, private TableFeed::Owner {
               Done<v1::ReportConfigResponse> done) override;
   void Clients(const Caller& caller, v1::ListConfigClientsRequest request,
                Done<v1::ListConfigClientsResponse> done) override;
+  ConfigHealth health() const override;
 
  private:
   class Publishing;
@@ -146,6 +152,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   // False if the difference from `after_version` could reveal a release that the caller may not read.
   bool MayResume(const Caller& caller, const v1::WatchConfigRequest& request,
                  const std::string& peer_address);
+  // True if the configuration may have a secret that the caller may not read.
+  bool LacksRightOnSecrets(const Caller& caller, const std::string& name) const;
   // True if reports count by user and client id.
   bool CountsByUser() const;
   // True if the caller's user replaces the author that the client sent.
@@ -166,6 +174,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
                      Done<Response> done,
                      std::function<absl::Status(const ConfigNamespace&, Response*)> fill);
 
+  absl::Status AppendAskedItems(const Caller& caller, const v1::GetConfigRequest& request,
+                                const ConfigView& view, std::string* response) const;
   void FillHistory(const Caller& caller, const std::string& name, v1::HistoryResponse response,
                    Done<v1::HistoryResponse> done);
 
@@ -199,7 +209,9 @@ class ConfigService final : public Config, private TableFeed::Owner {
   // Of what is said again if it is lost.
   void ProposeUnwaited(internal::ConfigCommand command);
   void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
-  // GetDraft for a caller who needs `right`.
+  // MarkSecrets() against the draft and its base.
+  absl::Status MarkSecretsOfDraft(v1::EditDraftRequest* request);
+  // GetDraft for a caller who needs `right`. The secrets keep their stored form.
   void ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
                  Done<v1::GetDraftResponse> done);
   void ProposeEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
@@ -207,13 +219,19 @@ class ConfigService final : public Config, private TableFeed::Owner {
                    Done<v1::GetRolloutResponse> done);
 
   void CountReport(const ClientReport& report, Done<v1::ReportConfigResponse> done);
+
+  // --- Clients (clients.cc) ---
   void CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
                       Done<v1::ListConfigClientsResponse> done);
   std::string AnswerClients(std::string_view question) const;
+  // Asks all members, and fills in `clients` of each summary that has a release.
+  void CountClients(const Caller& caller, v1::ListConfigsResponse list, Done<v1::ListConfigsResponse> done);
+  std::string AnswerClientCounts(std::string_view question) const;
 
   MemberKernel& kernel_;
   MemberQueries& queries_;
   const ConfigOptions options_;
+  Secrets secrets_;
   Releases releases_;
   ConfigCatalog catalog_;
   ConfigViews views_;

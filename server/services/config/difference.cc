@@ -36,6 +36,16 @@ size_t Candidate::bytes() const {
   return bytes;
 }
 
+const ConfigItem* Candidate::Find(std::string_view key) const {
+  const auto found = items.find(key);
+  return found == items.end() ? nullptr : found->second;
+}
+
+bool Candidate::HasSecret(std::string_view key) const {
+  const ConfigItem* item = Find(key);
+  return item != nullptr && item->secret();
+}
+
 Candidate CandidateOf(const ReleaseContent* content) {
   Candidate candidate;
   if (content == nullptr) return candidate;

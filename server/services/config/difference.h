@@ -23,6 +23,9 @@ struct Candidate {
 
   std::vector<const cairn::v1::ConfigItem*> Items() const;
   size_t bytes() const;
+  // Null if there is no such item.
+  const cairn::v1::ConfigItem* Find(std::string_view key) const;
+  bool HasSecret(std::string_view key) const;
 };
 
 // With its schema. Null: nothing.

@@ -1,4 +1,4 @@
-// The error for a configuration request that needs feature level 3.
+// The error for a configuration request that needs a higher feature level.
 //
 // Thread safety: a pure function.
 #ifndef CAIRN_SERVER_SERVICES_CONFIG_LEVEL_REFUSAL_H_
@@ -12,7 +12,7 @@
 
 namespace cairn::server {
 
-inline absl::Status RefuseBelowLevel3(const std::string& cause) {
+inline absl::Status RefuseBelowLevel(const std::string& cause) {
   return absl::FailedPreconditionError(absl::StrCat(
       cause, ". To raise the level, ", std::string(InfoOf(ClientError::kLevelTooLow).next_step)));
 }

@@ -45,6 +45,12 @@ inline constexpr absl::Duration kTakenForGone = absl::Seconds(5);
 // Of how many clients that left it another member is told in a second that they are here by now.
 inline constexpr size_t kTakenBackAtOnce = kGoneNamed;
 
+// --- Counts of clients ---
+inline constexpr int kReasonsShown = 5;
+inline constexpr int kReasonsInAnswer = 500;  // of one member, for all namespaces of a list
+// Kubernetes restarts a failing container at least every five minutes.
+inline constexpr absl::Duration kDepartedCountsFor = absl::Minutes(10);
+
 // --- History ---
 inline constexpr uint32_t kReleases = 1'000;
 inline constexpr uint64_t kMaxAgeS = 100ull * 366 * 86'400;

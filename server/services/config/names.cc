@@ -89,7 +89,7 @@ absl::Status CheckKeysAtLevel(const cairn::v1::ConfigEdit& edit, storage::Level 
   for (const cairn::v1::ConfigItem& item : edit.set()) check(item.key());
   for (const std::string& key : edit.remove()) check(key);
   if (status.ok()) return status;
-  return RefuseBelowLevel3(absl::StrCat("this key needs feature level 3. Below it, ", status.message()));
+  return RefuseBelowLevel(absl::StrCat("this key needs feature level 3. Below it, ", status.message()));
 }
 
 absl::Status CheckConfigText(std::string_view what, std::string_view text, size_t max_bytes) {
@@ -99,6 +99,11 @@ absl::Status CheckConfigText(std::string_view what, std::string_view text, size_
   // gRPC has seen to it for its requests; what stood percent-encoded in a URL may be anything.
   if (!IsUtf8(text)) return Invalid(std::string(what), " is not UTF-8: send it as such");
   return absl::OkStatus();
+}
+
+absl::Status CheckLimit(uint32_t limit, uint32_t most) {
+  if (limit <= most) return absl::OkStatus();
+  return Invalid("limit ", limit, " is out of range: use at most ", most);
 }
 
 absl::Status CheckConfigClient(const cairn::v1::ConfigClientIdentity& client) {
@@ -138,6 +143,13 @@ absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit) {
     if (item.hidden() && !item.value().empty()) {
       return Invalid("item ", item.key(), " is hidden and has a value: leave one of them out");
     }
+    if (item.hidden() && item.secret()) {
+      return Invalid("item ", item.key(), " is hidden and a secret: leave one of them out");
+    }
+    if (item.withheld()) {
+      return Invalid("item ", item.key(),
+                     " is a withheld secret: give it a value, or leave it out of the edit");
+    }
     if (!AreDotsOfKey(item)) {
       return Invalid("item ", item.key(),
                      " has wrong literal_dots: list offsets of dots in the key, ascending");
@@ -169,6 +181,8 @@ void NormalizeItems(storage::Level level, cairn::v1::ConfigEdit* edit) {
   for (cairn::v1::ConfigItem& item : *edit->mutable_set()) {
     item.clear_release();
     item.clear_from();
+    item.clear_withheld();
+    item.clear_ciphertext();
     if (level < storage::Level::kClientHabits) item.clear_literal_dots();
     if (item.format() == cairn::v1::CONFIG_FORMAT_UNSPECIFIED) item.set_format(cairn::v1::CONFIG_FORMAT_TEXT);
   }

@@ -26,6 +26,7 @@ absl::Status CheckConfigNamespace(std::string_view name_space);
 absl::Status CheckDraftName(std::string_view draft);  // empty is OK
 absl::Status CheckConfigKey(std::string_view key);
 absl::Status CheckConfigText(std::string_view what, std::string_view text, size_t max_bytes);
+absl::Status CheckLimit(uint32_t limit, uint32_t most);
 absl::Status CheckConfigClient(const cairn::v1::ConfigClientIdentity& client);
 // Names, sizes, and that no key is named twice; not what the documents say.
 absl::Status CheckConfigEdit(const cairn::v1::ConfigEdit& edit);

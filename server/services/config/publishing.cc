@@ -2,12 +2,14 @@
 // number, so that what was checked is what is published. One that names no base waits for those before it of
 // its namespace, and is tried again on top of what was published by way of other members meanwhile.
 #include <algorithm>
+#include <deque>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/message_text.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -15,6 +17,7 @@
 #include "server/services/config/release_check.h"
 #include "server/services/config/validation.h"
 #include "server/services/config/warnings.h"
+#include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/publication.h"
@@ -53,8 +56,9 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   uint64_t restore = 0;  // not 0: instead of `edit`
   bool force = false;
   bool dry_run = false;
-  ConfigPublication command;        // author, comment, abort_rollout, plan
-  std::unique_ptr<Timer> patience;  // while it waits for its turn
+  SecretMode secret_mode = SecretMode::kValues;  // for the difference of a dry run
+  ConfigPublication command;                     // author, comment, abort_rollout, plan
+  std::unique_ptr<Timer> patience;               // while it waits for its turn
 
   const std::string& name() const { return name_; }
   const Caller& caller() const { return caller_; }
@@ -77,8 +81,10 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   void Start() {
     started_ = service_.kernel_.loop().Now();
     if (!draft.empty()) return TakeDraft();
-    // What this member knows is new enough to begin with: if it is not, the command finds out.
-    if (!dry_run && restore == 0 && service_.feed_.ready() && service_.feed_.CheckServing().ok())
+    // What this member knows is new enough to begin with: if it is not, the command finds out. But an item
+    // that replaces a secret must not reach the log in clear, so a member with keys catches up first.
+    if (!dry_run && restore == 0 && service_.secrets_.keys().empty() && service_.feed_.ready() &&
+        service_.feed_.CheckServing().ok())
       return Attempt();
     Refresh();
   }
@@ -125,7 +131,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     if (absl::Status status = service_.CheckRight(caller_, internal::CONFIG_PUBLISH, name_); !status.ok())
       return Fail(status);
     const storage::Level level = service_.kernel_.store().level();
-    const absl::Status keys = CheckKeysAtLevel(*edit, level);
+    absl::Status keys = CheckKeysAtLevel(*edit, level);
+    keys.Update(CheckSecretsAtLevel(*edit, level));
     // The level may have risen without this member knowing it yet.
     if (!fresh_ && (!keys.ok() || (!edit->schema().empty() && !NewSchemasAreNested(level)))) return Refresh();
     if (!keys.ok()) return Fail(keys);
@@ -156,17 +163,19 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       if (trial->restored == nullptr) return Fail(service_.WhyMissing(name_, restore));
       trial->after = CandidateOf(trial->restored.get());
     } else {
-      trial->edit = edit;
+      if (absl::Status status = TakeEdit(trial.get()); !status.ok()) return Fail(status);
       trial->checks_documents = !checked_documents_;
-      trial->after = Edited(trial->before, *edit);
+      trial->after = Edited(trial->before, *trial->stored_edit);
       if (!edit->schema().empty()) trial->after.nested_schema = NewSchemasAreNested(level);
     }
     if (absl::Status status = CheckSize(trial->after); !status.ok()) return Fail(status);
+    if (absl::Status status = CheckSecretKeys(*trial); !status.ok()) return Fail(status);
     // This member may not have applied a new grant or a parent's release yet.
     if (!fresh_ && service_.IsAuthOn() && !service_.NewParents(name_, trial->after.parents).empty())
       return Refresh();
     if (absl::Status status = service_.CheckNewParents(caller_, name_, trial->after.parents); !status.ok())
       return Fail(status);
+    if (!trial->with_schema().schema.empty()) OpenSecretsForSchema(trial.get());
     Check(trial);
   }
 
@@ -176,12 +185,16 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   struct Trial {
     internal::ConfigHead head;
     std::shared_ptr<const ReleaseContent> content;
-    std::shared_ptr<const ReleaseContent> restored;     // null: it is an edit
-    std::shared_ptr<const cairn::v1::ConfigEdit> edit;  // null: it is a rollback
-    bool checks_documents = false;                      // of the edit, which an attempt before has not
+    std::shared_ptr<const ReleaseContent> restored;            // null: it is an edit
+    std::shared_ptr<const cairn::v1::ConfigEdit> edit;         // null: it is a rollback
+    std::shared_ptr<const cairn::v1::ConfigEdit> stored_edit;  // the same with its secrets encrypted
+    bool checks_documents = false;                             // of the edit, which an attempt before has not
     Candidate before;
     Candidate after;
     storage::Level level = storage::Level::kFirstRelease;
+    // The items of `after` as the schema sees them. Some point into `opened`.
+    std::vector<const cairn::v1::ConfigItem*> for_schema;
+    std::deque<cairn::v1::ConfigItem> opened;
     // Written by Check.
     bool may_be_forced = false;
     std::vector<std::string> warnings;       // about the schema
@@ -209,13 +222,75 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
                                           .schema = with_schema().schema,
                                           .schema_is_nested = with_schema().nested_schema,
                                           .schema_is_new = sets_schema(),
-                                          .items = after.Items(),
+                                          .items = for_schema,
                                           .accepted = AcceptedItems()},
                                          &warnings);
       may_be_forced = absl::IsFailedPrecondition(status);
       return status;
     }
   };
+
+  // --- Secrets ---
+
+  absl::Status TakeEdit(Trial* trial) const {
+    trial->edit = trial->stored_edit = edit;
+    // A draft's secrets are encrypted already.
+    if (!draft.empty()) return absl::OkStatus();
+    const auto has_field = [](const cairn::v1::ConfigItem& item) { return item.has_secret(); };
+    if (trial->head.secret_keys().empty() && std::none_of(edit->set().begin(), edit->set().end(), has_field))
+      return absl::OkStatus();
+    const Candidate& before = trial->before;
+    const auto marked = std::make_shared<cairn::v1::ConfigEdit>(*edit);
+    MarkSecrets([&before](const std::string& key) { return before.HasSecret(key); }, marked.get());
+    const auto encrypted = std::make_shared<cairn::v1::ConfigEdit>(*marked);
+    trial->edit = marked;
+    trial->stored_edit = encrypted;
+    return service_.secrets_.Encrypt(
+        caller_, name_, [&before](const std::string& key) { return before.Find(key); }, encrypted.get());
+  }
+
+  // An earlier release or a draft can have a secret whose key is gone. No client could read that release.
+  absl::Status CheckSecretKeys(const Trial& trial) const {
+    for (const auto& [key, item] : trial.after.items) {
+      if (!item->secret() || service_.secrets_.keys().Has(storage::SecretKeyIdOf(*item))) continue;
+      const cairn::v1::ConfigItem* former = trial.before.Find(key);
+      if (former == nullptr || former->ciphertext() != item->ciphertext())
+        return absl::FailedPreconditionError(MissingKeyText(name_, *item));
+    }
+    return absl::OkStatus();
+  }
+
+  static const cairn::v1::ConfigItem* FirstNewlySecret(const Trial& trial) {
+    if (trial.edit == nullptr) return nullptr;
+    for (const cairn::v1::ConfigItem& item : trial.edit->set()) {
+      const cairn::v1::ConfigItem* former = item.secret() ? trial.before.Find(item.key()) : nullptr;
+      if (former != nullptr && !former->secret() && !former->value().empty()) return &item;
+    }
+    return nullptr;
+  }
+
+  // The schema sees only the values that the caller has sent or may read. A caller could otherwise learn a
+  // secret by trying schemas with patterns.
+  void OpenSecretsForSchema(Trial* trial) const {
+    trial->for_schema = trial->after.Items();
+    if (std::ranges::none_of(trial->for_schema, &cairn::v1::ConfigItem::secret)) return;
+    const Candidate sent = trial->edit == nullptr || !draft.empty() ? Candidate() : Edited({}, *trial->edit);
+    const bool may_reveal = service_.secrets_.MayReveal(caller_, name_);
+    for (const cairn::v1::ConfigItem*& item : trial->for_schema) {
+      if (!item->secret()) continue;
+      if (const cairn::v1::ConfigItem* in_clear = sent.Find(item->key())) {
+        item = in_clear;
+      } else if (may_reveal && service_.secrets_.Show(name_, {}, &trial->opened.emplace_back(*item)).ok()) {
+        item = &trial->opened.back();
+      } else if (trial->warnings.empty() && (trial->sets_schema() || item->release() == 0)) {
+        trial->warnings.push_back(absl::StrCat("the schema has not checked the secret ",
+                                               QuotedInMessage(item->key()),
+                                               ", because that needs the right config reveal and the key"));
+      }
+    }
+  }
+
+  // --- Running the checks ---
 
   void Check(std::shared_ptr<Trial> trial) {
     if (!trial->takes_time()) return OnChecked(trial, trial->Check());
@@ -230,12 +305,16 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     if (!status.ok() && !forced) return Fail(status);
     if (trial->checks_documents) edit_warnings_ = trial->edit_warnings;
     warnings_ = XdsWarnings(name_, trial->after.Items());
+    if (const cairn::v1::ConfigItem* item = FirstNewlySecret(*trial)) {
+      warnings_.push_back(absl::StrCat("earlier releases, logs and backups have the value of ",
+                                       QuotedInMessage(item->key()), " in clear: stop using that value"));
+    }
     warnings_.insert(warnings_.end(), edit_warnings_.begin(), edit_warnings_.end());
     warnings_.insert(warnings_.end(), trial->warnings.begin(), trial->warnings.end());
     command.set_nested_schema(trial->sets_schema() && trial->after.nested_schema);
     checked_documents_ = true;
     command.set_forced(forced);
-    if (!dry_run) return Send(trial->head.current());
+    if (!dry_run) return Send(*trial);
     service_.Authorize(caller_, Needs(), [self = shared_from_this(), trial](const absl::Status& allowed) {
       allowed.ok() ? self->AnswerDryRun(*trial) : self->Fail(allowed);
     });
@@ -254,18 +333,18 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
 
   // --- The command ---
 
-  void Send(uint64_t current) {
+  void Send(const Trial& trial) {
     internal::ConfigCommand proposed;
     proposed.set_namespace_(name_);
     ConfigPublication* publication = proposed.mutable_publish();
     *publication = command;
-    publication->set_base(current);
+    publication->set_base(trial.head.current());
     if (!draft.empty()) {
       publication->set_draft(draft);
     } else if (restore != 0) {
       publication->set_restore(restore);
     } else {
-      *publication->mutable_edit() = *edit;
+      *publication->mutable_edit() = *trial.stored_edit;
     }
     service_.Propose(caller_, std::move(proposed),
                      [self = shared_from_this()](auto result, Revision revision) {
@@ -334,6 +413,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     if (response.diff().parents_changed()) {
       if (absl::Status status = CheckParentsOf(after); !status.ok()) return Fail(status);
     }
+    const absl::Status shown = service_.secrets_.Show(caller_, secret_mode, name_, response.mutable_diff());
+    if (!shown.ok()) return Fail(shown);
     response.mutable_diff()->set_from(head.current());
     if (IsUnchanged(trial, response.diff())) {
       response.set_unchanged(true);
@@ -500,6 +581,7 @@ void ConfigService::Publish(const Caller& caller, v1::PublishRequest request, Do
   publishing->draft = request.draft();
   publishing->force = request.force();
   publishing->dry_run = request.dry_run();
+  publishing->secret_mode = SecretModeOf(request);
   TakeDescription(request, &publishing->command);
   NormalizeItems(kernel_.store().level(), request.mutable_edit());
   publishing->edit = std::make_shared<const cairn::v1::ConfigEdit>(std::move(*request.mutable_edit()));
@@ -518,6 +600,7 @@ void ConfigService::Rollback(const Caller& caller, v1::RollbackRequest request, 
   publishing->restore = request.to();
   publishing->force = request.force();
   publishing->dry_run = request.dry_run();
+  publishing->secret_mode = SecretModeOf(request);
   TakeDescription(request, &publishing->command);
   Begin(publishing);
 }

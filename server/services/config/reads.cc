@@ -1,11 +1,9 @@
 // Reads: how fresh the catalog has to be, then what it and the releases show.
 #include <algorithm>
 #include <set>
-#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "server/core/kernel/ask_members.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -27,9 +25,17 @@ absl::Status NoSuchNamespace(const std::string& name) {
                                           ": publish its first release, or list those that there are"));
 }
 
-absl::Status CheckLimit(uint32_t limit, uint32_t most) {
-  if (limit <= most) return absl::OkStatus();
-  return absl::InvalidArgumentError(absl::StrCat("limit ", limit, " is out of range: use at most ", most));
+std::vector<const ConfigView::Item*> AskedItems(const v1::GetConfigRequest& request, const ConfigView& view) {
+  std::vector<const ConfigView::Item*> items;
+  const auto add = [&](const ConfigView::Item* item) {
+    if (item != nullptr && item->item->key().starts_with(request.prefix())) items.push_back(item);
+  };
+  if (request.keys().empty()) {
+    for (const ConfigView::Item& item : view.items()) add(&item);
+  }
+  for (const std::string& key : std::set<std::string>(request.keys().begin(), request.keys().end()))
+    add(view.Find(key));
+  return items;
 }
 
 }  // namespace
@@ -105,7 +111,7 @@ void ConfigService::GetEncoded(const Caller& caller, v1::GetConfigRequest reques
   read.Swap(request.mutable_read());
   const std::string name = request.namespace_();
   CheckedBarrier(caller, internal::CONFIG_READ, name, read,
-                 [this, request = std::move(request), peer_address = std::move(peer_address),
+                 [this, caller, request = std::move(request), peer_address = std::move(peer_address),
                   done = std::move(done)](auto header) mutable {
                    if (!header.ok()) return done(header.status());
                    const ConfigChain chain = catalog_.ChainFor(
@@ -121,24 +127,32 @@ void ConfigService::GetEncoded(const Caller& caller, v1::GetConfigRequest reques
                    around.set_release(view->release());
                    around.set_changed_revision(chain.changed.value());
                    std::string response = around.SerializeAsString();
-                   if (request.keys().empty() && request.prefix().empty()) {
-                     response.append(view->encoded());
-                     return done(std::move(response));
-                   }
-                   if (request.keys().empty()) {
-                     for (const ConfigView::Item& item : view->items()) {
-                       if (item.item->key().starts_with(request.prefix())) AppendItem(item, &response);
-                     }
-                     return done(std::move(response));
-                   }
-                   const std::set<std::string> keys(request.keys().begin(), request.keys().end());
-                   for (const std::string& key : keys) {
-                     const ConfigView::Item* item =
-                         key.starts_with(request.prefix()) ? view->Find(key) : nullptr;
-                     if (item != nullptr) AppendItem(*item, &response);
-                   }
+                   const absl::Status appended = AppendAskedItems(caller, request, *view, &response);
+                   if (!appended.ok()) return done(appended);
                    done(std::move(response));
                  });
+}
+
+// Only the secrets among the asked items need a right.
+absl::Status ConfigService::AppendAskedItems(const Caller& caller, const v1::GetConfigRequest& request,
+                                             const ConfigView& view, std::string* response) const {
+  if (request.keys().empty() && request.prefix().empty()) {
+    const absl::StatusOr<Withheld> withheld =
+        secrets_.Decide(caller, SecretModeOf(request), view.secret_sources());
+    return withheld.ok() ? view.AppendAll(secrets_, *withheld, response) : withheld.status();
+  }
+  const std::vector<const ConfigView::Item*> items = AskedItems(request, view);
+  std::set<std::string> sources;
+  for (const ConfigView::Item* item : items) {
+    if (item->item->secret()) sources.insert(view.SourceOf(*item));
+  }
+  const absl::StatusOr<Withheld> withheld =
+      secrets_.Decide(caller, SecretModeOf(request), {sources.begin(), sources.end()});
+  if (!withheld.ok()) return withheld.status();
+  for (const ConfigView::Item* item : items) {
+    if (absl::Status status = view.Append(*item, secrets_, *withheld, response); !status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller& caller,
@@ -164,7 +178,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller& c
   if (!status.ok()) return status;
   // A watch from an unknown version gets the full state with `reset`.
   if (!MayResume(caller, request, peer_address)) request.set_after_version("unknown");
-  return watches_.Add(request, caller.user(), CountsByUser(), std::move(peer_address), sink);
+  return watches_.Add(request, caller, CountsByUser(), std::move(peer_address), sink);
 }
 
 // --- What there is ---
@@ -193,12 +207,27 @@ void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
               }
               *response.add_configs() = Summary(next->second);
             }
+            response.set_knows_secrets(kernel_.store().level() >= storage::Level::kSecrets);
+            if (request.count_clients()) return CountClients(caller, std::move(response), std::move(done));
             done(std::move(response));
           });
 }
 
 void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest request,
                              Done<v1::DescribeConfigResponse> done) {
+  if (request.count_clients()) {
+    done = [this, caller, done = std::move(done)](absl::StatusOr<v1::DescribeConfigResponse> found) mutable {
+      if (!found.ok()) return done(found.status());
+      v1::ListConfigsResponse list;
+      *list.add_configs() = found->summary();
+      CountClients(caller, std::move(list),
+                   [found = *std::move(found), done = std::move(done)](auto counted) mutable {
+                     if (!counted.ok()) return done(counted.status());
+                     *found.mutable_summary() = counted->configs(0);
+                     done(std::move(found));
+                   });
+    };
+  }
   ReadNamespace<cairn::v1::DescribeConfigResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
       [this, caller](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
@@ -288,8 +317,8 @@ void ConfigService::GetRelease(const Caller& caller, v1::GetReleaseRequest reque
                                Done<v1::GetReleaseResponse> done) {
   ReadNamespace<cairn::v1::GetReleaseResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this, number = request.number()](const ConfigNamespace& name_space,
-                                        cairn::v1::GetReleaseResponse* response) {
+      [this, caller, mode = SecretModeOf(request), number = request.number()](
+          const ConfigNamespace& name_space, cairn::v1::GetReleaseResponse* response) {
         const ReleaseName name = {name_space.name, number == 0 ? name_space.head.current() : number};
         const auto record =
             storage::Keeps(name_space.head, name.number) ? releases_.FreshRecord(name) : nullptr;
@@ -297,7 +326,7 @@ void ConfigService::GetRelease(const Caller& caller, v1::GetReleaseRequest reque
         if (content == nullptr) return WhyMissing(name.name_space, name.number);
         *response->mutable_release() = Shown(name_space, *record);
         content->ForEachItem([&](const cairn::v1::ConfigItem& item) { *response->add_items() = item; });
-        return absl::OkStatus();
+        return secrets_.Show(caller, mode, name_space.name, response->mutable_items());
       });
 }
 
@@ -311,30 +340,33 @@ void ConfigService::Diff(const Caller& caller, v1::DiffReleasesRequest request,
     draft.set_namespace_(request.namespace_());
     draft.set_draft(request.draft());
     *draft.mutable_read() = request.read();
-    return GetDraft(
-        caller, std::move(draft),
-        [this, caller, done = std::move(done)](absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
-          if (!found.ok()) return done(found.status());
-          const std::string& name = found->draft().namespace_();
-          const uint64_t base = found->draft().base();
-          const auto content = base == 0 ? nullptr : releases_.WithSchema({name, base});
-          if (base != 0 && content == nullptr) return done(WhyMissing(name, base));
-          cairn::v1::DiffReleasesResponse response;
-          *response.mutable_header() = found->header();
-          response.mutable_diff()->set_from(base);
-          const Candidate before = CandidateOf(content.get());
-          const Candidate after = Edited(before, found->edit());
-          if (found->edit().has_parents()) {
-            if (absl::Status status = CheckNewParents(caller, name, after.parents); !status.ok())
-              return done(status);
-          }
-          AddDifference(before, after, response.mutable_diff());
-          done(std::move(response));
-        });
+    return ReadDraft(caller, internal::CONFIG_DRAFT, std::move(draft),
+                     [this, caller, mode = SecretModeOf(request),
+                      done = std::move(done)](absl::StatusOr<cairn::v1::GetDraftResponse> found) mutable {
+                       if (!found.ok()) return done(found.status());
+                       const std::string& name = found->draft().namespace_();
+                       const uint64_t base = found->draft().base();
+                       const auto content = base == 0 ? nullptr : releases_.WithSchema({name, base});
+                       if (base != 0 && content == nullptr) return done(WhyMissing(name, base));
+                       cairn::v1::DiffReleasesResponse response;
+                       *response.mutable_header() = found->header();
+                       response.mutable_diff()->set_from(base);
+                       const Candidate before = CandidateOf(content.get());
+                       const Candidate after = Edited(before, found->edit());
+                       if (found->edit().has_parents()) {
+                         if (absl::Status status = CheckNewParents(caller, name, after.parents); !status.ok())
+                           return done(status);
+                       }
+                       AddDifference(before, after, response.mutable_diff());
+                       if (absl::Status status = secrets_.Show(caller, mode, name, response.mutable_diff());
+                           !status.ok())
+                         return done(status);
+                       done(std::move(response));
+                     });
   }
   ReadNamespace<cairn::v1::DiffReleasesResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this, request](const ConfigNamespace& name_space, cairn::v1::DiffReleasesResponse* response) {
+      [this, caller, request](const ConfigNamespace& name_space, cairn::v1::DiffReleasesResponse* response) {
         const uint64_t to = request.to() == 0 ? name_space.head.current() : request.to();
         const auto content = [&](uint64_t number) {
           return storage::Keeps(name_space.head, number) ? releases_.WithSchema({name_space.name, number})
@@ -347,7 +379,7 @@ void ConfigService::Diff(const Caller& caller, v1::DiffReleasesRequest request,
         response->mutable_diff()->set_from(request.from());
         response->mutable_diff()->set_to(to);
         AddDifference(CandidateOf(before.get()), CandidateOf(after.get()), response->mutable_diff());
-        return absl::OkStatus();
+        return secrets_.Show(caller, SecretModeOf(request), name_space.name, response->mutable_diff());
       });
 }
 
@@ -362,58 +394,6 @@ void ConfigService::GetRollout(const Caller& caller, v1::GetRolloutRequest reque
         }
         return absl::OkStatus();
       });
-}
-
-// --- Clients ---
-
-void ConfigService::Clients(const Caller& caller, v1::ListConfigClientsRequest request,
-                            Done<v1::ListConfigClientsResponse> done) {
-  absl::Status status = feed_.CheckServing();
-  if (status.ok() && !request.namespace_().empty()) status = CheckConfigNamespace(request.namespace_());
-  if (status.ok()) status = CheckLimit(request.limit(), config_limits::kList);
-  if (!status.ok()) return done(status);
-  if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
-  const std::string only = request.namespace_();
-  ReadableConfigs(caller, only,
-                  [this, request = std::move(request),
-                   done = std::move(done)](const absl::StatusOr<Visible>& visible) mutable {
-                    if (!visible.ok()) return done(visible.status());
-                    CollectClients(std::move(request), *visible, std::move(done));
-                  });
-}
-
-void ConfigService::CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
-                                   Done<v1::ListConfigClientsResponse> done) {
-  const auto limit = static_cast<int>(request.limit());
-  // The other members do not know the caller, so hidden clients count against their limit.
-  if (request.namespace_().empty() && !visible.everything()) request.set_limit(config_limits::kList);
-  const std::string question = request.SerializeAsString();
-  AskMembers(kernel_, queries_, QueryKind::kConfigClients, question, AnswerClients(question),
-             config_limits::kMemberTimeLimit,
-             [limit, visible, header = Header(catalog_.revision()),
-              done = std::move(done)](const MemberAnswers& answers) mutable {
-               cairn::v1::ListConfigClientsResponse response;
-               *response.mutable_header() = std::move(header);
-               PutTogether(
-                   answers, &cairn::v1::ListConfigClientsResponse::mutable_clients, limit,
-                   [](const cairn::v1::ConfigClientInfo& client) {
-                     return std::tie(client.namespace_(), client.client_id());
-                   },
-                   [&visible](const cairn::v1::ConfigClientInfo& client) {
-                     return visible.Config(client.namespace_());
-                   },
-                   &response);
-               done(std::move(response));
-             });
-}
-
-std::string ConfigService::AnswerClients(std::string_view question) const {
-  cairn::v1::ListConfigClientsRequest request;
-  cairn::v1::ListConfigClientsResponse response;
-  if (request.ParseFromArray(question.data(), static_cast<int>(question.size()))) {
-    watches_.List(request.namespace_(), request.limit(), &response);
-  }
-  return response.SerializeAsString();
 }
 
 }  // namespace cairn::server

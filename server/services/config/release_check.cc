@@ -52,7 +52,7 @@ SchemaOrStatus ReadSchemaText(std::string_view text, bool is_stored, bool as_dra
   return JsonSchema::Read(*document, is_stored);
 }
 
-// Stored items that are unreadable or `excused` get a value that satisfies every schema.
+// Stored items that are encrypted, unreadable or `excused` get a value that satisfies every schema.
 absl::StatusOr<SchemaView> ViewRelease(const JsonSchema& schema, const ItemList& items, bool nests,
                                        const std::set<std::string>& excused = {}) {
   std::vector<ViewedItem> viewed;
@@ -64,6 +64,10 @@ absl::StatusOr<SchemaView> ViewRelease(const JsonSchema& schema, const ItemList&
     added.literal_dots.assign(item->literal_dots().begin(), item->literal_dots().end());
     added.hidden = item->hidden();
     if (item->hidden()) continue;
+    if (item->has_ciphertext()) {
+      added.value = json(json::value_t::discarded);
+      continue;
+    }
     const bool is_stored = item->release() != 0;
     absl::StatusOr<json> value = ReadExactly(item->format(), item->value(), is_stored, &aliases);
     if (aliases.exhausted()) return absl::FailedPreconditionError(TooManyAliases());
@@ -139,10 +143,12 @@ absl::Status CheckFlat(const ReleaseToCheck& release, std::vector<std::string>* 
   if (!schema.ok()) return CheckAgainstSchema(release.schema, release.items);
   WarnAboutFlatSchema(**schema, release, warnings);
   absl::Status answer = CheckAgainstSchema(release.schema, release.items);
-  if (answer.ok()) return answer;
+  // The first release's check takes an encrypted item for an empty one.
+  const bool has_encrypted = std::ranges::any_of(release.items, &ConfigItem::has_ciphertext);
+  if (answer.ok() && !has_encrypted) return answer;
   const std::set<std::string> excused = ItemsReadDifferently(**schema, release.accepted);
   // INVALID_ARGUMENT means that today's readers refuse an item or the schema.
-  if (!absl::IsInvalidArgument(answer) && excused.empty()) return answer;
+  if (!absl::IsInvalidArgument(answer) && excused.empty() && !has_encrypted) return answer;
   const absl::StatusOr<SchemaView> view = ViewRelease(**schema, release.items, /*nests=*/false, excused);
   return view.ok() ? CheckDocument(**schema, view->document) : view.status();
 }
@@ -155,7 +161,7 @@ absl::Status CheckEditedDocuments(const cairn::v1::ConfigEdit& edit, storage::Le
   if (NewSchemasAreNested(level)) return nested;
   absl::Status flat = CheckSchema(edit.schema());
   if (flat.ok() || !nested.ok()) return flat;
-  return RefuseBelowLevel3(absl::StrCat("this schema needs feature level 3. Below it, ", flat.message()));
+  return RefuseBelowLevel(absl::StrCat("this schema needs feature level 3. Below it, ", flat.message()));
 }
 
 absl::Status CheckRelease(const ReleaseToCheck& release, std::vector<std::string>* warnings) {

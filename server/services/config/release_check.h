@@ -33,7 +33,7 @@ struct ReleaseToCheck {
   std::string_view schema;  // not empty
   bool schema_is_nested = true;
   bool schema_is_new = false;  // This publication sets the schema.
-  // An item whose `release` is not 0 is already stored.
+  // An item whose `release` is not 0 is already stored. An item with a ciphertext satisfies every schema.
   std::vector<const cairn::v1::ConfigItem*> items;
   // The items of the current release, if that release passed this schema.
   std::vector<const cairn::v1::ConfigItem*> accepted;

@@ -22,7 +22,28 @@ void ConfigService::Authorize(const Caller& caller, internal::Right right, const
 
 void ConfigService::AuthorizeWatch(const Caller& caller, const v1::WatchConfigRequest& request,
                                    Checked done) {
-  Authorize(caller, internal::CONFIG_READ, request.namespace_(), std::move(done));
+  Authorize(caller, internal::CONFIG_READ, request.namespace_(),
+            [this, caller, name = request.namespace_(), mode = SecretModeOf(request),
+             done = std::move(done)](const absl::Status& status) mutable {
+              if (!status.ok() || mode == SecretMode::kWithheld || !LacksRightOnSecrets(caller, name) ||
+                  kernel_.leader() == raft::NodeId()) {
+                return done(status);
+              }
+              // The right may just have been given at another member.
+              kernel_.LinearizableBarrier(caller,
+                                          [alive = alive_, done = std::move(done)](ClientError) mutable {
+                                            done(*alive ? absl::OkStatus() : TableFeed::Stopping());
+                                          });
+            });
+}
+
+bool ConfigService::LacksRightOnSecrets(const Caller& caller, const std::string& name) const {
+  if (!IsAuthOn() || secrets_.keys().empty() || !feed_.ready()) return false;
+  return std::ranges::any_of(catalog_.AncestryOf(name), [&](const std::string& source) {
+    const ConfigNamespace* name_space = catalog_.Find(source);
+    return name_space != nullptr && !name_space->head.secret_keys().empty() &&
+           !secrets_.MayReveal(caller, source);
+  });
 }
 
 void ConfigService::CheckedBarrier(const Caller& caller, internal::Right right, const std::string& name,

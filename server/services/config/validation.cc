@@ -211,8 +211,7 @@ absl::Status CheckSpringConditions(const ConfigItem& item) {
       absl::StrCat("item ", item.key(), " is no valid file for Spring: ", documents.status().message()));
 }
 
-absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
-  if (item.hidden()) return absl::OkStatus();
+absl::Status CheckValue(const ConfigItem& item, formats::AliasBudget* aliases) {
   switch (item.format()) {
     case cairn::v1::CONFIG_FORMAT_UNSPECIFIED:
     case cairn::v1::CONFIG_FORMAT_TEXT:
@@ -224,6 +223,21 @@ absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
   if (status.ok()) return CheckSpringConditions(item);
   if (aliases->exhausted()) return absl::InvalidArgumentError(TooManyAliases());
   return absl::Status(status.code(), absl::StrCat("item ", item.key(), " ", std::string(status.message())));
+}
+
+// A parser's message can quote the text, so a secret's error keeps only the position.
+absl::Status CheckItem(const ConfigItem& item, formats::AliasBudget* aliases) {
+  // A draft's secret was checked before it was encrypted.
+  if (item.hidden() || item.has_ciphertext()) return absl::OkStatus();
+  absl::Status status = CheckValue(item, aliases);
+  if (status.ok() || !item.secret() || aliases->exhausted()) return status;
+  std::string position;
+  re2::RE2::PartialMatch(std::string(status.message()), R"((line \d{1,7}, column \d{1,7}))", &position);
+  return absl::Status(
+      status.code(),
+      absl::StrCat("item ", item.key(), " is not well formed", position.empty() ? "" : " at ", position,
+                   ". It is a secret, so this message quotes nothing: correct it, "
+                   "or give it the format text"));
 }
 
 }  // namespace

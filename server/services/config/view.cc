@@ -1,10 +1,12 @@
 #include "server/services/config/view.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "server/services/config/limits.h"
 #include "storage/mvcc/wire.h"
+#include "storage/tables/config/content.h"
 
 namespace cairn::server {
 
@@ -15,32 +17,48 @@ namespace {
 // Of a view, beside its items.
 constexpr size_t kItemOverhead = 64;
 
+void AppendItem(const ConfigItem& item, const std::string* from, std::string* out) {
+  std::string message = item.SerializeAsString();
+  if (from != nullptr) storage::AppendBytesField(&message, ConfigItem::kFromFieldNumber, *from);
+  storage::AppendMessageField(out, cairn::v1::GetConfigResponse::kItemsFieldNumber, message);
+}
+
 }  // namespace
 
 ConfigView::ConfigView(std::string version, std::vector<std::shared_ptr<const ReleaseContent>> releases)
-    : version_(std::move(version)), releases_(std::move(releases)) {
-  // The first is the namespace's own, unless it has no release.
-  const std::string_view asked_for = std::string_view(version_).substr(0, version_.find('@'));
+    : version_(std::move(version)),
+      name_(version_.substr(0, version_.find('@'))),
+      releases_(std::move(releases)) {
   std::map<std::string_view, Item> nearest;
   for (const auto& release : releases_) {
-    const bool own = release->name_space == asked_for;
+    // The first is the namespace's own, unless it has no release.
+    const bool own = release->name_space == name_;
     if (own) own_ = release->record->number();
-    published_ = std::max(published_, storage::Revision(release->record->revision()));
+    if (const storage::Revision revision(release->record->revision()); revision > published_) {
+      published_ = revision;
+      newest_source_ = release->name_space;
+    }
     release->ForEachItem([&](const ConfigItem& item) {
       nearest.try_emplace(item.key(), Item{&item, own ? nullptr : &release->name_space});
     });
   }
+  std::set<std::string> sources;
   for (const auto& [key, item] : nearest) {
     if (item.item->hidden()) continue;
     items_.push_back(item);
-    bytes_ += kItemOverhead + item.item->key().size() + item.item->value().size();
+    bytes_ += kItemOverhead + storage::BytesOf(*item.item);
+    if (item.item->secret()) sources.insert(SourceOf(item));
   }
+  secret_sources_.assign(sources.begin(), sources.end());
 }
 
 bool ConfigView::Has(const ReleaseName& release) const {
-  return std::any_of(releases_.begin(), releases_.end(), [&](const auto& each) {
-    return each->record->number() == release.number && each->name_space == release.name_space;
-  });
+  return release.number != 0 && NumberOf(release.name_space) == release.number;
+}
+
+uint64_t ConfigView::NumberOf(const std::string& name_space) const {
+  const auto found = std::ranges::find(releases_, name_space, &ReleaseContent::name_space);
+  return found == releases_.end() ? 0 : (*found)->record->number();
 }
 
 const ConfigView::Item* ConfigView::Find(std::string_view key) const {
@@ -50,19 +68,36 @@ const ConfigView::Item* ConfigView::Find(std::string_view key) const {
   return found == items_.end() || found->item->key() != key ? nullptr : &*found;
 }
 
-void AppendItem(const ConfigView::Item& item, std::string* out) {
-  std::string message = item.item->SerializeAsString();
-  if (item.from != nullptr) {
-    storage::AppendBytesField(&message, ConfigItem::kFromFieldNumber, *item.from);
+absl::Status ConfigView::Append(const Item& item, const Secrets& secrets, const Withheld& withheld,
+                                std::string* out) const {
+  if (!item.item->secret()) {
+    AppendItem(*item.item, item.from, out);
+    return absl::OkStatus();
   }
-  storage::AppendMessageField(out, cairn::v1::GetConfigResponse::kItemsFieldNumber, message);
+  ConfigItem shown = *item.item;
+  absl::Status status = secrets.Show(SourceOf(item), withheld, &shown);
+  if (status.ok()) AppendItem(shown, item.from, out);
+  return status;
 }
 
-const std::string& ConfigView::encoded() const {
-  if (encoded_.empty()) {
-    for (const Item& item : items_) AppendItem(item, &encoded_);
+absl::Status ConfigView::AppendAll(const Secrets& secrets, const Withheld& withheld, std::string* out) const {
+  if (encoded_.empty() && encoded_secrets_.empty()) {
+    for (const Item& item : items_) {
+      if (item.item->secret()) {
+        encoded_secrets_.emplace_back(encoded_.size(), &item);
+      } else {
+        AppendItem(*item.item, item.from, &encoded_);
+      }
+    }
   }
-  return encoded_;
+  size_t appended = 0;
+  for (const auto& [offset, secret] : encoded_secrets_) {
+    out->append(encoded_, appended, offset - appended);
+    appended = offset;
+    if (absl::Status status = Append(*secret, secrets, withheld, out); !status.ok()) return status;
+  }
+  out->append(encoded_, appended);
+  return absl::OkStatus();
 }
 
 ConfigViewPtr ConfigViews::Find(const std::string& version, const std::vector<ReleaseName>& releases) {

@@ -11,10 +11,12 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "proto/cairn/v1/config.pb.h"
 #include "server/services/config/releases.h"
+#include "server/services/config/secrets.h"
 #include "storage/ports/types.h"
 
 namespace cairn::server {
@@ -33,6 +35,10 @@ class ConfigView {
   uint64_t release() const { return own_; }
   // Whether this release is one of those that make it up.
   bool Has(const ReleaseName& release) const;
+  // The number of that namespace's release among them; 0 if there is none.
+  uint64_t NumberOf(const std::string& name_space) const;
+  // Of the namespace whose release was published last; empty if there is no release.
+  const std::string& newest_source() const { return newest_source_; }
   // When the last of them was published.
   storage::Revision published() const { return published_; }
   // Ordered by key; hidden ones are not among them.
@@ -40,23 +46,33 @@ class ConfigView {
   const Item* Find(std::string_view key) const;
   size_t bytes() const { return bytes_; }
 
-  // All items, as field 2 of GetConfigResponse and of WatchConfigResponse.
-  const std::string& encoded() const;
+  // The namespace that stores the item.
+  const std::string& SourceOf(const Item& item) const { return item.from == nullptr ? name_ : *item.from; }
+  // The namespaces that store the secrets among the items, sorted.
+  const std::vector<std::string>& secret_sources() const { return secret_sources_; }
+
+  // Both append field 2 of GetConfigResponse and of WatchConfigResponse. They fail as Secrets::Show() does.
+  absl::Status Append(const Item& item, const Secrets& secrets, const Withheld& withheld,
+                      std::string* out) const;
+  absl::Status AppendAll(const Secrets& secrets, const Withheld& withheld, std::string* out) const;
 
  private:
   const std::string version_;
+  const std::string name_;  // of the namespace that was asked for
   const std::vector<std::shared_ptr<const ReleaseContent>> releases_;
   uint64_t own_ = 0;
   storage::Revision published_;
   std::vector<Item> items_;
   size_t bytes_ = 0;
+  std::string newest_source_;
+  std::vector<std::string> secret_sources_;
+  // All items but the secrets, and the offset at which each secret belongs. Made on first use.
   mutable std::string encoded_;
+  mutable std::vector<std::pair<size_t, const Item*>> encoded_secrets_;
 };
 
 using ConfigViewPtr = std::shared_ptr<const ConfigView>;
 
-// Appends one item as field 2.
-void AppendItem(const ConfigView::Item& item, std::string* out);
 // Views by version: shared while somebody holds them, and the last ones used for longer.
 class ConfigViews {
  public:

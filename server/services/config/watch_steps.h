@@ -26,29 +26,42 @@ struct ConfigWatchStep {
 };
 using ConfigWatchStepPtr = std::shared_ptr<const ConfigWatchStep>;
 
+// A configuration as one client has it, or is to have it.
+struct ClientView {
+  bool operator==(const ClientView&) const = default;
+
+  ConfigViewPtr view = nullptr;  // null: nothing yet
+  Withheld withheld = {};
+  // The client has resumed its watch, and may have each secret with or without its value.
+  bool withheld_is_unknown = false;
+};
+
 class ConfigWatchSteps {
  public:
   using HeaderFor = std::function<cairn::v1::ConfigHeader(storage::Revision revision)>;
 
-  // `catalog` is borrowed.
-  ConfigWatchSteps(const ConfigCatalog& catalog, HeaderFor header)
-      : catalog_(catalog), header_(std::move(header)) {}
+  // `catalog` and `secrets` are borrowed.
+  ConfigWatchSteps(const ConfigCatalog& catalog, const Secrets& secrets, HeaderFor header)
+      : catalog_(catalog), secrets_(secrets), header_(std::move(header)) {}
 
-  // `from` null: the full state; `reset`: and it says so. `changed`: since when the client is to have `to`.
-  // The step's revision is `at_least` that.
-  ConfigWatchStepPtr Between(const ConfigViewPtr& from, const ConfigViewPtr& to, storage::Revision changed,
-                             storage::Revision at_least, bool reset);
+  // `from` without a view: the full state; `reset`: and it says so. `changed`: since when the client is to
+  // have `to`. The step's revision is `at_least` that. Fails as Secrets::Show() does.
+  absl::StatusOr<ConfigWatchStepPtr> Between(const ClientView& from, const ClientView& to,
+                                             storage::Revision changed, storage::Revision at_least,
+                                             bool reset);
   // That everything up to the catalog's revision has been sent.
   std::shared_ptr<const std::string> Progress();
 
   uint64_t responses_made() const { return responses_made_; }
 
  private:
-  ConfigWatchStep Make(const ConfigView* from, const ConfigView& to, storage::Revision changed, bool reset);
+  absl::StatusOr<ConfigWatchStep> Make(const ClientView& from, const ClientView& to,
+                                       storage::Revision changed, bool reset);
 
   const ConfigCatalog& catalog_;
+  const Secrets& secrets_;
   const HeaderFor header_;
-  std::map<std::string, ConfigWatchStepPtr> steps_;  // by versions and age; few
+  std::map<std::string, ConfigWatchStepPtr> steps_;  // by versions, withheld secrets and age; few
   size_t bytes_ = 0;                                 // put there since it was empty
   std::shared_ptr<const std::string> progress_;
   storage::Revision progress_revision_;

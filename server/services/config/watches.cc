@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/message_text.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/config/limits.h"
 
@@ -14,50 +17,62 @@ using storage::Revision;
 struct ConfigWatches::Client : Watcher {
   // Any caller can report for a watch without a login, because that caller could drop its own login too.
   bool Accepts(const ClientReport& report) const {
-    return user.empty() || report.user.value_or(user) == user;
+    return caller.user().empty() || !report.user.has_value() || *report.user == caller.user();
   }
 
+  CountedClient Counted() const {
+    const bool is_pending = has == nullptr || due || behind || step != nullptr;
+    return {name_space, identity.id, has.get(), applied.get(), state, reason, has_reported, is_pending};
+  }
+
+  Caller caller = Caller::Anonymous();
+  SecretMode secret_mode = SecretMode::kValues;
   std::string key;      // ConfigClientKey
   uint64_t client = 0;  // ConfigClientHash
-  std::string user;
   bool counts_by_user = false;
   std::string name_space;
   ConfigIdentity identity;
   std::string after_version;
 
-  bool begun = false;  // has, revision and reset say from where it goes on
-  bool reset = false;  // the full state that comes says so
-  ConfigViewPtr has;   // null: nothing yet
+  bool begun = false;                // has, revision and reset say from where it goes on
+  bool reset = false;                // the full state that comes says so
+  ConfigViewPtr has;                 // null: nothing yet
+  Withheld withheld;                 // in `has`
+  bool withheld_is_unknown = false;  // as in ClientView
   // By rollouts, in what it is to have: as of the last look, which is outdated while it is due or behind.
   std::vector<ConfigChain::Given> given;
   bool selected = false;  // by the namespace's own rollout
 
   ConfigWatchStepPtr step;  // under way
   size_t next_part = 0;
-  ConfigViewPtr to;
+  ClientView to;
 
   // Of the view it has.
   cairn::v1::ConfigClientState state = cairn::v1::CONFIG_CLIENT_STATE_UNSPECIFIED;
   std::string reason;
+  ConfigViewPtr applied;  // the last one that it has reported as applied; may be null
+  bool has_reported = false;
 };
 
 struct ConfigWatches::Namespace : Group {
   std::set<std::string> ancestry;
 };
 
-ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, HeaderFor header)
+ConfigWatches::ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, const Secrets& secrets,
+                             HeaderFor header)
     : TableWatches(std::move(ports),
                    {config_limits::kProgressInterval, config_limits::kWatchAheadTimeLimit, absl::Seconds(1)}),
       catalog_(catalog),
       views_(views),
+      secrets_(secrets),
       header_(std::move(header)),
       reports_(catalog),
-      steps_(catalog, [this](Revision revision) { return header_(revision, TellAgeMs()); }) {}
+      steps_(catalog, secrets, [this](Revision revision) { return header_(revision, TellAgeMs()); }) {}
 
 ConfigWatches::~ConfigWatches() { EndAll(TableFeed::Stopping()); }
 
 absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::WatchConfigRequest& request,
-                                                               std::string_view user, bool counts_by_user,
+                                                               const Caller& caller, bool counts_by_user,
                                                                std::string peer_address,
                                                                TableWatchSink* sink) {
   if (watchers().size() >= config_limits::kWatches) {
@@ -68,9 +83,11 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
   auto watcher = std::make_shared<Client>();
   watcher->name_space = request.namespace_();
   watcher->identity = ConfigIdentity::Of(request.client(), peer_address);
-  watcher->user = user;
+  watcher->caller = caller;
+  watcher->secret_mode = SecretModeOf(request);
   watcher->counts_by_user = counts_by_user;
-  watcher->key = ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? user : "");
+  watcher->key =
+      ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? caller.user() : "");
   watcher->client = ConfigClientHash(watcher->key);
   watcher->sink = sink;
   watcher->client_name = request.client_name();
@@ -96,6 +113,8 @@ void ConfigWatches::OnRemoved(Watcher& removed, bool client_left) {
   if (client_left && ready() && silent && watcher.has != nullptr) {
     reports_.Leave(watcher.key, *watcher.has, watcher.given, ports_.loop.Now());
   }
+  if (client_left && watcher.state == cairn::v1::CONFIG_CLIENT_STATE_REJECTED)
+    departed_.Add(watcher.key, watcher.Counted(), ports_.loop.Now());
   const auto [first, last] = by_client_.equal_range(ConfigClientKey(watcher.name_space, watcher.identity.id));
   const auto own = std::find_if(first, last, [&](const auto& entry) { return entry.second == &watcher; });
   if (own != last) by_client_.erase(own);
@@ -171,6 +190,10 @@ void ConfigWatches::Begin(Client& watcher) {
       if (others) watcher.has = nullptr;
     }
     watcher.reset = watcher.has == nullptr;
+    if (watcher.has != nullptr && !watcher.has->secret_sources().empty()) {
+      if (watcher.secret_mode == SecretMode::kWithheld) watcher.withheld = watcher.has->secret_sources();
+      watcher.withheld_is_unknown = watcher.secret_mode == SecretMode::kValuesOrWithheld;
+    }
   } else {
     watcher.reset = unknown;
   }
@@ -187,7 +210,9 @@ bool ConfigWatches::Deliver(Watcher& served) {
     const ConfigWatchStepPtr step = watcher.step;
     const auto& part = step->parts[watcher.next_part++];
     if (watcher.next_part == step->parts.size()) {
-      watcher.has = std::exchange(watcher.to, nullptr);
+      watcher.has = std::move(watcher.to.view);
+      watcher.withheld = std::move(watcher.to.withheld);
+      watcher.withheld_is_unknown = false;
       watcher.revision = step->revision;
       watcher.step = nullptr;
       watcher.next_part = 0;
@@ -211,18 +236,65 @@ bool ConfigWatches::BeginStep(Client& watcher) {
   watcher.selected = chain.selected_here;
   watcher.given = std::move(chain.given);
   const std::string version = chain.Version();
-  if (watcher.has != nullptr && watcher.has->version() == version) return false;
-  const ConfigViewPtr to = views_.Find(version, chain.releases);
-  if (to == nullptr) return false;  // damaged data: the state is about to be replaced
+  const bool has_version = watcher.has != nullptr && watcher.has->version() == version;
+  if (has_version && watcher.has->secret_sources().empty()) return false;
+  const ConfigViewPtr view = has_version ? watcher.has : views_.Find(version, chain.releases);
+  if (view == nullptr) return false;  // damaged data: the state is about to be replaced
+  absl::StatusOr<Withheld> withheld =
+      secrets_.Decide(watcher.caller, watcher.secret_mode, view->secret_sources());
+  if (!withheld.ok()) {
+    Refuse(watcher, *view, withheld.status());
+    return false;
+  }
+  const ClientView from{watcher.has, watcher.withheld, watcher.withheld_is_unknown};
+  ClientView to{view, *std::move(withheld)};
+  if (from == to) return false;
+  absl::StatusOr<ConfigWatchStepPtr> step =
+      steps_.Between(from, to, chain.changed, watcher.revision, std::exchange(watcher.reset, false));
+  if (!step.ok()) {
+    End(watcher, step.status());
+    return false;
+  }
   if (watcher.has == nullptr) ++counted_.full_states_sent;
-  watcher.step =
-      steps_.Between(watcher.has, to, chain.changed, watcher.revision, std::exchange(watcher.reset, false));
-  watcher.to = to;
+  watcher.step = *std::move(step);
+  watcher.to = std::move(to);
   watcher.next_part = 0;
   return true;
 }
 
+// A service that may not read a new secret cannot run the release, so it counts as a rejection.
+void ConfigWatches::Refuse(Client& watcher, const ConfigView& to, const absl::Status& why) {
+  if (!watcher.identity.id.empty()) {
+    cairn::v1::ReportConfigRequest rejection;
+    rejection.set_version(to.version());
+    rejection.set_rejected(true);
+    rejection.set_reason("the client lacks the right config reveal for a secret");
+    reports_.Take(watcher.key, rejection, to, watcher.given);
+    departed_.Add(watcher.key,
+                  {watcher.name_space, watcher.identity.id, &to, watcher.applied.get(),
+                   cairn::v1::CONFIG_CLIENT_STATE_REJECTED, rejection.reason(), true, false},
+                  ports_.loop.Now());
+  }
+  End(watcher, why);
+}
+
 // --- What clients report ---
+
+// An application's error can quote a value, and reasons reach the log and all readers of the configuration.
+// Only the values that this client may read are searched, because the result would confirm a guess.
+std::string ConfigWatches::ReasonToShow(const Client& watcher, const std::string& reason) const {
+  const ConfigView& has = *watcher.has;
+  if (reason.empty() || has.secret_sources().empty()) return reason;
+  for (const ConfigView::Item& item : has.items()) {
+    if (!item.item->secret() || !secrets_.MayReveal(watcher.caller, has.SourceOf(item))) continue;
+    const std::string value = secrets_.keys().Decrypt(has.SourceOf(item), *item.item).value_or("");
+    const absl::string_view trimmed = absl::StripAsciiWhitespace(value);
+    if (!trimmed.empty() && absl::StrContains(reason, trimmed))
+      return absl::StrCat("the reason is withheld, because it quotes the secret ",
+                          QuotedInMessage(item.item->key()));
+  }
+  return reason;
+}
 
 bool ConfigWatches::Report(const ClientReport& report) {
   const cairn::v1::ReportConfigRequest& request = report.request;
@@ -236,8 +308,13 @@ bool ConfigWatches::Report(const ClientReport& report) {
     if (watcher.has == nullptr || watcher.has->version() != request.version()) continue;
     watcher.state =
         request.rejected() ? cairn::v1::CONFIG_CLIENT_STATE_REJECTED : cairn::v1::CONFIG_CLIENT_STATE_APPLIED;
-    watcher.reason = request.rejected() ? request.reason() : "";
-    reports_.Take(watcher.key, request, *watcher.has, watcher.given);
+    cairn::v1::ReportConfigRequest shown = request;
+    shown.set_reason(request.rejected() ? ReasonToShow(watcher, request.reason()) : "");
+    watcher.reason = shown.reason();
+    watcher.has_reported = true;
+    if (!request.rejected()) watcher.applied = watcher.has;
+    departed_.Remove(watcher.key);
+    reports_.Take(watcher.key, shown, *watcher.has, watcher.given);
     counted = true;
   }
   if (!counted) return false;
@@ -273,7 +350,7 @@ std::vector<ClientReport> ConfigWatches::BackFrom(const ConfigNamespace& name_sp
       if (!left.contains(watcher.client) && !(applied && rejected.contains(watcher.client))) continue;
       if (found.size() >= limit) return found;
       ClientReport& back = found.emplace_back();
-      if (watcher.counts_by_user) back.user = watcher.user;
+      if (watcher.counts_by_user) back.user = std::string(watcher.caller.user());
       back.request.set_namespace_(name);
       back.request.set_client_id(watcher.identity.id);
       if (applied) back.request.set_version(watcher.has->version());
@@ -346,6 +423,46 @@ void ConfigWatches::List(const std::string& name_space, uint32_t limit,
       client->set_watching_ms(WatchingMs(watcher));
       client->set_selected(watcher.selected);
     }
+  }
+}
+
+cairn::v1::ConfigClientCounts ConfigWatches::CountClients(const ConfigNamespace& name_space,
+                                                          uint64_t current) const {
+  ClientCounter counter(name_space, current);
+  if (const auto groups = affected_.find(name_space.name); groups != affected_.end()) {
+    for (const std::string& name : groups->second) CountGroup(*groups_.at(name), &counter);
+  }
+  departed_.ForEach(ports_.loop.Now(), [&counter](const auto& client) { counter.Add(client); });
+  return counter.Take();
+}
+
+ConfigWatches::ClientTotals ConfigWatches::CountAllClients() const {
+  std::map<std::string, ClientCounter> counters;
+  const auto counter_of = [&](const std::string& name) -> ClientCounter* {
+    const ConfigNamespace* name_space = catalog_.Find(name);
+    if (name_space == nullptr || name_space->head.current() == 0) return nullptr;
+    return &counters.try_emplace(name, *name_space, name_space->head.current()).first->second;
+  };
+  for (const auto& [name, group] : groups_) {
+    if (ClientCounter* counter = counter_of(name)) CountGroup(*group, counter);
+  }
+  departed_.ForEach(ports_.loop.Now(), [&counter_of](const DepartedClients::Client& client) {
+    if (ClientCounter* counter = counter_of(client.name_space)) counter->Add(client);
+  });
+  ClientTotals totals;
+  for (auto& [name, counter] : counters) {
+    cairn::v1::ConfigClientCounts counts = counter.Take();
+    if (counts.rejected()) totals.rejecting += counts.rejecting() + counts.left_after_rejecting();
+    counts.clear_rejections();
+    AddClientCounts(counts, &totals.clients);
+  }
+  return totals;
+}
+
+void ConfigWatches::CountGroup(const Namespace& group, ClientCounter* counter) {
+  for (const auto& [number, one] : group.watchers) {
+    const auto& watcher = static_cast<const Client&>(*one);
+    if (!watcher.caller.is_member()) counter->Add(watcher.Counted());
   }
 }
 

@@ -25,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "server/core/kernel/table_watches.h"
 #include "server/services/config/catalog.h"
+#include "server/services/config/client_counts.h"
 #include "server/services/config/config.h"
 #include "server/services/config/rollout_reports.h"
 #include "server/services/config/view.h"
@@ -42,13 +43,14 @@ class ConfigWatches final : public TableWatches {
   using HeaderFor = std::function<cairn::v1::ConfigHeader(storage::Revision revision, uint64_t age_ms)>;
 
   // All are borrowed.
-  ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, HeaderFor header);
+  ConfigWatches(Ports ports, ConfigCatalog& catalog, ConfigViews& views, const Secrets& secrets,
+                HeaderFor header);
   ~ConfigWatches() override;
 
-  // The request has been checked. RESOURCE_EXHAUSTED. `user` is empty without a login. `counts_by_user` puts
-  // the user into the client's key, which all members must compute alike.
+  // The request has been checked. RESOURCE_EXHAUSTED. `counts_by_user` puts
+  // the caller's user into the client's key, which all members must compute alike.
   absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchConfigRequest& request,
-                                                  std::string_view user, bool counts_by_user,
+                                                  const Caller& caller, bool counts_by_user,
                                                   std::string peer_address, TableWatchSink* sink);
 
   // --- From whoever keeps the catalog ---
@@ -75,6 +77,15 @@ class ConfigWatches final : public TableWatches {
   void List(const std::string& name_space, uint32_t limit,
             cairn::v1::ListConfigClientsResponse* response) const;
 
+  // How the clients of this member fare with the `current` release, which this member may not have yet.
+  cairn::v1::ConfigClientCounts CountClients(const ConfigNamespace& name_space, uint64_t current) const;
+  // The same for all clients, each with the namespace that it watches. Counts only.
+  struct ClientTotals {
+    cairn::v1::ConfigClientCounts clients;
+    uint32_t rejecting = 0;  // also those that have left a release that no client runs
+  };
+  ClientTotals CountAllClients() const;
+
   ConfigWatchStats stats() const;
 
  private:
@@ -91,12 +102,19 @@ class ConfigWatches final : public TableWatches {
   void Refresh(const std::string& name);
   void SetAncestry(const std::string& name, std::set<std::string> ancestry);
   bool BeginStep(Client& watcher);
+  // Ends a watch that cannot get the secrets of `to`.
+  void Refuse(Client& watcher, const ConfigView& to, const absl::Status& why);
+  // Returns the reason that others may read.
+  std::string ReasonToShow(const Client& watcher, const std::string& reason) const;
+  static void CountGroup(const Namespace& group, ClientCounter* counter);
   bool IsSelected(const Client& watcher, const ConfigNamespace& rolling_out) const;
 
   ConfigCatalog& catalog_;
   ConfigViews& views_;
+  const Secrets& secrets_;
   const HeaderFor header_;
   RolloutReports reports_;
+  DepartedClients departed_;
   ConfigWatchSteps steps_;
   std::map<std::string, std::shared_ptr<Namespace>> groups_;
   std::map<std::string, std::set<std::string>> affected_;  // by ancestor: the groups to look at

@@ -92,7 +92,8 @@ void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request
   if (status.ok()) status = CheckConfigEdit(request.edit());
   if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
   if (!status.ok()) return done(status);
-  if (!IsAuthOn()) return CheckEdit(caller, std::move(request), std::move(done));
+  // An item that replaces a secret must not reach the log in clear, so a member with keys catches up first.
+  if (!IsAuthOn() && secrets_.keys().empty()) return CheckEdit(caller, std::move(request), std::move(done));
   const std::string name = request.namespace_();
   // Whoever publishes the draft may have more rights than the caller, so its parents are checked here too.
   CheckedBarrier(caller, internal::CONFIG_DRAFT, name, {},
@@ -109,7 +110,10 @@ void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request
 void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request,
                               Done<v1::EditDraftResponse> done) {
   const storage::Level level = kernel_.store().level();
+  NormalizeItems(level, request.mutable_edit());
   absl::Status status = CheckKeysAtLevel(request.edit(), level);
+  if (status.ok()) status = MarkSecretsOfDraft(&request);
+  if (status.ok()) status = CheckSecretsAtLevel(request.edit(), level);
   const bool has_documents = HasDocuments(request.edit());
   if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
   if (!status.ok()) return done(status);
@@ -124,6 +128,34 @@ void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request
       });
 }
 
+absl::Status ConfigService::MarkSecretsOfDraft(v1::EditDraftRequest* request) {
+  const std::string& name = request->namespace_();
+  const std::string draft = DraftOrDefault(request->draft());
+  const ConfigNamespace* name_space = catalog_.Find(name);
+  const bool continues = name_space != nullptr && !request->restart() && name_space->drafts.contains(draft);
+  std::shared_ptr<const ReleaseContent> base;
+  if (name_space != nullptr && !name_space->head.secret_keys().empty()) {
+    const uint64_t number =
+        continues ? name_space->drafts.at(draft).record.base() : name_space->head.current();
+    // A draft whose base has left the history cannot be published.
+    base = storage::Keeps(name_space->head, number) ? releases_.Content({name, number}) : nullptr;
+    if (base == nullptr && storage::Keeps(name_space->head, number)) return WhyMissing(name, number);
+  }
+  const Candidate before = CandidateOf(base.get());
+  MarkSecrets(
+      [&](const std::string& key) {
+        if (continues && !secrets_.keys().empty()) {
+          const auto stored = kernel_.store().FindSystem(storage::ConfigDraftItemKey(name, draft, key));
+          internal::ConfigDraftItem edited;
+          if (stored.ok() && stored->has_value() && edited.ParseFromString(*(*stored)->bytes))
+            return edited.item().secret();
+        }
+        return before.HasSecret(key);
+      },
+      request->mutable_edit());
+  return absl::OkStatus();
+}
+
 void ConfigService::ProposeEdit(const Caller& caller, v1::EditDraftRequest request,
                                 Done<v1::EditDraftResponse> done) {
   ConfigCommand command;
@@ -131,7 +163,10 @@ void ConfigService::ProposeEdit(const Caller& caller, v1::EditDraftRequest reque
   internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
   edit->set_draft(DraftOrDefault(request.draft()));
   edit->mutable_edit()->Swap(request.mutable_edit());
-  NormalizeItems(kernel_.store().level(), edit->mutable_edit());
+  const absl::Status encrypted = secrets_.Encrypt(
+      caller, request.namespace_(), [](const std::string&) -> const v1::ConfigItem* { return nullptr; },
+      edit->mutable_edit());
+  if (!encrypted.ok()) return done(encrypted);
   edit->set_author(AuthorOf(caller, request.author()));
   edit->set_restart(request.restart());
   Propose(caller, std::move(command),
@@ -164,7 +199,16 @@ void ConfigService::DiscardDraft(const Caller& caller, v1::DiscardDraftRequest r
 
 void ConfigService::GetDraft(const Caller& caller, v1::GetDraftRequest request,
                              Done<v1::GetDraftResponse> done) {
-  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(request), std::move(done));
+  const SecretMode mode = SecretModeOf(request);
+  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(request),
+            [this, caller, mode, done = std::move(done)](absl::StatusOr<v1::GetDraftResponse> found) mutable {
+              if (!found.ok()) return done(found.status());
+              const std::string& name = found->draft().namespace_();
+              absl::Status status = secrets_.Show(caller, mode, name, found->mutable_edit()->mutable_set());
+              if (status.ok()) status = secrets_.Show(caller, mode, name, found->mutable_items());
+              if (!status.ok()) return done(status);
+              done(std::move(found));
+            });
 }
 
 void ConfigService::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,

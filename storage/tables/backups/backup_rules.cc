@@ -68,7 +68,7 @@ void ExpireBackups(std::span<const std::string> keys, TableTxn* txn) {
 }
 
 void NeedsOf(const internal::BackupCommand& /*command*/, NeedVisitor visit) {
-  visit({Need::Kind::kEverything});
+  visit({.kind = Need::Kind::kContinuousBackup, .right = internal::CLUSTER_BACKUP});
 }
 
 // The list is small, and a backup must be able to start while the cluster is full.

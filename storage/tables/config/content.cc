@@ -1,6 +1,8 @@
 #include "storage/tables/config/content.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "storage/tables/config/limits.h"
@@ -10,12 +12,22 @@ namespace cairn::storage {
 using cairn::internal::ConfigPart;
 using cairn::internal::ConfigPartRef;
 
-size_t BytesOf(const ConfigItem& item) { return item.key().size() + item.value().size(); }
+size_t BytesOf(const ConfigItem& item) {
+  return item.key().size() + item.value().size() + item.ciphertext().size();
+}
 
 bool SameItem(const ConfigItem& a, const ConfigItem& b) {
   // No item has literal dots below Level::kClientHabits, because the service removes them.
   return a.format() == b.format() && a.hidden() == b.hidden() && a.value() == b.value() &&
+         a.secret() == b.secret() && a.ciphertext() == b.ciphertext() &&
          std::ranges::equal(a.literal_dots(), b.literal_dots());
+}
+
+uint64_t SecretKeyIdOf(const ConfigItem& secret) {
+  uint64_t id = 0;
+  for (const unsigned char byte : std::string_view(secret.ciphertext()).substr(0, kSecretKeyIdBytes))
+    id = id << 8 | byte;
+  return id;
 }
 
 namespace {
@@ -117,6 +129,11 @@ class PartsEditor {
     ref.set_first_key(part->items(0).key());
     ref.set_items(static_cast<uint32_t>(part->items_size()));
     ref.set_bytes(static_cast<uint32_t>(*bytes));
+    std::set<uint64_t> keys;
+    for (const ConfigItem& item : part->items()) {
+      if (item.secret()) keys.insert(SecretKeyIdOf(item));
+    }
+    ref.mutable_secret_keys()->Add(keys.begin(), keys.end());
     part->Clear();
     *bytes = 0;
   }

@@ -32,6 +32,10 @@ size_t BytesOf(const ConfigItem& item);
 // Whether clients see the same.
 bool SameItem(const ConfigItem& a, const ConfigItem& b);
 
+// A secret's ciphertext begins with the id of its key, big-endian.
+inline constexpr size_t kSecretKeyIdBytes = 8;
+uint64_t SecretKeyIdOf(const ConfigItem& secret);
+
 struct ConfigParts {
   std::vector<cairn::internal::ConfigPartRef> refs;
   bool changed = false;

@@ -45,6 +45,30 @@ std::set<uint64_t> PartsOf(const ConfigReleaseRecord& release) {
   return parts;
 }
 
+std::set<uint64_t> SecretKeysOf(const ConfigReleaseRecord& release) {
+  std::set<uint64_t> keys;
+  for (const ConfigPartRef& ref : release.parts())
+    keys.insert(ref.secret_keys().begin(), ref.secret_keys().end());
+  return keys;
+}
+
+void NoteSecretKeys(const ConfigReleaseRecord& newest, ConfigHead* head) {
+  auto& used = *head->mutable_secret_keys();
+  for (const uint64_t id : SecretKeysOf(newest)) {
+    const auto known =
+        std::find_if(used.begin(), used.end(), [id](const auto& key) { return key.id() == id; });
+    ConfigHead::SecretKey& key = known == used.end() ? *used.Add() : *known;
+    key.set_id(id);
+    key.set_newest_release(newest.number());
+  }
+}
+
+void ForgetSecretKeysOfDropped(ConfigHead* head) {
+  auto& used = *head->mutable_secret_keys();
+  const auto is_unused = [head](const auto& key) { return key.newest_release() < head->oldest(); };
+  used.erase(std::remove_if(used.begin(), used.end(), is_unused), used.end());
+}
+
 // What a namespace with this head depends on: its parents, those of a rollout's target, and those of releases
 // that are pinned. Number 0: whichever release is current.
 struct Dependencies {
@@ -266,6 +290,7 @@ class Publisher {
     for (const auto& [id, part] : new_parts_) tables_->PutPart(id, part);
     tables_->PutRelease(release_);
     NoteReused();
+    NoteSecretKeys(release_, &head_);
     head_.set_newest(release_.number());
     if (head_.oldest() == 0) head_.set_oldest(release_.number());
     head_.set_time_ms(release_.time_ms());
@@ -345,6 +370,8 @@ void SetCurrent(const ConfigReleaseRecord& release, ConfigTables* tables, Config
   }
   head->set_items(items);
   head->set_bytes(bytes);
+  const std::set<uint64_t> keys = SecretKeysOf(release);
+  for (ConfigHead::SecretKey& key : *head->mutable_secret_keys()) key.set_in_current(keys.contains(key.id()));
   MoveDependencies(before, DependenciesOf(*head, *tables), tables);
 }
 
@@ -423,6 +450,7 @@ void DropOld(int64_t now_ms, ConfigTables* tables, ConfigHead* head) {
     }
     tables->DeleteRelease(number);
     head->set_oldest(number + 1);
+    ForgetSecretKeysOfDropped(head);
   }
 }
 

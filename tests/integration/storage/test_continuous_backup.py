@@ -14,7 +14,7 @@ import grpc
 import pytest
 from harness import Cluster, prometheus, wait_until
 from harness.api import SOURCE_ROOT
-from harness.auth import Caller, ask_http, grant, metric_total, outcome, secured
+from harness.auth import Caller, ask_http, grant, metric_total, outcome, revoke, secured
 from harness.logins import SECONDS, Cairn, as_root, client_of, own_settings, set_up
 from harness.pages import contains, read_steps
 from harness.waiting import despite_elections
@@ -543,20 +543,26 @@ def test_a_folder_has_one_writer_who_ends_when_the_folder_vanishes(single, cli, 
     assert "was removed or replaced" in backup.log()
 
 
-def test_only_role_root_follows_the_log(server, cli, backup):
+def test_only_the_right_cluster_backup_follows_the_log(server, cli, backup):
     with secured(server) as cluster:
         cluster.user("ann")
-        grant(cluster.root, "ann", "cluster backup")
+        grant(cluster.root, "ann", "cluster operate")
         nobody = client_of(cli, cluster)
         ann = nobody.using(CAIRN_USER="ann", CAIRN_PASSWORD="password-of-ann")
-        assert "needs role root" in ann("backup", "run", backup.folder, code=1)
-        assert "needs role root" in ann("backup", "end", "1", code=1)
+        assert "needs cluster backup" in ann("backup", "run", backup.folder, code=1)
+        assert "needs cluster backup" in ann("backup", "end", "1", code=1)
         assert "user name is empty" in nobody("backup", "run", backup.folder, code=1)
         assert backup.files("*") == []
 
-        cluster.root.Auth.UserGrantRole(user="ann", role="root")
+        revoke(cluster.root, "ann", "cluster operate")
+        grant(cluster.root, "ann", "cluster backup")
         backup.start(ann)
-        cluster.root.Auth.UserRevokeRole(name="ann", role="root")
+        report = {"id": 7, "place": "here", "warn_after_s": 60}
+        reporter = cluster.caller().log_in("ann")
+        for _ in ("start", "renew"):
+            reporter.Admin.ReportBackup(**report)
+        assert reporter.Admin.EndBackup(id=7).place == "here"
+        revoke(cluster.root, "ann", "cluster backup")
         cluster.root.KV.Put(key=b"written-after-the-revocation")
         backup.wait_for("the backup cannot follow the cluster")
         backup.stop()

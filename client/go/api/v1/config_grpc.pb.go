@@ -12,6 +12,10 @@
 //
 // Limits. An item's value 1 MiB, a release 8 MiB and 10,000 items, 8 parents, 32 ancestors in all, 16 drafts a namespace.
 //
+// Secrets. An item can be a secret, which members store encrypted. Its value needs the right `config reveal` on the
+// namespace that stores the item. Without that right, a call whose answer would have a secret fails with PERMISSION_DENIED,
+// unless its request sets `understands_secrets` or `withhold_secrets`. A member that lacks the key answers UNAVAILABLE.
+//
 // Errors are gRPC status codes with a text that says what to do: INVALID_ARGUMENT (a name, a limit, a document that is not
 // well formed or breaks the schema), NOT_FOUND, ABORTED (a newer release was published meanwhile: the text has the
 // difference), FAILED_PRECONDITION (a rollout is under way, a cycle of parents), RESOURCE_EXHAUSTED, UNAVAILABLE.

@@ -57,8 +57,10 @@ class AuthFixture : public testing::Test, public AuthTxn, public StoreFacts {
   }
   std::string_view CreatorOfSession(std::string_view /*session*/) const override { return creator_; }
   bool knows_grants() const override { return knows_grants_; }
+  bool knows_secrets() const override { return knows_secrets_; }
 
   bool knows_grants_ = true;
+  bool knows_secrets_ = true;
   std::string creator_;  // of all sessions
   const Actor ann_{.user = "ann"};
   AuthTable table_;

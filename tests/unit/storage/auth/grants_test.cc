@@ -52,9 +52,36 @@ TEST_F(GrantsTest, AConfigPrefixEndsAtASlashAndEachActionIncludesOnlyRead) {
   EXPECT_FALSE(AnnMay(Need::Config(internal::CONFIG_READ, "acme/production/shop")));
 }
 
+TEST_F(GrantsTest, RevealGivesNoOtherRightAndNoOtherRightGivesReveal) {
+  for (const char* right : {"READ", "DRAFT", "PUBLISH", "ROLLOUT", "APPROVE"})
+    ASSERT_EQ(Give(absl::StrCat("right: CONFIG_", right, " namespace: 'other' prefix: true")),
+              ClientError::kOk);
+  EXPECT_FALSE(AnnMay(Need::Config(internal::CONFIG_REVEAL, "other/prod/shop")));
+
+  internal::GrantRecord reveal;
+  reveal.set_right(internal::CONFIG_REVEAL);
+  reveal.set_namespace_("acme/prod/shop");
+  GrantSet grants;
+  grants.Add(reveal);
+  EXPECT_TRUE(grants.Allows(internal::CONFIG_REVEAL, "acme/prod/shop", ""));
+  EXPECT_FALSE(grants.Allows(internal::CONFIG_REVEAL, "acme/prod/cart", ""));
+  for (int right = internal::Right_MIN; right <= internal::Right_MAX; ++right)
+    EXPECT_EQ(grants.HasAny(static_cast<internal::Right>(right)), right == internal::CONFIG_REVEAL) << right;
+}
+
+TEST_F(GrantsTest, AContinuousBackupNeedsRootBelowTheLevelOfSecrets) {
+  const std::string end = "backup {end: 1}";
+  EXPECT_EQ(Ask(ann_, end).error, ClientError::kPermissionDenied);
+  ASSERT_EQ(Give("right: CLUSTER_BACKUP"), ClientError::kOk);
+  EXPECT_EQ(Ask(ann_, end).error, ClientError::kOk);
+  knows_secrets_ = false;
+  EXPECT_EQ(Ask(ann_, end).error, ClientError::kPermissionDenied);
+  EXPECT_EQ(Ask({.user = "root"}, end).error, ClientError::kOk);
+}
+
 TEST_F(GrantsTest, AGrantWhoseFieldsDoNotFitIsRefused) {
   for (const char* grant :
-       {"", "right: 13", "right: SERVICE_READ", "right: SERVICE_READ name: 'web'",
+       {"", "right: 14", "right: CONFIG_REVEAL", "right: SERVICE_READ", "right: SERVICE_READ name: 'web'",
         "right: SERVICE_READ namespace: 'a'", "right: SERVICE_READ name: 'web' prefix: true",
         R"(right: SERVICE_READ namespace: 'a\0b' prefix: true)", "right: CONFIG_READ namespace: 'a/b'",
         "right: CONFIG_READ namespace: 'a/' prefix: true", "right: CONFIG_READ namespace: 'a/b/c' name: 'd'",

@@ -114,6 +114,7 @@ class FakeConfig final : public Config {
                Done<cairn::v1::ListConfigClientsResponse> done) override {
     Answer(request, std::move(done));
   }
+  ConfigHealth health() const override { return {}; }
 
  private:
   class OneWatch final : public TableWatch {

@@ -161,6 +161,7 @@ class FakeStore : public storage::Store {
   }
   std::string_view CreatorOfSession(std::string_view /*session*/) const override { return {}; }
   bool knows_grants() const override { return true; }
+  bool knows_secrets() const override { return true; }
   const storage::AuthTable& auth() const override {
     static const storage::AuthTable kEmpty;
     return kEmpty;

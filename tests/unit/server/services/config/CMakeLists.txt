@@ -7,11 +7,13 @@ cairn_test(config_validation_test
   LABELS unit sanitized)
 cairn_test(config_service_test
   SOURCES
+    client_counts_test.cc
     config_levels_test.cc
     config_service_test.cc
     config_watches_test.cc
     rollout_guards_test.cc
     rollout_reports_test.cc
     rollouts_test.cc
+    secrets_test.cc
   LINK mvcc_store_disk cairn_config cairn_watch cairn_mvcc cairn_storage
   LABELS unit sanitized)

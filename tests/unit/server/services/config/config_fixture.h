@@ -117,6 +117,7 @@ class ConfigServiceTest : public testing::Test {
   void Open() {
     service_.reset();
     ConfigOptions options;
+    options.secret_keys = &secret_keys_;
     options.wall_clock_ms = [] { return int64_t{1'700'000'000'000}; };
     options.on_deleted = [this](const ConfigDeleted& deleted) {
       deleted_by_.push_back(absl::StrCat(deleted.author, " ", deleted.name_space, "@", deleted.release));
@@ -260,6 +261,7 @@ class ConfigServiceTest : public testing::Test {
 
   LocalKernel kernel_;
   NoQueries queries_;
+  SecretKeysInUse secret_keys_;
   std::vector<std::string> deleted_by_;
   std::unique_ptr<ConfigService> service_;
 };

@@ -12,7 +12,12 @@ export interface Item {
   literalDots: number[];
   release: string;
   from: string;
+  secret?: boolean;
+  withheld?: boolean;
 }
+
+/** A secret's value reaches the browser only when the user asks for it. */
+export const WITHHOLD = { withholdSecrets: true };
 
 export interface Release {
   number: string;
@@ -34,6 +39,18 @@ export interface Draft {
   edits: number;
 }
 
+export interface ClientCounts {
+  running: number;
+  lagging: number;
+  rejecting: number;
+  silent: number;
+  inRollout: number;
+  leftAfterRejecting: number;
+  rejected: boolean;
+  rejections: { reason: string; clients: number; clientId: string; namespace: string }[];
+  unansweredMembers: number;
+}
+
 export interface ConfigSummary {
   namespace: string;
   release: string;
@@ -41,6 +58,7 @@ export interface ConfigSummary {
   bytes: string;
   rollingOut: boolean;
   drafts: number;
+  clients?: ClientCounts;
 }
 
 export interface Diff {
@@ -89,10 +107,10 @@ export function config<T = unknown>(method: string, request: object): Promise<T>
   return call(`/v1/config/${method}`, request);
 }
 
-export function listConfigs(request: { prefix?: string; after?: string; limit: number }) {
-  return config<{ configs: ConfigSummary[]; more: boolean }>("list", request);
+export function listConfigs(request: { prefix?: string; after?: string; limit: number; countClients?: boolean }) {
+  return config<{ configs: ConfigSummary[]; more: boolean; knowsSecrets?: boolean }>("list", request);
 }
 
 export async function diffOf(request: { namespace: string; from?: string; to?: string; draft?: string }) {
-  return (await config<{ diff: Diff }>("diff", request)).diff;
+  return (await config<{ diff: Diff }>("diff", { ...request, ...WITHHOLD })).diff;
 }

@@ -1,5 +1,6 @@
 // One configuration: its items with their origins, its drafts and its history.
-import { AUTHOR, config, type Description, diffOf, type Item, type Release } from "../api/config";
+import { useState } from "preact/hooks";
+import { AUTHOR, config, type Description, diffOf, type Item, type Release, WITHHOLD } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
 import { lastWord, oneLine, plural, time } from "../format";
@@ -8,6 +9,7 @@ import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
+import { Clients, clientsVerdict, Rejections } from "./config_clients";
 import { COMMENT, configCrumbs, END_ROLLOUT, editDraft, SetItemAction } from "./config_parts";
 
 const HISTORY_ROWS = 10;
@@ -15,7 +17,7 @@ const HISTORY_ROWS = 10;
 /** Returns the items that a client gets, and the own items that hide a parent's item. */
 async function loadItems(namespace: string, release: string): Promise<Item[]> {
   if (release === "0") return [];
-  const read = async (method: string) => (await config<{ items: Item[] }>(method, { namespace })).items;
+  const read = async (method: string) => (await config<{ items: Item[] }>(method, { namespace, ...WITHHOLD })).items;
   const [effective, own] = await Promise.all([read("get"), read("release")]);
   return [...effective, ...own.filter((item) => item.hidden)].sort((a, b) => (a.key < b.key ? -1 : 1));
 }
@@ -29,7 +31,37 @@ function Origin({ item }: { item: Item }) {
   );
 }
 
-const valueLine = (item: Item) => (item.hidden ? "(hides the parent's value)" : oneLine(item.value));
+const MASK = "•••••••• (secret)";
+
+function valueLine(item: Item): string {
+  if (item.withheld) return MASK;
+  return item.hidden ? "(hides the parent's value)" : oneLine(item.value);
+}
+
+function RevealedValue({ namespace, item }: { namespace: string; item: Item }) {
+  const request = { namespace, keys: [item.key] };
+  const query = useQuery([request], () => config<{ items: Item[] }>("get", request), ONCE);
+  return <Loaded query={query}>{({ items }) => <pre class="value">{items[0]?.value}</pre>}</Loaded>;
+}
+
+function SecretValue({ namespace, item }: { namespace: string; item: Item }) {
+  const [isShown, setShown] = useState(false);
+  return (
+    <>
+      {isShown ? <RevealedValue namespace={namespace} item={item} /> : <pre class="value">{MASK}</pre>}
+      <div class="acts">
+        <button
+          type="button"
+          class="btn"
+          data-cli={cairn("config get", [namespace, item.key], { reveal: !isShown })}
+          onClick={() => setShown(!isShown)}
+        >
+          {isShown ? "Mask" : "Reveal"}
+        </button>
+      </div>
+    </>
+  );
+}
 
 const COLUMNS: Column<Item>[] = [
   {
@@ -52,7 +84,11 @@ function ItemPanel({ namespace, item }: { namespace: string; item: Item }) {
   const fields = { draft: { label: "Draft", initial: "draft", required: true } };
   return (
     <Panel title={key} param="item">
-      <pre class="value">{item.hidden ? valueLine(item) : item.value}</pre>
+      {item.withheld ? (
+        <SecretValue key={`${item.from} ${item.release}`} namespace={namespace} item={item} />
+      ) : (
+        <pre class="value">{item.hidden ? valueLine(item) : item.value}</pre>
+      )}
       <Facts
         facts={[
           ["Format", !item.hidden && lastWord(item.format)],
@@ -116,7 +152,8 @@ function RollbackAction({ namespace, to, base }: { namespace: string; to: string
   );
 }
 
-function History({ namespace, current, before }: { namespace: string; current: string; before?: string }) {
+function History({ summary, before }: { summary: Description["summary"]; before?: string }) {
+  const { namespace, release: current, clients } = summary;
   const request = { namespace, before, limit: HISTORY_ROWS };
   const query = useQuery([request], () => config<{ releases: Release[]; more: boolean }>("history", request));
   return (
@@ -128,7 +165,11 @@ function History({ namespace, current, before }: { namespace: string; current: s
               <li key={number}>
                 <div>
                   <a href={href("diff", { namespace, from: base, to: number })}>Release {number}</a>{" "}
-                  {state === "RELEASE_STATE_CURRENT" && <State tone="passing">current</State>}
+                  {state === "RELEASE_STATE_CURRENT" && (
+                    <State tone={clients?.rejected ? "critical" : "passing"}>
+                      {clients?.rejected ? "current, rejected" : "current"}
+                    </State>
+                  )}
                   {state === "RELEASE_STATE_ROLLING_OUT" && <State tone="moving">rolling out</State>}
                   {state === "RELEASE_STATE_ABORTED" && <State tone="lost">aborted</State>}
                   <p>{comment}</p>
@@ -189,15 +230,21 @@ function DeleteAction({ namespace, base }: { namespace: string; base: string }) 
 export function ConfigPage({ params }: { params: Params }) {
   const { namespace = "", filter = "", show, item: selected, after } = params;
   const query = useQuery([namespace], async () => {
-    const description = await config<Description>("describe", { namespace });
+    const description = await config<Description>("describe", { namespace, countClients: true });
     return { ...description, items: await loadItems(namespace, description.summary.release) };
   });
   const { summary, current, rollout } = query.data ?? {};
   const isShown = (item: Item) =>
     (!show || (show === "own") === !item.from) && (item.key.includes(filter) || item.value.includes(filter));
+  const verdict = clientsVerdict(summary?.clients);
   const lead = summary && (
     <>
       <span>{summary.release === "0" ? "No release yet" : `Release ${summary.release}`}</span>
+      {verdict && (
+        <State tone={verdict[0]} tag>
+          {verdict[1]}
+        </State>
+      )}
       {rollout && summary.rollingOut && (
         <a href={href("rollout", { namespace })}>
           <State tone="moving" tag>
@@ -230,6 +277,7 @@ export function ConfigPage({ params }: { params: Params }) {
           return (
             <div class="split">
               <section class="sec">
+                {summary.clients && <Rejections namespace={namespace} clients={summary.clients} />}
                 <div class="filter">
                   <Search param="filter" label="Key or value" />
                   <Choice param="show" choices={{ "": "All", own: "Own", inherited: "Inherited" }} />
@@ -246,9 +294,10 @@ export function ConfigPage({ params }: { params: Params }) {
                 <ItemPanel key={item.key} namespace={namespace} item={item} />
               ) : (
                 <aside class="side">
+                  {summary.clients && <Clients clients={summary.clients} />}
                   <Drafts namespace={namespace} drafts={drafts} />
                   <h2>History</h2>
-                  <History namespace={namespace} current={summary.release} before={after} />
+                  <History summary={summary} before={after} />
                 </aside>
               )}
             </div>

@@ -1,5 +1,5 @@
 // What the pages of a configuration share.
-import { AUTHOR, config, type Item } from "../api/config";
+import { AUTHOR, config, type Item, listConfigs } from "../api/config";
 import { cairn } from "../command";
 import { lastWord } from "../format";
 import { go, href } from "../route";
@@ -37,7 +37,13 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
       ? {}
       : { namespace: { label: "Configuration", hint: "TENANT/ENVIRONMENT/APPLICATION", required: true } }),
     ...(item ? {} : { key: { label: "Key", required: true } }),
-    value: { label: "Value", type: "lines", initial: item?.value },
+    value: {
+      label: item?.withheld ? "New value" : "Value",
+      type: "lines",
+      initial: item?.value,
+      required: item?.withheld,
+    },
+    secret: { label: "Store it as a secret", type: "checkbox", initial: item?.secret ? "on" : "" },
     format: { label: "Format", type: formats, initial: formats.find((each) => each === lastWord(item?.format ?? "")) },
     ...(draft ? {} : { draft: { label: "Draft", initial: "draft", required: true } }),
   };
@@ -48,6 +54,7 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
       key: item?.key ?? "",
       value: "",
       format: "",
+      secret: "",
       ...values,
     };
     // A text field turns CRLF into LF.
@@ -61,13 +68,19 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
       text="Clients see the change when you publish the draft."
       fields={fields}
       command={(values) => {
-        const { namespace, key, value, format, draft } = complete(values);
-        return cairn("config set", [namespace, key, value], { format, draft });
+        const { namespace, key, value, format, secret, draft } = complete(values);
+        if (secret) return cairn("config set", [namespace, key], { secret: true, format, draft });
+        return cairn("config set", [namespace, key, value], { "no-secret": item?.secret, format, draft });
       }}
-      run={(values) => {
-        const { namespace, key, value, format, draft } = complete(values);
-        const set = [{ key, value, format: `CONFIG_FORMAT_${format.toUpperCase()}`, literalDots: item?.literalDots }];
-        return editDraft(namespace, draft, { set });
+      run={async (values) => {
+        const { namespace, key, value, format, secret, draft } = complete(values);
+        // A member of an older build would store the value in clear.
+        if (secret && !(await listConfigs({ limit: 1 })).knowsSecrets)
+          throw new Error("Secrets need feature level 10: upgrade all members, then run cairn upgrade finish.");
+        // Without the field, an item that replaces a secret stays one.
+        const mark = secret || item?.secret ? { secret: Boolean(secret) } : {};
+        const fields = { key, value, format: `CONFIG_FORMAT_${format.toUpperCase()}`, literalDots: item?.literalDots };
+        return editDraft(namespace, draft, { set: [{ ...fields, ...mark }] });
       }}
     />
   );

@@ -6,6 +6,7 @@ import { count, size } from "../format";
 import { href, type Params } from "../route";
 import { Head, Loaded, Search, State } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
+import { clientsVerdict } from "./config_clients";
 import { SetItemAction } from "./config_parts";
 
 const COLUMNS: Column<ConfigSummary>[] = [
@@ -15,8 +16,16 @@ const COLUMNS: Column<ConfigSummary>[] = [
   { head: "Size", class: "n l", width: 110, cell: (row) => size(row.bytes) },
   { head: "Drafts", class: "n s", width: 90, cell: (row) => (row.drafts ? count(row.drafts) : "–") },
   {
+    head: "Clients",
+    width: 130,
+    cell: (row) => {
+      const verdict = clientsVerdict(row.clients);
+      return verdict && <State tone={verdict[0]}>{verdict[1]}</State>;
+    },
+  },
+  {
     head: "Rollout",
-    width: 120,
+    width: 100,
     cell: ({ namespace, rollingOut }) =>
       rollingOut && (
         <a href={href("rollout", { namespace })}>
@@ -27,7 +36,7 @@ const COLUMNS: Column<ConfigSummary>[] = [
 ];
 
 export function ConfigsPage({ params: { prefix, after } }: { params: Params }) {
-  const query = useQuery([prefix, after], () => listConfigs({ prefix, after, limit: PAGE_ROWS }));
+  const query = useQuery([prefix, after], () => listConfigs({ prefix, after, limit: PAGE_ROWS, countClients: true }));
   return (
     <>
       <Head title="Configuration" command={cairn("config list", prefix ? [prefix] : [])}>

@@ -1,5 +1,5 @@
 // One draft: its edits, their differences, and the ways to publish them.
-import { AUTHOR, config, type Description, type Diff, type Draft, diffOf, type Release } from "../api/config";
+import { AUTHOR, config, type Description, type Diff, type Draft, diffOf, type Release, WITHHOLD } from "../api/config";
 import { ApiError } from "../api/http";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
@@ -19,7 +19,7 @@ interface Target {
 
 /** Refuses to publish edits that the user has not seen: those that were made after `revision`. */
 async function publish(target: Target, revision: string, request: object): Promise<string> {
-  const { draft } = await config<{ draft: Draft }>("draft", target);
+  const { draft } = await config<{ draft: Draft }>("draft", { ...target, ...WITHHOLD });
   if (draft.revision !== revision)
     throw new Error(`${draft.author} has changed the draft. Close this dialog and review it.`);
   const answer = await config<{ release: Release; unchanged: boolean }>("publish", {
@@ -97,7 +97,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
 
 /** Asks the member for a dry run whenever the draft or the current release changes. */
 function Validation({ version, ...target }: Target & { version: string }) {
-  const request = { ...target, dryRun: true, abortRollout: true };
+  const request = { ...target, ...WITHHOLD, dryRun: true, abortRollout: true };
   const { data, error } = useQuery(
     [request, version],
     () =>
@@ -161,7 +161,7 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
   const target = { namespace, draft };
   const query = useQuery([target], async () => {
     // The draft's revision is read first, so the differences are at least as new.
-    const info = (await config<{ draft: Draft }>("draft", target)).draft;
+    const info = (await config<{ draft: Draft }>("draft", { ...target, ...WITHHOLD })).draft;
     const [diff, { summary }] = await Promise.all([diffOf(target), config<Description>("describe", { namespace })]);
     return { info, diff, current: summary.release };
   });

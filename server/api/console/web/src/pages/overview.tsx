@@ -9,6 +9,7 @@ import { Action } from "../ui/action";
 import { Graph } from "../ui/graph";
 import { Bar, Choice, Loaded, Section, State, type Tone, usePage } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { Workloads } from "./overview_workloads";
 
 // proto/cairn/v1/overview.proto describes the fields.
 interface Sample {
@@ -265,6 +266,7 @@ export function OverviewPage({ params }: { params: Params }) {
             </header>
             <Findings {...overview} />
             <Alarms members={overview.members} />
+            <Workloads />
             <Section title="Load" aside={<Choice param="span" choices={{ "": "15 minutes", hour: "1 hour" }} />}>
               <Graphs members={overview.members} spanMs={spanMs} />
             </Section>

@@ -10,7 +10,7 @@ import { Panel } from "../ui/parts";
 
 /** The actions of each kind of grant. */
 export const ACTIONS: Record<string, string[]> = {
-  config: ["read", "draft", "publish", "rollout", "approve"],
+  config: ["read", "draft", "publish", "rollout", "approve", "reveal"],
   service: ["read", "write"],
   zookeeper: ["read", "write"],
   cluster: ["read", "operate", "backup"],

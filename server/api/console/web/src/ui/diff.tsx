@@ -43,7 +43,13 @@ export function ConfigDiff({ diff }: { diff: Diff }) {
                 <span class="dim">{lastWord((change.after ?? change.before)?.format ?? "")}</span>
                 <span class="two">{changeWord(change)}</span>
               </header>
-              <TextDiff before={visibleValue(change.before)} after={visibleValue(change.after)} />
+              {change.before?.withheld || change.after?.withheld ? (
+                <pre>
+                  <span class="dim">The item is a secret, so its values are not shown.</span>
+                </pre>
+              ) : (
+                <TextDiff before={visibleValue(change.before)} after={visibleValue(change.after)} />
+              )}
             </Fragment>
           ))}
         </div>

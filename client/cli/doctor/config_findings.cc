@@ -1,0 +1,44 @@
+#include "client/cli/doctor/config_findings.h"
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/config/config_text.h"
+#include "client/config_client.h"
+
+namespace cairn::client {
+namespace {
+
+v1::Finding FindingOfRejected(const v1::ConfigSummary& summary) {
+  const std::string& name = summary.namespace_();
+  const v1::ConfigClientCounts& clients = summary.clients();
+  v1::Finding finding;
+  finding.set_severity(v1::Finding::WARNING);
+  finding.set_check("config");
+  finding.set_text(
+      absl::StrCat("clients reject release ", summary.release(), " of ", name, " (", CountsText(clients), ")",
+                   clients.rejections().empty() ? "" : "; " + RejectionText(name, clients.rejections(0))));
+  finding.set_next_step(absl::StrCat("publish a correction, or go back: cairn config history ", name,
+                                     ", then cairn config rollback"));
+  return finding;
+}
+
+}  // namespace
+
+std::vector<v1::Finding> AskAboutRejectedReleases(Client& client) {
+  std::vector<v1::Finding> findings;
+  v1::ListConfigsRequest request;
+  request.set_count_clients(true);
+  for (bool more = true; more;) {
+    const auto response = ConfigClient(client).List(request);
+    if (!response.ok()) break;
+    for (const v1::ConfigSummary& summary : response->configs()) {
+      if (summary.clients().rejected()) findings.push_back(FindingOfRejected(summary));
+      request.set_after(summary.namespace_());
+    }
+    more = response->more() && !response->configs().empty();
+  }
+  return findings;
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,451 @@
+"""Secrets in configurations, with real members, logins, the command line and the agent."""
+
+import base64
+import json
+import os
+import pathlib
+import pty
+import signal
+import stat
+import subprocess
+
+import pytest
+from harness import Cluster, wait_until
+from harness.agent import Agent
+from harness.api import SOURCE_ROOT
+from harness.auth import ask_http, basic, grant, outcome, revoke, secured
+from harness.logins import SECONDS, Cairn, client_of, own_settings
+from harness.pages import contains, read_steps
+from harness.secret_keys import new_key, write_keys
+from released.programs import released_programs, why_unavailable
+
+SHOP, DB = "acme/prod/shop", "acme/prod/db"
+# Compression would hide a value with repetitions from the search of the files.
+PLANTED = "q7Zw3kXv9Lr2Bn8Ty5Hd"
+LAST_RELEASE_WITHOUT_SECRETS = "f490c49"
+
+
+@pytest.fixture(autouse=True)
+def without_outside_settings(tmp_path):
+    with own_settings(tmp_path):
+        yield
+
+
+@pytest.fixture
+def key_flag(tmp_path):
+    return f"--secret-key-file={write_keys(tmp_path / 'keys', new_key())}"
+
+
+@pytest.fixture
+def single(server, key_flag):
+    with Cluster(server, members=1, flags=[key_flag]) as running:
+        yield running
+
+
+@pytest.fixture
+def guarded(server, key_flag):
+    with secured(server, flags=[key_flag]) as running:
+        yield running
+
+
+def logged_in(cli, cluster, user):
+    return client_of(cli, cluster).using(CAIRN_USER=user, CAIRN_PASSWORD=f"password-of-{user}")
+
+
+def set_secret(cairn, name, key, value, *options, code=0):
+    return cairn("config", "set", name, key, "--secret", "--file", "-", *options, stdin=value, code=code)
+
+
+def revealed(cairn, name, key):
+    return cairn("config", "get", name, key, "--reveal", "--value-only").removesuffix("\n")
+
+
+def secret_edit(key, value, **fields):
+    return {"set": [{"key": key, "value": value, "secret": True}], **fields}
+
+
+def mode_of(path):
+    return stat.S_IMODE(path.stat().st_mode)
+
+
+def test_a_planted_secret_is_in_no_file_log_or_answer(server, cli, key_flag, tmp_path):
+    audit = tmp_path / "audit"
+    flags = [key_flag, f"--audit-log={audit}", "--audit-reads", "--log-level=debug"]
+    with secured(server, members=3, flags=flags) as cluster:
+        root = logged_in(cli, cluster, "root")
+        cluster.user("ann")
+        for action in ("read", "draft", "publish", "rollout", "approve"):
+            grant(cluster.root, "ann", f"config {action}", prefix=True)
+        for action in ("read", "backup"):
+            grant(cluster.root, "ann", f"cluster {action}")
+        ann = logged_in(cli, cluster, "ann")
+        with open(tmp_path / "backup.log", "wb") as log:
+            command = ["setpriv", "--pdeathsig", "KILL", *ann.command, "backup", "run", tmp_path / "folder"]
+            backup = subprocess.Popen(command, stdout=log, stderr=log, env=os.environ | ann.variables)
+        try:
+            wait_until(lambda: "up to date" in (tmp_path / "backup.log").read_text(), SECONDS, "the backup")
+            answers = write_and_read_without_the_right(cluster, root, ann)
+            root("config", "set", SHOP, "marker", "m4Jc8Ps1Wq6Fy0Ua")
+            segments = (tmp_path / "folder").glob
+            wait_until(
+                lambda: any(b"m4Jc8Ps1Wq6Fy0Ua" in each.read_bytes() for each in segments("chain-*/*.log")),
+                SECONDS,
+                "the search to find a value in clear in the backup",
+            )
+        finally:
+            backup.terminate()
+            backup.wait(SECONDS)
+        root("snapshot", "save", tmp_path / "snapshot")
+        assert revealed(root, SHOP, "db.password") == PLANTED + "1"
+        answers.append(str(cluster.root.Access.ListAuditEvents()))
+        for member in cluster.members:
+            member.kill()
+
+        files = {
+            path: path.read_bytes()
+            for folder in (cluster.directory, tmp_path)
+            for path in folder.rglob("*")
+            if path.is_file()
+        }
+        assert sum(b"m4Jc8Ps1Wq6Fy0Ua" in content for content in files.values()) >= 5
+        assert b"config reveal" in files[audit]
+        forms = [PLANTED.encode(), PLANTED.encode().hex().encode(), base64.b64encode(PLANTED.encode())[:24]]
+        places = files | {answer: answer.encode() for answer in answers}
+        assert [place for place, content in places.items() if any(form in content for form in forms)] == []
+        key = (tmp_path / "keys").read_bytes().strip()
+        with_key = [place for place, content in places.items() if key in content or base64.b64decode(key) in content]
+        assert with_key == [tmp_path / "keys"]
+
+
+def write_and_read_without_the_right(cluster, root, ann):
+    """Returns all that the members and the command line have answered."""
+    answers = [
+        set_secret(root, DB, "db.password", PLANTED + "0"),
+        set_secret(ann, DB, "db.password", PLANTED + "1"),
+        set_secret(ann, SHOP, "token", PLANTED + "2"),
+        ann("config", "parents", SHOP, DB),
+        ann("config", "import", SHOP, "-", "--format", "env", stdin=f"token={PLANTED}3\n"),
+        set_secret(ann, SHOP, "token", PLANTED + "4", "--dry-run"),
+        set_secret(ann, SHOP, "token", PLANTED + "5", "--base", "1", code=None),
+        set_secret(ann, SHOP, "token", f"[{PLANTED}", "--format", "json", code=None),
+        set_secret(ann, SHOP, "token", f"*{PLANTED}", "--format", "yaml", "--draft", "next", code=None),
+        set_secret(ann, SHOP, "token", PLANTED + "6", "--draft", "next"),
+        ann("config", "draft", "show", SHOP, "next"),
+        ann("config", "draft", "show", SHOP, "next", "--items"),
+        ann("config", "rollout", "start", SHOP, "next", "--step", "100%"),
+    ]
+    watch = cluster.root.Config.WatchConfig.stream(namespace=SHOP, client={"id": "web-1"})
+    report = {"client_id": "web-1", "version": next(watch).version, "rejected": True}
+    assert cluster.root.Config.ReportConfig(namespace=SHOP, reason=f"bad token '{PLANTED}6'", **report).counted
+    wait_until(
+        lambda: "quotes the secret" in ann("config", "rollout", "status", SHOP), SECONDS, "the reason", every=0.2
+    )
+    answers += [ann("config", "clients"), ann("config", "rollout", "abort", SHOP), ann("doctor")]
+    for read in ("get", "get --own", "diff", "history", "describe", "export", "export --effective"):
+        verb, *options = read.split()
+        answers += [ann("-o", form, "config", verb, SHOP, *options) for form in ("table", "json")]
+    for verb in ("get", "diff", "export", "watch"):
+        answers.append(ann("config", verb, SHOP, "--reveal", code=1))
+        assert "needs config reveal" in answers[-1]
+    answers.append(ann("config", "rollback", SHOP, "1", "--dry-run"))
+    ports = cluster.members[0].ports
+    for route in ("get", "release", "diff"):
+        for query, status in (("", 403), ("&understands_secrets=true", 200), ("&withhold_secrets=true", 200)):
+            answer = ask_http(ports["client"], "GET", f"/v1/config/{route}?namespace={SHOP}{query}", None, basic("ann"))
+            assert (answer[0], '"withheld":true' in answer[2], "ciphertext" in answer[2]) == (
+                status,
+                status == 200,
+                False,
+            )
+            answers.append(answer[2])
+    return [*answers, ask_http(ports["client"], "GET", "/metrics")[2]]
+
+
+def test_the_right_belongs_to_the_namespace_that_stores_the_secret(guarded):
+    root, ann = guarded.root, guarded.user("ann")
+    root.Config.Publish(namespace=DB, edit=secret_edit("db.password", PLANTED))
+    for right, name in (("publish", SHOP), ("draft", SHOP), ("reveal", SHOP), ("read", DB)):
+        grant(root, "ann", f"config {right}", name)
+    edit = secret_edit("own", "mine", parents={"parents": [{"namespace": DB}]})
+    edit["set"].append({"key": "port", "value": "80"})
+    ann.Config.Publish(namespace=SHOP, edit=edit)
+
+    def items(**fields):
+        return [(item.value, item.withheld) for item in ann.Config.GetConfig(namespace=SHOP, **fields).items]
+
+    for call in (ann.Config.GetConfig, ann.Config.WatchConfig):
+        code, text = outcome(call, namespace=SHOP)
+        assert (code, f'config reveal on "{DB}"' in text) == ("PERMISSION_DENIED", True)
+    assert items(understands_secrets=True) == [("", True), ("mine", False), ("80", False)]
+    assert items(keys=["own", "port"]) == [("mine", False), ("80", False)]
+    assert outcome(items, prefix="db.")[0] == "PERMISSION_DENIED"
+
+    revoke(root, "ann", "config read", DB)
+    grant(root, "ann", "config reveal", DB)
+    assert items()[0] == (PLANTED, False)
+    assert outcome(ann.Config.GetConfig, namespace=DB)[0] == "PERMISSION_DENIED"
+    assert outcome(ann.Admin.Diagnose)[0] == "PERMISSION_DENIED"
+
+    watch = ann.Config.WatchConfig.stream(namespace=SHOP)
+    version = next(watch).version
+    revoke(root, "ann", "config reveal", DB)
+    assert outcome(next, watch)[0] == "PERMISSION_DENIED"
+    assert outcome(ann.Config.WatchConfig, namespace=SHOP, after_version=version)[0] == "PERMISSION_DENIED"
+
+    revoke(root, "ann", "config reveal", SHOP)
+    ann.Config.EditDraft(namespace=SHOP, edit=secret_edit("own", "next"))
+    for call, fields in (
+        (ann.Config.GetDraft, {}),
+        (ann.Config.DiffReleases, {"draft": "draft"}),
+        (ann.Config.Publish, {"draft": "draft", "dry_run": True}),
+    ):
+        assert outcome(call, namespace=SHOP, **fields)[0] == "PERMISSION_DENIED"
+        assert "withheld: true" in str(call(namespace=SHOP, understands_secrets=True, **fields))
+
+
+def test_a_first_secret_ends_the_watches_without_the_right_and_shows_as_rejected(guarded):
+    root, ann = guarded.root, guarded.user("ann")
+    grant(root, "ann", "config read", SHOP)
+    root.Config.Publish(namespace=SHOP, edit={"set": [{"key": "password", "value": "old"}]})
+    strict = ann.Config.WatchConfig.stream(namespace=SHOP, client={"id": "web-1"})
+    tolerant = ann.Config.WatchConfig.stream(namespace=SHOP, understands_secrets=True)
+    assert [next(watch).items[0].value for watch in (strict, tolerant)] == ["old", "old"]
+    root.Config.Publish(namespace=SHOP, edit=secret_edit("password", PLANTED))
+    assert outcome(next, strict)[0] == "PERMISSION_DENIED"
+    (item,) = next(tolerant).items
+    assert (item.value, item.secret, item.withheld) == ("", True, True)
+    counts = root.Config.DescribeConfig(namespace=SHOP, count_clients=True).summary.clients
+    assert (counts.rejected, "config reveal" in counts.rejections[0].reason) == (True, True)
+
+    grant(root, "ann", "config reveal", SHOP)
+    root.Config.Publish(namespace=SHOP, edit={"set": [{"key": "port", "value": "80"}]})
+    assert [item.value for item in next(tolerant).items] == [PLANTED, "80"]
+
+
+def test_a_publisher_without_the_right_cannot_test_guesses(guarded):
+    root, ann = guarded.root, guarded.user("ann")
+    grant(root, "ann", "config publish", SHOP)
+    root.Config.Publish(namespace=SHOP, edit=secret_edit("pin", "1234"))
+    trial = {"namespace": SHOP, "dry_run": True, "withhold_secrets": True}
+
+    def schema(pattern):
+        return {"schema": json.dumps({"properties": {"pin": {"pattern": pattern}}})}
+
+    for guess in ("1234", "9999"):
+        assert not ann.Config.Publish(edit=secret_edit("pin", guess), **trial).unchanged
+        assert "has not checked the secret" in ann.Config.Publish(edit=schema(guess), **trial).warnings[0]
+    assert root.Config.Publish(edit=secret_edit("pin", "1234"), **trial).unchanged
+    assert outcome(root.Config.Publish, edit=schema("9999"), **trial)[0] == "FAILED_PRECONDITION"
+    assert outcome(ann.Config.Publish, edit=secret_edit("pin", "1", **schema("2")), **trial)[0] == "FAILED_PRECONDITION"
+
+    watch = ann.Config.WatchConfig.stream(namespace=SHOP, client={"id": "ann"}, understands_secrets=True)
+    ann.Config.ReportConfig(namespace=SHOP, client_id="ann", version=next(watch).version, rejected=True, reason="1234")
+    assert ann.Config.ListConfigClients(namespace=SHOP).clients[0].reason == "1234"
+
+
+def test_spring_gets_the_value_only_with_the_right(guarded):
+    guarded.user("ann")
+    grant(guarded.root, "ann", "config read", "acme", prefix=True)
+    guarded.root.Config.Publish(namespace=SHOP, edit=secret_edit("db.password", PLANTED))
+    guarded.root.Config.Publish(namespace=SHOP, edit={"set": [{"key": "url", "value": "db://${db.password}"}]})
+
+    def ask(path):
+        status, _, text = ask_http(guarded.members[0].ports["spring-config"], "GET", path, None, basic("ann"))
+        return status, text.count(PLANTED)
+
+    paths = ("/acme/shop/prod", "/acme/shop-prod.properties")
+    assert [ask(path) for path in paths] == [(403, 0), (403, 0)]
+    grant(guarded.root, "ann", "config reveal", SHOP)
+    assert [ask(path) for path in paths] == [(200, 1), (200, 2)]
+
+
+def findings(cairn):
+    found = cairn.json("doctor", code=None)["findings"]
+    return "\n".join(f"{each['severity']}: {each['text']}" for each in found if each["check"] == "secrets")
+
+
+def test_keys_rotate_without_a_stop_and_a_member_without_the_key_refuses(server, cli, tmp_path):
+    old, new = new_key(), new_key()
+    with Cluster(server, start=False) as cluster:
+        files = [write_keys(tmp_path / member.name, old) for member in cluster.members]
+        for member, path in zip(cluster.members[:2], files, strict=False):
+            member.set_flags(secret_key_file=path)
+        cluster.start()
+        cairn = client_of(cli, cluster)
+        first, _, keyless = (Cairn(cli, "--endpoints", each, "--timeout", "2s") for each in cluster.endpoints)
+
+        def wait_for(wanted, *keys, members=slice(None)):
+            for member, path in zip(cluster.members[members], files[members], strict=True):
+                write_keys(path, *keys)
+                member.process.send_signal(signal.SIGHUP)
+            wait_until(lambda: wanted(findings(cairn)), SECONDS, "the doctor's findings", every=0.1)
+
+        assert "--secret-key-file" in set_secret(keyless, SHOP, "password", PLANTED, code=1)
+        set_secret(first, SHOP, "password", PLANTED)
+        assert "add that key to its --secret-key-file" in keyless("config", "get", SHOP, "--reveal", code=1)
+        assert "(secret)" in keyless("config", "get", SHOP)
+        keyless("config", "set", SHOP, "port", "80")
+        assert revealed(Cairn(cli, "--endpoints", ",".join(reversed(cluster.endpoints))), SHOP, "password") == PLANTED
+        assert "differ: none on m2" in findings(cairn)
+        assert "critical: m2: the key" in findings(cairn)
+
+        cluster.members[2].kill()
+        cluster.members[2].set_flags(secret_key_file=files[2])
+        cluster.start()
+        assert revealed(keyless, SHOP, "password") == PLANTED
+        assert findings(cairn) == ""
+
+        wait_for(lambda text: "m0: the new --secret-key-file is not in use: line 1" in text, "typo", members=slice(1))
+        assert revealed(first, SHOP, "password") == PLANTED
+        wait_for(lambda text: "protects no release" in text and "\n" not in text, old, new)
+        wait_for(lambda text: "differ in their order" in text, new, old, members=slice(1))
+        wait_for(lambda text: "still protects secrets of 1" in text and "\n" not in text, new, old)
+        assert [each["state"] for each in cairn.json("config", "reencrypt")["namespaces"]] == ["published"]
+        assert [each["state"] for each in cairn.json("config", "reencrypt")["namespaces"]] == ["unchanged"]
+        assert "only by earlier releases" in findings(cairn)
+
+        for path in files:  # Without a signal, the members find the change themselves.
+            write_keys(path, new)
+        wait_until(lambda: findings(cairn).count("is missing, which earlier") == 3, SECONDS, "the reload", every=0.5)
+        assert revealed(keyless, SHOP, "password") == PLANTED
+        assert "lacks the key" in cairn("config", "rollback", SHOP, "1", code=1)
+
+
+def test_a_bad_key_file_stops_the_start_without_being_quoted(server, tmp_path):
+    for path, reason in (
+        (write_keys(tmp_path / "keys", new_key(), PLANTED), "line 2"),
+        (tmp_path / "none", "cannot be read"),
+    ):
+        command = [server, f"--data-dir={tmp_path / 'data'}", f"--secret-key-file={path}"]
+        ended = subprocess.run(command, capture_output=True, text=True, timeout=SECONDS, check=False)
+        assert (ended.returncode != 0, reason in ended.stderr, PLANTED in ended.stderr) == (True, True, False)
+
+
+def test_the_prompt_does_not_show_the_value(cli, single):
+    cairn = client_of(cli, single)
+    keyboard, terminal = pty.openpty()
+    command = [*cairn.command, "config", "set", SHOP, "password", "--secret"]
+    with subprocess.Popen(command, stdin=terminal, stdout=terminal, stderr=terminal) as process:
+        shown = b""
+        while b"Value of password: " not in shown:
+            shown += os.read(keyboard, 1000)
+        os.write(keyboard, PLANTED.encode() + b"\n")
+        assert process.wait(SECONDS) == 0
+    assert PLANTED.encode() not in os.read(keyboard, 1000)
+    os.close(keyboard)
+    os.close(terminal)
+    assert revealed(cairn, SHOP, "password") == PLANTED
+
+
+def test_the_command_line_never_passes_a_mask_or_nothing_for_a_value(cli, single, tmp_path):
+    cairn = client_of(cli, single)
+    assert "shell's history" in cairn("config", "set", SHOP, "password", PLANTED, "--secret", code=2)
+    assert "--file -" in cairn("config", "set", SHOP, "password", "--secret", code=2)
+    assert "is empty" in set_secret(cairn, SHOP, "password", "\n", code=2)
+    for saved, value in (
+        ("a b\n", "a b"),
+        ("\ufeffgröße\r\n", "größe"),
+        ("two\nlines\n", "two\nlines\n"),
+        (PLANTED, PLANTED),
+    ):
+        set_secret(cairn, SHOP, "password", saved)
+        assert revealed(cairn, SHOP, "password") == value
+    assert "add --reveal" in cairn("config", "get", SHOP, "password", "--value-only", code=1)
+    assert "value" not in cairn.json("config", "get", SHOP)["items"][0]
+    assert PLANTED in cairn("config", "diff", SHOP, "--reveal")
+
+    cairn("config", "set", SHOP, "port", "80")
+    exported = tmp_path / "shop.yaml"
+    assert "left out" in cairn("config", "export", SHOP, exported)
+    exported.chmod(0o644)
+    assert "nothing to import" in cairn("config", "import", SHOP, exported, "--replace")
+    for path in (exported, tmp_path / "new.json"):
+        cairn("config", "export", SHOP, path, "--reveal", "--yes")
+        assert (PLANTED in path.read_text(), mode_of(path)) == (True, 0o600)
+        assert "nothing to publish" in cairn("config", "import", SHOP, path, "--replace")
+
+    cairn("config", "set", SHOP, "password", "still secret")
+    assert "still secret" not in cairn("config", "get", SHOP)
+    cairn("config", "set", SHOP, "password", "public", "--no-secret")
+    assert "public" in cairn("config", "get", SHOP)
+
+
+def test_the_agent_keeps_files_with_a_secret_private(cli, single):
+    cairn = client_of(cli, single)
+    cairn("config", "set", SHOP, "port", "80")
+    set_secret(cairn, SHOP, "password", PLANTED + '"')
+    agent = Agent(cli, single.endpoints)
+    files = {
+        "plain": ("{{port}}", ""),
+        "escaped": ("{{password:json_escape}}", ""),
+        "group": ("{{password}}", ', mode: "0644"'),
+        "checked": ("{{password}}", ", check: [sh, -c, 'cat $0; exit 1', '{}']"),
+    }
+    text = "files:\n"
+    for name, (template, options) in files.items():
+        (agent.path / f"{name}.tpl").write_text(template)
+        text += f"  - {{config: {SHOP}, template: {agent.path}/{name}.tpl, target: {agent.path}/{name}{options}}}\n"
+    (agent.path / "escaped").touch()
+    (agent.path / "escaped").chmod(0o644)
+    try:
+        agent.write(text)
+        agent.start()
+        agent.wait_for_log("file in place", 3)
+        agent.wait_for_log("quotes the secret password")
+        assert [mode_of(agent.path / name) for name in ("plain", "escaped", "group")] == [0o640, 0o600, 0o640]
+        assert PLANTED in (agent.path / "escaped").read_text()
+        assert agent.stop() == 0
+        copies = [
+            path
+            for path in (agent.path / "snapshots").rglob("*")
+            if path.is_file() and PLANTED.encode() in path.read_bytes()
+        ]
+        assert {mode_of(path) for path in copies} == {0o600}
+        assert PLANTED not in agent.log()
+    finally:
+        agent.close()
+
+
+def test_secrets_and_the_backup_right_wait_for_the_upgrade(server, cli, key_flag, tmp_path):
+    old = released_programs(LAST_RELEASE_WITHOUT_SECRETS) or pytest.skip(why_unavailable(LAST_RELEASE_WITHOUT_SECRETS))
+    with secured(old / "cairnd") as cluster:
+        (member,) = cluster.members
+        root, ann = logged_in(cli, cluster, "root"), logged_in(cli, cluster, "ann")
+        cluster.user("ann")
+        grant(cluster.root, "ann", "cluster backup")
+        grant(cluster.root, "ann", "config read", SHOP)
+        assert "feature level 10" in set_secret(root, SHOP, "password", PLANTED, code=1)
+        root("config", "set", SHOP, "port", "80")
+        assert SHOP in root("config", "list")
+
+        member.terminate()
+        member.command = [str(server), *member.command[1:], key_flag, "--finish-upgrades-after=never"]
+        cluster.start()
+        assert "feature level 10" in outcome(cluster.root.Config.Publish, namespace=SHOP, edit=secret_edit("a", "b"))[1]
+        assert "level" in root("role", "grant", "ann", "config", "reveal", "--namespace", SHOP, code=1)
+        assert "permission denied" in ann("backup", "run", tmp_path / "folder", code=1)
+        assert "needs role root" in ann("backup", "end", "1", code=1)
+
+        cluster.root.Admin.FinishUpgrade()
+        assert "knows no backup" in ann("backup", "end", "1", code=None)
+        set_secret(root, SHOP, "password", PLANTED)
+        released = logged_in(old / "cairn", cluster, "ann")
+        assert "needs config reveal" in released("config", "get", SHOP, code=1)
+        root("role", "grant", "ann", "config", "reveal", "--namespace", SHOP)
+        assert released("config", "get", SHOP, "password", "--value-only") == PLANTED + "\n"
+
+
+def test_the_commands_of_the_page_do_what_it_says(server, cli, tmp_path):
+    make_key, *steps = read_steps((SOURCE_ROOT / "docs/secrets.md").read_text())
+    path = f"{pathlib.Path(cli).parent}:{os.environ['PATH']}"
+
+    def run(step, **variables):
+        command, environment = ["bash", "-euo", "pipefail", "-c", step.text], os.environ | {"PATH": path, **variables}
+        printed = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True, timeout=SECONDS)
+        assert contains(printed, step.expected), printed
+
+    run(make_key)
+    with Cluster(server, members=1, flags=[f"--secret-key-file={tmp_path / 'secret.keys'}"]) as cluster:
+        assert len(steps) == 2
+        for step in steps:
+            run(step, CAIRN_ENDPOINTS=cluster.endpoints[0])
