@@ -161,6 +161,8 @@ insecure-listen: false
 # auth-token-ttl: 300
 # The cost of new password hashes, from 4 to 31.
 # bcrypt-cost: 10
+# The keys for secrets in configurations: one a line, from openssl rand -base64 32. All members need the same file.
+# secret-key-file:
 # Where audit events go: off, log, or a file that also gets every write. With audit-reads, the file also gets every read.
 # audit-log: log
 # audit-reads: false

@@ -30,6 +30,9 @@ tls:
 # A secret with root's password under the key `password`. Empty: the chart makes one, and keeps it.
 rootPasswordSecret: ""
 
+# A secret whose entry `keys` holds the keys for secrets in configurations (docs/secrets.md). Empty: there are none.
+secretKeySecret: ""
+
 # The client port 2379 always serves etcd's API, cairn's own, xDS and the console. `tls: false` sends logins in clear.
 protocols:
   consul: {enabled: false, port: 8500, tls: true}

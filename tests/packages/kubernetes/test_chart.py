@@ -133,8 +133,11 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
         "backup.enabled=true",
         "networkPolicy.enabled=true",
         "monitoring.dashboard=true",
+        "secretKeySecret=own-keys",
         *protocols,
     ]
+    keys = {"keys": base64.b64encode(os.urandom(32)).decode()}
+    release.api.call("POST", f"{NAMESPACE}/secrets", {"metadata": {"name": "own-keys"}, "stringData": keys})
     release.helm("install", CHART, "--set", ",".join(values))
     founders, secrets = release.voters(3), release.secrets()
     assert "put at revision" in release.cairn(
@@ -142,6 +145,7 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     )
     assert "kept" not in release.cairn("get", "k", as_root=False)
     assert json.loads(release.cairn("-o", "json", "auth", "status"))["enabled"]
+    release.cairn("config", "set", "acme/prod/shop", "ca", "--secret", "--file", "/tls/server/ca.crt")
     (backup,) = release.api.call("GET", f"{NAMESPACE}/pods?labelSelector=app.kubernetes.io/component=backup")["items"]
     wait_until(
         lambda: "is up to date" in podman("logs", backup["metadata"]["uid"], check=False),
@@ -177,3 +181,4 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     assert jobs == [("cairn-shrink", "Succeeded"), ("cairn-rollback", "Succeeded"), ("cairn-rollback", "Succeeded")]
     assert release.secrets() == secrets
     assert "kept" in release.cairn("get", "k", "--serializable", pod="cairn-1")
+    assert "CERTIFICATE" in release.cairn("config", "get", "acme/prod/shop", "--reveal", "--value-only", pod="cairn-1")

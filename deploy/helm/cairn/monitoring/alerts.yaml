@@ -156,3 +156,10 @@ groups:
         annotations:
           summary: "A guard of {{ $labels.job }} has aborted a rollout."
           runbook_url: docs/configuration.md#rollouts
+      - alert: CairnReleaseRejected
+        expr: sum by (job) (cairn_config_clients{job=~".*cairn.*", state="rejecting"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients of {{ $labels.job }} reject their configuration. Run cairn config list."
+          runbook_url: docs/configuration.md#rejected-releases

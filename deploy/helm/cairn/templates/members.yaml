@@ -44,6 +44,9 @@ spec:
             # Until authentication is on, only a certificate gets in.
             - --client-cert-auth
             - --client-cert-optional
+            {{- if .Values.secretKeySecret }}
+            - --secret-key-file=/secret-keys/keys
+            {{- end }}
             {{- $plain := false }}
             {{- range $ports }}
             {{- if .flag }}
@@ -88,11 +91,18 @@ spec:
             - {name: data, mountPath: /var/lib/cairn}
             - {name: peer, mountPath: /tls/peer, readOnly: true}
             - {name: server, mountPath: /tls/server, readOnly: true}
+            {{- if .Values.secretKeySecret }}
+            - {name: secret-keys, mountPath: /secret-keys, readOnly: true}
+            {{- end }}
       volumes:
         - name: peer
           secret: {secretName: {{ $name }}-peer-tls, defaultMode: 0440}
         - name: server
           secret: {secretName: {{ $name }}-server-tls, defaultMode: 0440}
+        {{- with .Values.secretKeySecret }}
+        - name: secret-keys
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
