@@ -55,6 +55,14 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: understands_secrets
+          in: query
+          description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."
+          schema: {type: boolean}
+        - name: withhold_secrets
+          in: query
+          description: "All secrets come withheld, also those that the caller may read."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -107,6 +115,10 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: count_clients
+          in: query
+          description: "Counts the clients of all members."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -152,6 +164,10 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: count_clients
+          in: query
+          description: "Counts the clients of all members."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -254,6 +270,14 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: understands_secrets
+          in: query
+          description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."
+          schema: {type: boolean}
+        - name: withhold_secrets
+          in: query
+          description: "All secrets come withheld, also those that the caller may read."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -311,6 +335,14 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: understands_secrets
+          in: query
+          description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."
+          schema: {type: boolean}
+        - name: withhold_secrets
+          in: query
+          description: "All secrets come withheld, also those that the caller may read."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -364,6 +396,14 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: understands_secrets
+          in: query
+          description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."
+          schema: {type: boolean}
+        - name: withhold_secrets
+          in: query
+          description: "All secrets come withheld, also those that the caller may read."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -664,6 +704,14 @@ paths:
           in: header
           description: "The id of the last complete event; stands above after_revision and after_version."
           schema: {type: string}
+        - name: understands_secrets
+          in: query
+          description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."
+          schema: {type: boolean}
+        - name: withhold_secrets
+          in: query
+          description: "All secrets come withheld, also those that the caller may read."
+          schema: {type: boolean}
       responses:
         '200':
           description: Events, for as long as the client stays
@@ -697,6 +745,9 @@ components:
         literalDots: {type: array, items: {type: integer, format: uint32}, description: "The dots of `key` that belong to a name and do not nest, as ascending byte offsets. Exports use them. A cluster below feature level 3 does not store them."}
         release: {type: string, format: uint64, description: "The release of `from` in which the item became as it is."}
         from: {type: string, description: "The namespace it comes from; only in effective configurations, and there empty when it is the one asked for."}
+        secret: {type: boolean, description: "True: the item is a secret. In a request, an item without this field is a secret if it replaces one. Needs feature level 10."}
+        withheld: {type: boolean, description: "The item is a secret, and this answer leaves out its value."}
+        ciphertext: {type: string, format: byte, description: "Only members store this field. No answer has it."}
     ConfigParent:
       type: object
       description: "A namespace whose items are had too, where nothing nearer has the key. Of the namespaces at equal distance the one that is named first wins."
@@ -756,6 +807,8 @@ components:
         keys: {type: array, items: {type: string}, description: "Only these keys; empty = all. At most 1000."}
         prefix: {type: string, description: "Only keys that begin with it."}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     GetConfigResponse:
       type: object
       properties:
@@ -772,6 +825,8 @@ components:
         afterVersion: {type: string, description: "Go on from this configuration (GetConfigResponse.version or that of the last complete response), instead of a full state. If its releases are no longer kept, or were published after `after_revision` (by a cluster that was restored from a backup since), a full state comes with `reset`."}
         afterRevision: {type: string, format: int64, description: "The revision of the last response seen: nothing older is shown, whichever member answers. 0 = whatever there is."}
         clientName: {type: string, description: "For ListConfigClients: what the client calls itself. Up to 128 bytes."}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     WatchConfigResponse:
       type: object
       properties:
@@ -815,6 +870,8 @@ components:
         draft: {type: string, description: "empty = \"draft\""}
         items: {type: boolean, description: "Answer what the next release would be: all items, not only the edits."}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     GetDraftResponse:
       type: object
       properties:
@@ -844,6 +901,8 @@ components:
         abortRollout: {type: boolean, description: "End the rollout that is under way in the same revision; otherwise a publication meanwhile is refused."}
         rollout: {description: "Set: only for the clients that its first step selects, for now.", allOf: [{$ref: '#/components/schemas/RolloutPlan'}]}
         dryRun: {type: boolean, description: "Check everything and answer the release and the difference, but publish nothing."}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     RollbackRequest:
       type: object
       properties:
@@ -856,6 +915,8 @@ components:
         abortRollout: {type: boolean}
         rollout: {$ref: '#/components/schemas/RolloutPlan'}
         dryRun: {type: boolean}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     PublishResponse:
       type: object
       properties:
@@ -872,6 +933,26 @@ components:
         limit: {type: integer, minimum: 0, description: "0 = 1000, at most 10000. Go on with after."}
         after: {type: string}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        countClients: {type: boolean, description: "Counts the clients of all members."}
+    ConfigRejection:
+      type: object
+      properties:
+        reason: {type: string}
+        clients: {type: integer, minimum: 0, description: "How many clients gave this reason."}
+        clientId: {type: string, description: "The id of one of these clients."}
+        namespace: {type: string, description: "The namespace that these clients watch."}
+    ConfigClientCounts:
+      type: object
+      properties:
+        running: {type: integer, minimum: 0, description: "These clients have reported that they use the current release."}
+        lagging: {type: integer, minimum: 0, description: "These clients have not got it yet, or have reported only on an earlier one."}
+        rejecting: {type: integer, minimum: 0, description: "These clients have reported that they did not take it."}
+        silent: {type: integer, minimum: 0, description: "These clients have got it, and have never reported."}
+        inRollout: {type: integer, minimum: 0, description: "These clients have the target of a rollout instead."}
+        leftAfterRejecting: {type: integer, minimum: 0, description: "These clients rejected it and left within the last 10 minutes."}
+        rejected: {type: boolean, description: "A client rejects it, or clients have left after rejecting it and no client runs it."}
+        rejections: {type: array, items: {$ref: '#/components/schemas/ConfigRejection'}, description: "Up to five reasons. The most frequent one comes first."}
+        unansweredMembers: {type: integer, minimum: 0, description: "The clients of so many members are not counted."}
     ConfigSummary:
       type: object
       properties:
@@ -882,12 +963,14 @@ components:
         modRevision: {type: string, format: int64, description: "Of the last change of anything but drafts."}
         rollingOut: {type: boolean, description: "A rollout is under way."}
         drafts: {type: integer, minimum: 0}
+        clients: {$ref: '#/components/schemas/ConfigClientCounts'}
     ListConfigsResponse:
       type: object
       properties:
         header: {$ref: '#/components/schemas/ConfigHeader'}
         configs: {type: array, items: {$ref: '#/components/schemas/ConfigSummary'}}
         more: {type: boolean}
+        knowsSecrets: {type: boolean, description: "True from feature level 10 on. Check it before you send a secret, because a member of an older build cannot encrypt it."}
     ConfigRetention:
       type: object
       properties:
@@ -898,6 +981,7 @@ components:
       properties:
         namespace: {type: string}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        countClients: {type: boolean, description: "Counts the clients of all members."}
     DescribeConfigResponse:
       type: object
       properties:
@@ -951,6 +1035,8 @@ components:
         namespace: {type: string}
         number: {type: string, format: uint64, description: "0 = the current one."}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     GetReleaseResponse:
       type: object
       properties:
@@ -965,6 +1051,8 @@ components:
         to: {type: string, format: uint64, description: "0 = the current one."}
         draft: {type: string, description: "Instead of both: this draft against its base."}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        understandsSecrets: {type: boolean, description: "The caller checks `withheld` of each item. A secret that it may not read then comes withheld, and the call succeeds."}
+        withholdSecrets: {type: boolean, description: "All secrets come withheld, also those that the caller may read."}
     ConfigItemChange:
       type: object
       description: "One item in two releases; at least one of them has it."
