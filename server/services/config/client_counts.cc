@@ -29,21 +29,46 @@ void Conclude(v1::ConfigClientCounts* counts) {
 }  // namespace
 
 void DepartedClients::Add(const std::string& key, const CountedClient& client, absl::Duration now) {
-  if (clients_.size() >= config_limits::kRejectionsRemembered && !clients_.contains(key)) {
-    clients_.erase(
-        std::ranges::min_element(clients_, {}, [](const auto& one) { return one.second.left_at; }));
+  Remove(key);
+  if (clients_.size() >= config_limits::kRejectionsRemembered) {
+    const auto left_at = [](const auto& one) { return one.second.left_at; };
+    Remove(std::ranges::min_element(clients_, {}, left_at)->first);
   }
   Client& departed = clients_[key] = {client.name_space, client.id, client.reason, {}, now};
   for (const ReleaseName& release :
        ConfigChain::ParseVersion(client.has->version()).value_or(std::vector<ReleaseName>())) {
-    if (Rejects(client, release)) departed.rejected.emplace(release.name_space, release.number);
+    if (!Rejects(client, release)) continue;
+    departed.rejected.emplace(release.name_space, release.number);
+    keys_by_rejected_[release.name_space].insert(key);
   }
 }
 
-void DepartedClients::ForEach(absl::Duration now, absl::FunctionRef<void(const Client&)> visit) const {
-  for (const auto& [key, client] : clients_) {
+void DepartedClients::Remove(const std::string& key) {
+  const auto found = clients_.find(key);
+  if (found == clients_.end()) return;
+  for (const auto& [name_space, number] : found->second.rejected) {
+    std::set<std::string>& keys = keys_by_rejected_[name_space];
+    keys.erase(key);
+    if (keys.empty()) keys_by_rejected_.erase(name_space);
+  }
+  clients_.erase(found);
+}
+
+void DepartedClients::ForEach(const std::string& name_space, absl::Duration now,
+                              absl::FunctionRef<void(const Client&)> visit) const {
+  const auto keys = keys_by_rejected_.find(name_space);
+  if (keys == keys_by_rejected_.end()) return;
+  for (const std::string& key : keys->second) {
+    const Client& client = clients_.at(key);
     if (now - client.left_at < config_limits::kDepartedCountsFor) visit(client);
   }
+}
+
+std::vector<std::string> DepartedClients::namespaces() const {
+  std::vector<std::string> names;
+  names.reserve(keys_by_rejected_.size());
+  for (const auto& [name, keys] : keys_by_rejected_) names.push_back(name);
+  return names;
 }
 
 void ClientCounter::Add(const CountedClient& client) {

@@ -7,8 +7,10 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/time/time.h"
@@ -43,12 +45,16 @@ class DepartedClients {
 
   // `key` is the ConfigClientKey.
   void Add(const std::string& key, const CountedClient& client, absl::Duration now);
-  void Remove(const std::string& key) { clients_.erase(key); }
-  // Visits the clients that have left recently.
-  void ForEach(absl::Duration now, absl::FunctionRef<void(const Client&)> visit) const;
+  void Remove(const std::string& key);
+  // Visits the clients that have recently left after rejecting a release of the namespace.
+  void ForEach(const std::string& name_space, absl::Duration now,
+               absl::FunctionRef<void(const Client&)> visit) const;
+  // The namespaces of which a remembered client has rejected a release.
+  std::vector<std::string> namespaces() const;
 
  private:
   std::map<std::string, Client> clients_;
+  std::map<std::string, std::set<std::string>> keys_by_rejected_;  // by namespace
 };
 
 // Counts the clients of one member for one namespace.

@@ -432,7 +432,8 @@ cairn::v1::ConfigClientCounts ConfigWatches::CountClients(const ConfigNamespace&
   if (const auto groups = affected_.find(name_space.name); groups != affected_.end()) {
     for (const std::string& name : groups->second) CountGroup(*groups_.at(name), &counter);
   }
-  departed_.ForEach(ports_.loop.Now(), [&counter](const auto& client) { counter.Add(client); });
+  departed_.ForEach(name_space.name, ports_.loop.Now(),
+                    [&counter](const auto& client) { counter.Add(client); });
   return counter.Take();
 }
 
@@ -446,9 +447,12 @@ ConfigWatches::ClientTotals ConfigWatches::CountAllClients() const {
   for (const auto& [name, group] : groups_) {
     if (ClientCounter* counter = counter_of(name)) CountGroup(*group, counter);
   }
-  departed_.ForEach(ports_.loop.Now(), [&counter_of](const DepartedClients::Client& client) {
-    if (ClientCounter* counter = counter_of(client.name_space)) counter->Add(client);
-  });
+  for (const std::string& name : departed_.namespaces()) {
+    ClientCounter* counter = counter_of(name);
+    departed_.ForEach(name, ports_.loop.Now(), [&](const DepartedClients::Client& client) {
+      if (counter != nullptr && client.name_space == name) counter->Add(client);
+    });
+  }
   ClientTotals totals;
   for (auto& [name, counter] : counters) {
     cairn::v1::ConfigClientCounts counts = counter.Take();

@@ -147,7 +147,8 @@ absl::Status ConfigService::MarkSecretsOfDraft(v1::EditDraftRequest* request) {
         if (continues && !secrets_.keys().empty()) {
           const auto stored = kernel_.store().FindSystem(storage::ConfigDraftItemKey(name, draft, key));
           internal::ConfigDraftItem edited;
-          if (stored.ok() && stored->has_value() && edited.ParseFromString(*(*stored)->bytes))
+          if (stored.ok() && stored->has_value() && edited.ParseFromString(*(*stored)->bytes) &&
+              !edited.removed())
             return edited.item().secret();
         }
         return before.HasSecret(key);
