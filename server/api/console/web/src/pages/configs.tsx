@@ -9,20 +9,29 @@ import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { clientsVerdict } from "./config_clients";
 import { SetItemAction } from "./config_parts";
 
+function ClientsState({ clients }: ConfigSummary) {
+  const verdict = clientsVerdict(clients);
+  return verdict ? <State tone={verdict[0]}>{verdict[1]}</State> : null;
+}
+
 const COLUMNS: Column<ConfigSummary>[] = [
-  { head: "Name", class: "m", cell: ({ namespace }) => <a href={href("config", { namespace })}>{namespace}</a> },
+  {
+    head: "Name",
+    class: "m",
+    cell: (row) => (
+      <>
+        <a href={href("config", { namespace: row.namespace })}>{row.namespace}</a>
+        <span class="small">
+          <ClientsState {...row} />
+        </span>
+      </>
+    ),
+  },
   { head: "Release", class: "n s", width: 90, cell: (row) => (row.release === "0" ? "–" : row.release) },
   { head: "Items", class: "n s", width: 90, cell: (row) => count(row.items) },
   { head: "Size", class: "n l", width: 110, cell: (row) => size(row.bytes) },
   { head: "Drafts", class: "n s", width: 90, cell: (row) => (row.drafts ? count(row.drafts) : "–") },
-  {
-    head: "Clients",
-    width: 130,
-    cell: (row) => {
-      const verdict = clientsVerdict(row.clients);
-      return verdict && <State tone={verdict[0]}>{verdict[1]}</State>;
-    },
-  },
+  { head: "Clients", class: "s", width: 150, cell: (row) => <ClientsState {...row} /> },
   {
     head: "Rollout",
     width: 100,
