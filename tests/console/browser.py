@@ -72,6 +72,7 @@ class Console:
         self._unused_endpoint = f"127.0.0.1:{free_port()}"
         # The previous test's console must be unloaded. A page of the same site saves the start of a process.
         driver.get(f"http://{endpoint}/livez")
+        driver.execute_script("sessionStorage.clear()")
         driver.get_log("browser")
         self.resize(DESKTOP)
 
@@ -95,6 +96,18 @@ class Console:
 
     def open(self, page, **parameters):
         self.driver.get(f"{self.url}#/{page}?{urllib.parse.urlencode(parameters)}")
+
+    @contextlib.contextmanager
+    def new_tab(self):
+        """Works in a new tab, which starts with an empty sessionStorage, and closes it afterwards."""
+        first = self.driver.current_window_handle
+        self.driver.switch_to.new_window("tab")
+        self.resize(DESKTOP)
+        try:
+            yield
+        finally:
+            self.driver.close()
+            self.driver.switch_to.window(first)
 
     def texts(self, selector):
         return self.script(_TEXTS, selector)

@@ -3,7 +3,7 @@
 import pytest
 from browser import HTML, MEMBER_FLAGS
 from harness import find_server
-from harness.auth import OK, READ, add_user, outcome, password_of, secured
+from harness.auth import OK, READ, WRITE, add_user, grant, outcome, password_of, secured
 
 
 @pytest.fixture(scope="module")
@@ -29,20 +29,75 @@ def check_right(console, user, kind, action, target=None):
     return answer
 
 
-def test_the_login_is_only_in_memory(console):
+def test_a_login_survives_a_reload_without_a_cookie(console):
     console.open("keys")
     console.log_in("root", "wrong")
     console.expect("invalid user ID or password")
     console.log_in("root", password_of("root"))
     console.expect("revision")
     console.expect("root", within=".nav")
-    assert console.script("return [document.cookie, sessionStorage.length, localStorage.length]") == ["", 0, 0]
+    assert console.devtools("Storage.getCookies")["cookies"] == []
+    token = console.script("return JSON.parse(sessionStorage['cairn-login']).token")
+    assert token not in console.script("return JSON.stringify(localStorage)")
     console.driver.refresh()
-    console.log_in("root", password_of("root"))
+    console.expect("root", within=".nav")
     console.click("Log out")
     console.expect("Log in to cairn")
+    assert console.script("return sessionStorage.length") == 0
+    console.driver.refresh()
     console.click("Continue without a login")
     console.expect("Refused", "Log in", within="[role=alert]")
+
+
+def test_a_new_tab_gets_the_login_and_a_logout_ends_all_tabs(as_root):
+    console = as_root
+    with console.new_tab():
+        console.open("keys")
+        console.expect("revision")
+        console.expect("root", within=".nav")
+        console.click("Log out")
+        console.expect("Log in to cairn")
+    console.expect("Your login has ended.")
+    assert console.script("return sessionStorage.length") == 0
+
+
+def test_a_tab_that_missed_the_logout_has_no_login_either(as_root):
+    console = as_root
+    with console.new_tab():
+        console.open("keys")
+        console.expect("root", within=".nav")
+        console.driver.get(console.url.replace("/console", "/livez"))
+        with console.new_tab():
+            console.open("keys")
+            console.click("Log out")
+        assert console.script("return sessionStorage.length") == 1
+        console.open("keys")
+        console.expect("Log in to cairn")
+        assert console.script("return sessionStorage.length") == 0
+
+
+def test_a_developer_starts_at_their_own_services_configurations_and_keys(console, cluster):
+    root = cluster.root
+    add_user(root, "dev", (READ, b"team/cart/", b"team/cart0"), (READ, b"motd", b""), (WRITE, b"drop/", b"drop0"))
+    grant(root, "dev", "service read", namespace="default", name="cart")
+    grant(root, "dev", "config read", namespace="acme/prod/cart")
+    root.KV.Put(key=b"team/cart/size", value=b"twelve")
+    console.driver.get(console.url.removesuffix("console"))
+    console.log_in("dev", password_of("dev"))
+    console.expect("There is no service that you may read.", "There is no configuration that you may read.")
+
+    for name in ("billing", "cart"):
+        root.Registry.Register(instances=[{"service": name, "id": "1", "address": "10.0.0.1"}])
+        root.Config.Publish(namespace=f"acme/prod/{name}", edit={"set": [{"key": "port", "value": "1"}]})
+    console.expect_rows(["cart", "acme/prod/cart", "motd", "team/cart/*"])
+    assert "Refused" not in console.text()
+
+    console.click("Keys")
+    console.expect_rows(["motd", "team/cart/*"])
+    console.click("team/cart/*")
+    console.expect("twelve", within="tbody")
+    console.click("team")
+    console.expect_rows(["team/cart/*"])
 
 
 def test_refusals_are_messages_and_replace_the_data(console, cluster):
@@ -61,7 +116,7 @@ def test_refusals_are_messages_and_replace_the_data(console, cluster):
     cluster.root.Auth.UserRevokeRole(name="reader", role="reader")
     console.expect("Refused", within="[role=alert]")
     console.expect_gone("readable")
-    for page in ("overview", "access", "audit"):
+    for page in ("access", "audit"):
         console.open(page)
         console.wait(lambda page=page: console.driver.title.lower().startswith(page), page)
         console.expect("Refused", within="[role=alert]")

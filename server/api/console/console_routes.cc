@@ -60,6 +60,11 @@ void RegisterConsole(HttpRouter& router) {
     router.Add("GET", path, Rule::kOpen,
                [](const HttpRequest& request, HttpReply reply) { reply(ConsoleResponse(request)); });
   }
+  router.Add("GET", "/", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
+    HttpResponse response = HttpResponse::Text(302, "the console is at /console\n");
+    response.headers.emplace_back("location", "/console");
+    reply(std::move(response));
+  });
 }
 
 }  // namespace cairn::server

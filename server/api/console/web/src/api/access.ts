@@ -1,5 +1,6 @@
 // Users, roles and audit events. proto/cairn/v1/access.proto describes the fields.
 import { call } from "./http";
+import { whoAmI } from "./session";
 
 export interface User {
   name: string;
@@ -39,4 +40,19 @@ export function access<T = unknown>(method: string, request: object = {}): Promi
 /** Calls a method of etcd's Auth service, such as "user/add". */
 export function auth(method: string, request: object): Promise<unknown> {
   return call(`/v3/auth/${method}`, request);
+}
+
+/** Returns the ranges of keys that the user may read. Each user may see their own roles through etcd's API. */
+export async function ownReadableKeys(): Promise<KeyPermission[]> {
+  type Role = { perm?: { permType?: string; key?: string; range_end?: string }[] };
+  const { roles } = await whoAmI();
+  const answers = await Promise.all(roles.map((role) => call<Role>("/v3/auth/role/get", { role })));
+  const ranges = new Map<string, KeyPermission>();
+  for (const { permType, key = "", range_end: rangeEnd = "" } of answers.flatMap((role) => role.perm ?? [])) {
+    const id = `${key} ${rangeEnd}`;
+    const known = ranges.get(id);
+    const read = permType !== "WRITE" || Boolean(known?.read);
+    ranges.set(id, { key, rangeEnd, read, write: Boolean(permType?.endsWith("WRITE") || known?.write) });
+  }
+  return [...ranges.values()].filter((range) => range.read).sort((a, b) => (atob(a.key) < atob(b.key) ? -1 : 1));
 }

@@ -1,5 +1,6 @@
 // Calls the member that served the page.
 import { Store } from "../store";
+import { storedToken, storeToken } from "./stored_login";
 
 /** With the default election timeout, a member answers within 7 s, if only with an error. */
 const TIMEOUT_MS = 10_000;
@@ -19,13 +20,19 @@ export class ApiError extends Error {
     return this.status === 401 || this.message === "etcdserver: user name is empty";
   }
 
+  /** The user is logged in, but lacks a right. */
+  get lacksRight(): boolean {
+    return this.status === 403;
+  }
+
   get refused(): boolean {
-    return this.needsLogin || this.status === 403;
+    return this.needsLogin || this.lacksRight;
   }
 }
 
-/** The token stays in memory, so neither another site nor a later visitor can use it. */
-export const token = new Store("");
+export const token = new Store(storedToken());
+token.subscribe(() => storeToken(token.value));
+
 export const reachable = new Store(true);
 
 function unreachable(): ApiError {

@@ -2,6 +2,7 @@
 import { hexId } from "../format";
 import { Store } from "../store";
 import { ApiError, call, token } from "./http";
+import { markLogout } from "./stored_login";
 
 export type Session =
   | { state: "starting" }
@@ -13,6 +14,9 @@ interface MemberList {
   header?: { member_id: string };
   members: { ID: string; name?: string; clientURLs?: string[] }[];
 }
+
+/** What the tabs of one member's console tell each other. */
+type TabMessage = { type: "ask" } | { type: "login"; token: string } | { type: "logout" };
 
 export const session = new Store<Session>({ state: "starting" });
 export const memberList = new Store<MemberList>({ members: [] });
@@ -35,19 +39,46 @@ export function openSession(user: string, enabled: boolean): void {
   );
 }
 
-const whoAmI = () => call<{ user: string; enabled: boolean }>("/cairn.v1.Access/WhoAmI");
+export const whoAmI = () => call<{ user: string; roles: string[]; enabled: boolean }>("/cairn.v1.Access/WhoAmI");
 
-/** Asks for a login unless authentication is off or the browser has sent a client certificate. */
-export async function startSession(): Promise<void> {
+function showLogin(ended: boolean): void {
+  session.set({ state: "login", ended });
+  token.set("");
+}
+
+/** Asks for a login unless the token is valid, authentication is off, or the browser has sent a client certificate. */
+async function identify(): Promise<void> {
+  const sent = token.value;
   try {
     const { user, enabled } = await whoAmI();
-    if (enabled && !user) askForLogin();
+    // A logout has overtaken the answer.
+    if (sent !== token.value) return;
+    if (enabled && !user) showLogin(false);
     else openSession(user, enabled);
   } catch (error) {
     // Each page reports other errors itself, and the overview needs no quorum.
-    if (error instanceof ApiError && error.refused) askForLogin();
-    else openSession("", false);
+    if (error instanceof ApiError && error.refused) showLogin(Boolean(sent));
+    else if (sent === token.value) openSession("", false);
   }
+}
+
+const otherTabs = new BroadcastChannel("cairn-login");
+const tellOtherTabs = (message: TabMessage) => otherTabs.postMessage(message);
+
+otherTabs.onmessage = ({ data }: MessageEvent<TabMessage>) => {
+  if (data.type === "ask" && token.value && session.value.state === "open") {
+    tellOtherTabs({ type: "login", token: token.value });
+  } else if (data.type === "login" && !token.value && session.value.state === "login") {
+    token.set(data.token);
+    identify();
+  } else if (data.type === "logout" && token.value) {
+    showLogin(true);
+  }
+};
+
+export async function startSession(): Promise<void> {
+  await identify();
+  if (session.value.state === "login") tellOtherTabs({ type: "ask" });
 }
 
 async function tokenOf(name: string, password: string): Promise<string> {
@@ -67,10 +98,19 @@ export async function logIn(name: string, password: string): Promise<void> {
   token.set(name ? await tokenOf(name, password) : password);
   const { user, enabled } = await whoAmI();
   openSession(user, enabled);
+  tellOtherTabs({ type: "login", token: token.value });
 }
 
-/** Forgets the token and shows the login page. */
+/** Logs out of all tabs and shows the login page. */
 export function askForLogin(): void {
-  session.set({ state: "login", ended: false });
-  token.set("");
+  if (token.value) {
+    markLogout();
+    tellOtherTabs({ type: "logout" });
+  }
+  showLogin(false);
+}
+
+/** True if lists may be incomplete, because members show only what the user may read. */
+export function rightsApply(): boolean {
+  return session.value.state === "open" && session.value.enabled;
 }

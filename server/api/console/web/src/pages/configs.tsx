@@ -1,6 +1,7 @@
 // The list of configurations.
 import { type ConfigSummary, listConfigs } from "../api/config";
 import { useQuery } from "../api/query";
+import { rightsApply } from "../api/session";
 import { cairn } from "../command";
 import { count, size } from "../format";
 import { href, type Params } from "../route";
@@ -14,7 +15,7 @@ function ClientsState({ clients }: ConfigSummary) {
   return verdict ? <State tone={verdict[0]}>{verdict[1]}</State> : null;
 }
 
-const COLUMNS: Column<ConfigSummary>[] = [
+export const CONFIG_COLUMNS: Column<ConfigSummary>[] = [
   {
     head: "Name",
     class: "m",
@@ -60,9 +61,15 @@ export function ConfigsPage({ params: { prefix, after } }: { params: Params }) {
             <>
               <Table
                 rows={configs}
-                columns={COLUMNS}
+                columns={CONFIG_COLUMNS}
                 id={(row) => row.namespace}
-                empty={prefix ? "No configuration matches." : "There is no configuration yet."}
+                empty={
+                  prefix
+                    ? "No configuration matches."
+                    : rightsApply()
+                      ? "There is no configuration that you may read."
+                      : "There is no configuration yet."
+                }
               />
               <Pager next={more ? configs.at(-1)?.namespace : undefined} />
             </>

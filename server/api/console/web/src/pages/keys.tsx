@@ -1,5 +1,6 @@
 // Browses keys by prefix. The URL holds keys in their escaped form.
 import { useEffect, useState } from "preact/hooks";
+import { ApiError } from "../api/http";
 import { type Change, type Entry, listKeys, putKey, watchPrefix } from "../api/keys";
 import { useQuery } from "../api/query";
 import { type Bytes, escaped, fromText, shown, unescaped } from "../bytes";
@@ -10,6 +11,7 @@ import { Action } from "../ui/action";
 import { Head, Loaded, Search, Section, State } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { KeyPanel } from "./key_panel";
+import { ReadableKeys } from "./readable_keys";
 
 const PREVIEW_BYTES = 400;
 const REDRAW_MS = 250;
@@ -167,15 +169,18 @@ export function KeysPage({ params }: { params: Params }) {
   const { after = "", key, live } = params;
   const prefix = unescaped(params.prefix ?? "");
   const query = useQuery([prefix, after], () => listKeys(prefix, unescaped(after), PAGE_ROWS), 3000);
-  const lead = query.data && (
-    <>
-      <span>
-        {plural(query.data.total, "key")}
-        {after && " from this page on"}
-      </span>
-      <span>revision {query.data.revision}</span>
-    </>
-  );
+  const lacksRight = query.error instanceof ApiError && query.error.lacksRight;
+  const lead = lacksRight
+    ? "Your roles do not cover all keys here."
+    : query.data && (
+        <>
+          <span>
+            {plural(query.data.total, "key")}
+            {after && " from this page on"}
+          </span>
+          <span>revision {query.data.revision}</span>
+        </>
+      );
   const command = (verb: string) => cairn(verb, [{ bytes: prefix }], { prefix: true });
   return (
     <>
@@ -206,20 +211,24 @@ export function KeysPage({ params }: { params: Params }) {
             <div class="filter">
               <Search param="prefix" label="Key begins with" />
             </div>
-            <Loaded query={query}>
-              {({ entries, next }) => (
-                <>
-                  <Table
-                    rows={entries}
-                    columns={entryColumns(prefix)}
-                    id={(entry) => escaped(entry.key)}
-                    selected={key}
-                    empty="There are no keys here."
-                  />
-                  <Pager next={next && escaped(next)} />
-                </>
-              )}
-            </Loaded>
+            {lacksRight ? (
+              <ReadableKeys key={prefix} below={prefix} refusal={query.error} />
+            ) : (
+              <Loaded query={query}>
+                {({ entries, next }) => (
+                  <>
+                    <Table
+                      rows={entries}
+                      columns={entryColumns(prefix)}
+                      id={(entry) => escaped(entry.key)}
+                      selected={key}
+                      empty="There are no keys here."
+                    />
+                    <Pager next={next && escaped(next)} />
+                  </>
+                )}
+              </Loaded>
+            )}
           </section>
         </div>
         {key && <KeyPanel key={key} name={unescaped(key)} />}

@@ -47,7 +47,7 @@ export function LoginPage({ ended }: { ended: boolean }) {
         </form>
         <p class="two low">
           The connection to <span class="m">{location.host}</span> is{" "}
-          {location.protocol === "https:" ? "encrypted" : "not encrypted"}. A reload ends the login.
+          {location.protocol === "https:" ? "encrypted" : "not encrypted"}. The login also holds in your other tabs.
         </p>
       </main>
     </div>

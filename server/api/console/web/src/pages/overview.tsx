@@ -1,6 +1,6 @@
 // The cluster's state: one sentence, the findings of `cairn doctor`, graphs and members.
 import { useRef } from "preact/hooks";
-import { call } from "../api/http";
+import { ApiError, call } from "../api/http";
 import { useQuery } from "../api/query";
 import { cairn } from "../command";
 import { count, hexId, plural, size } from "../format";
@@ -10,6 +10,7 @@ import { Graph } from "../ui/graph";
 import { Bar, Choice, Loaded, Section, State, type Tone, usePage } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import { Workloads } from "./overview_workloads";
+import { OwnOverview } from "./own_overview";
 
 // proto/cairn/v1/overview.proto describes the fields.
 interface Sample {
@@ -251,6 +252,7 @@ export function OverviewPage({ params }: { params: Params }) {
     known.current = { spanMs, members: overview.members };
     return overview;
   });
+  if (query.error instanceof ApiError && query.error.lacksRight) return <OwnOverview />;
   return (
     <Loaded query={query}>
       {(overview) => {

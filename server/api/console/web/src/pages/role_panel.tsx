@@ -17,7 +17,11 @@ export const ACTIONS: Record<string, string[]> = {
 };
 
 /** Returns a key range as text, and as the words and flags of the command line. */
-function describeRange(permission: KeyPermission): { text: string; words: Word[]; flags: Record<string, boolean> } {
+export function describeRange(permission: KeyPermission): {
+  text: string;
+  words: Word[];
+  flags: Record<string, boolean>;
+} {
   const [key, end] = [atob(permission.key), atob(permission.rangeEnd)];
   if (key === "\0" && end === "\0") return { text: "*", words: [""], flags: { prefix: true } };
   const words = [{ bytes: key }];

@@ -1,6 +1,7 @@
 // The list of services.
 import { useQuery } from "../api/query";
 import { findServices, registry, type ServiceName, type ServiceSummary } from "../api/registry";
+import { rightsApply } from "../api/session";
 import { cairn } from "../command";
 import { count } from "../format";
 import { href, type Params } from "../route";
@@ -67,7 +68,7 @@ export function RegisterAction({ namespace = "default", service }: Partial<Servi
   );
 }
 
-const COLUMNS: Column<ServiceSummary>[] = [
+export const SERVICE_COLUMNS: Column<ServiceSummary>[] = [
   {
     head: "Service",
     cell: (row) => (
@@ -135,12 +136,14 @@ export function ServicesPage({ params }: { params: Params }) {
             <>
               <Table
                 rows={rows}
-                columns={COLUMNS}
+                columns={SERVICE_COLUMNS}
                 id={serviceLink}
                 empty={
                   isFiltered
                     ? `No service matches${next ? " yet. The next page searches further." : "."}`
-                    : "No service is registered yet."
+                    : rightsApply()
+                      ? "There is no service that you may read."
+                      : "No service is registered yet."
                 }
               />
               <Pager next={next && JSON.stringify(next)} />

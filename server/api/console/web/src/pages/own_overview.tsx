@@ -1,0 +1,54 @@
+// The first page of a user who may not read the cluster's state: their services, configurations and keys.
+import { listConfigs } from "../api/config";
+import { useQuery } from "../api/query";
+import { findServices } from "../api/registry";
+import { cairn } from "../command";
+import { href } from "../route";
+import { Head, Loaded, Section } from "../ui/parts";
+import { Table } from "../ui/table";
+import { CONFIG_COLUMNS } from "./configs";
+import { ReadableKeys } from "./readable_keys";
+import { SERVICE_COLUMNS, serviceLink } from "./services";
+
+const ROWS = 10;
+
+export function OwnOverview() {
+  const services = useQuery([], () => findServices({ onlyFailing: false, limit: ROWS }));
+  const configs = useQuery([], () => listConfigs({ limit: ROWS, countClients: true }));
+  return (
+    <>
+      <Head
+        title="Overview"
+        command={cairn("auth whoami")}
+        lead="This is what your roles let you read. The state of the members needs the right “cluster read”."
+      />
+      <Section title="Your services" aside={services.data?.next && <a href={href("services")}>Show all</a>}>
+        <Loaded query={services}>
+          {({ rows }) => (
+            <Table
+              rows={rows}
+              columns={SERVICE_COLUMNS}
+              id={serviceLink}
+              empty="There is no service that you may read."
+            />
+          )}
+        </Loaded>
+      </Section>
+      <Section title="Your configurations" aside={configs.data?.more && <a href={href("configs")}>Show all</a>}>
+        <Loaded query={configs}>
+          {(list) => (
+            <Table
+              rows={list.configs}
+              columns={CONFIG_COLUMNS}
+              id={(row) => row.namespace}
+              empty="There is no configuration that you may read."
+            />
+          )}
+        </Loaded>
+      </Section>
+      <Section title="Your keys">
+        <ReadableKeys below="" />
+      </Section>
+    </>
+  );
+}
