@@ -13,18 +13,25 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "client/agent/commands.h"
+#include "client/cairn/command_names.h"
 #include "client/cairn/connection_settings.h"
-#include "client/cli/commands.h"
+#include "client/cli/backup/commands.h"
+#include "client/cli/cluster/commands.h"
 #include "client/cli/completion.h"
+#include "client/cli/config/commands.h"
+#include "client/cli/doctor/commands.h"
 #include "client/cli/gossip/commands.h"
+#include "client/cli/keys/commands.h"
+#include "client/cli/migrate/commands.h"
 #include "client/cli/plan/plan_command.h"
+#include "client/cli/security/commands.h"
+#include "client/cli/service/commands.h"
+#include "client/cli/upgrade/commands.h"
+#include "client/cli/xds/commands.h"
 #include "client/cli/zookeeper/commands.h"
 #include "client/endpoint.h"
-#include "client/migrate/commands.h"
 #include "client/offline/commands.h"
 #include "client/offline/etcdutl_options.h"
-#include "client/security/commands.h"
-#include "client/xds/commands.h"
 #include "common/version.h"
 
 namespace cairn::client {
@@ -41,7 +48,7 @@ constexpr char kFooter[] =
     "  cairn --endpoints 10.0.0.1:2379,10.0.0.2:2379 status\n"
     "  cairn --endpoints https://10.0.0.1:2379 --cacert ca.crt --user alice get greeting\n"
     "  cairn -o json get --prefix workers/ | jq .kvs\n"
-    "  cairn COMMAND --help            more examples";
+    "  cairn help COMMAND              more examples";
 
 // Shows a default as TEXT=5s with every version of CLI11. Newer versions would show TEXT [5s].
 class HelpFormatter : public CLI::Formatter {
@@ -50,6 +57,11 @@ class HelpFormatter : public CLI::Formatter {
     const std::string& value = option->get_default_str();
     return absl::StrReplaceAll(CLI::Formatter::make_option_opts(option),
                                {{absl::StrCat(" [", value, "] "), absl::StrCat("=", value)}});
+  }
+
+  // Leaves out the alias, because scripts take the first word of each line as a command's name.
+  std::string make_subcommand(const CLI::App* command) const override {
+    return absl::StrReplaceAll(CLI::Formatter::make_subcommand(command), {{"  list, ls", "  list    "}});
   }
 };
 
@@ -104,20 +116,42 @@ void AddCompletionCommand(CLI::App& app, std::ostream& out) {
   }
 }
 
-// The command that the line got to, as typed: "cairn lease grant".
-std::string CommandReached(const CLI::App& app) {
+void AddVersionCommand(CLI::App& app, Action* action) {
+  CLI::App* command = app.add_subcommand("version", "Print the version of this program");
+  command->footer("`cairn status` shows the versions of the members.\n\nExample:\n  cairn version");
+  command->callback([action] {
+    *action = [](Session& session) -> int {
+      if (session.json()) {
+        session.PrintJson({{"version", std::string(server::kVersion)}});
+      } else {
+        session.out() << "cairn " << server::kVersion << '\n';
+      }
+      return kExitOk;
+    };
+  });
+}
+
+// RunCli prints the help after the line is parsed.
+CLI::App* AddHelpCommand(CLI::App& app, std::vector<std::string>* words) {
+  CLI::App* command = app.add_subcommand("help", "Show the help of a command");
+  command->footer("Examples:\n  cairn help\n  cairn help config set");
+  command->add_option("command", *words, "The command; all commands are listed when left out");
+  return command;
+}
+
+// Returns the command that the line got to.
+const CLI::App& CommandReached(const CLI::App& app) {
   const auto commands = app.get_subcommands();
-  return commands.empty() ? app.get_name()
-                          : absl::StrCat(app.get_name(), " ", CommandReached(*commands.back()));
+  return commands.empty() ? app : CommandReached(*commands.back());
 }
 
 // These commands call no member. They must work before the certificates exist, and ask for no login.
 bool NeedsNoCluster(const CLI::App& app) {
-  const std::string command = CommandReached(app);
+  const std::string command = FullName(CommandReached(app));
   if (command == "cairn agent") return app.get_subcommand("agent")->count("--check") > 0;
-  const std::set<std::string> offline = {"cairn auth reset-root", "cairn plan",
-                                         "cairn recover",         "cairn snapshot restore",
-                                         "cairn snapshot status", "cairn verify"};
+  const std::set<std::string> offline = {
+      "cairn auth reset-root", "cairn plan",   "cairn recover", "cairn snapshot restore",
+      "cairn snapshot status", "cairn verify", "cairn version"};
   return offline.contains(command) || absl::StartsWith(command, "cairn cert ") ||
          absl::StartsWith(command, "cairn gossip ");
 }
@@ -137,7 +171,7 @@ int FailParse(const CLI::App& app, const CLI::ParseError& error, std::ostream& e
   const std::vector<std::string> unread = app.remaining(/*recurse=*/true);
   const bool unknown_command = error.get_name() == "RequiredError" && !unread.empty();
   std::string message =
-      unknown_command ? absl::StrCat("there is no command '", unread.front(), "'") : error.what();
+      unknown_command ? UnknownCommandText(CommandReached(app), unread.front()) : error.what();
   constexpr absl::string_view kNoNumber =
       "Could not convert: ";  // with "ttl = x"; all that is converted are numbers
   if (absl::StartsWith(message, kNoNumber)) {
@@ -146,8 +180,25 @@ int FailParse(const CLI::App& app, const CLI::ParseError& error, std::ostream& e
   // Nothing may have been stored yet: what was typed for it counts.
   const std::vector<std::string>& output = app.get_option("--output")->results();
   const Format format = !output.empty() && output.back() == "json" ? Format::kJson : Format::kTable;
-  PrintError(err, format, absl::InvalidArgumentError(message), absl::StrCat(CommandReached(app), " --help"));
+  PrintError(err, format, absl::InvalidArgumentError(message), FullName(CommandReached(app)) + " --help");
   return kExitUsage;
+}
+
+int PrintHelp(const CLI::App& app, const std::vector<std::string>& words, Format format, Streams streams) {
+  const CLI::App* group = &app;
+  std::vector<const char*> line = {"cairn"};
+  for (const std::string& word : words) {
+    const CLI::App* command = FindCommand(*group, word);
+    if (command == nullptr) {
+      PrintError(streams.err, format, absl::InvalidArgumentError(UnknownCommandText(*group, word)),
+                 FullName(*group) + " --help");
+      return kExitUsage;
+    }
+    group = command;
+    line.push_back(word.c_str());
+  }
+  line.push_back("--help");
+  return RunCli(static_cast<int>(line.size()), line.data(), streams);
 }
 
 }  // namespace
@@ -165,9 +216,6 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   Action action;
   AddGlobalOptions(app, &options, &flags);
   AddKeyCommands(app, &action);
-  AddTxnCommand(app, &action);
-  AddWatchCommand(app, &action);
-  AddLeaseCommands(app, &action);
   AddServiceCommands(app, &action);
   AddConfigCommands(app, &action);
   AddXdsCommands(app, &action);
@@ -175,14 +223,8 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   agent::AddAgentCommand(app, &action);
   AddGossipCommands(app, &action);
   AddClusterCommands(app, &action);
-  AddMemberCommands(app, &action);
-  AddCertCommands(app, &action);
-  AddAuthCommands(app, &action);
-  AddUserCommands(app, &action);
-  AddRoleCommands(app, &action);
-  AddMaintenanceCommands(app, &action);
-  AddSnapshotCommands(app, &action);
-  AddContinuousBackupCommands(app, &action);
+  AddSecurityCommands(app, &action);
+  AddSnapshotAndBackupCommands(app, &action);
   AddMigrateCommands(app, &action);
   AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);
@@ -190,6 +232,10 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddRecoverCommand(app, &action);
   AddPlanCommand(app, &action);
   AddCompletionCommand(app, streams.out);
+  AddVersionCommand(app, &action);
+  std::vector<std::string> help_words;
+  const CLI::App* help = AddHelpCommand(app, &help_words);
+  AddLsAliases(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::Success& print) {  // --help, --version
@@ -198,6 +244,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   } catch (const CLI::ParseError& error) {
     return FailParse(app, error, streams.err);
   }
+  if (help->parsed()) return PrintHelp(app, help_words, FormatOf(options), streams);
   if (!action) return kExitOk;  // the completion script is out
 
   const auto session = OpenSession(app, options, flags, streams);

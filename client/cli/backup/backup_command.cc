@@ -9,7 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/backup/backup_run.h"
-#include "client/cli/commands.h"
+#include "client/cli/backup/commands.h"
 #include "client/offline/folder_commands.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/stop_signals.h"

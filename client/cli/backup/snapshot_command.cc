@@ -1,9 +1,10 @@
 #include <memory>
 #include <string>
 
+#include "client/cli/backup/commands.h"
 #include "client/cli/backup/save_backup.h"
-#include "client/cli/commands.h"
 #include "client/offline/commands.h"
+#include "client/terminal/runs.h"
 
 namespace cairn::client {
 namespace {
@@ -27,7 +28,7 @@ int Save(Session& session, const SaveArguments& arguments) {
 
 }  // namespace
 
-void AddSnapshotCommands(CLI::App& app, Action* action) {
+void AddSnapshotAndBackupCommands(CLI::App& app, Action* action) {
   CLI::App* snapshot = app.add_subcommand("snapshot", "Backups of the whole store");
   snapshot->footer(
       "Examples:\n"
@@ -51,6 +52,7 @@ void AddSnapshotCommands(CLI::App& app, Action* action) {
   save->add_flag("--yes", arguments->yes, "Replace the file without asking");
   Runs(save, action, arguments, Save);
   AddBackupCommands(*snapshot, action);
+  AddContinuousBackupCommands(app, action);
 }
 
 }  // namespace cairn::client

@@ -11,8 +11,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/cli/cluster/cluster_view.h"
+#include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/knock.h"
-#include "client/cli/commands.h"
 #include "client/endpoint.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -259,6 +259,8 @@ void AddClusterCommands(CLI::App& app, Action* action) {
   auto target = std::make_shared<std::string>();
   move_leader->add_option("member", *target, "The name or id of the member that shall lead")->required();
   move_leader->callback([=] { *action = [=](Session& session) { return MoveLeader(session, *target); }; });
+  AddMemberCommands(app, action);
+  AddMaintenanceCommands(app, action);
 }
 
 }  // namespace cairn::client

@@ -5,7 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/cluster/cluster_view.h"
-#include "client/cli/commands.h"
+#include "client/cli/cluster/commands.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 

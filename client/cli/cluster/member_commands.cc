@@ -14,11 +14,13 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "client/cli/arguments.h"
 #include "client/cli/cluster/cluster_view.h"
+#include "client/cli/cluster/commands.h"
 #include "client/cli/cluster/shrink_command.h"
-#include "client/cli/commands.h"
 #include "client/endpoint.h"
 #include "client/terminal/progress.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 
@@ -532,15 +534,6 @@ void AddMemberList(CLI::App& app, const std::string& name, Action* action) {
 }
 
 }  // namespace
-
-CLI::Option* AddWaitLimit(CLI::App& command, std::string* limit) {
-  const auto check = [](const std::string& text) {
-    return std::string(ParseTimeout(text).status().message());
-  };
-  return command.add_option("--wait-limit", *limit, "How long to wait at most, like 90s or 1h")
-      ->check(CLI::Validator(check, "TIME"))
-      ->capture_default_str();
-}
 
 void AddMemberCommands(CLI::App& app, Action* action) {
   CLI::App* member = app.add_subcommand("member", "Members: who they are, who joins, who leaves");

@@ -11,7 +11,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/cli/arguments.h"
 #include "client/cli/cluster/cluster_view.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/text.h"
 #include "common/doctor/examine.h"
 #include "common/member_set.h"

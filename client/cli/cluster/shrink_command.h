@@ -3,7 +3,8 @@
 #ifndef CAIRN_CLIENT_CLI_CLUSTER_SHRINK_COMMAND_H_
 #define CAIRN_CLIENT_CLI_CLUSTER_SHRINK_COMMAND_H_
 
-#include "client/cli/commands.h"
+#include "CLI/CLI.hpp"
+#include "client/terminal/session.h"
 
 namespace cairn::client {
 

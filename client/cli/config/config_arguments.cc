@@ -3,16 +3,14 @@
 #include <pwd.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 #include <istream>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
+#include "client/cli/config/commands.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/environments.h"
 #include "client/config_client.h"
 #include "client/terminal/text.h"
 #include "common/message_text.h"
@@ -24,24 +22,6 @@ namespace {
 std::string LoginName() {
   const passwd* user = getpwuid(geteuid());
   return user == nullptr ? "" : user->pw_name;
-}
-
-absl::StatusOr<std::string> ReadAll(std::istream& in, const std::string& name, size_t most_bytes) {
-  std::string bytes;
-  char block[64 << 10];
-  while (in.read(block, sizeof(block)) || in.gcount() > 0) {
-    bytes.append(block, static_cast<size_t>(in.gcount()));
-    if (bytes.size() > most_bytes) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(name, " has more than ", FormatBytes(static_cast<int64_t>(most_bytes))));
-    }
-  }
-  // A directory, a failing disk: what came so far is not the file.
-  if (in.bad()) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("cannot read ", name, ": ", std::strerror(errno != 0 ? errno : EIO)));
-  }
-  return bytes;
 }
 
 }  // namespace
@@ -209,15 +189,6 @@ int CarryOut(Session& session, const EditArguments& arguments, v1::ConfigEdit ed
                        : FailPublication(session, publication, "", response.status());
 }
 
-absl::StatusOr<std::string> ReadInput(Session& session, const std::string& path, size_t most_bytes) {
-  if (path == "-") return ReadAll(session.in(), "standard input", most_bytes);
-  std::ifstream file(path, std::ios::binary);
-  if (!file) {
-    return absl::InvalidArgumentError(absl::StrCat("cannot read ", path, ": ", std::strerror(errno)));
-  }
-  return ReadAll(file, path, most_bytes);
-}
-
 void AddConfigCommands(CLI::App& app, Action* action) {
   CLI::App* config = app.add_subcommand(
       "config", "Dynamic configuration: publish releases, follow them, roll them out, go back");
@@ -235,6 +206,7 @@ void AddConfigCommands(CLI::App& app, Action* action) {
   AddConfigReleases(*config, action);
   AddConfigRollout(*config, action);
   AddConfigFiles(*config, action);
+  AddConfigCopy(*config, action);
   AddConfigReencrypt(*config, action);
 }
 

@@ -74,10 +74,6 @@ int PrintDraft(Session& session, const v1::EditDraftResponse& response);
 // Publishes the edit, or adds it to the draft.
 int CarryOut(Session& session, const EditArguments& arguments, v1::ConfigEdit edit);
 
-// All bytes of a file, of standard input for "-". INVALID_ARGUMENT: it cannot be read, or has more than
-// `most_bytes`.
-absl::StatusOr<std::string> ReadInput(Session& session, const std::string& path, size_t most_bytes);
-
 // The commands, a file each.
 void AddConfigReads(CLI::App& config, Action* action);     // get, list, describe, history, diff, clients
 void AddConfigWatch(CLI::App& config, Action* action);     // watch

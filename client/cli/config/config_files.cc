@@ -15,14 +15,15 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_documents.h"
 #include "client/cli/config/config_text.h"
-#include "client/cli/config/large_edits.h"
 #include "client/cli/config/spring_import.h"
+#include "client/cli/config/stored_items.h"
 #include "client/cli/replace_file.h"
 #include "client/config_client.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/text.h"
 #include "common/formats/line_files.h"
 
@@ -42,49 +43,6 @@ absl::StatusOr<FileFormat> FormatOf(const std::string& named, const std::string&
 void AddFormat(CLI::App& command, std::string* format) {
   command.add_option("--format", *format, "How the file is written; by the ending of its name when left out")
       ->check(CLI::IsMember(FileFormatNames()));
-}
-
-// --- What there is ---
-
-struct Known {
-  uint64_t release = 0;  // 0: there is none yet
-  ConfigItems items;     // its own
-  Json header, details;  // of the release, as answers show them; null: there is none
-};
-
-ConfigItems ByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items) {
-  ConfigItems by_key;
-  for (const v1::ConfigItem& item : items) by_key.emplace(item.key(), item);
-  return by_key;
-}
-
-absl::StatusOr<Known> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number,
-                                  bool reveal = false) {
-  v1::GetReleaseRequest request;
-  request.set_namespace_(name_space);
-  request.set_number(number);
-  request.set_withhold_secrets(!reveal);
-  const auto response = config.GetRelease(request);
-  if (response.ok()) {
-    return Known{response->release().number(), ByKey(response->items()), ToJson(response->header()),
-                 ToJson(response->release())};
-  }
-  if (number == 0 && absl::IsNotFound(response.status())) return Known();
-  return response.status();
-}
-
-// What the draft would make; without such a draft, what is current.
-absl::StatusOr<Known> ReadDraft(ConfigClient& config, const std::string& name_space,
-                                const std::string& draft) {
-  v1::GetDraftRequest request;
-  request.set_namespace_(name_space);
-  request.set_draft(draft);
-  request.set_items(true);
-  request.set_withhold_secrets(true);
-  const auto response = config.GetDraft(request);
-  if (response.ok()) return Known{response->draft().base(), ByKey(response->items()), {}, {}};
-  if (absl::IsNotFound(response.status())) return ReadRelease(config, name_space, 0);
-  return response.status();
 }
 
 // --- import ---
@@ -132,17 +90,6 @@ v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
   return edit;
 }
 
-int NothingToImport(Session& session, const Known& known, size_t items, bool dry_run) {
-  if (session.json()) {
-    Json json = {{"unchanged", true}, {"dry_run", dry_run}};
-    if (!known.header.is_null()) json.update({{"header", known.header}, {"release", known.details}});
-    session.PrintJson(json);
-  } else {
-    session.out() << "nothing to import: all " << items << " items are so already\n";
-  }
-  return kExitOk;
-}
-
 int ImportFolder(Session& session, const ImportArguments& arguments) {
   const EditArguments& edit = arguments.edit;
   if (!arguments.format.empty() || !arguments.prefix.empty() || !edit.draft.empty() ||
@@ -163,7 +110,7 @@ int Import(Session& session, const ImportArguments& arguments) {
   if (!arguments.search_paths.empty())
     return session.FailUsage(
         absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
-  PublicationArguments publication = arguments.edit.publication;
+  const PublicationArguments& publication = arguments.edit.publication;
   const absl::StatusOr<FileFormat> format = FormatOf(arguments.format, arguments.file);
   if (!format.ok()) return session.FailUsage(format.status());
   const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
@@ -179,13 +126,14 @@ int Import(Session& session, const ImportArguments& arguments) {
   const ConfigItems& wanted = *read;
   ConfigClient config(session.client());
   const std::string& draft = arguments.edit.draft;
-  const absl::StatusOr<Known> known = draft.empty() ? ReadRelease(config, publication.name_space, 0)
-                                                    : ReadDraft(config, publication.name_space, draft);
+  const absl::StatusOr<StoredItems> known = ReadEditTarget(config, arguments.edit);
   if (!known.ok()) return session.Fail(known.status());
   v1::ConfigEdit edit = EditBetween(known->items, wanted, arguments, *format);
   // A draft is made all the same, as by `set`: who publishes it next names it.
   if (draft.empty() && edit.set().empty() && edit.remove().empty()) {
-    return NothingToImport(session, *known, wanted.size(), publication.dry_run);
+    return PrintUnchanged(session, *known,
+                          absl::StrCat("nothing to import: all ", wanted.size(), " items are so already"),
+                          publication.dry_run);
   }
   if (wanted.empty() && !edit.remove().empty() && !publication.dry_run) {
     // As when what should have written it has failed.
@@ -193,25 +141,7 @@ int Import(Session& session, const ImportArguments& arguments) {
         absl::StrCat("the file has no items: ", edit.remove().size(), " will be removed"), publication.yes);
     if (!confirmed.ok()) return session.Fail(confirmed);
   }
-
-  if (!draft.empty()) {
-    v1::EditDraftRequest request;
-    request.set_namespace_(publication.name_space);
-    request.set_draft(draft);
-    request.set_author(publication.author);
-    const auto response = EditInParts(config, request, edit);
-    if (response.ok()) return PrintDraft(session, *response);
-    // Of several parts the first may be in the draft.
-    return session.Fail(edit.ByteSizeLong() > kCallBytes ? WithUnknownOutcome(response.status())
-                                                         : response.status());
-  }
-  // What was compared with is what it has to be published on.
-  if (!publication.base.has_value()) publication.base = known->release;
-  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
-    return session.Fail(confirmed);
-  const absl::StatusOr<v1::PublishResponse> published = PublishEdit(session, publication, edit);
-  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
-                        : FailPublication(session, publication, "", published.status());
+  return ApplyEdit(session, arguments.edit, *known, edit);
 }
 
 void AddImport(CLI::App& config, Action* action) {
@@ -258,17 +188,6 @@ struct ExportArguments {
   ConfigClientArguments client;
   bool effective = false, env_names = false, reveal = false, yes = false;
 };
-
-absl::StatusOr<Known> ReadEffective(ConfigClient& config, const ExportArguments& arguments,
-                                    const v1::ConfigClientIdentity& client) {
-  v1::GetConfigRequest request;
-  request.set_namespace_(arguments.name_space);
-  *request.mutable_client() = client;
-  request.set_withhold_secrets(!arguments.reveal);
-  const auto response = config.Get(request);
-  if (!response.ok()) return response.status();
-  return Known{response->release(), ByKey(response->items()), {}, {}};
-}
 
 // "db.host" as DB_HOST. INVALID_ARGUMENT: two keys become one.
 absl::StatusOr<ConfigItems> WithEnvNames(const ConfigItems& items) {
@@ -330,15 +249,11 @@ int Export(Session& session, const ExportArguments& arguments) {
   const absl::StatusOr<v1::ConfigClientIdentity> client = arguments.client.Parse();
   if (!client.ok()) return session.FailUsage(client.status());
   ConfigClient config(session.client());
-  absl::StatusOr<Known> known =
-      arguments.effective ? ReadEffective(config, arguments, *client)
+  absl::StatusOr<StoredItems> known =
+      arguments.effective ? ReadEffective(config, arguments.name_space, *client, arguments.reveal)
                           : ReadRelease(config, arguments.name_space, arguments.release, arguments.reveal);
   if (!known.ok()) return session.FailOrNo(known.status());
-  if (known->release == 0) {
-    return session.FailOrNo(
-        absl::NotFoundError(absl::StrCat("there is no configuration ", arguments.name_space,
-                                         ": see cairn config list for those that there are")));
-  }
+  if (known->release == 0) return session.FailOrNo(NoSuchConfiguration(arguments.name_space));
   ConfigItems items;
   std::vector<std::string> left_out, withheld;
   FileReaders readers = FileReaders::kAsBefore;

@@ -10,12 +10,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/environments.h"
 #include "client/cli/positional_list.h"
 #include "client/config_client.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 
@@ -347,11 +349,18 @@ void AddHistory(CLI::App& config, Action* action) {
 
 struct DiffArguments {
   std::string name_space, draft;
+  std::optional<std::string> other;
   std::optional<uint64_t> from, to;
-  bool reveal = false;
+  bool effective = false, reveal = false;
 };
 
 int Diff(Session& session, const DiffArguments& arguments) {
+  if (arguments.other.has_value()) {
+    return CompareNamespaces(session, {.first = arguments.name_space,
+                                       .second = *arguments.other,
+                                       .effective = arguments.effective,
+                                       .reveal = arguments.reveal});
+  }
   ConfigClient config(session.client());
   v1::DiffReleasesRequest request;
   request.set_namespace_(arguments.name_space);
@@ -385,17 +394,26 @@ int Diff(Session& session, const DiffArguments& arguments) {
 
 void AddDiff(CLI::App& config, Action* action) {
   auto arguments = std::make_shared<DiffArguments>();
-  CLI::App* command = config.add_subcommand("diff", "Show what differs between two releases, or in a draft");
+  CLI::App* command =
+      config.add_subcommand("diff", "Show what differs between two releases or namespaces, or in a draft");
   command->footer(
       "Examples:\n"
       "  cairn config diff acme/prod/shop              what the current release has changed\n"
       "  cairn config diff acme/prod/shop 3            from release 3 to the current one\n"
       "  cairn config diff acme/prod/shop 3 5\n"
-      "  cairn config diff acme/prod/shop --draft next");
+      "  cairn config diff acme/prod/shop --draft next\n"
+      "  cairn config diff acme/staging/shop --with acme/prod/shop");
   AddConfigNamespace(*command, &arguments->name_space);
   CLI::Option* from = command->add_option("from", arguments->from, "The release before; 0: nothing at all");
   command->add_option("to", arguments->to, "The release after; the current one when left out");
   command->add_option("--draft", arguments->draft, "This draft against its base")->excludes(from);
+  CLI::Option* with =
+      command->add_option("--with", arguments->other, "Compare with this namespace's current release")
+          ->excludes(from)
+          ->excludes("--draft");
+  command
+      ->add_flag("--effective", arguments->effective, "Compare what clients get, with the items of parents")
+      ->needs(with);
   AddReveal(*command, &arguments->reveal);
   Runs(command, action, arguments, Diff);
 }

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/large_edits.h"
 #include "client/config_client.h"
 #include "client/terminal/progress.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 

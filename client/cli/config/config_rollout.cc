@@ -9,12 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/rollout_syntax.h"
 #include "client/config_client.h"
 #include "client/terminal/progress.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/service_text.h"
 #include "client/terminal/text.h"
 

@@ -9,11 +9,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/config_follower.h"
 #include "client/config_watcher.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/text.h"
 
 namespace cairn::client {

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/cli/arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
 #include "client/terminal/progress.h"

@@ -5,9 +5,10 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
-#include "client/cli/config/config_arguments.h"
+#include "client/cli/arguments.h"
+#include "client/cli/keys/commands.h"
 #include "client/cli/keys/key_arguments.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 
@@ -195,6 +196,46 @@ void AddGet(CLI::App& app, Action* action) {
   Runs(command, action, arguments, Get);
 }
 
+struct LsArguments {
+  std::string prefix;
+  int64_t limit = 1000;
+};
+
+int Ls(Session& session, const LsArguments& arguments) {
+  const KeyRange range = PrefixRange(arguments.prefix);
+  RangeRequest request;
+  request.set_key(range.key);
+  request.set_range_end(range.end);
+  request.set_limit(arguments.limit);
+  request.set_keys_only(true);
+  const auto response = session.client().Range(request);
+  if (!response.ok()) return session.Fail(response.status());
+  if (session.json()) {
+    session.PrintJson(ToJson(*response));
+    return kExitOk;
+  }
+  for (const mvccpb::KeyValue& kv : response->kvs()) session.out() << Printable(kv.key()) << '\n';
+  if (response->more()) {
+    session.Note(absl::StrCat("these are the first ", response->kvs_size(), " of ", response->count(),
+                              " keys: name a longer prefix, or add --limit 0 for all"));
+  }
+  return kExitOk;
+}
+
+void AddLs(CLI::App& app, Action* action) {
+  auto arguments = std::make_shared<LsArguments>();
+  CLI::App* command = app.add_subcommand("ls", "List the names of keys");
+  command->footer(
+      "Examples:\n"
+      "  cairn ls\n"
+      "  cairn ls workers/");
+  command->add_option("prefix", arguments->prefix, "Only keys with this prefix");
+  command->add_option("--limit", arguments->limit, "Show at most this many; 0 shows all")
+      ->check(CLI::NonNegativeNumber)
+      ->capture_default_str();
+  Runs(command, action, arguments, Ls);
+}
+
 struct DelArguments {
   KeyArguments keys;
   bool prev_kv = false;
@@ -301,30 +342,15 @@ void AddCompact(CLI::App& app, Action* action) {
 
 }  // namespace
 
-CLI::Validator IsId() {
-  return CLI::Validator(
-      [](const std::string& text) {
-        const absl::StatusOr<uint64_t> id = ParseId(text);
-        return id.ok() ? std::string() : std::string(id.status().message());
-      },
-      "ID");
-}
-
-CLI::Validator IsPositive() {
-  return CLI::Validator(
-      [](const std::string& text) {
-        uint64_t number = 0;
-        const bool is_positive = absl::SimpleAtoi(text, &number) && number > 0;
-        return is_positive ? std::string() : absl::StrCat("'", text, "': write a whole number from 1 on");
-      },
-      "POSITIVE");
-}
-
 void AddKeyCommands(CLI::App& app, Action* action) {
   AddPut(app, action);
   AddGet(app, action);
+  AddLs(app, action);
   AddDel(app, action);
   AddCompact(app, action);
+  AddTxnCommand(app, action);
+  AddWatchCommand(app, action);
+  AddLeaseCommands(app, action);
 }
 
 }  // namespace cairn::client

@@ -3,8 +3,10 @@
 #include <mutex>
 #include <string>
 
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
+#include "client/cli/keys/commands.h"
 #include "client/lease_keeper.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 

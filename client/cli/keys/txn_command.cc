@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "client/cli/commands.h"
+#include "client/cli/keys/commands.h"
 #include "client/cli/keys/txn_syntax.h"
 #include "client/terminal/text.h"
 

@@ -2,8 +2,10 @@
 #include <ostream>
 #include <string>
 
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
+#include "client/cli/keys/commands.h"
 #include "client/cli/keys/key_arguments.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/text.h"
 #include "client/watcher.h"
 

@@ -7,9 +7,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "client/cli/commands.h"
 #include "client/cli/plan/capacity.h"
 #include "client/cli/plan/capacity_data.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
 

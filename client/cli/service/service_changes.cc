@@ -11,11 +11,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/cli/commands.h"
 #include "client/cli/positional_list.h"
 #include "client/cli/service/service_arguments.h"
 #include "client/registration_keeper.h"
 #include "client/registry_client.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/service_text.h"
 #include "client/terminal/text.h"
 

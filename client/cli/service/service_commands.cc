@@ -11,10 +11,12 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
+#include "client/cli/service/commands.h"
 #include "client/cli/service/service_arguments.h"
 #include "client/registry_client.h"
 #include "client/registry_watcher.h"
+#include "client/terminal/runs.h"
 #include "client/terminal/service_text.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"

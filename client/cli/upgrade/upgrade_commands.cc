@@ -2,10 +2,12 @@
 #include <memory>
 #include <string>
 
-#include "client/cli/commands.h"
+#include "client/cli/arguments.h"
+#include "client/cli/upgrade/commands.h"
 #include "client/cli/upgrade/upgrade_finish.h"
 #include "client/cli/upgrade/upgrade_status.h"
 #include "client/cli/upgrade/upgrade_wait.h"
+#include "client/terminal/runs.h"
 
 namespace cairn::client {
 namespace {

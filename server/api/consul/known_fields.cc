@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "common/spelling.h"
 
 namespace cairn::server {
 namespace {
@@ -132,10 +133,6 @@ KnownFields KnownFieldsOf(ConsulBody kind) {
 
 // --- Misspellings ---
 
-// A wrong letter costs more than other slips, because two of them often make another word: Contact, Connect.
-constexpr size_t kSlipCost = 2;
-constexpr size_t kWrongLetterCost = 3;
-
 std::string LettersOf(std::string_view name) {
   std::string letters;
   for (const char c : name) {
@@ -143,26 +140,6 @@ std::string LettersOf(std::string_view name) {
       letters.push_back(absl::ascii_tolower(static_cast<unsigned char>(c)));
   }
   return letters;
-}
-
-// The edit distance, where a missing letter, an extra letter and two swapped letters are each one slip.
-size_t SpellingDistance(const std::string& a, const std::string& b) {
-  const size_t width = b.size() + 1;
-  std::vector<size_t> table((a.size() + 1) * width);
-  const auto cost = [&](size_t i, size_t j) -> size_t& { return table[i * width + j]; };
-  for (size_t i = 0; i <= a.size(); ++i) {
-    for (size_t j = 0; j <= b.size(); ++j) {
-      if (i == 0 || j == 0) {
-        cost(i, j) = (i + j) * kSlipCost;
-        continue;
-      }
-      cost(i, j) = std::min({cost(i - 1, j) + kSlipCost, cost(i, j - 1) + kSlipCost,
-                             cost(i - 1, j - 1) + (a[i - 1] == b[j - 1] ? 0 : kWrongLetterCost)});
-      if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-        cost(i, j) = std::min(cost(i, j), cost(i - 2, j - 2) + kSlipCost);
-    }
-  }
-  return cost(a.size(), b.size());
 }
 
 // The largest distance at which `written` is taken for a misspelling of `right`.

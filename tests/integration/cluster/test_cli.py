@@ -46,6 +46,19 @@ class Cli:
 # --- Keys ---
 
 
+def test_ls_lists_keys_and_stands_for_list(cairn):
+    for key in ("ls/a", "ls/b/c", "lsx"):
+        cairn("put", key, "version")
+    assert cairn("ls", "ls/").stdout == "ls/a\nls/b/c\n"
+    assert "the first 1 of 3 keys" in cairn("ls", "ls", "--limit", "1").stderr
+    cairn("put", "ls", "help")
+    assert cairn("get", "ls", "--value-only").stdout == "help\n"
+    assert cairn("del", "--prefix", "ls").stdout == "deleted 4 keys\n"
+    assert len(cairn.json("member", "ls")["members"]) == 3
+    assert cairn("config", "ls").stdout == cairn("config", "list").stdout
+    assert cairn("version").stdout == f"cairn {cairn.json('version')['version']}\n"
+
+
 def test_put_get_del(cairn):
     cairn("put", "cli/a", "1")
     assert cairn.json("put", "cli/a", "2", "--prev-kv")["prev_kv"]["value"] == "1"

@@ -34,5 +34,5 @@ cairn_test(client_documents_test
     ${unit}/common/escapes_test.cc
     ${unit}/common/file_test.cc
     cli/replace_file_test.cc
-  LINK cairn_cli_files cairn_durable_file
+  LINK cairn_cli_config_files cairn_durable_file cairn_replace_file
   LABELS unit sanitized)

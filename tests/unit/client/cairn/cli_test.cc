@@ -93,6 +93,30 @@ TEST_F(CliTest, AWrongCommandLineIsUsageAndPointsToTheHelp) {
   EXPECT_EQ(out_, "");
 }
 
+TEST_F(CliTest, AMistypedCommandGetsASuggestion) {
+  EXPECT_EQ(Run({"stauts"}), kExitUsage);
+  EXPECT_EQ(err_,
+            "cairn: there is no command 'stauts': did you mean 'cairn status'?\n  next: cairn --help\n");
+  EXPECT_EQ(Run({"config", "histroy", "acme/prod/shop"}), kExitUsage);
+  EXPECT_THAT(err_, HasSubstr("did you mean 'cairn config history'?\n  next: cairn config --help"));
+  EXPECT_EQ(Run({"services", "list"}), kExitUsage);
+  EXPECT_THAT(err_, HasSubstr("did you mean 'cairn service'?"));
+  EXPECT_EQ(Run({"rollback"}), kExitUsage);
+  EXPECT_THAT(err_, HasSubstr("did you mean 'cairn config rollback'?"));
+  EXPECT_EQ(Run({"help", "lease", "grnat"}), kExitUsage);
+  EXPECT_THAT(err_, HasSubstr("did you mean 'cairn lease grant'?"));
+}
+
+TEST_F(CliTest, HelpAndVersionAreCommandsToo) {
+  const auto printed = [this](const std::vector<const char*>& line) {
+    EXPECT_EQ(RunExactly(line), kExitOk);
+    return out_;
+  };
+  EXPECT_EQ(printed({"cairn", "help"}), printed({"cairn", "--help"}));
+  EXPECT_EQ(printed({"cairn", "help", "config", "set"}), printed({"cairn", "config", "set", "--help"}));
+  EXPECT_EQ(printed({"cairn", "version"}), printed({"cairn", "--version"}));
+}
+
 TEST_F(CliTest, AWrongCommandLineIsJsonWithJsonOutput) {
   for (const std::vector<const char*>& line : std::vector<std::vector<const char*>>{
            {"-o", "json", "get"}, {"get", "--output=json"}, {"-o", "json", "get", "k", "--rev"}}) {

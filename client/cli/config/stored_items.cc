@@ -1,0 +1,98 @@
+#include "client/cli/config/stored_items.h"
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/config/config_text.h"
+#include "client/cli/config/large_edits.h"
+
+namespace cairn::client {
+namespace {
+
+ConfigItems ByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items) {
+  ConfigItems by_key;
+  for (const v1::ConfigItem& item : items) by_key.emplace(item.key(), item);
+  return by_key;
+}
+
+}  // namespace
+
+absl::StatusOr<StoredItems> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number,
+                                        bool reveal) {
+  v1::GetReleaseRequest request;
+  request.set_namespace_(name_space);
+  request.set_number(number);
+  request.set_withhold_secrets(!reveal);
+  const auto response = config.GetRelease(request);
+  if (response.ok()) {
+    return StoredItems{response->release().number(), ByKey(response->items()), ToJson(response->header()),
+                       response->release()};
+  }
+  if (number == 0 && absl::IsNotFound(response.status())) return StoredItems();
+  return response.status();
+}
+
+absl::StatusOr<StoredItems> ReadEffective(ConfigClient& config, const std::string& name_space,
+                                          const v1::ConfigClientIdentity& client, bool reveal) {
+  v1::GetConfigRequest request;
+  request.set_namespace_(name_space);
+  *request.mutable_client() = client;
+  request.set_withhold_secrets(!reveal);
+  const auto response = config.Get(request);
+  if (!response.ok()) return response.status();
+  return StoredItems{response->release(), ByKey(response->items()), ToJson(response->header()), {}};
+}
+
+absl::StatusOr<StoredItems> ReadEditTarget(ConfigClient& config, const EditArguments& arguments) {
+  const std::string& name_space = arguments.publication.name_space;
+  if (!arguments.draft.empty()) {
+    v1::GetDraftRequest request;
+    request.set_namespace_(name_space);
+    request.set_draft(arguments.draft);
+    request.set_items(true);
+    request.set_withhold_secrets(true);
+    const auto response = config.GetDraft(request);
+    if (response.ok()) return StoredItems{response->draft().base(), ByKey(response->items()), {}, {}};
+    if (!absl::IsNotFound(response.status())) return response.status();
+  }
+  return ReadRelease(config, name_space, 0, /*reveal=*/false);
+}
+
+absl::Status NoSuchConfiguration(const std::string& name_space) {
+  return absl::NotFoundError(absl::StrCat("there is no configuration ", name_space,
+                                          ": see cairn config list for those that there are"));
+}
+
+int PrintUnchanged(Session& session, const StoredItems& target, const std::string& text, bool dry_run) {
+  if (!session.json()) {
+    session.out() << text << '\n';
+    return kExitOk;
+  }
+  Json json = {{"unchanged", true}, {"dry_run", dry_run}};
+  if (!target.header.is_null()) json.update({{"header", target.header}, {"release", ToJson(target.details)}});
+  session.PrintJson(json);
+  return kExitOk;
+}
+
+int ApplyEdit(Session& session, const EditArguments& arguments, const StoredItems& target,
+              const v1::ConfigEdit& edit) {
+  PublicationArguments publication = arguments.publication;
+  if (!arguments.draft.empty()) {
+    v1::EditDraftRequest request;
+    request.set_namespace_(publication.name_space);
+    request.set_draft(arguments.draft);
+    request.set_author(publication.author);
+    ConfigClient config(session.client());
+    const auto response = EditInParts(config, request, edit);
+    if (response.ok()) return PrintDraft(session, *response);
+    // The first of several parts may be in the draft.
+    return session.Fail(edit.ByteSizeLong() > kCallBytes ? WithUnknownOutcome(response.status())
+                                                         : response.status());
+  }
+  if (!publication.base.has_value()) publication.base = target.release;
+  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
+    return session.Fail(confirmed);
+  const absl::StatusOr<v1::PublishResponse> published = PublishEdit(session, publication, edit);
+  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
+                        : FailPublication(session, publication, "", published.status());
+}
+
+}  // namespace cairn::client

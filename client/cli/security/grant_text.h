@@ -1,0 +1,33 @@
+// Converts grants and key ranges between the command line's words and the API's messages.
+//
+// Thread safety: free functions.
+#ifndef CAIRN_CLIENT_CLI_SECURITY_GRANT_TEXT_H_
+#define CAIRN_CLIENT_CLI_SECURITY_GRANT_TEXT_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "client/terminal/json.h"
+#include "client/terminal/text.h"
+#include "proto/cairn/v1/access.pb.h"
+
+namespace cairn::client {
+
+inline constexpr char kDefaultServiceNamespace[] = "default";
+
+// Returns a grant without names for words such as "service" and "write". INVALID_ARGUMENT if the kind does
+// not have the action.
+absl::StatusOr<v1::Grant> GrantOfWords(const std::string& kind, const std::string& action);
+
+bool HasGrant(const v1::AccessRole& role, const v1::Grant& grant);
+
+// Returns the words that `cairn role grant` takes: service write --namespace "shop" --name "web".
+std::string GrantText(const v1::Grant& grant);
+Json GrantToJson(const v1::Grant& grant);
+
+// Returns the words that `cairn role grant-permission` takes: "shop/" --prefix.
+std::string PermissionRangeText(const KeyRange& range);
+
+}  // namespace cairn::client
+
+#endif  // CAIRN_CLIENT_CLI_SECURITY_GRANT_TEXT_H_

@@ -1,0 +1,4 @@
+# The commands of `cairn service`.
+cairn_library(cairn_cli_service COLD
+  SOURCES service_changes.cc service_commands.cc
+  LINK cairn_cli)
