@@ -67,8 +67,7 @@ absl::StatusOr<Withheld> Secrets::Decide(const Caller& caller, SecretMode mode,
       withheld.push_back(source);
       continue;
     }
-    const absl::Status allowed =
-        kernel_.Check(caller, storage::Need::Config(internal::CONFIG_REVEAL, source));
+    absl::Status allowed = kernel_.Check(caller, storage::Need::Config(internal::CONFIG_REVEAL, source));
     if (!allowed.ok()) return allowed;
   }
   return withheld;

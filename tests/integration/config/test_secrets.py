@@ -274,7 +274,9 @@ def test_keys_rotate_without_a_stop_and_a_member_without_the_key_refuses(server,
         cairn = client_of(cli, cluster)
         first, _, keyless = (Cairn(cli, "--endpoints", each, "--timeout", "2s") for each in cluster.endpoints)
 
-        def wait_for(wanted, *keys, members=slice(None)):
+        everyone = slice(None)
+
+        def wait_for(wanted, *keys, members=everyone):
             for member, path in zip(cluster.members[members], files[members], strict=True):
                 write_keys(path, *keys)
                 member.process.send_signal(signal.SIGHUP)
