@@ -91,7 +91,8 @@ def test_curl_is_served(member):
 
 
 def test_other_paths_and_methods_are_refused_by_name(member):
-    assert get(member, "/")[0] == 404
+    assert get(member, "/") == (302, "the console is at /console\n")
+    assert get(member, "/unknown")[0] == 404
     assert get(member, "/readyz/unknown")[0] == 404
     assert get(member, "/health", method="POST")[0] == 405
     status, body = get(member, "/health", method="HEAD")
