@@ -89,6 +89,12 @@ export function AuditPage({ params: { filter = "", show, event: selected } }: { 
         lead="The last 1,000 events of each member. Events name keys, but never values."
         command={cairn("auth audit")}
       />
+      <p class="two">
+        By default, members do not record successful logins, reads, or writes of keys, services and configurations. They
+        also record at most 10 refusals and 10 failed logins a second. <span class="m">--audit-log=PATH</span> lifts
+        that limit and adds logins and writes, and <span class="m">--audit-reads</span> adds reads. Heartbeats that
+        change nothing are never recorded.
+      </p>
       <div class={event && "split"}>
         <section class="sec">
           <div class="filter">
