@@ -78,6 +78,11 @@ struct CopyArguments {
   bool replace = false, with_secrets = false;
 };
 
+bool HasSecretAt(const StoredItems& stored, const std::string& key) {
+  const v1::ConfigItem* item = ItemOf(stored, key);
+  return item != nullptr && item->secret();
+}
+
 struct CopyPlan {
   v1::ConfigEdit edit;
   std::vector<std::string> skipped_secrets;
@@ -97,8 +102,9 @@ v1::ConfigItem ItemToSend(const v1::ConfigItem& item) {
 
 // Each environment usually has its own passwords. So a key that is a secret on either side needs
 // --with-secrets.
+// `effective` has the target's items with those of its parents.
 absl::StatusOr<CopyPlan> PlanCopy(const StoredItems& source, const StoredItems& target,
-                                  const CopyArguments& arguments) {
+                                  const StoredItems& effective, const CopyArguments& arguments) {
   const bool is_named = !arguments.keys.empty();
   const std::set<std::string> keys =
       is_named ? std::set(arguments.keys.begin(), arguments.keys.end()) : KeysOfBoth(source, target);
@@ -112,7 +118,8 @@ absl::StatusOr<CopyPlan> PlanCopy(const StoredItems& source, const StoredItems& 
                                               " of its own: see cairn config get --own ", arguments.source));
     }
     if (item == nullptr && !arguments.replace) continue;
-    const bool is_secret = (item != nullptr && item->secret()) || (old != nullptr && old->secret());
+    const bool is_secret =
+        HasSecretAt(source, key) || HasSecretAt(target, key) || HasSecretAt(effective, key);
     if (is_secret && !arguments.with_secrets) {
       if (is_named) {
         return absl::FailedPreconditionError(
@@ -135,7 +142,10 @@ int CopyItems(Session& session, const CopyArguments& arguments) {
   if (!source.ok()) return session.FailOrNo(source.status());
   const absl::StatusOr<StoredItems> target = ReadEditTarget(config, arguments.edit);
   if (!target.ok()) return session.Fail(target.status());
-  const absl::StatusOr<CopyPlan> plan = PlanCopy(*source, *target, arguments);
+  const absl::StatusOr<StoredItems> effective =
+      ReadEffective(config, arguments.edit.publication.name_space, {}, /*reveal=*/false);
+  if (!effective.ok()) return session.Fail(effective.status());
+  const absl::StatusOr<CopyPlan> plan = PlanCopy(*source, *target, *effective, arguments);
   if (!plan.ok()) return session.FailOrNo(plan.status());
   if (!plan->skipped_secrets.empty()) {
     session.Note(absl::StrCat("these secrets are left alone unless you add --with-secrets: ",

@@ -12,6 +12,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
+#include "client/cli/config/stored_items.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -111,13 +112,11 @@ absl::StatusOr<FolderImport> ReadFolder(Session& session, const std::string& ten
 }
 
 absl::Status RemoveOtherItems(Session& session, const std::string& name, ImportedNamespace* target) {
-  v1::GetReleaseRequest request;
-  request.set_namespace_(name);
-  request.set_withhold_secrets(true);
-  const auto current = ConfigClient(session.client()).GetRelease(request);
-  if (!current.ok()) return absl::IsNotFound(current.status()) ? absl::OkStatus() : current.status();
-  for (const v1::ConfigItem& item : current->items()) {
-    if (!target->paths.contains(item.key()) && !item.secret()) target->edit.add_remove(item.key());
+  ConfigClient config(session.client());
+  const absl::StatusOr<StoredItems> current = ReadRelease(config, name, 0, /*reveal=*/false);
+  if (!current.ok()) return current.status();
+  for (const auto& [key, item] : current->items) {
+    if (!target->paths.contains(key) && !item.secret()) target->edit.add_remove(key);
   }
   return absl::OkStatus();
 }

@@ -97,3 +97,13 @@ def test_secrets_are_copied_and_compared_only_on_request(cairn):
     assert own_items(cairn, PROD) == own_items(cairn, STAGING)
     withheld = [item["key"] for item in ask(cairn, "get", PROD)["items"] if item.get("withheld")]
     assert withheld == ["new", "password", "token"]
+
+
+def test_a_copy_does_not_override_a_secret_that_the_target_inherits(cairn):
+    publish(cairn, STAGING, {"port": "80", "password": "clear in staging"})
+    set_secret(cairn, "acme/prod/db", "password", "of prod")
+    cairn("config", "parents", PROD, "acme/prod/db")
+    cairn("config", "copy", STAGING, PROD)
+    assert own_items(cairn, PROD) == {"port": "80"}
+    cairn("config", "copy", STAGING, PROD, "--with-secrets")
+    assert own_items(cairn, PROD) == own_items(cairn, STAGING)
