@@ -1,15 +1,18 @@
 #include "client/cairn/cli.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "CLI/CLI.hpp"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "client/agent/commands.h"
@@ -50,13 +53,28 @@ constexpr char kFooter[] =
     "  cairn -o json get --prefix workers/ | jq .kvs\n"
     "  cairn help COMMAND              more examples";
 
-// Shows a default as TEXT=5s with every version of CLI11. Newer versions would show TEXT [5s].
+// Returns a list of options as CLI11 prints it, and the same list in the order of the names.
+std::pair<std::string, std::string> WithSortedNames(const char* label,
+                                                    const std::set<CLI::Option*>& options) {
+  std::vector<std::string> names;
+  names.reserve(options.size());
+  for (const CLI::Option* option : options) names.push_back(option->get_name());
+  std::string printed = absl::StrCat(label, absl::StrJoin(names, " "));
+  std::ranges::sort(names);
+  return {std::move(printed), absl::StrCat(label, absl::StrJoin(names, " "))};
+}
+
 class HelpFormatter : public CLI::Formatter {
  public:
+  // Shows a default as TEXT=5s with every version of CLI11. Newer versions would show TEXT [5s].
+  // CLI11 lists related options in the order of their addresses, which can differ in each run.
   std::string make_option_opts(const CLI::Option* option) const override {
     const std::string& value = option->get_default_str();
-    return absl::StrReplaceAll(CLI::Formatter::make_option_opts(option),
-                               {{absl::StrCat(" [", value, "] "), absl::StrCat("=", value)}});
+    const std::vector<std::pair<std::string, std::string>> replacements = {
+        {absl::StrCat(" [", value, "] "), absl::StrCat("=", value)},
+        WithSortedNames("Needs: ", option->get_needs()),
+        WithSortedNames("Excludes: ", option->get_excludes())};
+    return absl::StrReplaceAll(CLI::Formatter::make_option_opts(option), replacements);
   }
 
   // Leaves out the alias, because scripts take the first word of each line as a command's name.
