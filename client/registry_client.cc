@@ -57,6 +57,10 @@ absl::StatusOr<v1::SetStatusResponse> RegistryClient::SetStatus(const v1::SetSta
   return Call(CallKind::kWrite, &v1::Registry::Stub::SetStatus, request);
 }
 
+absl::StatusOr<v1::EditResponse> RegistryClient::Edit(const v1::EditRequest& request) {
+  return Call(CallKind::kWrite, &v1::Registry::Stub::Edit, request);
+}
+
 absl::StatusOr<v1::DiscoverResponse> RegistryClient::Discover(const v1::DiscoverRequest& request) {
   return Call(CallKind::kRead, &v1::Registry::Stub::Discover, request);
 }

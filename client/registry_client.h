@@ -10,7 +10,7 @@
 //
 // A call is sent again at another member as Client does it. Register, Heartbeat and Deregister of a named
 // generation may be done twice without harm; a Deregister that was sent twice lists as not found what its
-// first attempt removed. Deregister of whichever generation there is, Drain and SetStatus may not.
+// first attempt removed. Deregister of whichever generation there is, Drain, SetStatus and Edit may not.
 // OutcomeUnknown(status) may be true of the errors of all these.
 //
 // Thread safety: all methods from any thread.
@@ -41,6 +41,7 @@ class RegistryClient {
   absl::StatusOr<v1::DeregisterResponse> Deregister(const v1::DeregisterRequest& request);
   absl::StatusOr<v1::DrainResponse> Drain(const v1::DrainRequest& request);
   absl::StatusOr<v1::SetStatusResponse> SetStatus(const v1::SetStatusRequest& request);
+  absl::StatusOr<v1::EditResponse> Edit(const v1::EditRequest& request);
   absl::StatusOr<v1::DiscoverResponse> Discover(const v1::DiscoverRequest& request);
   absl::StatusOr<v1::PickResponse> Pick(const v1::PickRequest& request);
   absl::StatusOr<v1::ListServicesResponse> ListServices(const v1::ListServicesRequest& request);

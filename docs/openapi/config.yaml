@@ -92,6 +92,10 @@ paths:
       summary: "Ordered by name."
       operationId: listConfigsByQuery
       parameters:
+        - name: search
+          in: query
+          description: "Only names that contain this text. Case is ignored."
+          schema: {type: string}
         - name: prefix
           in: query
           description: "Names that begin with it."
@@ -544,6 +548,91 @@ paths:
               schema: {$ref: '#/components/schemas/DiscardDraftResponse'}
         default:
           $ref: '#/components/responses/Error'
+  /v1/config/plan-import:
+    post:
+      summary: "Reads a file and answers the edit that imports it. It changes nothing."
+      operationId: planImport
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/PlanImportRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/PlanImportResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/export:
+    get:
+      summary: "Writes the items of a release as a file, without secrets."
+      operationId: exportConfigByQuery
+      parameters:
+        - name: namespace
+          in: query
+          schema: {type: string}
+        - name: format
+          in: query
+          schema: {$ref: '#/components/schemas/ConfigFileFormat'}
+        - name: release
+          in: query
+          description: "0 = the current release."
+          schema: {type: string, format: uint64}
+        - name: effective
+          in: query
+          description: "Include what parents give. Not together with release."
+          schema: {type: boolean}
+        - name: prefix
+          in: query
+          description: "Only keys with this prefix, which is left off."
+          schema: {type: string}
+        - name: env_names
+          in: query
+          description: "Write db.host as DB_HOST."
+          schema: {type: boolean}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ExportConfigResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+    post:
+      summary: "Writes the items of a release as a file, without secrets."
+      operationId: exportConfig
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ExportConfigRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ExportConfigResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/check-item:
+    post:
+      summary: "Says whether an item's value is well formed. It does not apply the schema."
+      operationId: checkItem
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CheckItemRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/CheckItemResponse'}
+        default:
+          $ref: '#/components/responses/Error'
   /v1/config/publish:
     post:
       summary: "Makes the next release of a draft or of edits: for everybody at once, or by a rollout in steps."
@@ -926,6 +1015,49 @@ components:
         diff: {description: "From the base; with dry_run only.", allOf: [{$ref: '#/components/schemas/ConfigDiff'}]}
         unchanged: {type: boolean, description: "It was already so: nothing was published, and `release` is the current one."}
         warnings: {type: array, items: {type: string}, description: "Sentences for a person, for example that the new schema matches no item."}
+    PlanImportRequest:
+      type: object
+      properties:
+        namespace: {type: string}
+        format: {$ref: '#/components/schemas/ConfigFileFormat'}
+        content: {type: string, description: "The text of the file."}
+        prefix: {type: string, description: "Put before each key."}
+        replace: {type: boolean, description: "Also remove the items with the prefix that the file lacks, except secrets."}
+        profiles: {type: array, items: {type: string}, description: "Merge the documents of these Spring profiles."}
+        draft: {type: string, description: "Compare with this draft if it exists, and otherwise with the current release."}
+    PlanImportResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        edit: {$ref: '#/components/schemas/ConfigEdit'}
+        base: {type: string, format: uint64, description: "The current release or the draft's base; 0 = there is none."}
+        items: {type: integer, minimum: 0, description: "How many items the file has."}
+    ExportConfigRequest:
+      type: object
+      properties:
+        namespace: {type: string}
+        format: {$ref: '#/components/schemas/ConfigFileFormat'}
+        release: {type: string, format: uint64, description: "0 = the current release."}
+        effective: {type: boolean, description: "Include what parents give. Not together with release."}
+        prefix: {type: string, description: "Only keys with this prefix, which is left off."}
+        envNames: {type: boolean, description: "Write db.host as DB_HOST."}
+    ExportConfigResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        content: {type: string, description: "The text of the file."}
+        release: {type: string, format: uint64}
+        secretKeys: {type: array, items: {type: string}, description: "The secrets, which the file lacks."}
+        hiddenKeys: {type: array, items: {type: string}, description: "The hidden items that the file lacks, because its format has no null."}
+    CheckItemRequest:
+      type: object
+      properties:
+        namespace: {type: string}
+        item: {$ref: '#/components/schemas/ConfigItem'}
+    CheckItemResponse:
+      type: object
+      properties:
+        problem: {type: string, description: "What is wrong, and in which line. Empty if the value is well formed."}
     ListConfigsRequest:
       type: object
       properties:
@@ -934,6 +1066,7 @@ components:
         after: {type: string}
         read: {$ref: '#/components/schemas/ReadOptions'}
         countClients: {type: boolean, description: "Counts the clients of all members."}
+        search: {type: string, description: "Only names that contain this text. Case is ignored."}
     ConfigRejection:
       type: object
       properties:
@@ -1198,6 +1331,10 @@ components:
       type: string
       description: "How an item's value is written. Values are UTF-8 in all of them; all but TEXT must be well formed."
       enum: [CONFIG_FORMAT_UNSPECIFIED, CONFIG_FORMAT_TEXT, CONFIG_FORMAT_PROPERTIES, CONFIG_FORMAT_JSON, CONFIG_FORMAT_YAML, CONFIG_FORMAT_TOML]
+    ConfigFileFormat:
+      type: string
+      description: "How a file with many items is written. The default is YAML."
+      enum: [CONFIG_FILE_FORMAT_UNSPECIFIED, CONFIG_FILE_FORMAT_YAML, CONFIG_FILE_FORMAT_JSON, CONFIG_FILE_FORMAT_PROPERTIES, CONFIG_FILE_FORMAT_ENV]
     ReleaseState:
       type: string
       enum: [RELEASE_STATE_UNSPECIFIED, RELEASE_STATE_CURRENT, RELEASE_STATE_PAST, RELEASE_STATE_ROLLING_OUT, RELEASE_STATE_ABORTED]

@@ -98,6 +98,23 @@ paths:
               schema: {$ref: '#/components/schemas/SetStatusResponse'}
         default:
           $ref: '#/components/responses/Error'
+  /v1/registry/edit:
+    post:
+      summary: "Changes an instance's weight and metadata until its next registration. Needs feature level 10."
+      operationId: edit
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/EditRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/EditResponse'}
+        default:
+          $ref: '#/components/responses/Error'
   /v1/registry/discover:
     get:
       summary: "The instances of one service, ordered by id."
@@ -269,6 +286,18 @@ paths:
         - name: after_service
           in: query
           schema: {type: string}
+        - name: prefix
+          in: query
+          description: "Only names that begin with this text."
+          schema: {type: string}
+        - name: search
+          in: query
+          description: "Only names that contain this text. The case of ASCII letters is ignored."
+          schema: {type: string}
+        - name: only_unhealthy
+          in: query
+          description: "Only services that are degraded or have an instance that is not healthy."
+          schema: {type: boolean}
         - name: stale
           in: query
           description: "Answer from what this member has, also without a quorum. Otherwise the read is linearizable."
@@ -885,6 +914,18 @@ components:
           $ref: '#/components/schemas/RegistryHeader'
         instance:
           $ref: '#/components/schemas/Instance'
+    EditRequest:
+      type: object
+      properties:
+        instance: {$ref: '#/components/schemas/InstanceId'}
+        weight: {type: integer, minimum: 0, maximum: 65535, description: "Not set = as before."}
+        setMetadata: {type: object, additionalProperties: {type: string}, description: "These pairs are added or replaced."}
+        removeMetadata: {type: array, items: {type: string}, description: "These keys are removed first."}
+    EditResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/RegistryHeader'}
+        instance: {$ref: '#/components/schemas/Instance'}
     Selector:
       type: object
       description: "Which instances of a service are meant. All conditions hold together; an empty one holds always."
@@ -1050,6 +1091,9 @@ components:
           type: string
         read:
           $ref: '#/components/schemas/ReadOptions'
+        prefix: {type: string, description: "Only names that begin with this text."}
+        search: {type: string, description: "Only names that contain this text. The case of ASCII letters is ignored."}
+        onlyUnhealthy: {type: boolean, description: "Only services that are degraded or have an instance that is not healthy."}
     ServiceSummary:
       type: object
       properties:

@@ -37,6 +37,7 @@ STORED_PUBLIC_MESSAGES = {"mvccpb.Event"}
 CARRIED_AS_BYTES = {
     "cairn.internal.ConfigPublication.plan": "cairn.v1.RolloutPlan",
     "cairn.internal.ConfigRolloutRecord.plan": "cairn.v1.RolloutPlan",
+    "cairn.internal.InstanceEdit.spec": "cairn.v1.Instance",
     "cairn.internal.InstanceRecord.spec": "cairn.v1.Instance",
     "cairn.internal.InstanceRegistration.spec": "cairn.v1.Instance",
 }

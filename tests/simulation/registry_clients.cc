@@ -202,6 +202,8 @@ void RegistryClients::Step(Owner& owner) {
     Drain(owner);
   } else if (die < 28) {
     SetStatus(owner);
+  } else if (die < 33) {
+    Edit(owner);
   } else {
     Heartbeat(owner, owner.generation);
   }
@@ -291,6 +293,17 @@ void RegistryClients::SetStatus(Owner& owner) {
       calls_.Once<cairn::v1::SetStatusResponse>([](const absl::StatusOr<cairn::v1::SetStatusResponse>&) {});
   calls_.At([request, done](server::RegistryService& registry) {
     registry.SetStatus(Caller::Anonymous(), request, done);
+  });
+}
+
+// An edit that races with a registration must not bring back the earlier version.
+void RegistryClients::Edit(Owner& owner) {
+  cairn::v1::EditRequest request;
+  Fill(owner.id, 0, request.mutable_instance());
+  request.set_weight(static_cast<uint32_t>(dice_.Below(10)));
+  auto done = calls_.Once<cairn::v1::EditResponse>([](const absl::StatusOr<cairn::v1::EditResponse>&) {});
+  calls_.At([request, done](server::RegistryService& registry) {
+    registry.Edit(Caller::Anonymous(), request, done);
   });
 }
 

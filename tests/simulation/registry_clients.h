@@ -64,6 +64,7 @@ class RegistryClients final : public ServiceClients {
   void Deregister(Owner& owner);
   void Drain(Owner& owner);
   void SetStatus(Owner& owner);
+  void Edit(Owner& owner);
   void Read();
   void TendWatches();
   // A watch whose member runs and that has not seen the newest state; empty: none.

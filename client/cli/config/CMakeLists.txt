@@ -7,5 +7,5 @@ cairn_library(cairn_cli_config COLD
 # Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
 set(cairn_precompiled messages)
 cairn_library(cairn_cli_config_files COLD
-  SOURCES config_diff.cc config_documents.cc config_text.cc rollout_syntax.cc spring_folder.cc
-  LINK cairn_text cairn_formats)
+  SOURCES config_diff.cc config_text.cc rollout_syntax.cc spring_folder.cc
+  LINK cairn_text cairn_config_files)

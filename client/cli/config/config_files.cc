@@ -1,7 +1,6 @@
 // config import, export.
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -11,13 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
-#include "client/cli/config/config_documents.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/spring_import.h"
 #include "client/cli/config/stored_items.h"
@@ -25,7 +22,8 @@
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/text.h"
-#include "common/formats/line_files.h"
+#include "common/config_files/config_documents.h"
+#include "common/config_files/import_export.h"
 
 namespace cairn::client {
 namespace {
@@ -54,41 +52,6 @@ struct ImportArguments {
   std::vector<std::string> search_paths;
   bool replace = false;
 };
-
-// Returns the items whose keys are longer than the prefix and begin with it, by the rest of their keys.
-ConfigItems WithoutPrefix(const ConfigItems& items, const std::string& prefix) {
-  ConfigItems below;
-  for (const auto& [key, item] : items) {
-    if (!key.starts_with(prefix) || key.size() == prefix.size()) continue;
-    v1::ConfigItem& copy = below[key.substr(prefix.size())] = item;
-    copy.clear_literal_dots();
-    for (const uint32_t dot : item.literal_dots()) {
-      if (dot >= prefix.size()) copy.add_literal_dots(static_cast<uint32_t>(dot - prefix.size()));
-    }
-  }
-  return below;
-}
-
-// What leads from the items there are to those of the file.
-v1::ConfigEdit EditBetween(const ConfigItems& before, const ConfigItems& read,
-                           const ImportArguments& arguments, FileFormat format) {
-  const std::string& prefix = arguments.prefix;
-  v1::ConfigEdit edit;
-  for (auto& [key, item] : ChangedItems(WithoutPrefix(before, prefix), read, format)) {
-    item.set_key(prefix + key);
-    for (uint32_t& dot : *item.mutable_literal_dots()) dot += static_cast<uint32_t>(prefix.size());
-    *edit.add_set() = std::move(item);
-  }
-  if (!arguments.replace) return edit;
-  for (const auto& [key, item] : before) {
-    // An export leaves out secrets, so their absence from a file says nothing.
-    const bool can_be_said = (HasTypes(format) || !item.hidden()) && !item.secret();
-    if (can_be_said && key.starts_with(prefix) && !read.contains(key.substr(prefix.size()))) {
-      edit.add_remove(key);
-    }
-  }
-  return edit;
-}
 
 int ImportFolder(Session& session, const ImportArguments& arguments) {
   const EditArguments& edit = arguments.edit;
@@ -128,7 +91,7 @@ int Import(Session& session, const ImportArguments& arguments) {
   const std::string& draft = arguments.edit.draft;
   const absl::StatusOr<StoredItems> known = ReadEditTarget(config, arguments.edit);
   if (!known.ok()) return session.Fail(known.status());
-  v1::ConfigEdit edit = EditBetween(known->items, wanted, arguments, *format);
+  v1::ConfigEdit edit = ImportEdit(known->items, wanted, {*format, arguments.prefix, arguments.replace});
   // A draft is made all the same, as by `set`: who publishes it next names it.
   if (draft.empty() && edit.set().empty() && edit.remove().empty()) {
     return PrintUnchanged(session, *known,
@@ -189,24 +152,6 @@ struct ExportArguments {
   bool effective = false, env_names = false, reveal = false, yes = false;
 };
 
-// "db.host" as DB_HOST. INVALID_ARGUMENT: two keys become one.
-absl::StatusOr<ConfigItems> WithEnvNames(const ConfigItems& items) {
-  ConfigItems named;
-  for (const auto& [key, item] : items) {
-    std::string name = absl::AsciiStrToUpper(key);
-    std::replace_if(
-        name.begin(), name.end(), [](unsigned char c) { return absl::ascii_isalnum(c) == 0; }, '_');
-    if (absl::ascii_isdigit(static_cast<unsigned char>(name.front()))) name.insert(0, "_");
-    const auto [at, added] = named.emplace(name, item);
-    if (!added) {
-      return absl::InvalidArgumentError(absl::StrCat("keys ", at->second.key(), " and ", key,
-                                                     " would both be ", name,
-                                                     ": leave out --env-names, or export by --prefix"));
-    }
-  }
-  return named;
-}
-
 int PrintExported(Session& session, const ExportArguments& arguments, uint64_t release,
                   const std::string& format, const std::string& content, FileReaders readers) {
   const bool to_file = !arguments.file.empty() && arguments.file != "-";
@@ -254,40 +199,20 @@ int Export(Session& session, const ExportArguments& arguments) {
                           : ReadRelease(config, arguments.name_space, arguments.release, arguments.reveal);
   if (!known.ok()) return session.FailOrNo(known.status());
   if (known->release == 0) return session.FailOrNo(NoSuchConfiguration(arguments.name_space));
-  ConfigItems items;
-  std::vector<std::string> left_out, withheld;
-  FileReaders readers = FileReaders::kAsBefore;
-  for (auto& [key, item] : WithoutPrefix(known->items, arguments.prefix)) {
-    if (item.withheld()) {
-      withheld.push_back(item.key());
-    } else if (item.hidden() && !HasTypes(*format)) {
-      left_out.push_back(item.key());
-    } else {
-      if (item.secret()) readers = FileReaders::kOwner;
-      items.emplace(key, std::move(item));
-    }
-  }
-  if (arguments.env_names) {
-    absl::StatusOr<ConfigItems> renamed = WithEnvNames(items);
-    if (!renamed.ok()) return session.FailUsage(renamed.status());
-    items = *std::move(renamed);
-  }
-  for (const auto& [key, item] : items) {
-    if (*format != FileFormat::kEnv || formats::IsEnvKey(key)) continue;
-    return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
-        "a .env file cannot hold the key ", Printable(key), ": add --env-names, or choose another format")));
-  }
-  if (!left_out.empty()) {
+  const absl::StatusOr<ExportedFile> file =
+      ExportItems(known->items, {*format, arguments.prefix, arguments.env_names});
+  if (!file.ok()) return session.FailUsage(file.status());
+  if (!file->hidden.empty()) {
     session.Note(absl::StrCat("without what is hidden, which this format cannot say: ",
-                              Printable(absl::StrJoin(left_out, " "))));
+                              Printable(absl::StrJoin(file->hidden, " "))));
   }
-  if (!withheld.empty()) {
+  if (!file->withheld.empty()) {
     session.Note(absl::StrCat("these secrets are left out unless you add --reveal: ",
-                              Printable(absl::StrJoin(withheld, " "))));
+                              Printable(absl::StrJoin(file->withheld, " "))));
   }
   const auto names = FileFormatNames();
-  return PrintExported(session, arguments, known->release, names[static_cast<size_t>(*format)],
-                       WriteDocument(items, *format), readers);
+  return PrintExported(session, arguments, known->release, names[static_cast<size_t>(*format)], file->content,
+                       file->has_secrets ? FileReaders::kOwner : FileReaders::kAsBefore);
 }
 
 void AddExport(CLI::App& config, Action* action) {

@@ -20,6 +20,7 @@
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/search.h"
 
 namespace cairn::client {
 namespace {
@@ -155,7 +156,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
 // --- list ---
 
 struct ConfigListArguments {
-  std::string prefix;
+  std::string prefix, search;
 };
 
 std::string ClientsCell(const v1::ConfigClientCounts& clients) {
@@ -175,6 +176,7 @@ int ListConfigs(Session& session, const ConfigListArguments& arguments) {
   ConfigClient config(session.client());
   v1::ListConfigsRequest request;
   request.set_prefix(arguments.prefix);
+  request.set_search(arguments.search);
   request.set_count_clients(true);
   Table table({"NAMESPACE", ">RELEASE", ">ITEMS", ">SIZE", "ROLLOUT", ">DRAFTS", "CLIENTS"});
   uint32_t unanswered = 0;
@@ -185,13 +187,15 @@ int ListConfigs(Session& session, const ConfigListArguments& arguments) {
     if (!response.ok()) return session.Fail(response.status());
     header = response->header();
     for (const v1::ConfigSummary& each : response->configs()) {
+      request.set_after(each.namespace_());
+      // An older member ignores `search`.
+      if (!ContainsIgnoringCase(each.namespace_(), arguments.search)) continue;
       table.Add({Printable(each.namespace_()), each.release() == 0 ? "-" : absl::StrCat(each.release()),
                  absl::StrCat(each.items()), FormatBytes(static_cast<int64_t>(each.bytes())),
                  each.rolling_out() ? "under way" : "-", absl::StrCat(each.drafts()),
                  ClientsCell(each.clients())});
       unanswered = std::max(unanswered, each.clients().unanswered_members());
       configs.push_back(ToJson(each));
-      request.set_after(each.namespace_());
     }
     more = response->more() && !response->configs().empty();
   }
@@ -210,8 +214,10 @@ void AddConfigList(CLI::App& config, Action* action) {
   command->footer(
       "Examples:\n"
       "  cairn config list\n"
-      "  cairn config list acme/prod/");
+      "  cairn config list acme/prod/\n"
+      "  cairn config list --search shop");
   command->add_option("prefix", arguments->prefix, "Only namespaces with this prefix");
+  command->add_option("--search", arguments->search, "Only namespaces that contain this text, in any case");
   Runs(command, action, arguments, ListConfigs);
 }
 

@@ -3,17 +3,9 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
+#include "common/config_files/import_export.h"
 
 namespace cairn::client {
-namespace {
-
-ConfigItems ByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items) {
-  ConfigItems by_key;
-  for (const v1::ConfigItem& item : items) by_key.emplace(item.key(), item);
-  return by_key;
-}
-
-}  // namespace
 
 absl::StatusOr<StoredItems> ReadRelease(ConfigClient& config, const std::string& name_space, uint64_t number,
                                         bool reveal) {
@@ -23,8 +15,8 @@ absl::StatusOr<StoredItems> ReadRelease(ConfigClient& config, const std::string&
   request.set_withhold_secrets(!reveal);
   const auto response = config.GetRelease(request);
   if (response.ok()) {
-    return StoredItems{response->release().number(), ByKey(response->items()), ToJson(response->header()),
-                       response->release()};
+    return StoredItems{response->release().number(), ItemsByKey(response->items()),
+                       ToJson(response->header()), response->release()};
   }
   if (number == 0 && absl::IsNotFound(response.status())) return StoredItems();
   return response.status();
@@ -38,7 +30,7 @@ absl::StatusOr<StoredItems> ReadEffective(ConfigClient& config, const std::strin
   request.set_withhold_secrets(!reveal);
   const auto response = config.Get(request);
   if (!response.ok()) return response.status();
-  return StoredItems{response->release(), ByKey(response->items()), ToJson(response->header()), {}};
+  return StoredItems{response->release(), ItemsByKey(response->items()), ToJson(response->header()), {}};
 }
 
 absl::StatusOr<StoredItems> ReadEditTarget(ConfigClient& config, const EditArguments& arguments) {
@@ -50,7 +42,7 @@ absl::StatusOr<StoredItems> ReadEditTarget(ConfigClient& config, const EditArgum
     request.set_items(true);
     request.set_withhold_secrets(true);
     const auto response = config.GetDraft(request);
-    if (response.ok()) return StoredItems{response->draft().base(), ByKey(response->items()), {}, {}};
+    if (response.ok()) return StoredItems{response->draft().base(), ItemsByKey(response->items()), {}, {}};
     if (!absl::IsNotFound(response.status())) return response.status();
   }
   return ReadRelease(config, name_space, 0, /*reveal=*/false);

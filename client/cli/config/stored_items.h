@@ -7,8 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "client/cli/config/config_arguments.h"
-#include "client/cli/config/config_documents.h"
 #include "client/config_client.h"
+#include "common/config_files/config_documents.h"
 
 namespace cairn::client {
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -156,6 +157,8 @@ struct InstanceArguments {
   int64_t generation = 0;
   std::string note, state, check;
   bool cancel = false, clear = false;
+  std::optional<uint32_t> weight;
+  std::vector<std::string> set_metadata, remove_metadata;
 };
 
 v1::InstanceId IdOf(const InstanceArguments& arguments, const std::string& id) {
@@ -226,6 +229,24 @@ int Drain(Session& session, const InstanceArguments& arguments) {
   request.set_cancel(arguments.cancel);
   request.set_note(arguments.note);
   const auto response = RegistryClient(session.client()).Drain(request);
+  if (!response.ok()) return session.FailOrNo(response.status());
+  return Changed(session, response->header(), response->instance());
+}
+
+int EditInstance(Session& session, const InstanceArguments& arguments) {
+  if (!arguments.weight.has_value() && arguments.set_metadata.empty() && arguments.remove_metadata.empty())
+    return session.FailUsage(
+        absl::InvalidArgumentError("say what to change: --weight, --meta or --remove-meta"));
+  v1::EditRequest request;
+  *request.mutable_instance() = IdOf(arguments, arguments.ids.front());
+  if (arguments.weight.has_value()) request.set_weight(*arguments.weight);
+  for (const std::string& text : arguments.set_metadata) {
+    const absl::StatusOr<std::pair<std::string, std::string>> pair = ParsePair(text);
+    if (!pair.ok()) return session.FailUsage(pair.status());
+    (*request.mutable_set_metadata())[pair->first] = pair->second;
+  }
+  for (const std::string& key : arguments.remove_metadata) request.add_remove_metadata(key);
+  const auto response = RegistryClient(session.client()).Edit(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   return Changed(session, response->header(), response->instance());
 }
@@ -309,15 +330,42 @@ void AddGeneration(CLI::App& command, InstanceArguments* arguments) {
   command.add_option("--generation", arguments->generation, "Only this life of it; 0: whichever there is");
 }
 
-CLI::App* AddForOne(CLI::App& service, const std::string& name, const std::string& what,
+CLI::App* AddWithId(CLI::App& service, const std::string& name, const std::string& what,
                     const std::shared_ptr<InstanceArguments>& arguments) {
   CLI::App* command = service.add_subcommand(name, what);
   AddService(*command, &arguments->service);
   arguments->ids.resize(1);
   command->add_option("id", arguments->ids.front(), "Id of the instance")->required();
   AddGeneration(*command, arguments.get());
+  return command;
+}
+
+CLI::App* AddForOne(CLI::App& service, const std::string& name, const std::string& what,
+                    const std::shared_ptr<InstanceArguments>& arguments) {
+  CLI::App* command = AddWithId(service, name, what, arguments);
   command->add_option("--note", arguments->note, "Why, for those who look");
   return command;
+}
+
+void AddInstanceEdit(CLI::App& service, Action* action) {
+  auto arguments = std::make_shared<InstanceArguments>();
+  CLI::App* command = AddWithId(service, "edit", "Change the weight or metadata of an instance", arguments);
+  command->footer(
+      "The change lasts until the instance is registered again. Its heartbeats and checks go on.\n"
+      "Ends with 3 when there is no such instance.\n\n"
+      "Examples:\n"
+      "  cairn service edit compute c1 --weight 5\n"
+      "  cairn service edit compute c1 --meta canary=true --remove-meta rack");
+  command->add_option("--weight", arguments->weight,
+                      "Its share beside others; 0: only if there is nobody else");
+  command
+      ->add_option("--meta", arguments->set_metadata, "Set metadata, KEY=VALUE; may be given more than once")
+      ->allow_extra_args(false);
+  command
+      ->add_option("--remove-meta", arguments->remove_metadata,
+                   "Remove this key; may be given more than once")
+      ->allow_extra_args(false);
+  Runs(command, action, arguments, EditInstance);
 }
 
 }  // namespace
@@ -374,6 +422,8 @@ void AddServiceChanges(CLI::App& service, Action* action) {
                            ->check(CLI::IsMember(SettableStates()));
   status->add_flag("--clear", set->clear, "Let TTL and checks decide again")->excludes(state);
   Runs(status, action, set, SetInstanceStatus);
+
+  AddInstanceEdit(service, action);
 }
 
 }  // namespace cairn::client

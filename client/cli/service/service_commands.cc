@@ -20,12 +20,13 @@
 #include "client/terminal/service_text.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/search.h"
 
 namespace cairn::client {
 namespace {
 
 struct ListArguments {
-  std::string name_space;
+  std::string name_space, search;
   bool all_namespaces = false;
 };
 
@@ -34,6 +35,7 @@ int ListServices(Session& session, const ListArguments& arguments) {
   v1::ListServicesRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_all_namespaces(arguments.all_namespaces);
+  request.set_search(arguments.search);
   Table table({"NAMESPACE", "SERVICE", ">INSTANCES", ">HEALTHY", "TAGS"});
   Json services = Json::array();
   v1::RegistryHeader header;
@@ -42,6 +44,10 @@ int ListServices(Session& session, const ListArguments& arguments) {
     if (!response.ok()) return session.Fail(response.status());
     header = response->header();
     for (const v1::ServiceSummary& summary : response->services()) {
+      request.set_after_namespace(summary.namespace_());
+      request.set_after_service(summary.service());
+      // An older member ignores `search`.
+      if (!ContainsIgnoringCase(summary.service(), arguments.search)) continue;
       std::string tags;
       for (const std::string& tag : summary.tags()) absl::StrAppend(&tags, tags.empty() ? "" : " ", tag);
       table.Add({Printable(summary.namespace_()), Printable(summary.service()),
@@ -49,8 +55,6 @@ int ListServices(Session& session, const ListArguments& arguments) {
                  absl::StrCat(summary.healthy(), summary.degraded() ? ", degraded" : ""),
                  tags.empty() ? "-" : Cell(tags)});
       services.push_back(ToJson(summary));
-      request.set_after_namespace(summary.namespace_());
-      request.set_after_service(summary.service());
     }
     more = response->more() && !response->services().empty();
   }
@@ -303,6 +307,7 @@ void AddList(CLI::App& service, Action* action) {
       "  cairn -o json service list | jq -r '.services[].service'");
   AddNamespace(*command, &arguments->name_space);
   command->add_flag("--all-namespaces", arguments->all_namespaces, "Of all namespaces");
+  command->add_option("--search", arguments->search, "Only names that contain this text, in any case");
   Runs(command, action, arguments, ListServices);
 }
 

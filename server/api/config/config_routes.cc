@@ -58,6 +58,9 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.Read("draft", Rule::kConfigDraft, &Config::GetDraft);
   routes.Read("rollout", Rule::kConfigRead, &Config::GetRollout);
   routes.Read("clients", Rule::kConfigRead, &Config::Clients);
+  routes.Read("export", Rule::kConfigRead, &Config::Export);
+  routes.LargeChange("plan-import", Rule::kConfigRead, &Config::PlanImport, max_body_bytes);
+  routes.LargeChange("check-item", Rule::kConfigRead, &Config::CheckItem, max_body_bytes);
   routes.LargeChange("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes);
   routes.Change("discard-draft", Rule::kConfigDraft, &Config::DiscardDraft);
   routes.LargeChange("publish", Rule::kConfigPublish, &Config::Publish, max_body_bytes);

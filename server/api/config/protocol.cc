@@ -28,6 +28,9 @@ std::unique_ptr<Api> StartConfig(const ApiContext& context, Listeners& listeners
   AddMethod(server, config, "/cairn.v1.Config/DiscardDraft", Rule::kConfigDraft, &Config::DiscardDraft);
   AddQueuedMethod(server, config, "/cairn.v1.Config/Publish", Rule::kConfigPublish, &Config::Publish);
   AddQueuedMethod(server, config, "/cairn.v1.Config/Rollback", Rule::kConfigPublish, &Config::Rollback);
+  AddQueuedMethod(server, config, "/cairn.v1.Config/PlanImport", Rule::kConfigRead, &Config::PlanImport);
+  AddQueuedMethod(server, config, "/cairn.v1.Config/ExportConfig", Rule::kConfigRead, &Config::Export);
+  AddQueuedMethod(server, config, "/cairn.v1.Config/CheckItem", Rule::kConfigRead, &Config::CheckItem);
   AddMethod(server, config, "/cairn.v1.Config/ListConfigs", Rule::kConfigList, &Config::List);
   AddMethod(server, config, "/cairn.v1.Config/DescribeConfig", Rule::kConfigRead, &Config::Describe);
   AddMethod(server, config, "/cairn.v1.Config/SetRetention", Rule::kConfigApprove, &Config::SetRetention);

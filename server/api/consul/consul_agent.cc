@@ -1,3 +1,5 @@
+#include <xxhash.h>
+
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -22,8 +24,14 @@ constexpr size_t kMaxCheckHints = 100'000;
 // Room for the largest tags and metadata, even if JSON escapes every character.
 constexpr size_t kMaxRegistrationBytes = 1 << 20;
 
-// Changes whenever the service is registered again.
-std::string ContentHashOf(const Instance& instance) { return absl::StrCat(absl::Hex(instance.generation())); }
+// Changes whenever the service is registered again or edited. A sum ignores the order of the metadata.
+std::string ContentHashOf(const Instance& instance) {
+  const auto hash_of = [](const std::string& text) { return XXH3_64bits(text.data(), text.size()); };
+  uint64_t sum =
+      hash_of(absl::StrCat(instance.generation(), " ", instance.has_weight() ? instance.weight() : 1));
+  for (const auto& [key, value] : instance.metadata()) sum += hash_of(absl::StrCat(key, "\n", value));
+  return absl::StrCat(absl::Hex(sum));
+}
 
 }  // namespace
 

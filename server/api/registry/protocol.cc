@@ -16,6 +16,7 @@ std::unique_ptr<Api> StartRegistry(const ApiContext& context, Listeners& listene
   AddMethod(server, registry, "/cairn.v1.Registry/Deregister", Rule::kServiceWrite, &Registry::Deregister);
   AddMethod(server, registry, "/cairn.v1.Registry/Drain", Rule::kServiceWrite, &Registry::Drain);
   AddMethod(server, registry, "/cairn.v1.Registry/SetStatus", Rule::kServiceWrite, &Registry::SetStatus);
+  AddMethod(server, registry, "/cairn.v1.Registry/Edit", Rule::kServiceWrite, &Registry::Edit);
   AddMethod(server, registry, "/cairn.v1.Registry/Discover", Rule::kServiceRead, &Registry::DiscoverEncoded);
   AddMethod(server, registry, "/cairn.v1.Registry/Pick", Rule::kServiceRead, &Registry::Pick);
   AddMethod(server, registry, "/cairn.v1.Registry/ListServices", Rule::kServiceList, &Registry::ListServices);

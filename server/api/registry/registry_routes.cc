@@ -40,6 +40,7 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers 
   routes.LargeChange("deregister", Rule::kServiceWrite, &Registry::Deregister, kMaxRegistryBodyBytes);
   routes.Change("drain", Rule::kServiceWrite, &Registry::Drain);
   routes.Change("set-status", Rule::kServiceWrite, &Registry::SetStatus);
+  routes.Change("edit", Rule::kServiceWrite, &Registry::Edit);
   routes.Read("discover", Rule::kServiceRead, &Registry::Discover);
   routes.Read("pick", Rule::kServiceRead, &Registry::Pick);
   routes.Read("services", Rule::kServiceList, &Registry::ListServices);

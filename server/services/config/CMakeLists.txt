@@ -7,8 +7,8 @@ cairn_library(cairn_config_validation COLD
   LINK cairn_names cairn_common cairn_proto PkgConfig::RE2 cairn_formats valijson nlohmann_json::nlohmann_json)
 
 cairn_library(cairn_config
-  SOURCES catalog.cc check_queue.cc client_counts.cc clients.cc config_metrics.cc config_service.cc difference.cc names.cc
-          publishing.cc reads.cc releases.cc report_questions.cc rights.cc rollout_desk.cc rollout_reports.cc
+  SOURCES catalog.cc check_queue.cc client_counts.cc clients.cc config_metrics.cc config_service.cc difference.cc files.cc
+          names.cc publishing.cc reads.cc releases.cc report_questions.cc rights.cc rollout_desk.cc rollout_reports.cc
           rollout_selection.cc secret_keys.cc secrets.cc shown.cc sweeper.cc system_reads.cc view.cc
           watch_steps.cc watches.cc writes.cc
-  LINK cairn_names cairn_net cairn_config_validation cairn_crypto cairn_kernel)
+  LINK cairn_names cairn_net cairn_config_files cairn_config_validation cairn_crypto cairn_kernel)

@@ -71,6 +71,14 @@ class Config {
   virtual void Rollback(const Caller& caller, v1::RollbackRequest request,
                         Done<v1::PublishResponse> done) = 0;
 
+  // --- Files. These calls change nothing.
+  virtual void PlanImport(const Caller& caller, v1::PlanImportRequest request,
+                          Done<v1::PlanImportResponse> done) = 0;
+  virtual void Export(const Caller& caller, v1::ExportConfigRequest request,
+                      Done<v1::ExportConfigResponse> done) = 0;
+  virtual void CheckItem(const Caller& caller, v1::CheckItemRequest request,
+                         Done<v1::CheckItemResponse> done) = 0;
+
   // --- Looking back.
   virtual void List(const Caller& caller, v1::ListConfigsRequest request,
                     Done<v1::ListConfigsResponse> done) = 0;

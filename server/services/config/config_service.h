@@ -92,6 +92,12 @@ class ConfigService final : public Config, private TableFeed::Owner {
                     Done<v1::DiscardDraftResponse> done) override;
   void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done) override;
   void Rollback(const Caller& caller, v1::RollbackRequest request, Done<v1::PublishResponse> done) override;
+  void PlanImport(const Caller& caller, v1::PlanImportRequest request,
+                  Done<v1::PlanImportResponse> done) override;
+  void Export(const Caller& caller, v1::ExportConfigRequest request,
+              Done<v1::ExportConfigResponse> done) override;
+  void CheckItem(const Caller& caller, v1::CheckItemRequest request,
+                 Done<v1::CheckItemResponse> done) override;
   void List(const Caller& caller, v1::ListConfigsRequest request,
             Done<v1::ListConfigsResponse> done) override;
   void Describe(const Caller& caller, v1::DescribeConfigRequest request,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/search.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -185,8 +186,10 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigService::Watch(const Caller& c
 
 void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
                          Done<v1::ListConfigsResponse> done) {
-  if (absl::Status status = CheckLimit(request.limit(), config_limits::kList); !status.ok())
-    return done(status);
+  constexpr size_t kSearchBytes = 256;
+  absl::Status status = CheckLimit(request.limit(), config_limits::kList);
+  if (status.ok()) status = CheckConfigText("search", request.search(), kSearchBytes);
+  if (!status.ok()) return done(status);
   const ReadOptions read = request.read();
   Barrier(caller, read,
           [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
@@ -200,6 +203,7 @@ void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
             if (request.after() >= request.prefix() && !request.after().empty())
               next = all.upper_bound(request.after());
             for (; next != all.end() && next->first.starts_with(request.prefix()); ++next) {
+              if (!ContainsIgnoringCase(next->first, request.search())) continue;
               if (!next->second.exists() || !visible.Config(next->first)) continue;
               if (static_cast<uint32_t>(response.configs_size()) == limit) {
                 response.set_more(true);

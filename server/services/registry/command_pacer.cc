@@ -17,10 +17,14 @@ constexpr absl::Duration kCostPerByte = absl::Nanoseconds(40);
 constexpr size_t kWaitingCommandBytes = 1 << 10;
 constexpr size_t kMaxWaitingCommandBytes = 64 << 20;
 
+size_t SpecBytes(const internal::RegistryCommand& command) {
+  return command.register_().spec().size() + command.edit().spec().size();
+}
+
 }  // namespace
 
 absl::Duration CommandPacer::CostOf(const internal::RegistryCommand& command) const {
-  size_t bytes = command.register_().spec().size();
+  size_t bytes = SpecBytes(command);
   int checks = command.register_().checks_size();
   const internal::InstanceKey* key = storage::InstanceNamedBy(command);
   const CatalogInstance* stored =
@@ -43,7 +47,7 @@ void CommandPacer::Propose(const Caller& caller, internal::Command command, Kern
     const absl::Duration cost = CostOf(next.command.registry());
     if (Fits(cost)) return Send(std::move(next), cost);
   }
-  const size_t bytes = kWaitingCommandBytes + next.command.registry().register_().spec().size();
+  const size_t bytes = kWaitingCommandBytes + SpecBytes(next.command.registry());
   waiting_.Add(TurnOf(caller), bytes, std::move(next));
   while (waiting_.weight() > kMaxWaitingCommandBytes)
     waiting_.TakeExcess().done({.error = ClientError::kTooManyRequests});

@@ -6,6 +6,7 @@
 #include "common/absl_view.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "common/search.h"
 #include "server/core/kernel/ask_members.h"
 #include "server/services/registry/registry_service.h"
 
@@ -114,6 +115,8 @@ void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest
   absl::Status status = CheckNamespace(request.namespace_());
   if (status.ok()) status = CheckNamespace(request.after_namespace());
   if (status.ok() && !request.after_service().empty()) status = CheckServiceName(request.after_service());
+  if (status.ok()) status = CheckText("prefix", request.prefix(), registry_limits::kNameBytes);
+  if (status.ok()) status = CheckText("search", request.search(), registry_limits::kNameBytes);
   if (!status.ok()) return done(status);
   ReadOptions read = request.read();
   Barrier(
@@ -132,8 +135,14 @@ void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest
               request.all_namespaces() ? std::string(NamespaceOrDefault(request.after_namespace())) : only;
           from = {after, request.after_service() + '\0'};
         }
+        if (!only.empty()) from.service = std::max(from.service, request.prefix());
         catalog_.VisitServices(from.name_space, from.service, [&](const CatalogService& service) {
           if (!only.empty() && service.name.name_space != only) return false;
+          // In one namespace, the names with the prefix follow each other.
+          if (!service.name.service.starts_with(request.prefix())) return only.empty();
+          if (!ContainsIgnoringCase(service.name.service, request.search())) return true;
+          if (request.only_unhealthy() && service.held == 0 && service.healthy == service.instances.size())
+            return true;
           if (!visible.Service(service.name.name_space, service.name.service)) return true;
           if (request.limit() != 0 && static_cast<uint32_t>(response.services_size()) == request.limit()) {
             response.set_more(true);

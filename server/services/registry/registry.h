@@ -84,6 +84,7 @@ class Registry : public InstanceSource {
   virtual void Drain(const Caller& caller, v1::DrainRequest request, Done<v1::DrainResponse> done) = 0;
   virtual void SetStatus(const Caller& caller, v1::SetStatusRequest request,
                          Done<v1::SetStatusResponse> done) = 0;
+  virtual void Edit(const Caller& caller, v1::EditRequest request, Done<v1::EditResponse> done) = 0;
   virtual void Discover(const Caller& caller, v1::DiscoverRequest request,
                         Done<v1::DiscoverResponse> done) = 0;
   // The same as wire bytes, composed from parts that stand encoded already: for gRPC.

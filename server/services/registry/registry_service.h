@@ -1,6 +1,6 @@
 // The registry on one member: the doors' calls become commands, keep-alives, and reads of the catalog.
 //
-//   Register, Deregister, Drain, SetStatus ─▶ a command each, proposed together        (writes.cc)
+//   Register, Deregister, Drain, SetStatus, Edit ─▶ a command each, proposed together  (writes.cc)
 //   Heartbeat ─▶ keep-alives of the instances' leases; a command where a state changes (heartbeats.cc)
 //   Discover, ListServices, Visit ─▶ the catalog, as fresh as was asked for            (reads.cc)
 //   Pick ─▶ a picker over the catalog, kept from one call to the next                  (reads.cc, picks.h)
@@ -105,6 +105,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   void Drain(const Caller& caller, v1::DrainRequest request, Done<v1::DrainResponse> done) override;
   void SetStatus(const Caller& caller, v1::SetStatusRequest request,
                  Done<v1::SetStatusResponse> done) override;
+  void Edit(const Caller& caller, v1::EditRequest request, Done<v1::EditResponse> done) override;
   void Discover(const Caller& caller, v1::DiscoverRequest request, Done<v1::DiscoverResponse> done) override;
   void DiscoverEncoded(const Caller& caller, v1::DiscoverRequest request, Done<std::string> done) override;
   void Pick(const Caller& caller, v1::PickRequest request, Done<v1::PickResponse> done) override;
@@ -187,6 +188,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
                   Done<Response> done);
   void RegisterAtKnownLevel(const Caller& caller, v1::RegisterRequest request,
                             Done<v1::RegisterResponse> done);
+  void TryEdit(const Caller& caller, v1::EditRequest request, int attempts_left, Done<v1::EditResponse> done);
   struct Registrations;
   void ProposeRegistrations(const Caller& caller, Registrations& prepared, Done<v1::RegisterResponse> done);
 

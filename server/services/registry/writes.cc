@@ -8,6 +8,7 @@
 #include "common/names/first_release.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "server/services/registry/instance_edit.h"
 #include "server/services/registry/nodes.h"
 #include "server/services/registry/registry_service.h"
 #include "server/services/registry/vips.h"
@@ -102,6 +103,23 @@ void RegistryService::ProposeAll(const Caller& caller, std::vector<RegistryComma
 
 namespace {
 
+// Leaves the fields that are stored as the spec. What the registry decides is added when it is shown.
+void KeepOwnersFields(Instance& instance) {
+  instance.clear_ttl_s();
+  instance.clear_remove_after_s();
+  instance.clear_state();
+  instance.clear_generation();
+  instance.clear_create_revision();
+  instance.clear_mod_revision();
+  instance.clear_set_state();
+  instance.clear_draining();
+  instance.clear_expired();
+  instance.clear_note();
+  instance.clear_check_status();
+  instance.clear_held();
+  instance.DiscardUnknownFields();  // no limit counts them
+}
+
 RegistryCommand RegistrationOf(Instance& instance, bool if_unchanged, uint32_t min_ttl_s) {
   RegistryCommand command;
   internal::InstanceRegistration* registration = command.mutable_register_();
@@ -116,20 +134,7 @@ RegistryCommand RegistrationOf(Instance& instance, bool if_unchanged, uint32_t m
   registration->set_state(instance.state() == cairn::v1::INSTANCE_STATE_UNSPECIFIED
                               ? cairn::v1::INSTANCE_STATE_PASSING
                               : instance.state());
-  // What the registry decides is put behind it when it is shown.
-  instance.clear_ttl_s();
-  instance.clear_remove_after_s();
-  instance.clear_state();
-  instance.clear_generation();
-  instance.clear_create_revision();
-  instance.clear_mod_revision();
-  instance.clear_set_state();
-  instance.clear_draining();
-  instance.clear_expired();
-  instance.clear_note();
-  instance.clear_check_status();
-  instance.clear_held();
-  instance.DiscardUnknownFields();  // no limit counts them
+  KeepOwnersFields(instance);
   for (const cairn::v1::Check& check : instance.checks()) {
     internal::CheckRecord* record = registration->add_checks();
     record->set_id(check.id());
@@ -376,6 +381,59 @@ void RegistryService::SetStatus(const Caller& caller, v1::SetStatusRequest reque
   command.mutable_set_status()->set_state(request.state());
   command.mutable_set_status()->set_note(request.note());
   ProposeOne(caller, request.instance(), std::move(command), std::move(done));
+}
+
+void RegistryService::Edit(const Caller& caller, v1::EditRequest request, Done<v1::EditResponse> done) {
+  constexpr int kAttempts = 5;
+  absl::Status status = feed_.CheckServing();
+  if (status.ok()) status = CheckInstance(request.instance());
+  if (status.ok()) status = CheckInstanceEdit(request);
+  if (!status.ok()) return done(status);
+  if (LacksRight(caller, NeedOf(internal::SERVICE_WRITE, request.instance()), &RegistryService::Edit, request,
+                 done))
+    return;
+  TryEdit(caller, std::move(request), kAttempts, std::move(done));
+}
+
+// The member builds the new spec, because the store must not encode one. The command fails if the record has
+// changed meanwhile, and the member then starts again.
+void RegistryService::TryEdit(const Caller& caller, v1::EditRequest request, int attempts_left,
+                              Done<v1::EditResponse> done) {
+  if (attempts_left == 0)
+    return done(absl::AbortedError("other requests keep changing this instance: try again"));
+  Barrier(caller, {},
+          [this, caller, request = std::move(request), attempts_left,
+           done = std::move(done)](absl::StatusOr<v1::RegistryHeader> header) mutable {
+            if (!header.ok()) return done(header.status());
+            const InstanceId id = request.instance();
+            const CatalogInstancePtr stored =
+                FindInstance(NamespaceOrDefault(id.namespace_()), id.service(), id.id());
+            if (stored == nullptr) return done(StatusFor(id, ClientError::kInstanceNotFound));
+            if (id.generation() != 0 && id.generation() != stored->shown.generation())
+              return done(StatusFor(id, ClientError::kInstanceReplaced));
+            Instance edited = stored->whole();
+            if (!ApplyInstanceEdit(request, &edited)) {
+              v1::EditResponse response;
+              *response.mutable_header() = *std::move(header);
+              *response.mutable_instance() = stored->shown;
+              return done(std::move(response));
+            }
+            KeepOwnersFields(edited);
+            if (absl::Status status = CheckRegistration(edited); !status.ok()) return done(status);
+            RegistryCommand command;
+            FillKey(id, command.mutable_edit()->mutable_key());
+            command.mutable_edit()->set_mod_revision(stored->shown.mod_revision());
+            edited.SerializeToString(command.mutable_edit()->mutable_spec());
+            ProposeOne<v1::EditResponse>(
+                caller, id, std::move(command),
+                [this, alive = alive_, caller, request = std::move(request), attempts_left,
+                 done = std::move(done)](absl::StatusOr<v1::EditResponse> response) mutable {
+                  if (!*alive ||
+                      response.status() != StatusFor(request.instance(), ClientError::kInstanceReplaced))
+                    return done(std::move(response));
+                  TryEdit(caller, std::move(request), attempts_left - 1, std::move(done));
+                });
+          });
 }
 
 }  // namespace cairn::server

@@ -30,6 +30,7 @@ class InstanceChange {
   ClientError CheckUnchanged(int64_t generation) const;
 
   bool found() const { return found_; }
+  Revision mod_revision() const { return mod_revision_; }
   const std::string& key() const { return key_; }
   cairn::internal::InstanceRecord& record() { return record_; }
   const cairn::internal::InstanceRecord& record() const { return record_; }

@@ -143,6 +143,17 @@ ClientError SetStatus(const cairn::internal::InstanceStatus& command, TableTxn* 
   return ClientError::kOk;
 }
 
+ClientError EditSpec(const cairn::internal::InstanceEdit& command, TableTxn* txn, RegistryResult* result) {
+  InstanceChange change(RecordKey(command.key()), txn);
+  const ClientError error = change.Check(command.key().generation());
+  if (error != ClientError::kOk) return error;
+  if (change.mod_revision().value() != command.mod_revision()) return ClientError::kInstanceReplaced;
+  change.record().set_spec(command.spec());
+  change.Put();
+  change.Describe(result);
+  return ClientError::kOk;
+}
+
 ClientError Report(const cairn::internal::InstanceReport& command, TableTxn* txn, RegistryResult* result) {
   if (!IsOwnStateOrNone(command.state())) return ClientError::kInstanceInvalid;
   InstanceChange change(RecordKey(command.key()), txn);
@@ -214,6 +225,8 @@ const InstanceKey* InstanceNamedBy(const RegistryCommand& command) {
       return &command.drain().key();
     case RegistryCommand::kSetStatus:
       return &command.set_status().key();
+    case RegistryCommand::kEdit:
+      return &command.edit().key();
     case RegistryCommand::kReport:
       return &command.report().key();
     case RegistryCommand::kCheckResult:
@@ -242,6 +255,8 @@ ClientError ApplyRegistryCommand(const RegistryCommand& command, TableTxn* txn, 
       return Drain(command.drain(), txn, result);
     case RegistryCommand::kSetStatus:
       return SetStatus(command.set_status(), txn, result);
+    case RegistryCommand::kEdit:
+      return EditSpec(command.edit(), txn, result);
     case RegistryCommand::kReport:
       return Report(command.report(), txn, result);
     case RegistryCommand::kCheckResult:
@@ -311,6 +326,8 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
       return writes(command.drain().key());
     case internal::RegistryCommand::kSetStatus:
       return writes(command.set_status().key());
+    case internal::RegistryCommand::kEdit:
+      return writes(command.edit().key());
     case internal::RegistryCommand::kReport:
       return writes(command.report().key());
     case internal::RegistryCommand::kCheckResult:
@@ -320,8 +337,9 @@ void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit) {
   }
 }
 
-// Only a registration takes space. A member with a full disk must still change and remove instances.
+// Only registrations and edits take space. A member with a full disk must still drain and remove instances.
 uint64_t SpaceCost(const internal::RegistryCommand& command) {
+  if (command.has_edit()) return kPutOverhead + command.edit().spec().size();
   if (!command.has_register_()) return 0;
   const internal::InstanceRegistration& registration = command.register_();
   const internal::InstanceKey& key = registration.key();

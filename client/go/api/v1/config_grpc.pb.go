@@ -48,6 +48,9 @@ const (
 	Config_DiscardDraft_FullMethodName      = "/cairn.v1.Config/DiscardDraft"
 	Config_Publish_FullMethodName           = "/cairn.v1.Config/Publish"
 	Config_Rollback_FullMethodName          = "/cairn.v1.Config/Rollback"
+	Config_PlanImport_FullMethodName        = "/cairn.v1.Config/PlanImport"
+	Config_ExportConfig_FullMethodName      = "/cairn.v1.Config/ExportConfig"
+	Config_CheckItem_FullMethodName         = "/cairn.v1.Config/CheckItem"
 	Config_ListConfigs_FullMethodName       = "/cairn.v1.Config/ListConfigs"
 	Config_DescribeConfig_FullMethodName    = "/cairn.v1.Config/DescribeConfig"
 	Config_SetRetention_FullMethodName      = "/cairn.v1.Config/SetRetention"
@@ -80,6 +83,12 @@ type ConfigClient interface {
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
 	// Makes the next release with all that an earlier one had: items, formats, schema, parents.
 	Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*PublishResponse, error)
+	// Reads a file and answers the edit that imports it. It changes nothing: pass the edit to Publish or EditDraft.
+	PlanImport(ctx context.Context, in *PlanImportRequest, opts ...grpc.CallOption) (*PlanImportResponse, error)
+	// Writes the items of a release as a file, without secrets.
+	ExportConfig(ctx context.Context, in *ExportConfigRequest, opts ...grpc.CallOption) (*ExportConfigResponse, error)
+	// Says whether an item's value is well formed, for editors. It does not apply the schema; a dry run of Publish does.
+	CheckItem(ctx context.Context, in *CheckItemRequest, opts ...grpc.CallOption) (*CheckItemResponse, error)
 	// Ordered by name.
 	ListConfigs(ctx context.Context, in *ListConfigsRequest, opts ...grpc.CallOption) (*ListConfigsResponse, error)
 	// What is known of one namespace: its newest releases, drafts, rollout, retention.
@@ -194,6 +203,33 @@ func (c *configClient) Publish(ctx context.Context, in *PublishRequest, opts ...
 func (c *configClient) Rollback(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*PublishResponse, error) {
 	out := new(PublishResponse)
 	err := c.cc.Invoke(ctx, Config_Rollback_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configClient) PlanImport(ctx context.Context, in *PlanImportRequest, opts ...grpc.CallOption) (*PlanImportResponse, error) {
+	out := new(PlanImportResponse)
+	err := c.cc.Invoke(ctx, Config_PlanImport_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configClient) ExportConfig(ctx context.Context, in *ExportConfigRequest, opts ...grpc.CallOption) (*ExportConfigResponse, error) {
+	out := new(ExportConfigResponse)
+	err := c.cc.Invoke(ctx, Config_ExportConfig_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configClient) CheckItem(ctx context.Context, in *CheckItemRequest, opts ...grpc.CallOption) (*CheckItemResponse, error) {
+	out := new(CheckItemResponse)
+	err := c.cc.Invoke(ctx, Config_CheckItem_FullMethodName, in, out, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -326,6 +362,12 @@ type ConfigServer interface {
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
 	// Makes the next release with all that an earlier one had: items, formats, schema, parents.
 	Rollback(context.Context, *RollbackRequest) (*PublishResponse, error)
+	// Reads a file and answers the edit that imports it. It changes nothing: pass the edit to Publish or EditDraft.
+	PlanImport(context.Context, *PlanImportRequest) (*PlanImportResponse, error)
+	// Writes the items of a release as a file, without secrets.
+	ExportConfig(context.Context, *ExportConfigRequest) (*ExportConfigResponse, error)
+	// Says whether an item's value is well formed, for editors. It does not apply the schema; a dry run of Publish does.
+	CheckItem(context.Context, *CheckItemRequest) (*CheckItemResponse, error)
 	// Ordered by name.
 	ListConfigs(context.Context, *ListConfigsRequest) (*ListConfigsResponse, error)
 	// What is known of one namespace: its newest releases, drafts, rollout, retention.
@@ -377,6 +419,15 @@ func (UnimplementedConfigServer) Publish(context.Context, *PublishRequest) (*Pub
 }
 func (UnimplementedConfigServer) Rollback(context.Context, *RollbackRequest) (*PublishResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Rollback not implemented")
+}
+func (UnimplementedConfigServer) PlanImport(context.Context, *PlanImportRequest) (*PlanImportResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method PlanImport not implemented")
+}
+func (UnimplementedConfigServer) ExportConfig(context.Context, *ExportConfigRequest) (*ExportConfigResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ExportConfig not implemented")
+}
+func (UnimplementedConfigServer) CheckItem(context.Context, *CheckItemRequest) (*CheckItemResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method CheckItem not implemented")
 }
 func (UnimplementedConfigServer) ListConfigs(context.Context, *ListConfigsRequest) (*ListConfigsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListConfigs not implemented")
@@ -552,6 +603,60 @@ func _Config_Rollback_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ConfigServer).Rollback(ctx, req.(*RollbackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Config_PlanImport_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PlanImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServer).PlanImport(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Config_PlanImport_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServer).PlanImport(ctx, req.(*PlanImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Config_ExportConfig_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ExportConfigRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServer).ExportConfig(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Config_ExportConfig_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServer).ExportConfig(ctx, req.(*ExportConfigRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Config_CheckItem_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckItemRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServer).CheckItem(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Config_CheckItem_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServer).CheckItem(ctx, req.(*CheckItemRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -802,6 +907,18 @@ var Config_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rollback",
 			Handler:    _Config_Rollback_Handler,
+		},
+		{
+			MethodName: "PlanImport",
+			Handler:    _Config_PlanImport_Handler,
+		},
+		{
+			MethodName: "ExportConfig",
+			Handler:    _Config_ExportConfig_Handler,
+		},
+		{
+			MethodName: "CheckItem",
+			Handler:    _Config_CheckItem_Handler,
 		},
 		{
 			MethodName: "ListConfigs",

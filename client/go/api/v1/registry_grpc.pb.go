@@ -33,6 +33,7 @@ const (
 	Registry_Deregister_FullMethodName   = "/cairn.v1.Registry/Deregister"
 	Registry_Drain_FullMethodName        = "/cairn.v1.Registry/Drain"
 	Registry_SetStatus_FullMethodName    = "/cairn.v1.Registry/SetStatus"
+	Registry_Edit_FullMethodName         = "/cairn.v1.Registry/Edit"
 	Registry_Discover_FullMethodName     = "/cairn.v1.Registry/Discover"
 	Registry_Pick_FullMethodName         = "/cairn.v1.Registry/Pick"
 	Registry_Watch_FullMethodName        = "/cairn.v1.Registry/Watch"
@@ -54,6 +55,9 @@ type RegistryClient interface {
 	Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainResponse, error)
 	// Sets an instance's state by hand, above its TTL and checks, until it is cleared. Survives a new registration.
 	SetStatus(ctx context.Context, in *SetStatusRequest, opts ...grpc.CallOption) (*SetStatusResponse, error)
+	// Changes an instance's weight and metadata until its next registration. Its generation, TTL and checks go on. Needs
+	// feature level 10.
+	Edit(ctx context.Context, in *EditRequest, opts ...grpc.CallOption) (*EditResponse, error)
 	// The instances of one service, ordered by id.
 	Discover(ctx context.Context, in *DiscoverRequest, opts ...grpc.CallOption) (*DiscoverResponse, error)
 	// One instance of a service to use now, chosen by the member that answers: for programs that keep no list of their own.
@@ -113,6 +117,15 @@ func (c *registryClient) Drain(ctx context.Context, in *DrainRequest, opts ...gr
 func (c *registryClient) SetStatus(ctx context.Context, in *SetStatusRequest, opts ...grpc.CallOption) (*SetStatusResponse, error) {
 	out := new(SetStatusResponse)
 	err := c.cc.Invoke(ctx, Registry_SetStatus_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *registryClient) Edit(ctx context.Context, in *EditRequest, opts ...grpc.CallOption) (*EditResponse, error) {
+	out := new(EditResponse)
+	err := c.cc.Invoke(ctx, Registry_Edit_FullMethodName, in, out, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -201,6 +214,9 @@ type RegistryServer interface {
 	Drain(context.Context, *DrainRequest) (*DrainResponse, error)
 	// Sets an instance's state by hand, above its TTL and checks, until it is cleared. Survives a new registration.
 	SetStatus(context.Context, *SetStatusRequest) (*SetStatusResponse, error)
+	// Changes an instance's weight and metadata until its next registration. Its generation, TTL and checks go on. Needs
+	// feature level 10.
+	Edit(context.Context, *EditRequest) (*EditResponse, error)
 	// The instances of one service, ordered by id.
 	Discover(context.Context, *DiscoverRequest) (*DiscoverResponse, error)
 	// One instance of a service to use now, chosen by the member that answers: for programs that keep no list of their own.
@@ -232,6 +248,9 @@ func (UnimplementedRegistryServer) Drain(context.Context, *DrainRequest) (*Drain
 }
 func (UnimplementedRegistryServer) SetStatus(context.Context, *SetStatusRequest) (*SetStatusResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SetStatus not implemented")
+}
+func (UnimplementedRegistryServer) Edit(context.Context, *EditRequest) (*EditResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method Edit not implemented")
 }
 func (UnimplementedRegistryServer) Discover(context.Context, *DiscoverRequest) (*DiscoverResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Discover not implemented")
@@ -347,6 +366,24 @@ func _Registry_SetStatus_Handler(srv interface{}, ctx context.Context, dec func(
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(RegistryServer).SetStatus(ctx, req.(*SetStatusRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Registry_Edit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(EditRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistryServer).Edit(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registry_Edit_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistryServer).Edit(ctx, req.(*EditRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -470,6 +507,10 @@ var Registry_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetStatus",
 			Handler:    _Registry_SetStatus_Handler,
+		},
+		{
+			MethodName: "Edit",
+			Handler:    _Registry_Edit_Handler,
 		},
 		{
 			MethodName: "Discover",

@@ -1,5 +1,5 @@
 // Files of `cairn config import` and `export`, and what the commands show of differences and steps.
-#include "client/cli/config/config_documents.h"
+#include "common/config_files/config_documents.h"
 
 #include <cstdint>
 #include <map>

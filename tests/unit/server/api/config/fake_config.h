@@ -66,6 +66,18 @@ class FakeConfig final : public Config {
                 Done<cairn::v1::PublishResponse> done) override {
     Answer(request, std::move(done));
   }
+  void PlanImport(const Caller&, cairn::v1::PlanImportRequest request,
+                  Done<cairn::v1::PlanImportResponse> done) override {
+    Answer(request, std::move(done));
+  }
+  void Export(const Caller&, cairn::v1::ExportConfigRequest request,
+              Done<cairn::v1::ExportConfigResponse> done) override {
+    Answer(request, std::move(done));
+  }
+  void CheckItem(const Caller&, cairn::v1::CheckItemRequest request,
+                 Done<cairn::v1::CheckItemResponse> done) override {
+    Answer(request, std::move(done));
+  }
   void List(const Caller&, cairn::v1::ListConfigsRequest request,
             Done<cairn::v1::ListConfigsResponse> done) override {
     Answer(request, std::move(done));

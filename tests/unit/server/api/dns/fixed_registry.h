@@ -78,6 +78,7 @@ class FixedRegistry final : public Registry {
                  Done<cairn::v1::SetStatusResponse> done) override {
     No(&done);
   }
+  void Edit(const Caller&, cairn::v1::EditRequest, Done<cairn::v1::EditResponse> done) override { No(&done); }
   void Discover(const Caller&, cairn::v1::DiscoverRequest, Done<cairn::v1::DiscoverResponse> done) override {
     No(&done);
   }

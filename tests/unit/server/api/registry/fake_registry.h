@@ -192,6 +192,10 @@ class FakeRegistry final : public Registry {
     done(std::move(response));
   }
 
+  void Edit(const Caller&, cairn::v1::EditRequest, Done<cairn::v1::EditResponse> done) override {
+    done(absl::UnimplementedError("the fake registry does not edit instances"));
+  }
+
   void Discover(const Caller&, cairn::v1::DiscoverRequest request,
                 Done<cairn::v1::DiscoverResponse> done) override {
     if (!request.read().stale() && !linearizable_reads.ok()) return done(linearizable_reads);

@@ -220,6 +220,27 @@ TEST_F(RegistryRulesTest, AStateSetByHandSurvivesReregistration) {
   EXPECT_EQ(Shown("1").note(), "by hand");
 }
 
+TEST_F(RegistryRulesTest, AnEditReplacesOnlyTheSpecThatItWasMadeFrom) {
+  Register("1", 10);
+  const cairn::v1::Instance registered = Shown("1");
+  cairn::v1::Instance spec;
+  ASSERT_TRUE(spec.ParseFromString(RegisterCommand("1", 10).register_().spec()));
+  spec.set_weight(5);
+  RegistryCommand edit;
+  About(edit.mutable_edit(), "1", 0)->set_spec(spec.SerializeAsString());
+  edit.mutable_edit()->set_mod_revision(registered.mod_revision());
+  EXPECT_EQ(Do(edit), ClientError::kOk);
+  EXPECT_EQ(Shown("1").weight(), 5u);
+  EXPECT_EQ(Shown("1").generation(), registered.generation());
+
+  edit.mutable_edit()->set_mod_revision(Shown("1").mod_revision());
+  Do(RegisterCommand("1", 10, "10.0.0.2"));
+  EXPECT_EQ(Do(edit), ClientError::kInstanceReplaced);
+  EXPECT_EQ(Shown("1").address(), "10.0.0.2");
+  Do(DeregisterCommand("1"));
+  EXPECT_EQ(Do(edit), ClientError::kInstanceNotFound);
+}
+
 TEST_F(RegistryRulesTest, DrainingStandsAboveAllAndEndsWithTheLifeThatWasDrained) {
   Register("1", 10);
   Do(StatusCommand("1", kPassing));

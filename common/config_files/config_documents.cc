@@ -1,4 +1,4 @@
-#include "client/cli/config/config_documents.h"
+#include "common/config_files/config_documents.h"
 
 #include <algorithm>
 #include <array>
@@ -20,7 +20,7 @@
 #include "common/formats/tree_files.h"
 #include "common/formats/yaml_reader.h"
 
-namespace cairn::client {
+namespace cairn {
 namespace {
 
 using formats::Node;
@@ -337,4 +337,4 @@ std::string WriteDocument(const ConfigItems& items, FileFormat format) {
   return "";
 }
 
-}  // namespace cairn::client
+}  // namespace cairn

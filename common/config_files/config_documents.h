@@ -13,8 +13,8 @@
 // hidden.
 //
 // Thread safety: free functions.
-#ifndef CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_
-#define CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_
+#ifndef CAIRN_COMMON_CONFIG_FILES_CONFIG_DOCUMENTS_H_
+#define CAIRN_COMMON_CONFIG_FILES_CONFIG_DOCUMENTS_H_
 
 #include <cstdint>
 #include <map>
@@ -26,7 +26,7 @@
 #include "absl/status/statusor.h"
 #include "proto/cairn/v1/config.pb.h"
 
-namespace cairn::client {
+namespace cairn {
 
 enum class FileFormat : uint8_t { kYaml, kJson, kProperties, kEnv };
 
@@ -58,6 +58,6 @@ std::string WriteDocument(const ConfigItems& items, FileFormat format);
 // that only looks different in the file's format is no change.
 ConfigItems ChangedItems(const ConfigItems& stored, ConfigItems read, FileFormat format);
 
-}  // namespace cairn::client
+}  // namespace cairn
 
-#endif  // CAIRN_CLIENT_CLI_CONFIG_CONFIG_DOCUMENTS_H_
+#endif  // CAIRN_COMMON_CONFIG_FILES_CONFIG_DOCUMENTS_H_

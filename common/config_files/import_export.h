@@ -1,0 +1,46 @@
+// The rules of importing and exporting a file. The command line and the members share them.
+//
+// Thread safety: free functions.
+
+#ifndef CAIRN_COMMON_CONFIG_FILES_IMPORT_EXPORT_H_
+#define CAIRN_COMMON_CONFIG_FILES_IMPORT_EXPORT_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/config_files/config_documents.h"
+#include "proto/cairn/v1/config.pb.h"
+
+namespace cairn {
+
+ConfigItems ItemsByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items);
+
+struct ImportOptions {
+  FileFormat format = FileFormat::kYaml;
+  std::string prefix;    // is put before each key of the file
+  bool replace = false;  // also remove the items with the prefix that the file lacks
+};
+
+// Returns the edit that leads from the stored items to those that were read from a file.
+v1::ConfigEdit ImportEdit(const ConfigItems& stored, const ConfigItems& read, const ImportOptions& options);
+
+struct ExportOptions {
+  FileFormat format = FileFormat::kYaml;
+  std::string prefix;      // selects the keys, and is left off
+  bool env_names = false;  // writes db.host as DB_HOST
+};
+
+struct ExportedFile {
+  std::string content;
+  bool has_secrets = false;
+  std::vector<std::string> withheld;  // the keys of secrets that came without a value
+  std::vector<std::string> hidden;    // the keys of hidden items, if the format has no null
+};
+
+// INVALID_ARGUMENT: the format cannot hold a key, or two keys get the same name.
+absl::StatusOr<ExportedFile> ExportItems(const ConfigItems& stored, const ExportOptions& options);
+
+}  // namespace cairn
+
+#endif  // CAIRN_COMMON_CONFIG_FILES_IMPORT_EXPORT_H_
