@@ -1,6 +1,7 @@
 """Uses the console in headless Chromium as a person does: by the labels on the screen, with pointer and keyboard."""
 
 import contextlib
+import pathlib
 import shutil
 import subprocess
 import urllib.parse
@@ -9,6 +10,8 @@ from harness.cluster import free_port
 from harness.waiting import wait_until
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
+from selenium.webdriver.common.action_chains import ActionChains
+from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.select import Select
 
 PATIENCE_SECONDS = 60
@@ -34,9 +37,20 @@ _FIND_FIELD = """
 return visible("input, textarea, select").find((field) =>
   (field.ariaLabel ?? field.labels[0].querySelector("span").textContent) === arguments[0]);
 """
+_FIND_EDITOR = """
+return document.querySelector("dialog .editor")?.shadowRoot?.querySelector(`[aria-label="${arguments[0]}"]`);
+"""
+_EDITOR_TEXTS = """
+const root = document.querySelector("dialog .editor")?.shadowRoot;
+return [...(root?.querySelectorAll(arguments[0]) ?? [])].map((element) => element.textContent);
+"""
 _TEXTS = """
 return [...document.querySelectorAll(arguments[0])].map((element) => element.innerText ?? element.textContent);
 """
+
+
+class Document(str):
+    """A text that Console.fill() writes into the editor."""
 
 
 @contextlib.contextmanager
@@ -152,9 +166,14 @@ class Console:
 
     def fill(self, label, value):
         """Replaces a field's text, chooses from a list, or toggles a checkbox if `value` is True."""
+        if isinstance(value, Document):
+            self.write(label, value)
+            return
         field = self.field(label)
         if value is True:
             field.click()
+        elif isinstance(value, pathlib.Path):
+            field.send_keys(str(value))
         elif field.tag_name == "select":
             Select(field).select_by_visible_text(value)
         else:
@@ -162,6 +181,16 @@ class Console:
             self.devtools("Input.insertText", text=value)
             if self.script("return Boolean(arguments[0].closest('.filter'))", field):
                 self.expect_filter(value)
+
+    def write(self, label, text):
+        """Replaces the text in the dialog's editor."""
+        self.wait(lambda: self.script(_FIND_EDITOR, label), f"the editor {label!r}").click()
+        ActionChains(self.driver).key_down(Keys.CONTROL).send_keys("a").key_up(Keys.CONTROL).perform()
+        self.devtools("Input.insertText", text=text)
+        self.wait(lambda: self.editor_texts(".cm-line") == text.split("\n"), "the text in the editor")
+
+    def editor_texts(self, selector):
+        return self.script(_EDITOR_TEXTS, selector)
 
     def press(self, *keys):
         self.driver.switch_to.active_element.send_keys(*keys)
@@ -216,4 +245,5 @@ class Console:
     def check_clean(self):
         """Fails after a script error, a breach of the Content-Security-Policy, or an injection of HTML."""
         assert not self.texts("[data-injected]")
-        assert not [entry for entry in self.driver.get_log("browser") if entry["source"] != "network"]
+        errors = [entry for entry in self.driver.get_log("browser") if entry["source"] != "network"]
+        assert not errors, errors

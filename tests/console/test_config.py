@@ -1,6 +1,6 @@
 """Configurations: items, drafts, history and rollouts."""
 
-from browser import HTML
+from browser import HTML, Document
 
 
 def report(calls, namespace, client, **fields):
@@ -14,7 +14,7 @@ def test_the_list_has_pages(console, calls):
     for name in names:
         calls.post("/v1/config/edit-draft", namespace=name, edit={"set": [{"key": "k"}]})
     console.open("configs")
-    console.fill("Name begins with", "many/")
+    console.fill("Name contains", "ANY/prod")
     console.expect_rows(names[:50])
     console.click("Next page")
     console.expect_rows(names[50:])
@@ -44,13 +44,13 @@ def test_items_show_their_origin_and_are_hidden_and_removed(console, calls):
 def test_a_configuration_is_created_changed_rolled_back_and_deleted(console, calls):
     name = "life/prod/shop"
     console.open("configs")
-    fields = {"Configuration": name, "Key": "limits", "Value": "a: 1\nb: 2\nc: 3", "Format": "yaml"}
+    fields = {"Configuration": name, "Key": "limits", "Format": "yaml", "Value": Document("a: 1\nb: 2\nc: 3")}
     console.act("New configuration", fields)
     console.expect("The first release", "The draft can be published.")
     assert console.act("Publish", {"Comment": "first"}) == f"cairn config publish {name} draft --comment first"
 
     console.click("limits")
-    console.act("Edit", {"Value": "a: 1\nb: 20\nc: 3\nd: 4"})
+    console.act("Edit", {"Value": Document("a: 1\nb: 20\nc: 3\nd: 4")})
     console.expect("What changes", "b: 20")
     assert (console.texts(".diff .del"), console.texts(".diff .add")) == (["b: 2"], ["b: 20", "d: 4"])
     console.act("Add an item", {"Key": "offset", "Value": "-1"})

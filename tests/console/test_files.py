@@ -7,7 +7,13 @@ import http.client
 import pytest
 from selenium.common.exceptions import JavascriptException
 
-FILES = {"": "text/html", "/": "text/html", "/console.js": "text/javascript", "/console.css": "text/css"}
+FILES = {
+    "": "text/html",
+    "/": "text/html",
+    "/console.js": "text/javascript",
+    "/editor.js": "text/javascript",
+    "/console.css": "text/css",
+}
 
 
 def get(endpoint, path, **headers):

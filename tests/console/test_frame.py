@@ -52,7 +52,7 @@ def test_an_instance_is_found_drained_and_deregistered_by_keyboard(console, call
     console.press(Keys.ENTER)
     console.expect("End the drain")
 
-    console.press(Keys.TAB, Keys.TAB, Keys.ENTER)
+    console.press(Keys.TAB, Keys.TAB, Keys.TAB, Keys.ENTER)
     console.expect("Deregister b?", within="dialog")
     console.press(Keys.ESCAPE)
     console.wait(lambda: console.focused() == "Deregister", "the focus back on the button")
@@ -71,7 +71,7 @@ def test_the_finder_opens_services_configurations_and_actions(console, calls):
     expect_title(console, "Leases")
     for keys, title in (([], "findable"), ([Keys.DOWN], "findable/prod/app")):
         console.press(Keys.CONTROL, "k")
-        console.fill("Find or do", "findab")
+        console.fill("Find or do", "INDAB")
         console.expect("service in default", "configuration", "keys with this prefix", within="dialog")
         console.press(*keys, Keys.ENTER)
         expect_title(console, title)
@@ -111,6 +111,7 @@ def test_every_page_fits_a_phone(console, calls, watch):
         ("configs", {"prefix": long}, "running"),
         ("config", name, "Release 1 current"),
         ("diff", {**name, "from": 1, "to": 2}, "changed"),
+        ("compare", {**name, "with": f"{long}/test/{long}"}, "there: (missing)"),
         ("draft", name, "What changes"),
         ("rollout", name, "Everybody"),
         ("keys", {"prefix": f"{long}/", "key": f"{long}/{long}"}, "Created"),

@@ -47,11 +47,9 @@ def test_ten_thousand_services(console, calls):
     calls.post("/v1/registry/drain", instance={"service": names[2500], "id": "a"})
     console.open("services")
     console.expect_rows(names[:50])
-    console.fill("Name begins with", "service-999")
+    console.fill("Name contains", "ice-999")
     console.expect_rows(names[9990:])
     assert transferred(console) < MAX_BYTES
 
     console.open("services", show="failing")
-    console.expect("The next page searches further.")
-    console.click("Next page")
     console.expect_rows([names[2500]])

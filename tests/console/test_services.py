@@ -9,9 +9,9 @@ def test_the_list_has_pages_and_filters(console, calls):
     calls.register(*({"service": name, "id": "a"} for name in names))
     calls.register({"namespace": "other", "service": "paged-elsewhere", "id": "a", "state": "INSTANCE_STATE_CRITICAL"})
     console.open("services")
-    console.fill("Name begins with", "paged-")
+    console.fill("Name contains", "AGED-")
     console.expect_rows(names[:50])
-    assert console.command() == "cairn service list --all-namespaces"
+    assert console.command() == "cairn service list --all-namespaces --search AGED-"
     console.click("Next page")
     console.expect_rows([*names[50:], "paged-elsewhere"])
     console.click("Not healthy")
@@ -64,6 +64,18 @@ def test_an_instance_is_registered_drained_set_and_deregistered(console, calls):
 
     console.act("Deregister", confirm="a")
     assert not calls.instances("life")
+
+
+def test_weight_and_metadata_are_edited(console, calls):
+    untouched = {"consul-node-id": "7", "lines": "one\ntwo"}
+    calls.register({"service": "edited", "id": "a", "metadata": {"rack": "12", "team": "shop", **untouched}})
+    console.open("service", service="edited", instance="a")
+    command = console.act("Edit", {"Weight": "5", "Metadata": "team=shop\ncanary=a=b"})
+    assert command == "cairn service edit edited a --weight 5 --meta canary=a=b --remove-meta rack"
+    console.expect("5, priority 0", "a=b", within="aside")
+    assert calls.instances("edited")["a"]["metadata"] == {"team": "shop", "canary": "a=b", **untouched}
+    console.submit("Edit", {"Metadata": "no pair"})
+    console.expect("as KEY=VALUE", within="dialog [role=alert]")
 
 
 def test_a_registration_does_not_replace_an_instance(console, calls):

@@ -18,7 +18,7 @@ if(CAIRN_CONSOLE)
     COMMAND ${CMAKE_COMMAND} -E touch installed.stamp
     DEPENDS ${web}/package.json ${web}/package-lock.json
     WORKING_DIRECTORY ${copy}
-    COMMENT "Downloading Preact and esbuild for the console (-DCAIRN_CONSOLE=OFF needs no download)"
+    COMMENT "Downloading Preact, CodeMirror and esbuild for the console (-DCAIRN_CONSOLE=OFF needs no download)"
     VERBATIM)
   add_custom_command(OUTPUT ${console_files}
     COMMAND ${CMAKE_COMMAND} -E rm -rf src

@@ -14,21 +14,38 @@ const contentTypes = {
   ".svg": "image/svg+xml",
 };
 
-const { outputFiles } = buildSync({
-  entryPoints: [
-    { in: "src/main.tsx", out: "console" },
-    { in: "src/styles/console.css", out: "console" },
-    "src/index.html",
-    "src/icon.svg",
-  ],
-  loader: { ".html": "copy", ".svg": "copy" },
-  banner: { js: `/*! This file includes Preact.\n${readFileSync("node_modules/preact/LICENSE", "utf8")}*/` },
-  bundle: true,
-  minify: true,
-  target: "es2022",
-  outdir: "dist",
-  write: false,
-});
+/** Returns a comment with the licence of each package that the bundle contains. */
+function licences(inputs) {
+  const folders = Object.keys(inputs).flatMap((path) => /^node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []);
+  const texts = [...new Set(folders)]
+    .sort()
+    .map((folder) => `${folder.replace("node_modules/", "")}:\n${readFileSync(`${folder}/LICENSE`, "utf8")}`);
+  return `/*! This file includes these packages.\n\n${texts.join("\n")}*/`;
+}
+
+function bundle(entryPoints, format) {
+  const options = {
+    entryPoints,
+    format,
+    loader: { ".html": "copy", ".svg": "copy" },
+    bundle: true,
+    minify: true,
+    target: "es2022",
+    outdir: "dist",
+    write: false,
+  };
+  const { inputs } = buildSync({ ...options, metafile: true }).metafile;
+  return buildSync({ ...options, banner: { js: licences(inputs) } }).outputFiles;
+}
+
+const page = [
+  { in: "src/main.tsx", out: "console" },
+  { in: "src/styles/console.css", out: "console" },
+  "src/index.html",
+  "src/icon.svg",
+];
+// The editor is larger than all the rest, so the page loads it only for a document.
+const outputFiles = [...bundle(page, "iife"), ...bundle([{ in: "src/editor/editor.ts", out: "editor" }], "esm")];
 
 function initializer({ path, contents }) {
   const digest = createHash("sha256").update(contents).digest("hex").slice(0, 32);

@@ -27,7 +27,7 @@ export function cairn(subcommand: string, words: Word[] = [], flags: Flags = {})
   if (texts.some((text) => text.includes("\0"))) return "# A command line cannot hold the NUL byte that this name has.";
   const options = Object.entries(flags).flatMap(flagWords);
   const positional = words.map(quote);
-  const looksLikeFlag = texts.some((text) => text.startsWith("-"));
+  const looksLikeFlag = texts.some((text) => text.startsWith("-") && text !== "-");
   const rest = looksLikeFlag ? [...options, "--", ...positional] : [...positional, ...options];
   return ["cairn", subcommand, ...rest].join(" ");
 }

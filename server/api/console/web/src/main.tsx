@@ -4,6 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { session, startSession } from "./api/session";
 import { AccessPage } from "./pages/access";
 import { AuditPage } from "./pages/audit";
+import { ComparePage } from "./pages/compare";
 import { ConfigPage, DiffPage } from "./pages/config";
 import { ConfigsPage } from "./pages/configs";
 import { DependenciesPage } from "./pages/dependencies";
@@ -38,6 +39,7 @@ const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["configs", ConfigsPage],
   ["config", ConfigPage],
   ["diff", DiffPage],
+  ["compare", ComparePage],
   ["draft", DraftPage],
   ["rollout", RolloutPage],
   ["keys", KeysPage],

@@ -1,5 +1,5 @@
 // The calls of /v1/config. proto/cairn/v1/config.proto describes the fields.
-import { call } from "./http";
+import { ApiError, call } from "./http";
 
 /** The history shows this author while authentication is off. */
 export const AUTHOR = "console";
@@ -26,6 +26,7 @@ export interface Release {
   comment: string;
   timeMs: string;
   parents: { namespace: string; release: string }[];
+  schema: string;
   restored: string;
   state: string;
 }
@@ -107,10 +108,42 @@ export function config<T = unknown>(method: string, request: object): Promise<T>
   return call(`/v1/config/${method}`, request);
 }
 
-export function listConfigs(request: { prefix?: string; after?: string; limit: number; countClients?: boolean }) {
+export function listConfigs(request: { search?: string; after?: string; limit: number; countClients?: boolean }) {
   return config<{ configs: ConfigSummary[]; more: boolean; knowsSecrets?: boolean }>("list", request);
 }
 
 export async function diffOf(request: { namespace: string; from?: string; to?: string; draft?: string }) {
   return (await config<{ diff: Diff }>("diff", { ...request, ...WITHHOLD })).diff;
+}
+
+/** Turns the answer "not found" into undefined. */
+export function ifFound<T>(answer: Promise<T>): Promise<T | undefined> {
+  return answer.catch((error) => {
+    if (error instanceof ApiError && error.status === 404) return undefined;
+    throw error;
+  });
+}
+
+/** The items of one namespace by key. `release` is "0" if the namespace has none. */
+export interface Items {
+  release: string;
+  items: Map<string, Item>;
+}
+
+const byKey = (items: Item[] = []) => new Map(items.map((item) => [item.key, item]));
+
+export async function ownItems(namespace: string): Promise<Items & { details?: Release }> {
+  const found = await ifFound(config<{ release: Release; items: Item[] }>("release", { namespace, ...WITHHOLD }));
+  return { release: found?.release.number ?? "0", items: byKey(found?.items), details: found?.release };
+}
+
+export async function effectiveItems(namespace: string): Promise<Items> {
+  const { release, items } = await config<{ release: string; items: Item[] }>("get", { namespace, ...WITHHOLD });
+  return { release, items: byKey(items) };
+}
+
+/** Returns what the draft would publish, or the current release if the draft does not exist. */
+export async function draftItems(namespace: string, draft: string): Promise<Map<string, Item>> {
+  const found = await ifFound(config<{ items: Item[] }>("draft", { namespace, draft, items: true, ...WITHHOLD }));
+  return found ? byKey(found.items) : (await ownItems(namespace)).items;
 }

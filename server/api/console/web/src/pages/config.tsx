@@ -3,14 +3,15 @@ import { useState } from "preact/hooks";
 import { AUTHOR, config, type Description, diffOf, type Item, type Release, WITHHOLD } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
 import { cairn } from "../command";
-import { lastWord, oneLine, plural, time } from "../format";
+import { lastWord, plural, time } from "../format";
 import { go, href, hrefWith, type Params } from "../route";
 import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
 import { Clients, clientsVerdict, Rejections } from "./config_clients";
-import { COMMENT, configCrumbs, END_ROLLOUT, editDraft, SetItemAction } from "./config_parts";
+import { ExportAction, ImportAction } from "./config_files";
+import { COMMENT, configCrumbs, DRAFT, END_ROLLOUT, editDraft, MASK, SetItemAction, valueLine } from "./config_parts";
 
 const HISTORY_ROWS = 10;
 
@@ -29,13 +30,6 @@ function Origin({ item }: { item: Item }) {
       {source}, release {item.release}
     </>
   );
-}
-
-const MASK = "•••••••• (secret)";
-
-function valueLine(item: Item): string {
-  if (item.withheld) return MASK;
-  return item.hidden ? "(hides the parent's value)" : oneLine(item.value);
 }
 
 function RevealedValue({ namespace, item }: { namespace: string; item: Item }) {
@@ -81,7 +75,7 @@ const COLUMNS: Column<Item>[] = [
 
 function ItemPanel({ namespace, item }: { namespace: string; item: Item }) {
   const { key } = item;
-  const fields = { draft: { label: "Draft", initial: "draft", required: true } };
+  const fields = { draft: DRAFT };
   return (
     <Panel title={key} param="item">
       {item.withheld ? (
@@ -268,6 +262,15 @@ export function ConfigPage({ params }: { params: Params }) {
         lead={lead}
         command={cairn("config get", [namespace])}
       >
+        {current && (
+          <>
+            <a class="btn" href={href("compare", { namespace })}>
+              Compare
+            </a>
+            <ExportAction namespace={namespace} />
+          </>
+        )}
+        <ImportAction namespace={namespace} />
         {summary && <DeleteAction namespace={namespace} base={summary.release} />}
         <SetItemAction label="Add an item" look="main" namespace={namespace} />
       </Head>

@@ -8,6 +8,7 @@ import { href, type Params } from "../route";
 import { Head, Loaded, Search, State } from "../ui/parts";
 import { type Column, PAGE_ROWS, Pager, Table } from "../ui/table";
 import { clientsVerdict } from "./config_clients";
+import { ImportAction } from "./config_files";
 import { SetItemAction } from "./config_parts";
 
 function ClientsState({ clients }: ConfigSummary) {
@@ -45,16 +46,19 @@ export const CONFIG_COLUMNS: Column<ConfigSummary>[] = [
   },
 ];
 
-export function ConfigsPage({ params: { prefix, after } }: { params: Params }) {
-  const query = useQuery([prefix, after], () => listConfigs({ prefix, after, limit: PAGE_ROWS, countClients: true }));
+export function ConfigsPage({ params }: { params: Params }) {
+  // The parameter keeps the name that bookmarks have.
+  const { prefix: search, after } = params;
+  const query = useQuery([search, after], () => listConfigs({ search, after, limit: PAGE_ROWS, countClients: true }));
   return (
     <>
-      <Head title="Configuration" command={cairn("config list", prefix ? [prefix] : [])}>
+      <Head title="Configuration" command={cairn("config list", [], { search })}>
+        <ImportAction />
         <SetItemAction label="New configuration" look="main" />
       </Head>
       <section class="sec">
         <div class="filter">
-          <Search param="prefix" label="Name begins with" />
+          <Search param="prefix" label="Name contains" />
         </div>
         <Loaded query={query}>
           {({ configs, more }) => (
@@ -64,7 +68,7 @@ export function ConfigsPage({ params: { prefix, after } }: { params: Params }) {
                 columns={CONFIG_COLUMNS}
                 id={(row) => row.namespace}
                 empty={
-                  prefix
+                  search
                     ? "No configuration matches."
                     : rightsApply()
                       ? "There is no configuration that you may read."

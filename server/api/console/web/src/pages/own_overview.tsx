@@ -13,7 +13,7 @@ import { SERVICE_COLUMNS, serviceLink } from "./services";
 const ROWS = 10;
 
 export function OwnOverview() {
-  const services = useQuery([], () => findServices({ onlyFailing: false, limit: ROWS }));
+  const services = useQuery([], () => findServices({ limit: ROWS }));
   const configs = useQuery([], () => listConfigs({ limit: ROWS, countClients: true }));
   return (
     <>

@@ -20,6 +20,7 @@ import {
   Warning,
 } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { EditInstanceAction } from "./instance_edit";
 import { namespaceFlag, RegisterAction } from "./services";
 
 const MAX_INSTANCES = 1000;
@@ -86,6 +87,7 @@ function InstanceActions({ instance }: { instance: Instance }) {
           return `The state of ${id} is ${state}.`;
         }}
       />
+      <EditInstanceAction instance={instance} />
       <Action
         label="Deregister"
         title={`Deregister ${id}?`}

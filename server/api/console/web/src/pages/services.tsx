@@ -106,20 +106,21 @@ export const SERVICE_COLUMNS: Column<ServiceSummary>[] = [
 ];
 
 export function ServicesPage({ params }: { params: Params }) {
-  const { namespace, prefix, show, after } = params;
-  const query = useQuery([namespace, prefix, show, after], () =>
+  // The parameter keeps the name that bookmarks have.
+  const { namespace, prefix: search, show, after } = params;
+  const query = useQuery([namespace, search, show, after], () =>
     findServices({
       namespace,
-      prefix,
-      onlyFailing: Boolean(show),
+      search,
+      onlyUnhealthy: Boolean(show),
       after: after && JSON.parse(after),
       limit: PAGE_ROWS,
     }),
   );
-  const isFiltered = namespace || prefix || show || after;
+  const isFiltered = namespace || search || show || after;
   return (
     <>
-      <Head title="Services" command={cairn("service list", [], { namespace, "all-namespaces": !namespace })}>
+      <Head title="Services" command={cairn("service list", [], { namespace, "all-namespaces": !namespace, search })}>
         <a class="btn" href={href("graph")}>
           Dependencies
         </a>
@@ -127,7 +128,7 @@ export function ServicesPage({ params }: { params: Params }) {
       </Head>
       <section class="sec">
         <div class="filter">
-          <Search param="prefix" label="Name begins with" />
+          <Search param="prefix" label="Name contains" />
           <Search param="namespace" label="Namespace" secondary />
           <Choice param="show" choices={{ "": "All", failing: "Not healthy" }} />
         </div>
@@ -140,7 +141,7 @@ export function ServicesPage({ params }: { params: Params }) {
                 id={serviceLink}
                 empty={
                   isFiltered
-                    ? `No service matches${next ? " yet. The next page searches further." : "."}`
+                    ? "No service matches."
                     : rightsApply()
                       ? "There is no service that you may read."
                       : "No service is registered yet."

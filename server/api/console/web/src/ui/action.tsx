@@ -4,6 +4,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/http";
 import { refresh } from "../api/query";
 import { Store, useStore } from "../store";
+import { DocumentInput, type DocumentSpec } from "./document_input";
 import { toast } from "./toast";
 
 export interface Field {
@@ -13,6 +14,10 @@ export interface Field {
   initial?: string;
   hint?: string;
   required?: boolean;
+  /** Turns a field of the type "lines" into an editor. It gets the values of all fields. */
+  document?: (values: Record<string, string>) => DocumentSpec;
+  /** Makes the field a choice of a file. It returns new values for the dialog's fields. */
+  onFile?: (file: File) => Promise<Record<string, string>>;
 }
 
 type Values<Name extends string> = Record<Name, string>;
@@ -117,6 +122,33 @@ export function Input({ field, value, set }: { field: Field; value: string; set:
   );
 }
 
+interface FormFieldProps {
+  name: string;
+  field: Field;
+  values: Values<string>;
+  change: (changes: Values<string>) => void;
+  fail: (error: unknown) => void;
+}
+
+function FormField({ name, field, values, change, fail }: FormFieldProps) {
+  const { label, hint, onFile, document } = field;
+  if (onFile) {
+    return (
+      <label class="field">
+        <span class="lb">{label}</span>
+        <input
+          type="file"
+          onChange={({ currentTarget: { files } }) => files?.[0] && onFile(files[0]).then(change, fail)}
+        />
+        {hint && <span class="hint">{hint}</span>}
+      </label>
+    );
+  }
+  const props = { value: values[name] ?? "", set: (value: string) => change({ [name]: value }) };
+  const input = <Input field={field} {...props} />;
+  return document ? <DocumentInput label={label} spec={document(values)} plain={input} {...props} /> : input;
+}
+
 /** A modal dialog. The browser keeps the focus inside it, and returns the focus when it closes. */
 export function Modal(props: { label: string; id?: string; onClose: () => void; children: ComponentChildren }) {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -177,30 +209,34 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
       <h2>{spec.title}</h2>
       {spec.text && <div class="two">{spec.text}</div>}
       {Object.entries(spec.fields ?? {}).map(([name, field]) => (
-        <Input
+        <FormField
           key={name}
+          name={name}
           field={field}
-          value={values[name] ?? ""}
-          set={(value) => setValues((old) => ({ ...old, [name]: value }))}
+          values={values}
+          change={(changes) => setValues((old) => ({ ...old, ...changes }))}
+          fail={(error) => setOutcome({ error: failure(error) })}
         />
       ))}
       {spec.confirm !== undefined && (
         <Input field={{ label: `Type ${spec.confirm} to confirm` }} value={typed} set={setTyped} />
       )}
       <code class="cmd">{spec.command(values)}</code>
-      {outcome.error && (
-        <p class="hint st critical" role="alert">
-          <span>{outcome.error}</span>
-        </p>
-      )}
-      <div class="acts">
-        <button type="button" class="btn" onClick={close}>
-          Cancel
-        </button>
-        <button type="submit" class={spec.confirm === undefined ? "btn main" : "btn end"} aria-disabled={!isReady}>
-          {spec.label}
-        </button>
-      </div>
+      <footer>
+        {outcome.error && (
+          <p class="hint st critical" role="alert">
+            <span>{outcome.error}</span>
+          </p>
+        )}
+        <div class="acts">
+          <button type="button" class="btn" onClick={close}>
+            Cancel
+          </button>
+          <button type="submit" class={spec.confirm === undefined ? "btn main" : "btn end"} aria-disabled={!isReady}>
+            {spec.label}
+          </button>
+        </div>
+      </footer>
     </form>
   );
 }

@@ -25,6 +25,16 @@ export function TextDiff({ before, after }: { before: string | undefined; after:
 
 const visibleValue = (item: Item | undefined) => (item && !item.hidden ? item.value : undefined);
 
+export function ItemDiff({ before, after }: { before?: Item; after?: Item }) {
+  if (!before?.withheld && !after?.withheld)
+    return <TextDiff before={visibleValue(before)} after={visibleValue(after)} />;
+  return (
+    <pre>
+      <span class="dim">The item is a secret, so its values are not shown.</span>
+    </pre>
+  );
+}
+
 export function changeWord({ before, after }: Diff["items"][number]): string {
   if (!after) return "removed";
   return after.hidden ? "hidden" : before ? "changed" : "added";
@@ -43,13 +53,7 @@ export function ConfigDiff({ diff }: { diff: Diff }) {
                 <span class="dim">{lastWord((change.after ?? change.before)?.format ?? "")}</span>
                 <span class="two">{changeWord(change)}</span>
               </header>
-              {change.before?.withheld || change.after?.withheld ? (
-                <pre>
-                  <span class="dim">The item is a secret, so its values are not shown.</span>
-                </pre>
-              ) : (
-                <TextDiff before={visibleValue(change.before)} after={visibleValue(change.after)} />
-              )}
+              <ItemDiff before={change.before} after={change.after} />
             </Fragment>
           ))}
         </div>

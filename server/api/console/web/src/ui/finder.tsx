@@ -1,4 +1,4 @@
-// "Find or do": the page's actions, the pages, and the services, configurations and keys that begin with a text.
+// "Find or do": the page's actions, the pages, and the services and configurations whose names contain a text.
 import { useState } from "preact/hooks";
 import { listConfigs } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
@@ -32,20 +32,20 @@ function localChoices(): Found[] {
 }
 
 /** A list that is refused or fails is left out, because the user may have the right to read the other list. */
-async function clusterChoices(prefix: string): Promise<Found[]> {
-  if (!prefix) return [];
+async function clusterChoices(search: string): Promise<Found[]> {
+  if (!search) return [];
   const lists = await Promise.allSettled([
-    findServices({ prefix, limit: LIMIT }).then(({ rows }) =>
+    findServices({ search, limit: LIMIT }).then(({ rows }) =>
       rows.map(({ namespace, service }) =>
         link(service, `service in ${namespace}`, href("service", { namespace, service })),
       ),
     ),
-    listConfigs({ prefix, limit: LIMIT }).then(({ configs }) =>
+    listConfigs({ search, limit: LIMIT }).then(({ configs }) =>
       configs.map(({ namespace }) => link(namespace, "configuration", href("config", { namespace }))),
     ),
   ]);
   const found = lists.flatMap((list) => (list.status === "fulfilled" ? list.value : []));
-  return [...found, link(prefix, "keys with this prefix", href("keys", { prefix }))];
+  return [...found, link(search, "keys with this prefix", href("keys", { prefix: search }))];
 }
 
 export function Finder({ onClose }: { onClose: () => void }) {
