@@ -186,7 +186,7 @@ function Graphs({ members, spanMs }: { members: Member[]; spanMs: number }) {
       <Graph
         {...span}
         title="Request latency"
-        unit="p99, the slowest"
+        unit="p99, slowest"
         series={series((each) => each.requestP99Ms)}
         combine={Math.max}
         format={ms}
@@ -223,12 +223,12 @@ function memberColumns(leader: string): Column<Member>[] {
         <State tone={member.problem ? "critical" : "passing"}>{member.problem ? "no answer" : role(member)}</State>
       ),
     },
-    { head: "Address", class: "m two l", width: 220, cell: (member) => member.clientUrls.join(", ") },
-    { head: "Lag", class: "n s", width: 80, cell: known((member) => count(member.lag)) },
+    { head: "Address", class: "m two l", width: 200, cell: (member) => member.clientUrls.join(", ") },
+    { head: "Lag", class: "n s", width: 64, cell: known((member) => count(member.lag)) },
     {
       head: "Data of quota",
       class: "n s",
-      width: 230,
+      width: 216,
       cell: known(({ liveBytes, quotaBytes }) => (
         <>
           {size(liveBytes)} of {size(quotaBytes)}
@@ -236,8 +236,8 @@ function memberColumns(leader: string): Column<Member>[] {
         </>
       )),
     },
-    { head: "On disk", class: "n l", width: 100, cell: known((member) => size(member.diskBytes)) },
-    { head: "Disk free", class: "n s", width: 100, cell: known((member) => size(member.diskFreeBytes)) },
+    { head: "On disk", class: "n l", width: 92, cell: known((member) => size(member.diskBytes)) },
+    { head: "Disk free", class: "n s", width: 92, cell: known((member) => size(member.diskFreeBytes)) },
     { head: "Version", class: "two l", width: 190, cell: known((member) => member.version) },
   ];
 }
