@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <random>
 #include <thread>
 #include <utility>
 
@@ -60,6 +61,10 @@ absl::StatusOr<ClientOptions> ParseOptions(const ClientOptions& options) {
   return parsed;
 }
 
+size_t FirstEndpoint(const ClientOptions& options) {
+  return options.starts_with_first_endpoint ? 0 : std::random_device()() % options.endpoints.size();
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Create(const ClientOptions& options) {
@@ -78,7 +83,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::CreateWithSameLogin(const Client
 
 Client::Client(const ClientOptions& options, Login* shared_login)
     : options_(options),
-      endpoints_(options.endpoints, TlsFilesOf(options)),
+      endpoints_(options.endpoints, TlsFilesOf(options), FirstEndpoint(options)),
       own_login_(TokenSource()),
       login_(shared_login != nullptr ? *shared_login : own_login_) {}
 

@@ -57,6 +57,9 @@ struct ClientOptions {
   std::string password = {};
   // A file with a token, in place of `user` and `password`. It is read again when a member refuses the token.
   std::string token_file = {};
+
+  // By default, the first call goes to a random member, so that many clients spread over the cluster.
+  bool starts_with_first_endpoint = false;
 };
 
 class Client {

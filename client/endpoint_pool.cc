@@ -25,8 +25,10 @@ grpc::ChannelArguments Arguments() {
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1000);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 2000);
   // A member that stands still ends its calls. Servers take a ping every 5 s at most.
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 10'000);
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 8'000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
+  // Newer versions of gRPC limit a ping by this option instead, and its default is a minute.
+  arguments.SetInt("grpc.http2.ping_timeout_ms", 5'000);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // Each client has connections of its own, also beside another one in this process.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -38,9 +40,19 @@ std::string WithoutScheme(const std::string& address) {
   return end == std::string::npos ? address : address.substr(end + 3);
 }
 
+// `target` is HOST:PORT, with an IPv6 address in brackets.
+bool IsLoopbackTarget(const std::string& target) {
+  const std::string host = target.substr(0, target.rfind(':'));
+  const bool is_number = host.find_first_not_of("0123456789.") == std::string::npos;
+  return absl::EqualsIgnoreCase(host, "localhost") || host == "[::1]" ||
+         (is_number && host.starts_with("127."));
+}
+
 std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
                                          const std::shared_ptr<grpc::ChannelCredentials>& tls) {
   grpc::ChannelArguments arguments = Arguments();
+  // A proxy would reach its own loopback address, not this machine's.
+  if (IsLoopbackTarget(target)) arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   if (const std::string name_server = NameServerFor(target); !name_server.empty()) {
     target = absl::StrCat("dns://", name_server, "/", target);
     arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);  // the address may change
@@ -103,7 +115,9 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
   return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
 }
 
-EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files) {
+EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files,
+                           size_t first)
+    : current_(first) {
   std::shared_ptr<grpc::ChannelCredentials> tls;  // It has a thread, so only a pool with TLS makes it.
   for (const std::string& address : addresses) {
     const bool uses_tls = address.starts_with(kTlsScheme);

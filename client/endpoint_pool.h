@@ -75,8 +75,10 @@ class Endpoint {
 
 class EndpointPool {
  public:
-  // At least one address. Those that begin with "https://" use TLS.
-  explicit EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files = {});
+  // At least one address. Those that begin with "https://" use TLS. `first` is the index of the
+  // address that is used first.
+  explicit EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files = {},
+                        size_t first = 0);
 
   size_t size() const { return endpoints_.size(); }
   const Endpoint& current() const { return *endpoints_[current_.load() % endpoints_.size()]; }

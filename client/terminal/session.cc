@@ -40,6 +40,7 @@ absl::StatusOr<std::unique_ptr<Session>> Session::Create(const GlobalOptions& op
   client_options.user = options.user;
   client_options.password = options.password;
   client_options.token_file = options.token_file;
+  client_options.starts_with_first_endpoint = true;
   absl::StatusOr<absl::Duration> timeout = ParseTimeout(options.timeout);
   if (!timeout.ok()) return timeout.status();
   client_options.timeout = *timeout;

@@ -50,6 +50,7 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToSource(Session& session, const 
   ClientOptions options;
   options.endpoints = SplitEndpoints(arguments.endpoints);
   options.timeout = session.client().options().timeout;
+  options.starts_with_first_endpoint = true;
   options.ca_file = arguments.ca_file;
   options.cert_file = arguments.cert_file;
   options.key_file = arguments.key_file;

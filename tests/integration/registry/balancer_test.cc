@@ -96,14 +96,18 @@ class BalancerOnAClusterTest : public ::testing::Test {
     std::unique_ptr<Balancer> balancer;
   };
   Client* NewClient() {
-    auto client = Client::Create({.endpoints = cluster_->endpoints(), .timeout = absl::Seconds(20)});
+    auto client = Client::Create({.endpoints = cluster_->endpoints(),
+                                  .timeout = absl::Seconds(20),
+                                  .starts_with_first_endpoint = true});
     EXPECT_TRUE(client.ok()) << client.status();
     clients_.push_back(*std::move(client));
     return clients_.back().get();
   }
   std::unique_ptr<Program> Begin(absl::Duration patience) {
     auto program = std::make_unique<Program>();
-    auto client = Client::Create({.endpoints = cluster_->endpoints(), .timeout = absl::Seconds(20)});
+    auto client = Client::Create({.endpoints = cluster_->endpoints(),
+                                  .timeout = absl::Seconds(20),
+                                  .starts_with_first_endpoint = true});
     EXPECT_TRUE(client.ok()) << client.status();
     program->client = *std::move(client);
     auto resolver = ServiceResolver::Start(*program->client, {.service = "shop", .snapshot_file = file_});

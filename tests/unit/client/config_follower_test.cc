@@ -47,8 +47,9 @@ class ConfigFollowerTest : public ::testing::Test {
  protected:
   ConfigFollowerTest() {
     second_.Share(first_);
-    auto client =
-        Client::Create({.endpoints = {first_.address(), second_.address()}, .timeout = absl::Seconds(20)});
+    auto client = Client::Create({.endpoints = {first_.address(), second_.address()},
+                                  .timeout = absl::Seconds(20),
+                                  .starts_with_first_endpoint = true});
     EXPECT_TRUE(client.ok());
     client_ = *std::move(client);
     std::remove(file_.c_str());

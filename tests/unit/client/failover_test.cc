@@ -9,6 +9,7 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -48,6 +49,7 @@ class FailoverTest : public ::testing::Test {
   std::unique_ptr<Client> Connect(absl::Duration timeout = absl::Seconds(20)) {
     ClientOptions options;
     options.endpoints = {first_.address(), second_.address()};
+    options.starts_with_first_endpoint = true;
     options.timeout = timeout;
     auto client = Client::Create(options);
     EXPECT_TRUE(client.ok()) << client.status().ToString();
@@ -161,6 +163,7 @@ TEST_F(FailoverTest, WithoutAConnectionTheErrorSaysWhyForEachMember) {
   ClientOptions options;
   // Names in .onion are looked up nowhere (RFC 7686).
   options.endpoints = {first_.address(), "cairn.onion"};
+  options.starts_with_first_endpoint = true;
   options.timeout = absl::Hours(1);  // longer than this test may take
   options.insistent = false;
   const auto client = *Client::Create(options);
@@ -297,10 +300,20 @@ TEST_F(FailoverTest, AWatchOfCompactedHistoryEndsAndSaysFromWhereThereIsAny) {
   EXPECT_EQ(watcher.compact_revision(), 90);
 }
 
+TEST_F(FailoverTest, ClientsStartWithARandomMember) {
+  std::set<std::string> used;
+  for (int i = 0; i < 64; ++i) {
+    const auto client = *Client::Create({.endpoints = {first_.address(), second_.address()}});
+    used.insert(client->endpoints().current().address());
+  }
+  EXPECT_EQ(used.size(), 2u);
+}
+
 TEST_F(FailoverTest, AWatchThatHasToWaitSaysWhyOnce) {
   std::vector<std::string> told;
   ClientOptions options;
   options.endpoints = {first_.address(), second_.address()};
+  options.starts_with_first_endpoint = true;
   options.on_trouble = [&](const absl::Status& why) { told.emplace_back(why.message()); };
   int refusals = 0;
   second_.on_watch = [&](const auto&, FakeMember::WatchStream* stream) {

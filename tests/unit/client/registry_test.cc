@@ -48,8 +48,9 @@ class RegistryTest : public ::testing::Test {
  protected:
   RegistryTest() {
     second_.Share(first_);
-    auto client =
-        Client::Create({.endpoints = {first_.address(), second_.address()}, .timeout = absl::Seconds(20)});
+    auto client = Client::Create({.endpoints = {first_.address(), second_.address()},
+                                  .timeout = absl::Seconds(20),
+                                  .starts_with_first_endpoint = true});
     EXPECT_TRUE(client.ok());
     client_ = *std::move(client);
     registry_ = std::make_unique<RegistryClient>(*client_);
