@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -11,52 +10,19 @@ import logins
 import pytest
 import syncs
 from google.protobuf import descriptor_pb2
-from harness import Cluster, build_go, wait_until
+from harness import Cluster, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import AuthCluster, grant, metric_total, password_of, revoke
-from harness.cache import cached_folder, key_of
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth
+from projects import ENVIRONMENT, GO_LIBRARY, go_project, run
 
-LIBRARY = SOURCE_ROOT / "client" / "go"
-CONSUMER = SOURCE_ROOT / "tests" / "libraries" / "go"
-EXAMPLE = SOURCE_ROOT / "client" / "examples" / "go"
 PATIENCE = 60
 NANOSECONDS = 10**9
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(("CAIRN_", "ETCDCTL_"))}
-ENVIRONMENT["GOTOOLCHAIN"] = "local"
-
-
-def run(command, variables=None, **options):
-    environment = ENVIRONMENT | (variables or {})
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, **options)
-    assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
-    return done.stdout
-
-
-def readme_block(language):
-    return re.search(rf"```{language}\n(.*?)```", (LIBRARY / "README.md").read_text(), re.DOTALL)[1]
-
-
-def build_project(folder):
-    shutil.copytree(CONSUMER, folder, dirs_exist_ok=True)
-    shutil.copytree(LIBRARY, folder / "third_party" / "cairn")
-    shutil.copytree(EXAMPLE, folder / "example", ignore=shutil.ignore_patterns("go.*"))
-    (folder / "readme").mkdir()
-    (folder / "readme" / "main.go").write_text(readme_block("go"))
-    run(["sh", "-ec", readme_block("sh")], cwd=folder)
-    with pytest.MonkeyPatch.context() as patch:
-        # Debug tables slow the linker down. The cache may be inside some other repository.
-        patch.setenv("GOFLAGS", f"{os.environ.get('GOFLAGS', '')} -ldflags=-w -buildvcs=false")
-        for program in ("driver", "readme"):
-            build_go(folder, f"{folder}/bin/", f"./{program}")
 
 
 @pytest.fixture(scope="module")
 def project():
-    """A user's module outside the checkout, with the library installed as the README says."""
-    recipe = [SOURCE_ROOT / "tests/libraries/test_go.py", SOURCE_ROOT / "tests/harness/program.py"]
-    key = key_of([CONSUMER, LIBRARY, EXAMPLE, *recipe], ["go", "env", "GOVERSION", "GOARCH", "GOFLAGS", "CGO_ENABLED"])
-    return cached_folder("go", key, build_project)
+    return go_project()
 
 
 class Refused(Exception):
@@ -187,9 +153,11 @@ def secure(server):
 def test_the_generated_code_matches_the_proto_file(name, tmp_path):
     run(["protoc", "-I", SOURCE_ROOT, f"--descriptor_set_out={tmp_path}/set", f"proto/cairn/v1/{name}.proto"])
     [wanted] = descriptor_pb2.FileDescriptorSet.FromString((tmp_path / "set").read_bytes()).file
-    literal = re.search(r"_rawDesc = \[\]byte\{(.*?)\}", (LIBRARY / f"api/v1/{name}.pb.go").read_text(), re.DOTALL)[1]
+    literal = re.search(r"_rawDesc = \[\]byte\{(.*?)\}", (GO_LIBRARY / f"api/v1/{name}.pb.go").read_text(), re.DOTALL)[
+        1
+    ]
     embedded = descriptor_pb2.FileDescriptorProto.FromString(bytes.fromhex(re.sub("0x|,", "", literal)))
-    stubs = re.findall(r'_FullMethodName += "(.*)"', (LIBRARY / f"api/v1/{name}_grpc.pb.go").read_text())
+    stubs = re.findall(r'_FullMethodName += "(.*)"', (GO_LIBRARY / f"api/v1/{name}_grpc.pb.go").read_text())
     methods = [f"/cairn.v1.{service.name}/{method.name}" for service in wanted.service for method in service.method]
     assert (embedded, stubs) == (wanted, methods), "run client/go/generate.sh"
 
@@ -197,12 +165,6 @@ def test_the_generated_code_matches_the_proto_file(name, tmp_path):
 def test_gofmt_and_go_vet_find_nothing(project):
     assert run(["gofmt", "-l", project]) == ""
     run(["nice", "go", "vet", "-mod=readonly", "./...", "cairn.dev/..."], cwd=project)
-
-
-def test_the_program_of_the_readme_runs(project, plain, operate, start):
-    operate(plain, "config", "set", "acme/prod/web", "greeting", "hello")
-    assert run([project / "bin" / "readme"], variables_of(plain), timeout=PATIENCE) == "hello 10.0.0.7:8080\n"
-    assert start(variables_of(plain)).discover("web", withUnhealthy=True) == {}
 
 
 def test_etcds_client_works_in_the_same_program(plain, operate, start):
@@ -314,6 +276,25 @@ def test_the_resolver_follows_the_instances(plain, start):
             go("call", name=target)
 
 
+def test_the_resolver_keeps_the_service_config_of_the_application(plain, start):
+    go = start(variables_of(plain))
+    retries = {"maxAttempts": 4, "initialBackoff": "0.001s", "maxBackoff": "0.001s", "backoffMultiplier": 1}
+    methods = [{"name": [{}], "retryPolicy": {**retries, "retryableStatusCodes": ["UNAVAILABLE"]}}]
+    go.register("flaky", "a", go("serve", name="a", failures=3))
+    with pytest.raises(Refused, match="not yet"):
+        go("call", name="cairn:///flaky")
+    assert go("call", name="cairn:///flaky", serviceConfig=json.dumps({"methodConfig": methods})) == {"a": 20}
+
+    for name in "ab":
+        go.register("both", name, go("serve", name=name))
+    first_only = json.dumps({"loadBalancingConfig": [{"pick_first": {}}]})
+    assert list(go("call", name="cairn:///both", serviceConfig=first_only).values()) == [20]
+    with_retries = {"name": "cairn:///both", "serviceConfig": json.dumps({"methodConfig": methods})}
+    wait_until(lambda: go("call", **with_retries) == {"a": 10, "b": 10}, PATIENCE, "round robin")
+    with pytest.raises(Refused, match="service config is not valid"):
+        go("call", name="cairn:///both", serviceConfig="[")
+
+
 def test_local_copies_serve_while_the_cluster_is_away(server, operate, start, tmp_path):
     config = {"namespace": "acme/prod/shop", "id": "me"}
     copy = {"Values": {"color": "blue"}, "Release": 1, "Cached": True}
@@ -389,7 +370,7 @@ def test_everything_survives_the_loss_of_members_and_tokens(secure, operate, sta
         go.wait_for_calls("cairn:///web", {"me": 10, member.name: 10})
         go("deregister", name=member.name)
         secure.start()
-    go.wait_for_problem(f"{secure.endpoints[0]} does not answer")
+    go.wait_for_problem(f"{secure.endpoints[-1]} does not answer")
     assert go("seen", name=namespace)["Value"]["Release"] == 1
     assert go.discover("web")["me"]["generation"] == generation
 
@@ -436,14 +417,14 @@ def test_a_service_needs_only_its_own_rights_and_learns_which_one_is_missing(gua
     with pytest.raises(Refused, match="needs config read.*other"):
         go("follow", config={"namespace": "acme/prod/other"})
 
-    # A lost right ends a watch, but neither a registration nor the resolver.
+    # A lost right ends neither a watch, nor a registration, nor the resolver.
     revoke(guarded.root, name, "service write", "default", name)
-    wait_until(lambda: "needs service read" in go("seen", name=name)["Error"], PATIENCE, "the end of the watch")
-    go.wait_for_problem(f"the watch of service {name} has ended: .*needs service read")
+    go.wait_for_problem(f"the watch of service {name} is refused, and keeps trying: .*needs service read")
     go.wait_for_problem(f"cannot renew instance a of {name}: .*needs service write")
     grant(guarded.root, name, "service write", "default", name)
     go.register(name, "b", go("serve", name="b"))
     go.wait_for_calls(f"cairn:///{name}", {"a": 10, "b": 10})
+    go.wait_for_ids(name, ["a", "b"])
     go("close")
 
 

@@ -2,11 +2,8 @@
 
 import json
 import os
-import pathlib
 import re
-import shutil
 import subprocess
-import types
 
 import logins
 import pytest
@@ -14,31 +11,14 @@ import syncs
 from harness import Cluster, Conversation, node, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import password_of
-from harness.cache import cached_folder, key_of
 from harness.cluster import free_port
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth, pair_files
-
-PROGRAMS = [
-    *sorted(pathlib.Path(__file__).with_name("node").iterdir()),
-    SOURCE_ROOT / "client/examples/node/service.js",
-]
-
-
-def build_project(directory):
-    library = node.install_library(directory)
-    for program in PROGRAMS:
-        shutil.copy(program, directory)
-        shutil.copy(program, library)  # Biome checks this copy.
-    node.compile_strictly(library, directory, *(program.name for program in PROGRAMS))
+from projects import node_project
 
 
 @pytest.fixture(scope="module")
 def project():
-    """A user's project. Compiling its programs checks them and the installed type declarations."""
-    sources = [SOURCE_ROOT / name for name in (*node.SOURCES, "tests/harness/node.py", "tests/libraries/test_node.py")]
-    key = key_of([*sources, *PROGRAMS], ["node", "--print", "process.version + process.arch"], ["npm", "--version"])
-    directory = cached_folder("node", key, build_project)
-    return types.SimpleNamespace(directory=directory, library=directory / node.LIBRARY)
+    return node_project()
 
 
 @pytest.fixture(scope="module")
@@ -76,27 +56,6 @@ def test_commonjs_and_esm_share_one_copy_of_the_library(project):
         "import('cairn-client').then((esm) => console.log(esm.Cairn === require('cairn-client').Cairn, esm.Cairn.name))"
     )
     assert node.run(["node", "-e", code], project.directory) == "true Cairn\n"
-
-
-def test_the_program_of_the_readme(project, single, cli, tmp_path):
-    code = re.search(r"```js\n(.*?)```", (SOURCE_ROOT / "client/node/README.md").read_text(), re.DOTALL)[1]
-    assert len(code.splitlines()) <= 10
-    (tmp_path / "readme.mjs").write_text(code)
-    (tmp_path / "node_modules").symlink_to(project.directory / "node_modules")
-    variables, output = environment(single), tmp_path / "output"
-    node.run([cli, "--timeout=60s", "config", "set", "acme/prod/web", "greeting", "hello"], tmp_path, env=variables)
-    with output.open("w") as file:
-        program = subprocess.Popen(["node", tmp_path / "readme.mjs"], stdout=file, env=variables)
-    try:
-        wait_until(lambda: "instances" in output.read_text() or program.poll() is not None, 60, "the first list")
-        assert output.read_text() == "greeting: hello\ncalling 10.0.0.7:8080\n1 instances\n"
-        program.terminate()
-        assert program.wait(60) == 0
-    finally:
-        program.kill()
-        program.wait()
-    listed = node.run([cli, "--timeout=60s", "-o", "json", "service", "list"], tmp_path, env=variables)
-    assert '"web"' not in listed
 
 
 def test_registrations_picks_configurations_and_bad_input(scenario, single):

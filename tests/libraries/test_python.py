@@ -10,7 +10,6 @@ import json
 import os
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import threading
@@ -25,6 +24,7 @@ from harness.api import SOURCE_ROOT
 from harness.auth import AuthCluster, change, fixed_token, grant, metric_total, password_of, revoke
 from harness.cluster import free_port
 from harness.tls import ROOT_PASSWORD, Authority, TlsCluster, enable_auth
+from projects import make_repository, make_venv, pip
 
 PACKAGE = SOURCE_ROOT / "client" / "python"
 sys.path.insert(0, str(PACKAGE / "src"))
@@ -271,7 +271,8 @@ def test_everything_survives_the_loss_of_each_member(cluster, client, operator):
     assert (beating.error, service.error, follower.error) == (None, None, None)
 
 
-def test_a_member_that_hangs_is_left(cluster):
+def test_a_member_that_hangs_is_left(cluster, monkeypatch):
+    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
     cluster.lead_from(1)
     cluster.members[0].pause()
     try:
@@ -374,7 +375,8 @@ def test_a_rollout_selects_by_label(client, operator):
     assert (canary.current["workers"], other.current["workers"]) == ("2", "1")
 
 
-def test_asyncio_survives_the_loss_of_a_member_and_cleans_up_after_cancellation(cluster, client, operator):
+def test_asyncio_survives_the_loss_of_a_member_and_cleans_up_after_cancellation(cluster, client, operator, monkeypatch):
+    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
     namespace = "acme/test/asyncio"
     operator.publish(namespace, "workers", "1")
 
@@ -540,29 +542,12 @@ def test_an_etcd_client_works_in_the_same_process(cluster, client):
 @pytest.fixture(scope="module")
 def repository(tmp_path_factory):
     """A git repository that has only the package's working files."""
-    folder = tmp_path_factory.mktemp("repository")
-    listed = run("git", "ls-files", "--cached", "--others", "--exclude-standard", "client/python", cwd=SOURCE_ROOT)
-    for name in listed.splitlines():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(SOURCE_ROOT / name, folder / name)
-    git = ["git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@example.com"]
-    run(*git, "init")
-    run(*git, "add", ".")
-    run(*git, "commit", "--no-gpg-sign", "-m", "test")
-    return folder
+    return make_repository(tmp_path_factory.mktemp("repository"), "client/python")
 
 
 @pytest.fixture(scope="module")
 def python(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("venv")
-    run(sys.executable, "-m", "venv", folder)
-    return folder / "bin" / "python"
-
-
-def pip(python, *arguments, **options):
-    # Without bytecode files, each step of a build would compile the build tools again.
-    variables = {**os.environ, "PYTHONDONTWRITEBYTECODE": "", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}
-    run(python, "-m", "pip", *arguments, env=variables, **options)
+    return make_venv(tmp_path_factory.mktemp("venv"))
 
 
 def install(python, *what):
@@ -575,14 +560,12 @@ def install(python, *what):
 
 @contextlib.contextmanager
 def program_of_the_page(number, python, folder, **variables):
-    """Runs a program of the README, and yields a function that waits for a line. Ctrl-C ends the program."""
+    """Runs a program of the README, and yields a function that waits for a line. SIGTERM ends the program."""
     source = re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.DOTALL)[number]
     output = folder / "output"
     with output.open("w") as file:
-        # A shell makes its background jobs ignore SIGINT. `preexec_fn` cannot undo that, because it forks Python, and
-        # the child can hang in gRPC's fork handlers.
         process = subprocess.Popen(
-            ["env", "--default-signal=INT", python, "-I", "-u", "-c", source],
+            [python, "-I", "-u", "-c", source],
             cwd=folder,
             env={**os.environ, **{f"CAIRN_{name.upper()}": str(value) for name, value in variables.items()}},
             stdout=file,
@@ -590,8 +573,8 @@ def program_of_the_page(number, python, folder, **variables):
         )
     try:
         yield lambda line: wait_until(lambda: line in output.read_text().splitlines(), WAIT, f"the line {line!r}")
-        process.send_signal(signal.SIGINT)
-        assert process.wait(WAIT) == -signal.SIGINT
+        process.terminate()
+        assert process.wait(WAIT) == 0
     finally:
         process.kill()
         process.wait()
@@ -625,4 +608,6 @@ def test_a_git_url_runs_the_asyncio_program(python, repository, cluster, operato
         operator.publish("acme/prod/web", "workers", "many")
         operator.wait_for_report("acme/prod/web", 2, "rejected", NOT_A_NUMBER)
         operator.publish("acme/prod/web", "workers", "8")
-        wait_for("running on release 3")
+        wait_for("workers: 8")
+        assert [each["id"] for each in operator("service", "discover", "worker")["instances"]] == ["worker-1"]
+    assert "worker" not in [each["service"] for each in operator("service", "list")["services"]]

@@ -30,6 +30,9 @@ func apply(config *cairn.Config) error {
 	}
 	var items []string
 	for key, value := range config.Values {
+		if config.IsSecret(key) {
+			value = "(secret)"
+		}
 		items = append(items, key+"="+value)
 	}
 	sort.Strings(items)

@@ -4,15 +4,15 @@ const { Cairn } = require("cairn-client");
 const USAGE = "usage: node service.js MEMBER[,MEMBER…] SERVICE ID ADDRESS:PORT [TENANT/ENVIRONMENT/APPLICATION]";
 const LEVELS = ["debug", "info", "warn", "error"];
 
-/** @param {import("cairn-client").Config} config */
-function apply({ items, release }) {
+/** @param {import("cairn-client").TypedConfig} config */
+function apply({ items, release, secretKeys }) {
   const { level = "info" } = items;
   if (!LEVELS.includes(level)) {
     const reason = `level ${level} is none of ${LEVELS.join(", ")}`;
     console.log(`rejected release ${release}: ${reason}`);
     throw new Error(reason);
   }
-  const pairs = Object.entries(items).map(([key, value]) => `${key}=${value}`);
+  const pairs = Object.entries(items).map(([key, value]) => `${key}=${secretKeys.includes(key) ? "(secret)" : value}`);
   console.log(`applied release ${release}: ${pairs.sort().join(" ")}`);
 }
 

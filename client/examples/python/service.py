@@ -19,7 +19,8 @@ def apply(config: cairn.Config) -> None:
     level = config.get("level", "info")
     if level not in LEVELS:
         raise ValueError(f"level {level} is none of {', '.join(LEVELS)}")
-    logging.info("applied release %d: %s", config.release, " ".join(f"{key}={config[key]}" for key in config))
+    pairs = (f"{key}={'(secret)' if key in config.secret_keys else config[key]}" for key in config)
+    logging.info("applied release %d: %s", config.release, " ".join(pairs))
 
 
 def show_changes(service: cairn.Service) -> None:

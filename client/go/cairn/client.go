@@ -8,6 +8,7 @@ package cairn
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log"
 	"math"
 	"strings"
@@ -33,18 +34,22 @@ const (
 
 // Client is a connection to a cluster.
 type Client struct {
-	options       Options
-	login         login
-	members       []*member
-	current       atomic.Int32    // index of the member that gets the next call
-	registrations sync.Map        // the keys are the open *Registration values
-	verdicts      sync.Map        // maps a *Watch to the channel of expectVerdict
-	life          context.Context // ends with Close
-	end           context.CancelFunc
+	options             Options
+	login               login
+	members             []*member
+	service             atomic.Pointer[string] // the first service that the client has registered
+	hasNamedCertificate atomic.Bool
+	hasHadAnswer        atomic.Bool
+	current             atomic.Int32    // index of the member that gets the next call
+	registrations       sync.Map        // the keys are the open *Registration values
+	verdicts            sync.Map        // maps a *Watch to the channel of expectVerdict
+	life                context.Context // ends with Close
+	end                 context.CancelFunc
 }
 
 type member struct {
 	address string
+	usesTLS bool
 	conn    *grpc.ClientConn
 	failing atomic.Bool // keeps an outage from being reported on every attempt
 }
@@ -72,8 +77,16 @@ func New(options Options) (*Client, error) {
 			return nil, err
 		}
 	}
+	// Many clients with the same list must not all use one member.
+	c.current.Store(int32(random() % uint64(len(c.members))))
 	return c, nil
 }
+
+// random uses the seed of a new Hash. Before Go 1.20, math/rand gives every process the same numbers.
+func random() uint64 { return new(maphash.Hash).Sum64() }
+
+// String keeps the login out of logs.
+func (c *Client) String() string { return "cairn.Client" + fmt.Sprint(c.options.Endpoints) }
 
 func (c *Client) addMember(endpoint string) error {
 	address, useTLS, err := c.options.parseEndpoint(endpoint)
@@ -90,13 +103,14 @@ func (c *Client) addMember(endpoint string) error {
 	conn, err := grpc.Dial("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
+		// grpc-go pings every 10 seconds at most. A frozen member must be left within 15 seconds.
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 2, Jitter: 0.2, MaxDelay: longestPause},
 			MinConnectTimeout: c.options.Timeout,
 		}))
 	if err == nil {
-		c.members = append(c.members, &member{address: address, conn: conn})
+		c.members = append(c.members, &member{address: address, usesTLS: useTLS, conn: conn})
 	}
 	return err
 }
@@ -149,6 +163,7 @@ func (c *Client) call(ctx context.Context, send request) error {
 		err := c.callMember(ctx, m, send)
 		switch {
 		case err == nil:
+			c.hasHadAnswer.Store(true)
 			return nil
 		case c.life.Err() != nil:
 			return ErrClosed
@@ -159,8 +174,11 @@ func (c *Client) call(ctx context.Context, send request) error {
 		case !isMemberFault(err):
 			return err
 		}
-		lastFault = fmt.Errorf("%s does not answer: %s", m.address, status.Convert(err).Message())
-		if !m.failing.Swap(true) {
+		reason := c.explain(m, err)
+		lastFault = fmt.Errorf("%s does not answer: %s", m.address, reason)
+		// The missing certificate is news also for a member that was down before.
+		isNews := strings.HasPrefix(reason, needsCertificate) && !c.hasNamedCertificate.Swap(true)
+		if !m.failing.Swap(true) || isNews {
 			c.options.OnError(lastFault)
 		}
 		c.current.CompareAndSwap(index, (index+1)%int32(len(c.members)))
@@ -171,6 +189,15 @@ func (c *Client) call(ctx context.Context, send request) error {
 			pause = backOff(ctx, pause)
 		}
 	}
+}
+
+// explain returns the reason of a member's fault.
+func (c *Client) explain(m *member, err error) string {
+	text := status.Convert(err).Message()
+	if m.usesTLS && c.options.CertFile == "" && !c.hasHadAnswer.Load() && hungUp.MatchString(text) {
+		return needsCertificate + " (" + text + ")"
+	}
+	return text
 }
 
 // callMember sends a request with the token, and again with a new token if the member refuses the old one.

@@ -3,6 +3,7 @@ package cairn
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"sync"
 
 	api "cairn.dev/api/v1"
@@ -23,13 +24,6 @@ type ConfigOptions struct {
 	Apply func(*Config) error
 }
 
-// Config is a namespace's items, with the inherited ones. Goroutines share it, so do not change it.
-type Config struct {
-	Values  map[string]string
-	Release uint64 // 0 if the namespace has no release
-	Cached  bool   // the configuration is the local copy
-}
-
 // FollowConfig follows a configuration, and reports whether Apply accepted each release. It returns when Apply has
 // accepted a configuration. If Apply rejects the first release, it gets the local copy. If that fails too,
 // FollowConfig returns the rejection.
@@ -40,9 +34,8 @@ func (c *Client) FollowConfig(ctx context.Context, options ConfigOptions) (*Watc
 		copy:   c.localCopy("config", options.Namespace),
 		apply:  options.Apply,
 		request: &api.WatchConfigRequest{
-			Namespace:  options.Namespace,
-			Client:     &api.ConfigClientIdentity{Id: options.ID, Labels: options.Labels, Zone: options.Zone},
-			ClientName: programName(),
+			Namespace: options.Namespace,
+			Client:    &api.ConfigClientIdentity{Id: options.ID, Labels: options.Labels, Zone: options.Zone},
 		},
 		stopReport: func() {},
 	}
@@ -62,19 +55,33 @@ type configSource struct {
 
 	request    *api.WatchConfigRequest
 	items      map[string]*api.ConfigItem // as last received, even if rejected
+	received   *Config                    // made of items
 	verdict    *api.ReportConfigRequest   // about items
 	stopReport context.CancelFunc
 }
 
-func (s *configSource) open(ctx context.Context, m *member) (func() error, error) {
+func (s *configSource) open(ctx context.Context, m *member, clientName string) (func(func()) error, error) {
+	// With AfterVersion, a member would stay silent until the next change, and not show that it serves the watch.
+	s.request.ClientName = clientName
 	stream, err := api.NewConfigClient(m.conn).WatchConfig(ctx, s.request)
-	if err == nil && s.verdict != nil {
-		s.startReport(ctx, m) // The member that serves a watch counts its report.
-	}
-	return func() error {
+	return func(arrived func()) error {
 		change, err := s.receive(stream)
-		if err != nil || change == nil {
+		if err != nil {
 			return err
+		}
+		if arrived(); change == nil {
+			return nil
+		}
+		before := s.received
+		s.received = configOf(change)
+		// A restored cluster can use a version again for other items.
+		if before != nil && s.verdict.Version == change.Version && reflect.DeepEqual(before, s.received) {
+			s.startReport(ctx, m) // The member that serves a watch counts its report.
+			return nil
+		}
+		if change.Release == 0 && (before == nil || before.Release != 0) {
+			s.client.options.OnError(fmt.Errorf(
+				"configuration %s does not exist: check its name, or publish a release", s.request.Namespace))
 		}
 		settle := s.client.expectVerdict(s.watch)
 		rejection := s.judge(change)
@@ -93,7 +100,7 @@ func (s *configSource) open(ctx context.Context, m *member) (func() error, error
 		}
 		// The program will probably exit, and a rollout's guard needs the report first.
 		s.client.awaitVerdict(ctx, s.watch)
-		return rejectedError{change.Release, rejection}
+		return rejection
 	}, err
 }
 
@@ -134,7 +141,6 @@ func (s *configSource) receive(stream api.Config_WatchConfigClient) (*api.GetCon
 	} else if last.Version == "" {
 		return nil, nil
 	}
-	s.request.AfterVersion = last.Version
 	for _, part := range parts {
 		for _, key := range part.Removed {
 			delete(s.items, key)
@@ -150,7 +156,7 @@ func (s *configSource) receive(stream api.Config_WatchConfigClient) (*api.GetCon
 	return whole, nil
 }
 
-// judge passes a configuration to Apply, records the verdict and returns Apply's result.
+// judge passes a configuration to Apply, records the verdict and returns the rejection, if any.
 func (s *configSource) judge(whole *api.GetConfigResponse) error {
 	s.applying.Lock()
 	defer s.applying.Unlock()
@@ -159,8 +165,9 @@ func (s *configSource) judge(whole *api.GetConfigResponse) error {
 	}
 	config := configOf(whole)
 	if err := s.apply(config); err != nil {
-		s.verdict.Rejected, s.verdict.Reason = true, plainText(err.Error(), maxNoteBytes)
-		return err
+		text := config.withoutSecrets(err.Error())
+		s.verdict.Rejected, s.verdict.Reason = true, plainText(text, maxNoteBytes)
+		return rejectedError{whole.Release, err, text}
 	}
 	s.copy.save(whole)
 	s.watch.set(config)
@@ -210,7 +217,8 @@ func (s *configSource) useLocalCopy() {
 	config := configOf(&saved)
 	config.Cached = true
 	if err := s.apply(config); err != nil {
-		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, err))
+		rejection := rejectedError{config.Release, err, config.withoutSecrets(err.Error())}
+		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, rejection))
 		return
 	}
 	s.watch.set(config)
@@ -220,6 +228,12 @@ func configOf(whole *api.GetConfigResponse) *Config {
 	config := &Config{Values: make(map[string]string, len(whole.Items)), Release: whole.Release}
 	for _, item := range whole.Items {
 		config.Values[item.Key] = item.Value
+		if item.GetSecret() {
+			if config.secrets == nil {
+				config.secrets = map[string]bool{}
+			}
+			config.secrets[item.Key] = true
+		}
 	}
 	return config
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -34,14 +35,20 @@ const (
 // textBadRequest comes from gRPC itself, for a name that is not UTF-8.
 const textBadRequest = "grpc: error while marshaling"
 
+const needsCertificate = "it probably needs a client certificate: set CAIRN_CERT and CAIRN_KEY"
+
+// In TLS 1.3, a client ends its handshake before the member misses the certificate. The alert is then often lost.
+var hungUp = regexp.MustCompile(`certificate required|bad certificate|reset by peer|broken pipe|EOF|preface`)
+
 // rejectedError wraps the result of ConfigOptions.Apply.
 type rejectedError struct {
 	release uint64
 	reason  error
+	text    string // the reason without secrets
 }
 
 func (e rejectedError) Error() string {
-	return fmt.Sprintf("cairn: release %d was rejected: %v", e.release, e.reason)
+	return fmt.Sprintf("cairn: release %d was rejected: %s", e.release, e.text)
 }
 
 func (e rejectedError) Unwrap() error { return e.reason }

@@ -12,7 +12,22 @@ type (
 	Instance = api.Instance
 	// Port is a port of an instance.
 	Port = api.Port
+	// Check is a health check that the members run. Add it to Instance.Checks. It uses the first port unless you set Port.
+	Check = api.Check
 )
+
+// HTTPCheck returns a check that expects a status from 200 to 299.
+func HTTPCheck(id, path string) *Check {
+	return &Check{Id: id, Kind: &api.Check_Http{Http: &api.HttpCheck{Path: path}}}
+}
+
+// TCPCheck returns a check that opens a connection.
+func TCPCheck(id string) *Check { return &Check{Id: id, Kind: &api.Check_Tcp{Tcp: &api.TcpCheck{}}} }
+
+// GRPCCheck returns a check that calls grpc.health.v1. An empty service means the whole server.
+func GRPCCheck(id, service string) *Check {
+	return &Check{Id: id, Kind: &api.Check_Grpc{Grpc: &api.GrpcCheck{Service: service}}}
+}
 
 // An instance can report these states. Passing and Warning are healthy.
 const (
@@ -60,4 +75,32 @@ func preferred(instances []*Instance, isWanted func(*Instance) bool) []*Instance
 		}
 	}
 	return best
+}
+
+// zoneHeadroom is the multiple of its usual load that a zone is trusted to carry.
+const zoneHeadroom = 1.4
+
+// preferZone returns the candidates in the zone, or the others for the share of picks that the zone cannot carry.
+func preferZone(candidates, all []*Instance, zone string) []*Instance {
+	var inside, outside []*Instance
+	var usable, whole int64
+	for _, instance := range candidates {
+		if instance.Zone == zone {
+			inside, usable = append(inside, instance), usable+weightOf(instance)
+		} else {
+			outside = append(outside, instance)
+		}
+	}
+	if len(inside) == 0 || len(outside) == 0 {
+		return candidates
+	}
+	for _, instance := range all {
+		if instance.Zone == zone && instance.Priority == inside[0].Priority {
+			whole += weightOf(instance)
+		}
+	}
+	if chance := float64(random()>>11) / (1 << 53); chance*float64(whole) <= float64(usable)*zoneHeadroom {
+		return inside
+	}
+	return outside
 }

@@ -29,14 +29,16 @@ type Options struct {
 	// TokenFile holds a token. The client reads the file again when a member refuses the token.
 	TokenFile string
 
+	// ClientName is what operators see beside each watch. The default is the first service that the client
+	// registers, or else the program's name.
+	ClientName string
 	// CacheDir is the folder for local copies of services and configurations. Empty means no copies.
 	// Give each program and cluster its own folder.
 	CacheDir string
 	// Timeout limits one attempt at one member. It is also how long a new watch waits for the cluster
 	// before it uses the local copy. The default is 5 seconds.
 	Timeout time.Duration
-	// OnError receives the problems that the client works around, such as a lost member,
-	// and the refusal that ends a watch.
+	// OnError receives the problems that the client works around, such as a lost member or a lost right.
 	// Several goroutines may call it at once. The default writes to the standard logger.
 	OnError func(error)
 }
@@ -59,6 +61,17 @@ func OptionsFromEnv() Options {
 		options.User, options.Password, _ = strings.Cut(options.User, ":")
 	}
 	return options
+}
+
+// Format keeps the password and the token out of logs.
+func (o Options) Format(state fmt.State, _ rune) {
+	type plain Options
+	for _, secret := range []*string{&o.Password, &o.Token} {
+		if *secret != "" {
+			*secret = mask
+		}
+	}
+	fmt.Fprintf(state, "%+v", plain(o))
 }
 
 func (o *Options) check() error {

@@ -17,16 +17,20 @@ const defaultTTLSeconds = 10
 
 // Registration keeps one instance registered.
 type Registration struct {
-	client  *Client
-	health  atomic.Pointer[health]
-	changed chan struct{} // asks for a heartbeat now
-	stop    context.CancelFunc
-	stopped chan struct{}
+	client     *Client
+	health     atomic.Pointer[health]
+	drainNote  atomic.Pointer[string] // nil until the program asks for a drain
+	changed    chan struct{}          // asks for a heartbeat now
+	registered chan struct{}          // is closed with the first registration
+	drained    chan struct{}          // is closed with the first drain
+	stop       context.CancelFunc
+	stopped    chan struct{}
 
 	// The goroutine of keep owns these fields until it closes stopped.
-	instance *Instance
-	id       *api.InstanceId
-	interval time.Duration
+	instance          *Instance
+	id                *api.InstanceId // nil until the instance is registered
+	interval          time.Duration
+	drainedGeneration int64
 }
 
 type health struct {
@@ -36,23 +40,36 @@ type health struct {
 
 // Register registers an instance and sends its heartbeats. If the registry loses the instance, the client
 // registers it again. A TtlS of 0 means 10 seconds.
+//
+// During an outage, Register returns after twice Options.Timeout, and the registration goes on in the background.
+// If ctx ends earlier, Register fails.
 func (c *Client) Register(ctx context.Context, instance *Instance) (*Registration, error) {
 	if instance == nil {
 		return nil, errors.New("cairn: the instance is nil")
 	}
 	r := &Registration{
-		client:   c,
-		changed:  make(chan struct{}, 1),
-		stopped:  make(chan struct{}),
-		instance: proto.Clone(instance).(*Instance),
+		client:     c,
+		changed:    make(chan struct{}, 1),
+		stopped:    make(chan struct{}),
+		registered: make(chan struct{}),
+		drained:    make(chan struct{}),
+		interval:   longestPause,
+		instance:   proto.Clone(instance).(*Instance),
 	}
 	if instance.TtlS == 0 {
 		r.instance.TtlS = defaultTTLSeconds
 	}
 	r.health.Store(&health{state: instance.State})
-	if err := r.register(ctx); err != nil {
-		return nil, err
+	patience, cancel := context.WithTimeout(ctx, 2*c.options.Timeout)
+	defer cancel()
+	if err := r.register(patience); err != nil {
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return nil, err
+		}
+		r.sendSoon()
 	}
+	service := r.instance.Service
+	c.service.CompareAndSwap(nil, &service)
 	life, stop := context.WithCancel(c.life)
 	r.stop = stop
 	c.registrations.Store(r, nil)
@@ -66,18 +83,41 @@ func (r *Registration) SetState(state api.InstanceState, note string) error {
 		return errors.New("cairn: the state must be Starting, Passing, Warning or Critical")
 	}
 	r.health.Store(&health{state, plainText(note, maxNoteBytes)})
+	r.sendSoon()
+	return nil
+}
+
+// Registered is false until the cluster has accepted the instance for the first time.
+func (r *Registration) Registered() bool { return isClosed(r.registered) }
+
+// Drain takes the instance out of use, so that it can finish its work before Close.
+// If ctx ends first, the drain is still sent as soon as possible.
+func (r *Registration) Drain(ctx context.Context, note string) error {
+	note = plainText(note, maxNoteBytes)
+	r.drainNote.Store(&note)
+	r.sendSoon()
+	select {
+	case <-r.drained:
+		return nil
+	case <-r.stopped:
+		return ErrClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *Registration) sendSoon() {
 	select {
 	case r.changed <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // Close stops the heartbeats and deregisters the instance. If that fails, the instance expires.
 func (r *Registration) Close(ctx context.Context) error {
 	r.stop()
 	<-r.stopped
-	if _, isOpen := r.client.registrations.LoadAndDelete(r); !isOpen {
+	if _, isOpen := r.client.registrations.LoadAndDelete(r); !isOpen || r.id == nil {
 		return nil
 	}
 	removal := &api.DeregisterRequest{Instances: []*api.InstanceId{r.id}}
@@ -106,6 +146,9 @@ func (r *Registration) register(ctx context.Context) error {
 			Namespace: r.instance.Namespace, Service: r.instance.Service, Id: r.instance.Id, Generation: result.Generation,
 		}
 		r.interval = time.Duration(result.TtlS) * time.Second / 3 // The registry may have raised the TTL.
+		if !r.Registered() {
+			close(r.registered)
+		}
 		return nil
 	}))
 }
@@ -113,7 +156,8 @@ func (r *Registration) register(ctx context.Context) error {
 // keep also goes on after a refusal, because an operator can restore a user or a right.
 func (r *Registration) keep(ctx context.Context) {
 	defer close(r.stopped)
-	ticker := time.NewTicker(r.interval)
+	interval, lastRefusal := r.interval, ""
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -122,10 +166,41 @@ func (r *Registration) keep(ctx context.Context) {
 		case <-ticker.C:
 		case <-r.changed:
 		}
-		if err := r.heartbeat(ctx); err != nil && ctx.Err() == nil {
-			r.client.options.OnError(fmt.Errorf("cannot renew instance %s of %s: %w", r.id.Id, r.id.Service, err))
+		if err := r.renew(ctx); err == nil {
+			lastRefusal = ""
+		} else if ctx.Err() == nil && err.Error() != lastRefusal {
+			lastRefusal = err.Error()
+			r.client.options.OnError(fmt.Errorf("cannot renew instance %s of %s: %w", r.instance.Id, r.instance.Service, err))
+		}
+		if interval != r.interval {
+			interval = r.interval
+			ticker.Reset(interval)
 		}
 	}
+}
+
+func (r *Registration) renew(ctx context.Context) error {
+	send := r.heartbeat
+	if r.id == nil {
+		send = r.register
+	}
+	if err := send(ctx); err != nil {
+		return err
+	}
+	// A registration ends a drain, so each new generation is drained again.
+	note := r.drainNote.Load()
+	if note == nil || r.drainedGeneration == r.id.Generation {
+		return nil
+	}
+	return r.client.call(ctx, within(r.client.options.Timeout, func(ctx context.Context, m *member) error {
+		if _, err := api.NewRegistryClient(m.conn).Drain(ctx, &api.DrainRequest{Instance: r.id, Note: *note}); err != nil {
+			return err
+		}
+		if r.drainedGeneration = r.id.Generation; !isClosed(r.drained) {
+			close(r.drained)
+		}
+		return nil
+	}))
 }
 
 func (r *Registration) heartbeat(ctx context.Context) error {

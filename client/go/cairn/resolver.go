@@ -2,11 +2,13 @@ package cairn
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
 
 	"google.golang.org/grpc/resolver"
+	"google.golang.org/grpc/serviceconfig"
 )
 
 // Resolver returns a gRPC name resolver for grpc.WithResolvers or resolver.Register. It resolves targets such as
@@ -15,16 +17,42 @@ import (
 //	cairn:///web?namespace=shop&port=grpc&tag=blue&version=1.4&zone=north
 //
 // Calls go round robin to the healthy instances of the best priority. Without port, they use the first port.
-func (c *Client) Resolver() resolver.Builder { return resolverBuilder{c} }
+//
+// gRPC ignores grpc.WithDefaultServiceConfig beside this resolver. Pass that text to ResolverWithServiceConfig.
+func (c *Client) Resolver() resolver.Builder { return c.ResolverWithServiceConfig("{}") }
 
-type resolverBuilder struct{ client *Client }
+// ResolverWithServiceConfig is Resolver with the application's retries, timeouts and balancer, in gRPC's JSON form.
+// Calls go round robin unless the text names a balancer.
+func (c *Client) ResolverWithServiceConfig(serviceConfig string) resolver.Builder {
+	return resolverBuilder{c, serviceConfig}
+}
+
+type resolverBuilder struct {
+	client        *Client
+	serviceConfig string
+}
+
+// withRoundRobin returns a text that is no JSON object unchanged, so that gRPC reports the error.
+func withRoundRobin(serviceConfig string) string {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal([]byte(serviceConfig), &fields) != nil || fields == nil ||
+		fields["loadBalancingConfig"] != nil || fields["loadBalancingPolicy"] != nil {
+		return serviceConfig
+	}
+	fields["loadBalancingConfig"] = json.RawMessage(`[{"round_robin": {}}]`)
+	text, _ := json.Marshal(fields) // All parts are valid JSON.
+	return string(text)
+}
 
 func (resolverBuilder) Scheme() string { return "cairn" }
 
 func (b resolverBuilder) Build(
 	target resolver.Target, conn resolver.ClientConn, _ resolver.BuildOptions,
 ) (resolver.Resolver, error) {
-	r := &serviceResolver{client: b.client, conn: conn}
+	r := &serviceResolver{client: b.client, conn: conn, config: conn.ParseServiceConfig(withRoundRobin(b.serviceConfig))}
+	if r.config.Err != nil {
+		return nil, fmt.Errorf("cairn: the service config is not valid: %w", r.config.Err)
+	}
 	if err := r.parse(target.URL); err != nil {
 		return nil, err
 	}
@@ -37,6 +65,7 @@ func (b resolverBuilder) Build(
 type serviceResolver struct {
 	client *Client
 	conn   resolver.ClientConn
+	config *serviceconfig.ParseResult
 	query  Query
 	port   string
 	stop   context.CancelFunc
@@ -91,7 +120,7 @@ func (r *serviceResolver) run(ctx context.Context) {
 }
 
 func (r *serviceResolver) update(service *Service) {
-	state := resolver.State{ServiceConfig: r.conn.ParseServiceConfig(`{"loadBalancingConfig": [{"round_robin": {}}]}`)}
+	state := resolver.State{ServiceConfig: r.config}
 	hasPort := func(instance *Instance) bool { return HostPort(instance, r.port) != "" }
 	for _, instance := range preferred(service.Instances, hasPort) {
 		state.Addresses = append(state.Addresses, resolver.Address{Addr: HostPort(instance, r.port)})

@@ -2,7 +2,6 @@ package cairn
 
 import (
 	"context"
-	"hash/maphash"
 	"sort"
 
 	api "cairn.dev/api/v1"
@@ -34,7 +33,10 @@ type Service struct {
 
 // Pick returns a healthy instance of the best priority, at random by weight, or ErrNoInstance.
 // It skips the instances with the given ids, such as those that the caller has tried.
-func (s *Service) Pick(avoidIDs ...string) (*Instance, error) {
+func (s *Service) Pick(avoidIDs ...string) (*Instance, error) { return s.PickFrom("", avoidIDs...) }
+
+// PickFrom is Pick for a caller in a zone. Picks stay there until less than 5/7 of the zone's weight is usable.
+func (s *Service) PickFrom(zone string, avoidIDs ...string) (*Instance, error) {
 	candidates := preferred(s.Instances, func(instance *Instance) bool {
 		for _, id := range avoidIDs {
 			if id == instance.Id {
@@ -46,16 +48,17 @@ func (s *Service) Pick(avoidIDs ...string) (*Instance, error) {
 	if len(candidates) == 0 {
 		return nil, ErrNoInstance
 	}
-	// A new Hash has a random seed. Before Go 1.20, math/rand gives every process the same numbers.
-	random := new(maphash.Hash).Sum64()
+	if zone != "" {
+		candidates = preferZone(candidates, s.Instances, zone)
+	}
 	var total int64
 	for _, instance := range candidates {
 		total += weightOf(instance)
 	}
 	if total == 0 {
-		return candidates[random%uint64(len(candidates))], nil
+		return candidates[random()%uint64(len(candidates))], nil
 	}
-	for i, point := 0, int64(random%uint64(total)); ; i++ {
+	for i, point := 0, int64(random()%uint64(total)); ; i++ {
 		if point -= weightOf(candidates[i]); point < 0 {
 			return candidates[i], nil
 		}
@@ -83,7 +86,7 @@ func (c *Client) WatchService(ctx context.Context, query Query) (*Watch[*Service
 		watch: newWatch[*Service](),
 		copy:  c.localCopy("service", query),
 		request: &api.WatchRequest{
-			Namespace: query.Namespace, Service: query.Service, Selector: query.selector(), ClientName: programName(),
+			Namespace: query.Namespace, Service: query.Service, Selector: query.selector(),
 		},
 	}
 	return s.watch.start(ctx, c, "service "+query.Service, s)
@@ -97,12 +100,13 @@ type serviceSource struct {
 	instances map[string]*Instance
 }
 
-func (s *serviceSource) open(ctx context.Context, m *member) (func() error, error) {
+func (s *serviceSource) open(ctx context.Context, m *member, clientName string) (func(func()) error, error) {
+	s.request.ClientName = clientName
 	stream, err := api.NewRegistryClient(m.conn).Watch(ctx, s.request)
-	return func() error { return s.receive(stream) }, err
+	return func(arrived func()) error { return s.receive(stream, arrived) }, err
 }
 
-func (s *serviceSource) receive(stream api.Registry_WatchClient) error {
+func (s *serviceSource) receive(stream api.Registry_WatchClient, arrived func()) error {
 	for isFirstPart := true; ; isFirstPart = false {
 		response, err := stream.Recv()
 		if err != nil {
@@ -122,6 +126,7 @@ func (s *serviceSource) receive(stream api.Registry_WatchClient) error {
 		if response.FullState && !response.FullStateEnd {
 			continue
 		}
+		arrived()
 		s.request.AfterRevision = response.Header.GetRevision()
 		if response.FullState || len(response.Changes) > 0 {
 			s.publish()

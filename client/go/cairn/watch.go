@@ -6,18 +6,21 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc/metadata"
 )
 
 // Watch follows a service or a configuration. It resumes on another member after a failure, and keeps its last
-// value while the cluster is away. It ends if the cluster refuses its login or its right.
-// Err and Options.OnError then have the refusal.
+// value while the cluster is away. If it loses its login or its right, it keeps trying until it has them again.
 type Watch[T any] struct {
 	mutex   sync.Mutex
 	value   T
 	changed chan struct{} // is closed and replaced with each value
 	ready   chan struct{} // is closed with the first value
+
+	isLive  atomic.Bool           // a member with a leader serves the stream
+	refusal atomic.Pointer[error] // nil unless the cluster refuses the stream at present
 
 	client *Client
 	stop   context.CancelFunc
@@ -28,7 +31,8 @@ type Watch[T any] struct {
 // source supplies the values of a Watch.
 type source interface {
 	// open starts a stream that resumes the previous one. Each call of receive handles one complete response.
-	open(context.Context, *member) (receive func() error, err error)
+	// It calls arrived before it changes the value.
+	open(ctx context.Context, m *member, clientName string) (receive func(arrived func()) error, err error)
 	// useLocalCopy sets the value from the local copy, unless the watch has a value.
 	useLocalCopy()
 }
@@ -67,12 +71,19 @@ func (w *Watch[T]) Updates(ctx context.Context) <-chan T {
 	return updates
 }
 
-// Err returns why the watch has ended. It is nil while the watch runs, and after the watch's own Close.
+// Stale is true while no member with a leader keeps the value up to date.
+func (w *Watch[T]) Stale() bool { return !w.isLive.Load() }
+
+// Err returns the cluster's present refusal, such as a lost right, or ErrClosed after the client's Close.
+// It is nil during an outage, and after the watch's own Close.
 func (w *Watch[T]) Err() error {
-	if !isClosed(w.done) {
-		return nil
+	if isClosed(w.done) {
+		return w.err
 	}
-	return w.err
+	if refusal := w.refusal.Load(); refusal != nil {
+		return *refusal
+	}
+	return nil
 }
 
 // Close ends the watch and waits for it. The report of a rejection is sent first.
@@ -114,17 +125,12 @@ func (w *Watch[T]) start(ctx context.Context, c *Client, name string, from sourc
 	w.client, w.stop = c, stop
 	go func() {
 		defer stop()
-		err := w.run(life, c, from)
-		isRefused := life.Err() == nil
-		if isRefused || err == ErrClosed {
+		err := w.runUntilClosed(life, c, name, from)
+		if life.Err() == nil || err == ErrClosed {
 			w.err = err
 		}
 		c.verdicts.Delete(w)
 		close(w.done)
-		// A program that only calls Current would not notice that its value has stopped changing.
-		if isRefused && isClosed(w.ready) {
-			c.options.OnError(fmt.Errorf("the watch of %s has ended: %w", name, err))
-		}
 	}()
 
 	patience, cancel := context.WithTimeout(ctx, c.options.Timeout)
@@ -151,36 +157,55 @@ func (w *Watch[T]) wait(ctx context.Context) {
 	}
 }
 
+// runUntilClosed returns a refusal only if the watch has no value yet, so that a wrong start fails.
+func (w *Watch[T]) runUntilClosed(ctx context.Context, c *Client, name string, from source) error {
+	for {
+		err := w.run(ctx, c, from)
+		if ctx.Err() != nil || !isClosed(w.ready) {
+			return err
+		}
+		// A program that only calls Current would not notice that its value has stopped changing.
+		if last := w.refusal.Swap(&err); last == nil || (*last).Error() != err.Error() {
+			c.options.OnError(fmt.Errorf("the watch of %s is refused, and keeps trying: %w", name, err))
+		}
+		backOff(ctx, longestPause)
+	}
+}
+
 func (w *Watch[T]) run(ctx context.Context, c *Client, from source) error {
-	leaderless := 0 // how many streams were refused because the member has no leader
+	failures, sawNoLeader := 0, false
 	follow := func(ctx context.Context, m *member) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		// With hasleader, a member that is cut off ends the stream instead of falling silent.
-		// A watch without any value takes one answer from such a member.
-		takesStale := leaderless >= len(c.members) && !isClosed(w.ready)
+		// A watch without any value takes one answer from such a member, after all members have failed.
+		takesStale := sawNoLeader && failures >= len(c.members) && !isClosed(w.ready)
 		if !takesStale {
 			ctx = metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
 		}
-		receive, err := from.open(ctx, m)
-		for err == nil {
-			if err = receive(); err == nil {
+		defer w.isLive.Store(false)
+		arrived := func() {
+			c.hasHadAnswer.Store(true)
+			w.refusal.Store(nil)
+			if !takesStale {
+				w.isLive.Store(true)
 				m.failing.Store(false)
-				if takesStale {
-					return nil
-				}
 			}
 		}
-		if says(err, textNoLeader) {
-			leaderless++
+		receive, err := from.open(ctx, m, c.name())
+		for err == nil {
+			if err = receive(arrived); err == nil && takesStale {
+				return nil
+			}
 		}
+		failures, sawNoLeader = failures+1, sawNoLeader || says(err, textNoLeader)
 		return asStreamEnd(err)
 	}
 	for {
 		if err := c.call(ctx, follow); err != nil {
 			return err
 		}
-		leaderless = 0
+		failures, sawNoLeader = 0, false
 	}
 }
 
@@ -193,8 +218,14 @@ func isClosed(channel <-chan struct{}) bool {
 	}
 }
 
-// programName names a watch in `cairn service subscribers` and `cairn config clients`.
-func programName() string {
-	path, _ := os.Executable()
-	return plainText(filepath.Base(path), 128)
+// name names a watch in `cairn service subscribers` and `cairn config clients`.
+func (c *Client) name() string {
+	name := c.options.ClientName
+	if service := c.service.Load(); name == "" && service != nil {
+		name = *service
+	} else if name == "" {
+		path, _ := os.Executable()
+		name = filepath.Base(path)
+	}
+	return plainText(name, 128)
 }

@@ -23,7 +23,10 @@ export class Cairn {
     this.#cluster = new Cluster(options);
   }
 
-  /** Registers an instance, and keeps it registered until it or the client is closed. */
+  /**
+   * Registers an instance, and keeps it registered until it or the client is closed.
+   * During an outage, it resolves after `timeoutMs`, and the registration goes on in the background.
+   */
   async register(instance: InstanceSpec): Promise<Registration> {
     return this.#start(new Registration(this.#cluster, instance));
   }

@@ -1,13 +1,18 @@
+import { randomInt } from "node:crypto";
+import { basename } from "node:path";
 import { status } from "@grpc/grpc-js";
 import { CairnError, closedError, isTransient, toCairnError } from "./errors.js";
 import { Login } from "./login.js";
 import { Member } from "./member.js";
 import { type CairnOptions, endpointsOf, loginOf, tlsFilesOf } from "./settings.js";
 import { backoffMs, pause } from "./waiting.js";
-import type { Method } from "./wire.js";
+import { type Method, plainLine } from "./wire.js";
 
 const MAX_NEW_LOGINS = 3;
 const MIN_CONNECT_MS = 1000;
+/** In TLS 1.3, a client ends its handshake before the member misses the certificate. The alert is then often lost. */
+const HUNG_UP = /certificate required|bad certificate|ECONNRESET|EPIPE|connection dropped/i;
+const NEEDS_CERTIFICATE = "it probably needs a client certificate: set CAIRN_CERT and CAIRN_KEY";
 
 /** A stream that can resume on any member. */
 export interface Watch<Response> {
@@ -15,9 +20,11 @@ export interface Watch<Response> {
   /** Starts an attempt: discards an incomplete change and returns the request. */
   open(member: Member): object;
   /** Returns true if the response completes a change. */
-  take(response: Response): boolean;
+  take(response: Response, hasLeader: boolean): boolean;
   /** Says that the stream has ended, and why. */
   lost(error: CairnError): void;
+  /** True if the state of a member without a leader would be better than what the watch has. */
+  lacksState(): boolean;
 }
 
 /** Counts what went wrong since the last success of a call or stream. */
@@ -34,18 +41,33 @@ export class Cluster {
   readonly #login: Login;
   /** The members whose failure has been reported, and that have not answered since. */
   readonly #failing = new Set<Member>();
-  #position = 0;
+  #position: number;
+  #name: string | undefined;
+  #hasHadAnswer = false;
+  #hasNamedCertificate = false;
   #closed = false;
 
   constructor(options: CairnOptions) {
     const files = tlsFilesOf(options);
     this.#members = endpointsOf(options, files).map((endpoint) => new Member(endpoint, files));
+    // Many clients with the same list must not all use one member.
+    this.#position = randomInt(this.#members.length);
+    this.#name = options.clientName;
     this.#login = new Login(loginOf(options));
     this.#onError = options.onError ?? ((error) => process.emitWarning(error));
     this.timeoutMs = options.timeoutMs ?? 10_000;
     if (!(this.timeoutMs > 0 && this.timeoutMs < 2 ** 31)) {
       throw new CairnError(status.INVALID_ARGUMENT, "timeoutMs must be positive and below 2^31");
     }
+  }
+
+  /** Names a watch in `cairn service subscribers` and `cairn config clients`. */
+  get clientName(): string {
+    return plainLine(this.#name || basename(process.argv[1] ?? ""), 128);
+  }
+
+  nameAfter(service: string): void {
+    this.#name ||= service;
   }
 
   /** Passes a failure to `onError`. An exception of that callback is uncaught, and does not disturb the caller. */
@@ -77,10 +99,11 @@ export class Cluster {
         const response = await member.call(method, request, token, attemptMs());
         check?.(response);
         this.#failing.delete(member);
+        this.#hasHadAnswer = true;
         return response;
       } catch (thrown) {
         if (this.#closed) throw closedError();
-        const error = toCairnError(thrown);
+        const error = this.#explained(member, thrown);
         await pause(Math.min(this.#recover(member, token, error, attempts), deadline - performance.now()));
         // The last moments are too short for an answer, and their timeout would hide the real reason.
         if (deadline - performance.now() < shareMs / 10) {
@@ -109,7 +132,7 @@ export class Cluster {
     while (!signal.aborted) {
       const member = this.#current;
       // The state of a member without a leader is better than none. The stream then starts again with a leader.
-      const needsLeader = hasState || !sawNoLeader || attempts.failures < this.#members.length;
+      const needsLeader = hasState || !watch.lacksState() || !sawNoLeader || attempts.failures < this.#members.length;
       let token: string | undefined;
       try {
         token = await this.#login.token(member, shareMs);
@@ -122,11 +145,12 @@ export class Cluster {
         const connecting = setTimeout(() => member.isConnected || cancel(), Math.max(shareMs, MIN_CONNECT_MS));
         try {
           for await (const response of stream) {
-            if (!watch.take(response)) continue;
+            if (!watch.take(response, needsLeader)) continue;
             attempts = new Attempts();
             hasState = true;
-            this.#failing.delete(member);
+            this.#hasHadAnswer = true;
             if (!needsLeader) break;
+            this.#failing.delete(member);
           }
         } finally {
           clearTimeout(connecting);
@@ -136,7 +160,7 @@ export class Cluster {
         throw new CairnError(status.UNAVAILABLE, needsLeader ? "the stream has ended" : "etcdserver: no leader");
       } catch (thrown) {
         if (signal.aborted) return;
-        const error = toCairnError(thrown);
+        const error = this.#explained(member, thrown);
         sawNoLeader ||= error.message.startsWith("etcdserver: no leader");
         watch.lost(error);
         await pause(this.#recover(member, token, error, attempts), signal);
@@ -153,6 +177,12 @@ export class Cluster {
     return this.#members[this.#position] as Member;
   }
 
+  #explained(member: Member, thrown: unknown): CairnError {
+    const error = toCairnError(thrown);
+    if (!member.lacksCertificate || this.#hasHadAnswer || !HUNG_UP.test(error.message)) return error;
+    return new CairnError(error.code, `${NEEDS_CERTIFICATE} (${error.message})`);
+  }
+
   /** Prepares the next attempt and returns the pause before it. Throws the error if no attempt can succeed. */
   #recover(member: Member, token: string | undefined, error: CairnError, attempts: Attempts): number {
     if (token !== undefined && this.#login.forgetIfRefused(token, error)) {
@@ -162,9 +192,14 @@ export class Cluster {
       return backoffMs(attempts.newLogins - 1);
     }
     if (!isTransient(error)) throw error;
-    if (!this.#failing.has(member)) {
+    // The missing certificate is news also for a member that was down before.
+    const isNews = error.message.startsWith(NEEDS_CERTIFICATE) && !this.#hasNamedCertificate;
+    this.#hasNamedCertificate ||= isNews;
+    if (isNews || !this.#failing.has(member)) {
       this.#failing.add(member);
-      this.warn(new CairnError(error.code, `${member.endpoint.address} does not answer: ${error.message}`));
+      this.warn(
+        new CairnError(error.code, `${member.endpoint.address} does not answer: ${error.message.replace(/\s+/g, " ")}`),
+      );
     }
     member.resetIfBroken();
     this.#leave(member);

@@ -1,20 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
+import { status } from "@grpc/grpc-js";
 import type { Cluster } from "./cluster.js";
-import { isTransient, messageOf, refusesLogin, toCairnError } from "./errors.js";
+import { CairnError, isTransient, messageOf, refusesLogin, toCairnError } from "./errors.js";
 import { Follower } from "./follower.js";
 import type { Member } from "./member.js";
+import { type ConfigData, dataOf, type TypedConfig, typed, withoutSecrets } from "./values.js";
 import { backoffMs, pause, waitAtMost } from "./waiting.js";
 import { api, plainLine, type WatchConfigResponse } from "./wire.js";
-
-/** One whole configuration, with the inherited items. */
-export interface Config {
-  /** The values by key. */
-  readonly items: Readonly<Record<string, string>>;
-  /** The namespace's own release, or 0 if it has none. */
-  readonly release: number;
-  /** Names all releases that make up the configuration. */
-  readonly version: string;
-}
 
 export interface ConfigOptions {
   /** Stable over restarts and unique to the process. Without it, nothing is reported and no rollout selects the client. */
@@ -23,7 +15,7 @@ export interface ConfigOptions {
   labels?: Readonly<Record<string, string>>;
   zone?: string;
   /** Receives each configuration, one at a time. An exception rejects it, and operators see the message. */
-  apply?: (config: Config) => unknown;
+  apply?: (config: TypedConfig) => unknown;
   /** A file that keeps the last applied configuration, for a start while the cluster is away. */
   cacheFile?: string;
   /** The name under which `cairn config clients` lists the watch. */
@@ -37,7 +29,7 @@ interface Report {
 }
 
 /** Follows a configuration. Iterate over it to get each configuration that was applied. */
-export class ConfigFollower extends Follower<Config> {
+export class ConfigFollower extends Follower<TypedConfig> {
   readonly namespace: string;
   readonly #cluster: Cluster;
   readonly #options: ConfigOptions;
@@ -56,7 +48,7 @@ export class ConfigFollower extends Follower<Config> {
   }
 
   /** The last configuration that was applied. */
-  get current(): Config {
+  get current(): TypedConfig {
     return this.value;
   }
 
@@ -68,17 +60,18 @@ export class ConfigFollower extends Follower<Config> {
 
   /** @internal */
   protected watch() {
-    const { id, labels, zone, clientName } = this.#options;
-    let known = new Map<string, string>();
+    const { id, labels, zone } = this.#options;
+    let known = new Map<string, WatchConfigResponse["items"][number]>();
     /** The responses of a change that is not complete yet. */
     let parts: WatchConfigResponse[] = [];
-    let last: Config | undefined;
+    let last: ConfigData | undefined;
     let afterRevision = 0;
     return {
       method: api.watchConfig,
       open: (member: Member) => {
         this.#member = member;
         parts = [];
+        const clientName = this.#options.clientName ?? this.#cluster.clientName;
         // With after_version, a member would stay silent until the next change, and not show that it serves the watch.
         return { namespace: this.namespace, client: { id, labels, zone }, clientName, afterRevision };
       },
@@ -89,17 +82,24 @@ export class ConfigFollower extends Follower<Config> {
         if (isFullState) known = new Map();
         for (const { items, removed } of parts.splice(0)) {
           for (const key of removed) known.delete(key);
-          for (const { key, value } of items) known.set(key, value);
+          for (const item of items) known.set(item.key, item);
         }
         const { header, version, release } = response;
         afterRevision = header?.revision || afterRevision;
         if (!isFullState && !version) return true; // The response only shows progress.
-        const config = { items: Object.fromEntries(known), release, version };
+        const all = [...known.values()];
+        const items = Object.fromEntries(all.map(({ key, value }) => [key, value]));
+        const secretKeys = all.filter((item) => item.secret).map((item) => item.key);
+        const config = { items, release, version, secretKeys: secretKeys.sort() };
+        if (release === 0 && last?.release !== 0) {
+          const message = `configuration ${this.namespace} does not exist: check its name, or publish a release`;
+          this.#cluster.warn(new CairnError(status.NOT_FOUND, message));
+        }
         if (isDeepStrictEqual(config, last)) {
           this.#sendReport();
         } else {
-          last = structuredClone(config);
-          this.offer(config);
+          last = config;
+          this.offer(typed(config));
         }
         return true;
       },
@@ -107,14 +107,25 @@ export class ConfigFollower extends Follower<Config> {
   }
 
   /** @internal */
-  protected override async accept(config: Config, fromCluster: boolean): Promise<void> {
+  protected override toCache(config: TypedConfig): ConfigData {
+    return dataOf(config);
+  }
+
+  /** @internal */
+  protected override fromCache(stored: unknown): TypedConfig {
+    return typed(stored as ConfigData);
+  }
+
+  /** @internal */
+  protected override async accept(config: TypedConfig, fromCluster: boolean): Promise<void> {
     const report = { version: config.version, rejected: false, reason: "" };
     try {
       await this.#options.apply?.(config);
     } catch (error) {
       report.rejected = true;
-      report.reason = plainLine(messageOf(error));
-      throw error;
+      const reason = withoutSecrets(messageOf(error), config);
+      report.reason = plainLine(reason);
+      throw new Error(reason);
     } finally {
       if (fromCluster) {
         this.#report = report;

@@ -2,12 +2,14 @@ import { status } from "@grpc/grpc-js";
 import { CacheFile } from "./cache-file.js";
 import type { Cluster, Watch } from "./cluster.js";
 import { CairnError, closedError, messageOf, toCairnError } from "./errors.js";
-import { Notifier, Queue, waitAtMost } from "./waiting.js";
+import { Notifier, pause, Queue, waitAtMost } from "./waiting.js";
+
+const PAUSE_AFTER_REFUSAL_MS = 2000;
 
 /** Holds the latest state of a watch. Services and configurations share this life cycle. */
 export abstract class Follower<T> implements AsyncIterable<T> {
   readonly #cluster: Cluster;
-  readonly #cache: CacheFile<T> | undefined;
+  readonly #cache: CacheFile<unknown> | undefined;
   readonly #stop = new AbortController();
   readonly #changes = new Notifier();
   /** States are accepted one at a time. */
@@ -17,7 +19,7 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   #connected = false;
   /** Why there is no state yet. */
   #obstacle = new CairnError(status.UNAVAILABLE, "no member has answered in time");
-  /** The refusal that has ended the watch. */
+  /** The present refusal of the cluster, such as a lost right. */
   #refusal: CairnError | undefined;
 
   /** @internal */
@@ -26,14 +28,23 @@ export abstract class Follower<T> implements AsyncIterable<T> {
     this.#cache = cacheFile ? new CacheFile(cacheFile, subject, (error) => cluster.warn(error)) : undefined;
   }
 
-  /** False while no member keeps the state up to date. */
+  /** False while no member with a leader keeps the state up to date. */
   get connected(): boolean {
     return this.#connected && !this.signal.aborted;
   }
 
-  /** Yields the current state, then each new one. A slow loop skips to the latest state. */
+  /** The opposite of `connected`. */
+  get stale(): boolean {
+    return !this.connected;
+  }
+
+  /**
+   * Yields the current state, then each new one. A slow loop skips to the latest state.
+   * A loop throws while the cluster refuses the watch. The watch itself keeps trying.
+   */
   async *[Symbol.asyncIterator](): AsyncIterator<T> {
     for (let seen: T | undefined; !this.signal.aborted; ) {
+      if (this.#refusal) throw this.#refusal;
       if (seen === this.#value) {
         await this.#changes.wait();
       } else {
@@ -41,7 +52,6 @@ export abstract class Follower<T> implements AsyncIterable<T> {
         yield seen;
       }
     }
-    if (this.#refusal) throw this.#refusal;
   }
 
   /** Ends the watch and its loops. The last state stays readable. */
@@ -57,16 +67,12 @@ export abstract class Follower<T> implements AsyncIterable<T> {
 
   /** @internal Resolves with the first state, which comes from the cluster or else from the cache file. */
   async start(): Promise<void> {
-    this.#follow().catch((error) => {
-      this.#refusal = toCairnError(error);
-      if (this.#value !== undefined) this.#cluster.warn(error);
-      this.#end();
-    });
+    void this.#follow();
     await waitAtMost(this.#cluster.timeoutMs, this.#changes.wait());
     await this.#accepting.run(async () => {
       if (this.#value !== undefined || this.signal.aborted) return;
       const cached = await this.#cache?.load();
-      if (cached) await this.#adopt(cached, false);
+      if (cached) await this.#adopt(this.fromCache(cached), false);
     });
     if (this.signal.aborted) throw this.#refusal ?? closedError();
     if (this.#value === undefined) throw this.#obstacle;
@@ -78,7 +84,17 @@ export abstract class Follower<T> implements AsyncIterable<T> {
   }
 
   /** @internal Describes the stream. Its `take` passes each complete state to `offer`. */
-  protected abstract watch(): Omit<Watch<unknown>, "lost">;
+  protected abstract watch(): Omit<Watch<unknown>, "lost" | "lacksState">;
+
+  /** @internal Returns what the cache file stores for a state. */
+  protected toCache(value: T): unknown {
+    return value;
+  }
+
+  /** @internal */
+  protected fromCache(stored: unknown): T {
+    return stored as T;
+  }
 
   /** @internal Throws to reject a state. */
   protected async accept(_value: T, _fromCluster: boolean): Promise<void> {}
@@ -93,25 +109,38 @@ export abstract class Follower<T> implements AsyncIterable<T> {
     });
   }
 
-  #follow(): Promise<void> {
+  /** A refusal ends only a watch that has no state yet, so that a wrong start fails. */
+  async #follow(): Promise<void> {
     const watch = this.watch();
-    const take = (response: unknown) => {
-      const isComplete = watch.take(response);
-      this.#connected ||= isComplete;
+    const take = (response: unknown, hasLeader: boolean) => {
+      const isComplete = watch.take(response, hasLeader);
+      if (isComplete) [this.#connected, this.#refusal] = [hasLeader, undefined];
       return isComplete;
     };
+    const lacksState = () => this.#value === undefined;
     const lost = (error: CairnError) => {
       this.#connected = false;
       this.#obstacle = new CairnError(status.UNAVAILABLE, `no member has answered in time: ${error.message}`);
     };
-    return this.#cluster.follow({ ...watch, take, lost }, this.signal);
+    while (!this.signal.aborted) {
+      try {
+        await this.#cluster.follow({ ...watch, take, lost, lacksState }, this.signal);
+      } catch (thrown) {
+        const [last, refusal] = [this.#refusal, toCairnError(thrown)];
+        this.#refusal = refusal;
+        if (lacksState()) return this.#end();
+        if (refusal.message !== last?.message) this.#cluster.warn(refusal);
+        this.#changes.notify();
+        await pause(PAUSE_AFTER_REFUSAL_MS, this.signal);
+      }
+    }
   }
 
   async #adopt(value: T, fromCluster: boolean): Promise<void> {
     try {
       await this.accept(value, fromCluster);
       this.#value = value;
-      if (fromCluster) this.#cache?.save(value);
+      if (fromCluster) this.#cache?.save(this.toCache(value));
     } catch (error) {
       this.#obstacle = new CairnError(status.FAILED_PRECONDITION, `apply has thrown: ${messageOf(error)}`);
     }

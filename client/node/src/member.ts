@@ -8,7 +8,7 @@ import type { Method } from "./wire.js";
 
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   // Pings reveal a machine that died without closing its connections.
-  "grpc.keepalive_time_ms": 10_000,
+  "grpc.keepalive_time_ms": 8_000,
   "grpc.keepalive_timeout_ms": 5_000,
   "grpc.max_receive_message_length": -1,
   "grpc.use_local_subchannel_pool": 1,
@@ -53,6 +53,10 @@ export class Member {
     return this.#connect().makeServerStreamRequest(path, requestSerialize, responseDeserialize, request, metadata);
   }
 
+  get lacksCertificate(): boolean {
+    return this.endpoint.tls && !this.files.certFile;
+  }
+
   get isConnected(): boolean {
     return this.#client?.getChannel().getConnectivityState(false) === grpc.connectivityState.READY;
   }
@@ -71,7 +75,9 @@ export class Member {
     const { address, host, tls } = this.endpoint;
     // TLS forbids an IP address as the server's name. The certificate is still checked against `host`.
     const name = tls && isIP(host) ? { "grpc.ssl_target_name_override": "cairn.invalid" } : {};
-    this.#client ??= new grpc.Client(`dns:${address}`, this.#credentials(), { ...CHANNEL_OPTIONS, ...name });
+    // A proxy would reach its own loopback address, not this machine's.
+    const proxy = { "grpc.enable_http_proxy": /^(localhost|127(\.\d+){3}|::1)$/i.test(host) ? 0 : 1 };
+    this.#client ??= new grpc.Client(`dns:${address}`, this.#credentials(), { ...CHANNEL_OPTIONS, ...name, ...proxy });
     return this.#client;
   }
 

@@ -1,3 +1,4 @@
+import { status } from "@grpc/grpc-js";
 import type { Cluster } from "./cluster.js";
 import { CairnError, closedError, toCairnError } from "./errors.js";
 import { type InstanceSpec, type ReportedState, targetOf, wireState } from "./instance.js";
@@ -35,10 +36,20 @@ export class Registration {
     return this.#stop.signal;
   }
 
-  /** @internal */
+  /** False until the cluster has accepted the instance for the first time. */
+  get registered(): boolean {
+    return this.#name.generation !== 0;
+  }
+
+  /** @internal An outage is no reason to fail, because the loop registers the instance when the cluster returns. */
   async start(): Promise<void> {
-    await this.#run(() => this.#register());
-    if (this.#ttlMs > 0) void this.#keepAlive();
+    try {
+      await this.#run(() => this.#register());
+    } catch (error) {
+      if (toCairnError(error).code !== status.UNAVAILABLE) throw error;
+    }
+    this.#cluster.nameAfter(this.#name.service);
+    void this.#keepAlive();
   }
 
   /** Reports the instance's own state. If the call fails, later heartbeats still carry the state. */
@@ -80,9 +91,10 @@ export class Registration {
 
   async #heartbeat(timeoutMs: number): Promise<void> {
     const heartbeats = [{ instance: this.#name, state: wireState(this.#state), note: this.#note }];
-    const { notFound } = await this.#cluster.call(api.heartbeat, { heartbeats }, timeoutMs);
+    // Generation 0 would match an instance that another process has registered.
+    const answer = this.registered && (await this.#cluster.call(api.heartbeat, { heartbeats }, timeoutMs));
     if (this.signal.aborted) return;
-    if (notFound.length > 0) await this.#register();
+    if (!answer || answer.notFound.length > 0) await this.#register();
     // A registration ends draining, so each new generation is drained again.
     const drain = this.#drain;
     if (drain && drain.generation !== this.#name.generation) {
@@ -95,16 +107,18 @@ export class Registration {
   async #keepAlive(): Promise<void> {
     let due = performance.now() + this.#ttlMs / 3;
     let lastCode: number | undefined;
-    for (let failures = 0; !this.signal.aborted; ) {
+    // A permanent instance needs no heartbeats.
+    for (let failures = 0; !this.signal.aborted && (this.#ttlMs > 0 || !this.registered); ) {
       await pause(due - performance.now(), this.signal);
-      due = performance.now() + this.#ttlMs / 3;
+      const began = performance.now();
       try {
         // A silent member gets a third of this limit, so the next member still answers within the TTL.
         await this.#run(() => this.#heartbeat(Math.min(this.#ttlMs, this.#cluster.timeoutMs)));
-        failures = 0;
+        [failures, lastCode, due] = [0, undefined, began + this.#ttlMs / 3];
       } catch (error) {
         const { code } = toCairnError(error);
-        if ((failures === 0 || code !== lastCode) && !this.signal.aborted) this.#cluster.warn(error);
+        // The cluster reports an outage, with one line for each member.
+        if (code !== lastCode && code !== status.UNAVAILABLE && !this.signal.aborted) this.#cluster.warn(error);
         lastCode = code;
         due = performance.now() + backoffMs(++failures);
       }

@@ -50,7 +50,7 @@ class ServiceResolver implements experimental.Resolver {
   ) {
     this.#target = parseTarget(path);
     const cacheFile = cacheDirectory && join(cacheDirectory, `${encodeURIComponent(path)}.json`);
-    this.#options = { ...this.#target.selector, clientName: "grpc-js", cacheFile };
+    this.#options = { ...this.#target.selector, cacheFile };
   }
 
   static getDefaultAuthority(target: experimental.GrpcUri): string {
@@ -100,6 +100,7 @@ class ServiceResolver implements experimental.Resolver {
       }
     } finally {
       signal.removeEventListener("abort", close);
+      close(); // A refused watch keeps trying, and the caller starts a new one.
     }
   }
 

@@ -16,7 +16,8 @@ export interface WatchOptions extends Selector {
 /** The instances of a service, kept up to date. Iterate over it to get each new list. */
 export class Service extends Follower<readonly Instance[]> {
   readonly name: string;
-  readonly #request: object;
+  readonly #cluster: Cluster;
+  readonly #request: { clientName?: string };
   readonly #picker = new Picker();
 
   /** @internal */
@@ -24,6 +25,7 @@ export class Service extends Follower<readonly Instance[]> {
     const query = structuredClone(queryOf(name, options));
     super(cluster, JSON.stringify(query), options.cacheFile);
     this.name = name;
+    this.#cluster = cluster;
     this.#request = { ...query, clientName: options.clientName };
   }
 
@@ -49,7 +51,7 @@ export class Service extends Follower<readonly Instance[]> {
       method: api.watch,
       open: () => {
         partial = undefined;
-        return { ...this.#request, afterRevision };
+        return { ...this.#request, clientName: this.#request.clientName ?? this.#cluster.clientName, afterRevision };
       },
       take: ({ header, changes, fullState, fullStateEnd }: WatchResponse) => {
         if (fullState) partial ??= new Map();

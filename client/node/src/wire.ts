@@ -39,7 +39,7 @@ export interface WatchResponse {
 
 export interface WatchConfigResponse {
   header: { revision: number } | null;
-  items: { key: string; value: string }[];
+  items: { key: string; value: string; secret?: boolean }[];
   removed: string[];
   fullState: boolean;
   complete: boolean;
@@ -63,9 +63,9 @@ export const api = {
   reportConfig: method<{ counted: boolean }>("cairn.v1.Config", "ReportConfig"),
 };
 
-/** Makes a note or a reason acceptable to members: one line of at most 1,024 bytes. */
-export function plainLine(text: string): string {
-  const bytes = Buffer.from(text.replace(/\p{Cc}/gu, " ")).subarray(0, 1024);
+/** Makes a name, note or reason acceptable to members: one line of limited length. */
+export function plainLine(text: string, maxBytes = 1024): string {
+  const bytes = Buffer.from(text.replace(/\p{Cc}/gu, " ")).subarray(0, maxBytes);
   // A streaming decoder holds back a character that was cut.
   return new TextDecoder().decode(bytes, { stream: true });
 }

@@ -95,4 +95,4 @@ await until(async () => (await cli("config describe acme/test/shop")).summary.ro
 await cairn.close();
 assert.deepEqual((await cli("service list")).services, []);
 await assert.rejects(cairn.discover("shop"), { code: status.CANCELLED });
-assert.deepEqual(errors, []);
+assert.deepEqual(errors, ["configuration acme/test/shop does not exist: check its name, or publish a release"]);

@@ -14,7 +14,7 @@ await assert.rejects(cairn.register({ service: "other", address: "10.0.0.1" }), 
 await assert.rejects(cairn.watch("other"), needs("service read.*other"));
 await assert.rejects(cairn.followConfig("acme/prod/other"), needs("config read.*other"));
 
-// A lost right ends a watch, but not a registration.
+// A lost right ends a loop over a watch, but not a registration.
 await cli(`user revoke-role ${NAME} ${NAME}`);
 await assert.rejects(async () => {
   for await (const _ of service);

@@ -1,14 +1,16 @@
 """Service registration, discovery and configuration with a cairn cluster."""
 
 from ._client import AsyncClient, Client
-from ._config import Config, ConfigFollower
+from ._config import ConfigFollower
 from ._errors import ClosedError, Error, NoInstanceError, RefusedError, RejectedError, UnavailableError
-from ._instance import Instance, Port, Selector, State
+from ._instance import Check, Instance, Port, Selector, State
 from ._registration import Registration
 from ._service import Service
+from ._values import Config
 
 __all__ = [
     "AsyncClient",
+    "Check",
     "Client",
     "ClosedError",
     "Config",

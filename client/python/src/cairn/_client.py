@@ -10,7 +10,7 @@ import weakref
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from typing import Self, TypeVar
 
-from ._config import Config, ConfigFollower
+from ._config import ConfigFollower
 from ._connection import Connection
 from ._errors import ClosedError
 from ._instance import Instance, Selector, fields_of, instance_of
@@ -18,6 +18,7 @@ from ._registration import Registration
 from ._service import Service
 from ._settings import Login, Path, Tls, parse_endpoints
 from ._task import Task
+from ._values import Config
 from ._wire import DISCOVER
 
 _Task = TypeVar("_Task", bound=Task)
@@ -36,15 +37,17 @@ class _BaseClient:
         token: str | None = None,
         token_file: Path | None = None,
         timeout: float = 10,
+        client_name: str = "",
     ) -> None:
         """A setting that is None comes from its CAIRN_* variable. `timeout` covers all attempts of a call, in seconds.
 
+        Operators see `client_name` beside each watch. The default is the first service that the client registers.
         The client connects with its first call. Bad settings raise ValueError, and unreadable files raise OSError.
         """
         if not 0 < timeout < math.inf:
             raise ValueError("the timeout must be a positive number of seconds")
         tls, login = Tls(cacert, cert, key), Login(user, password, token, token_file)
-        self._connection = Connection(parse_endpoints(endpoints, tls.is_configured), tls, login, timeout)
+        self._connection = Connection(parse_endpoints(endpoints, tls.is_configured), tls, login, timeout, client_name)
         self._tasks: weakref.WeakSet[Task] = weakref.WeakSet()
         self._lock = threading.Lock()
         self._closed = False
@@ -73,7 +76,10 @@ class Client(_BaseClient):
     """A thread-safe client of one cluster. Closing it closes its registrations and watches."""
 
     def register(self, instance: Instance, *, wait: bool = True) -> Registration:
-        """Registers an instance and keeps it registered. With `wait=False`, the call returns before any answer."""
+        """Registers an instance and keeps it registered. With `wait=False`, the call returns before any answer.
+
+        During an outage, the call returns after the timeout, and the registration goes on in the background.
+        """
         return self._open(Registration(self._connection, instance), wait)
 
     def discover(self, service: str, *, namespace: str = "default", selector: Selector | None = None) -> list[Instance]:

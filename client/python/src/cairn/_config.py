@@ -1,7 +1,7 @@
 """Follows a configuration, passes each version to the program, and reports the program's answer."""
 
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from ._connection import Connection, log
@@ -9,34 +9,17 @@ from ._errors import ClosedError, Error, RefusedError, RejectedError, Unavailabl
 from ._local_copy import LocalCopy
 from ._settings import Path
 from ._task import PAUSE_AFTER_ERROR_S, Follower
+from ._values import Config, without_secrets
 from ._wire import GET_CONFIG, REPORT_CONFIG, WATCH_CONFIG, plain_text
 
 _FIRST_REPORT_PAUSE_S = 0.1
 
 
-class Config(Mapping[str, str]):
-    """One whole configuration, as a read-only mapping of keys to values.
-
-    `release` is the number of the namespace's own release, or 0 if it has none. `version` also covers the releases of
-    the parents. `from_cache` is true if the configuration comes from the local copy.
-    """
-
-    def __init__(self, items: Mapping[str, str], release: int, version: str, from_cache: bool = False) -> None:
-        self._items = dict(items)
-        self.release, self.version, self.from_cache = release, version, from_cache
-
-    def __getitem__(self, key: str) -> str:
-        return self._items[key]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._items)
-
-    def __len__(self) -> int:
-        return len(self._items)
-
-    def __repr__(self) -> str:
-        # Values may be secrets, so they stay out of logs.
-        return f"<Config release={self.release} items={len(self)}>"
+def _config_of(items: Iterable[Any], names: Any, from_cache: bool = False) -> Config:
+    """`names` is a message with a release and a version."""
+    ordered = sorted(items, key=lambda item: item.key)
+    secret_keys = [item.key for item in ordered if item.secret]
+    return Config({item.key: item.value for item in ordered}, names.release, names.version, from_cache, secret_keys)
 
 
 class ConfigFollower(Follower[Config]):
@@ -55,6 +38,7 @@ class ConfigFollower(Follower[Config]):
         self._apply = apply
         self._applying = threading.Lock()
         self._copy = LocalCopy(cache_file, namespace.encode()) if cache_file else None
+        self._items: dict[str, Any] = {}  # The messages of `_received`, by key.
         self._received: Config | None = None
         self._rejection: str | None = None  # The reason why the program rejected `_received`.
         self._report: Any = None  # The report that the member of the open stream has not counted yet.
@@ -87,16 +71,15 @@ class ConfigFollower(Follower[Config]):
         with self._applying:
             if self._state is not None:
                 return
-            if saved := self._copy and self._copy.load(GET_CONFIG.response):
-                items = {item.key: item.value for item in saved.items}
-                if self._offer(Config(items, saved.release, saved.version, from_cache=True)) is None:
-                    return
+            saved = self._copy.load(GET_CONFIG.response) if self._copy else None
+            if saved and self._offer(_config_of(saved.items, saved, from_cache=True)) is None:
+                return
         raise failure or RejectedError(f"{self._name} was rejected: {self._rejection}")
 
     def _step(self) -> None:
         parts: list[Any] = []
         try:
-            for response in self._responses(WATCH_CONFIG, self._request):
+            for response in self._responses(WATCH_CONFIG, self._request, lambda part: part.complete):
                 parts.append(response)
                 if not response.complete:
                     continue
@@ -119,18 +102,21 @@ class ConfigFollower(Follower[Config]):
     def _take(self, parts: list[Any]) -> Any:
         """Offers a configuration to the program unless it is a repeat, and returns the report."""
         before = self._received
-        items = {} if before is None or any(part.full_state for part in parts) else dict(before)
+        if any(part.full_state for part in parts):
+            self._items = {}
         for part in parts:
             for key in part.removed:
-                items.pop(key, None)
-            items.update((item.key, item.value) for item in part.items)
-        config = self._received = Config(dict(sorted(items.items())), parts[-1].release, parts[-1].version)
+                self._items.pop(key, None)
+            self._items.update((item.key, item) for item in part.items)
+        config = self._received = _config_of(self._items.values(), parts[-1])
+        if config.release == 0 and (before is None or before.release != 0):
+            log.warning("%s does not exist: check its name, or publish a release", self._name)
         # A restored cluster can use a version again for other items.
         if before is None or before.version != config.version or before != config:
             with self._applying:
                 self._rejection = self._offer(config)
             if self._rejection is None and self._copy:
-                saved = [{"key": key, "value": value} for key, value in config.items()]
+                saved = self._items.values()
                 self._copy.save(GET_CONFIG.response(items=saved, release=config.release, version=config.version))
         return REPORT_CONFIG.request(
             namespace=self._request.namespace,
@@ -148,7 +134,7 @@ class ConfigFollower(Follower[Config]):
         except ClosedError:
             raise
         except Exception as error:
-            reason = plain_text(str(error) or type(error).__name__)
+            reason = plain_text(without_secrets(str(error), config) or type(error).__name__)
             log.warning("rejected release %d: %s (%s)", config.release, reason, self._name)
             return reason
         self._publish(config)

@@ -2,6 +2,7 @@
 
 import logging
 import random
+import re
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -10,8 +11,8 @@ from typing import Any, TypeVar
 import grpc
 
 from ._errors import ClosedError, RefusedError, UnavailableError
-from ._settings import Endpoint, Login, Tls
-from ._wire import AUTHENTICATE, Method
+from ._settings import Endpoint, Login, Tls, program_name
+from ._wire import AUTHENTICATE, Method, plain_text
 
 log = logging.getLogger("cairn")
 
@@ -21,8 +22,10 @@ _Metadata = list[tuple[str, str]]
 _CHANNEL_OPTIONS = [
     ("grpc.max_receive_message_length", -1),
     # Pings detect a machine that has stopped. Members accept one ping every 5 s at most.
-    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_time_ms", 8_000),
     ("grpc.keepalive_timeout_ms", 5_000),
+    # Newer versions of gRPC limit a ping by this option instead, and its default is a minute.
+    ("grpc.http2.ping_timeout_ms", 5_000),
     ("grpc.http2.max_pings_without_data", 0),
     # A new channel must not inherit the reconnection delay of an earlier one.
     ("grpc.use_local_subchannel_pool", 1),
@@ -30,6 +33,7 @@ _CHANNEL_OPTIONS = [
 _MEMBER_FAILURES = {"UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED", "INTERNAL", "RESOURCE_EXHAUSTED", "DATA_LOSS"}
 # These texts are from proto/errors.def.
 _LEARNER = "etcdserver: rpc not supported for learner"
+_NO_LEADER = "etcdserver: no leader"
 _NO_SPACE = "etcdserver: mvcc: database space exceeded"
 _AUTH_IS_OFF = "etcdserver: authentication is not enabled"
 _DENIED = "etcdserver: permission denied"
@@ -39,6 +43,13 @@ _BAD_LOGIN = (
     "etcdserver: user name is empty",
     "etcdserver: revision of auth store is old",
 )
+# In TLS 1.3, a client ends its handshake before the member misses the certificate. The alert is then often lost.
+_HUNG_UP = re.compile(
+    "certificate.required|bad.certificate|(unwrap|endpoint read|endpoint write) failed|"
+    "socket closed|reset by peer|broken pipe|end of tcp",
+    re.IGNORECASE,
+)
+_NEEDS_CERTIFICATE = "it probably needs a client certificate: set CAIRN_CERT and CAIRN_KEY"
 _MAX_NEW_LOGINS = 3
 # A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 _WRONG_PASSWORD_PAUSE_S = 5.0
@@ -72,8 +83,9 @@ class Connection:
     safe to repeat.
     """
 
-    def __init__(self, endpoints: list[Endpoint], tls: Tls, login: Login, timeout: float) -> None:
+    def __init__(self, endpoints: list[Endpoint], tls: Tls, login: Login, timeout: float, name: str) -> None:
         self.timeout = timeout
+        self.name = name  # Empty until the program names the client or registers an instance.
         self._endpoints, self._tls, self._login = endpoints, tls, login
         self._attempt_timeout = timeout / min(len(endpoints), 3)
         self._token: str | None = None  # None: the next call logs in. "": calls need no token.
@@ -82,8 +94,16 @@ class Connection:
         self._next_login = 0.0
         self._lock = threading.Lock()
         self._closed = False
-        self._index = 0
+        # Many clients with the same list must not all use one member. A program may have seeded `random`.
+        self._index = random.SystemRandom().randrange(len(endpoints))
+        self._failing: set[str] = set()  # These members' failures are logged, and they have not served since.
+        self._has_had_answer = self._has_named_certificate = False
         self._channel = self._open()
+
+    @property
+    def client_name(self) -> str:
+        """Names a watch in `cairn service subscribers` and `cairn config clients`."""
+        return plain_text(self.name or program_name(), 128)
 
     def call(
         self,
@@ -103,15 +123,26 @@ class Connection:
 
         return self._retry(send, stop or Stop(), min(attempt_timeout or self.timeout, self._attempt_timeout))
 
-    def stream(self, method: Method, request: Any, stop: Stop) -> Iterator[Any]:
+    def stream(self, method: Method, request: Any, stop: Stop, takes_stale: bool) -> Iterator[tuple[Any, bool]]:
         """Yields the responses of the first member that answers, and returns when that stream breaks.
 
-        The request must make a member answer at once.
+        The request must make a member answer at once. With `takes_stale`, a member without a leader may answer after
+        all members have failed. Each response comes with True if its member has a leader.
         """
+        failures, saw_no_leader = 0, False
+
+        def needs_leader() -> bool:
+            return not (takes_stale and saw_no_leader and failures >= len(self._endpoints))
+
+        def on_failure(text: str) -> None:
+            nonlocal failures, saw_no_leader
+            failures, saw_no_leader = failures + 1, saw_no_leader or text.startswith(_NO_LEADER)
 
         def start(channel: Any, metadata: _Metadata, timeout: float) -> tuple[Any, Any, Any]:
             # With "hasleader", a member that is cut off from its cluster ends the stream.
-            responses = method.bind(channel.unary_stream)(request, metadata=[*metadata, ("hasleader", "true")])
+            if needs_leader():
+                metadata = [*metadata, ("hasleader", "true")]
+            responses = method.bind(channel.unary_stream)(request, metadata=metadata)
             stop.attach(responses)
             # A gRPC deadline would also limit the life of the stream.
             timer = threading.Timer(timeout, responses.cancel)
@@ -122,12 +153,13 @@ class Connection:
             finally:
                 timer.cancel()
 
-        channel, responses, first = self._retry(start, stop, self._attempt_timeout)
+        channel, responses, first = self._retry(start, stop, self._attempt_timeout, on_failure, needs_leader)
         reason = "it ended the stream"
         try:
             if first is not None:
-                yield first
-                yield from responses
+                yield first, needs_leader()
+                for response in responses:
+                    yield response, needs_leader()
         except grpc.RpcError as error:
             reason = error.details() or ""
         finally:
@@ -140,13 +172,20 @@ class Connection:
             self._closed = True
         self._channel.close()
 
-    def _retry(self, attempt: Callable[[Any, _Metadata, float], _T], stop: Stop, attempt_timeout: float) -> _T:
+    def _retry(
+        self,
+        attempt: Callable[[Any, _Metadata, float], _T],
+        stop: Stop,
+        attempt_timeout: float,
+        on_failure: Callable[[str], None] = lambda _: None,
+        shows_recovery: Callable[[], bool] = lambda: True,
+    ) -> _T:
         deadline = time.monotonic() + self.timeout
         reasons: dict[str, str] = {}
         failures = logins = 0
         while not stop.is_set() and not self._closed:
             with self._lock:
-                channel, address = self._channel, self._endpoints[self._index].address
+                channel, endpoint = self._channel, self._endpoints[self._index]
             timeout = min(attempt_timeout, deadline - time.monotonic())
             if timeout <= 0:
                 details = "; ".join(f"{member}: {reason}" for member, reason in reasons.items())
@@ -154,7 +193,11 @@ class Connection:
             token = None
             try:
                 token = self._log_in(channel, timeout, stop)
-                return attempt(channel, [("token", token)] if token else [], timeout)
+                result = attempt(channel, [("token", token)] if token else [], timeout)
+                self._has_had_answer = True
+                if shows_recovery():
+                    self._failing.discard(endpoint.address)
+                return result
             except ValueError:
                 # gRPC raises this error if another thread has closed the channel.
                 if channel is self._channel and not self._closed:
@@ -166,7 +209,7 @@ class Connection:
                 code, text = error.code().name, error.details() or ""
             if stop.is_set():
                 break
-            reasons[address] = text
+            text = reasons[endpoint.address] = self._explained(endpoint, text)
             # A client that started while authentication was off has no token. Its certificate then counts as its login.
             needs_login = text.startswith(_BAD_LOGIN) or (token == "" and text.startswith(_DENIED))
             if needs_login and self._login.is_renewable and logins < _MAX_NEW_LOGINS:
@@ -179,12 +222,18 @@ class Connection:
             elif needs_login or not _another_member_may_serve(code, text):
                 raise RefusedError(text, code)
             self._leave(channel, text)
+            on_failure(text)
             failures += 1
             rounds, rest = divmod(failures, len(self._endpoints))
             if rest == 0:
                 pause = min(0.05 * 2 ** min(rounds, 6), 1.0) * random.uniform(0.5, 1)
                 stop.wait(min(pause, deadline - time.monotonic()))
         raise ClosedError("the client is closed")
+
+    def _explained(self, endpoint: Endpoint, text: str) -> str:
+        if endpoint.uses_tls and not self._tls.has_certificate and not self._has_had_answer and _HUNG_UP.search(text):
+            return f"{_NEEDS_CERTIFICATE} ({text})"
+        return text
 
     def _log_in(self, channel: Any, timeout: float, stop: Stop) -> str:
         """Returns the token. Threads that need a new one share one login."""
@@ -224,12 +273,20 @@ class Connection:
             left = self._endpoints[self._index].address
             self._index = (self._index + 1) % len(self._endpoints)
             self._channel = self._open()
-        log.info("%s does not answer (%s)", left, reason)
+            # The missing certificate is news also for a member that was down before.
+            is_news = reason.startswith(_NEEDS_CERTIFICATE) and not self._has_named_certificate
+            self._has_named_certificate |= is_news
+            is_news |= left not in self._failing
+            self._failing.add(left)
+        if is_news:
+            log.warning("%s does not answer: %s", left, reason)
         channel.close()
 
     def _open(self) -> Any:
         endpoint = self._endpoints[self._index]
         target = f"dns:///{endpoint.address}"
+        # A proxy would reach its own loopback address, not this machine's.
+        options = [*_CHANNEL_OPTIONS, ("grpc.enable_http_proxy", int(not endpoint.is_loopback))]
         if not endpoint.uses_tls:
-            return grpc.insecure_channel(target, _CHANNEL_OPTIONS)
-        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._tls.contents()), _CHANNEL_OPTIONS)
+            return grpc.insecure_channel(target, options)
+        return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._tls.contents()), options)

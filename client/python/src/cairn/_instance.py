@@ -3,7 +3,7 @@
 import dataclasses
 import enum
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Literal
 
 
 class State(enum.IntEnum):
@@ -27,11 +27,29 @@ class Port:
 
 
 @dataclasses.dataclass(frozen=True)
+class Check:
+    """A health check that the members run. The value 0 means the registry's default."""
+
+    id: str
+    kind: Literal["http", "tcp", "grpc"]
+    _: dataclasses.KW_ONLY
+    path: str = ""  # for "http"
+    service: str = ""  # for "grpc"
+    port: int = 0  # The default is the instance's first port.
+    tls: bool = False
+    tls_skip_verify: bool = False
+    interval_s: float = 0
+    timeout_s: float = 0
+    passing_after: int = 0
+    failing_after: int = 0
+
+
+@dataclasses.dataclass(frozen=True)
 class Instance:
     """One instance of a service.
 
     The registry sets `generation`, and raises it with every registration of the id. It sets `held` if the instance has
-    failed, and is offered only because too few others are healthy.
+    failed, and is offered only because too few others are healthy. `checks` counts only in a registration.
     """
 
     service: str
@@ -50,6 +68,7 @@ class Instance:
     state: State = State.PASSING
     generation: int = 0
     held: bool = False
+    checks: Sequence[Check] = dataclasses.field(default=(), hash=False)
 
     @property
     def healthy(self) -> bool:
@@ -74,11 +93,29 @@ class Selector:
     only_healthy: bool = True
 
 
+def _fields_of_check(check: Check) -> dict[str, Any]:
+    kinds: dict[str, dict[str, str]] = {"http": {"path": check.path}, "tcp": {}, "grpc": {"service": check.service}}
+    if check.kind not in kinds:
+        raise ValueError(f"check {check.id} needs the kind http, tcp or grpc")
+    return {
+        "id": check.id,
+        check.kind: {**kinds[check.kind], "tls": check.tls, "tls_skip_verify": check.tls_skip_verify},
+        "port": check.port,
+        "interval_ms": round(check.interval_s * 1000),
+        "timeout_ms": round(check.timeout_s * 1000),
+        "passing_after": check.passing_after,
+        "failing_after": check.failing_after,
+    }
+
+
 def fields_of(value: Instance | Selector) -> dict[str, Any]:
     """Returns the fields of the protobuf message."""
     if isinstance(value.tags, str):
         raise TypeError("tags must be a sequence of strings, not one string")
-    return dataclasses.asdict(dataclasses.replace(value, metadata=dict(value.metadata)))
+    fields = dataclasses.asdict(dataclasses.replace(value, metadata=dict(value.metadata)))
+    if isinstance(value, Instance):
+        fields["checks"] = [_fields_of_check(check) for check in value.checks]
+    return fields
 
 
 def instance_of(message: Any) -> Instance:

@@ -1,6 +1,7 @@
 """Watches the instances of one service, and picks among them."""
 
-from collections.abc import Collection
+import random
+from collections.abc import Collection, Sequence
 from typing import Any
 
 from ._connection import Connection
@@ -10,6 +11,18 @@ from ._local_copy import LocalCopy
 from ._settings import Path
 from ._task import Follower
 from ._wire import DISCOVER, WATCH
+
+# A zone is trusted to carry this multiple of its usual load.
+_ZONE_HEADROOM = 1.4
+
+
+def _prefer_zone(usable: list[Instance], everything: Sequence[Instance], zone: str) -> list[Instance]:
+    inside = [each for each in usable if each.zone == zone]
+    if len(inside) in (0, len(usable)):
+        return usable
+    whole = sum(each.weight for each in everything if each.zone == zone and each.priority == inside[0].priority)
+    stays = random.random() * whole <= sum(each.weight for each in inside) * _ZONE_HEADROOM
+    return inside if stays else [each for each in usable if each.zone != zone]
 
 
 class Service(Follower[list[Instance]]):
@@ -30,10 +43,11 @@ class Service(Follower[list[Instance]]):
         """The selected instances, ordered by id."""
         return list(self._state or ())
 
-    def pick(self, avoid: Collection[str] = ()) -> Instance:
+    def pick(self, avoid: Collection[str] = (), *, from_zone: str = "") -> Instance:
         """Returns a healthy instance whose id is not in `avoid`, or raises NoInstanceError. This call is local.
 
         The instances of the lowest priority take turns by weight. Weight 0 serves only if no other instance can.
+        Picks stay in `from_zone` until less than 5/7 of its weight is usable.
         """
         with self._changed:
             usable = [each for each in self._state or () if each.healthy and each.id not in avoid]
@@ -42,6 +56,8 @@ class Service(Follower[list[Instance]]):
             usable = [each for each in usable if each.weight] or usable
             priority = min(each.priority for each in usable)
             usable = [each for each in usable if each.priority == priority]
+            if from_zone:
+                usable = _prefer_zone(usable, self._state or (), from_zone)
             # This is the smooth weighted round robin.
             for each in usable:
                 self._credits[each.id] = self._credits.get(each.id, 0) + (each.weight or 1)
@@ -62,7 +78,7 @@ class Service(Follower[list[Instance]]):
 
     def _step(self) -> None:
         changes: list[Any] = []
-        for response in self._responses(WATCH, self._request):
+        for response in self._responses(WATCH, self._request, lambda part: part.full_state_end):
             changes += response.changes
             if response.full_state and not response.full_state_end:
                 # If the stream breaks now, the next one must start with a full state too.

@@ -5,6 +5,7 @@ import dataclasses
 import os
 import pathlib
 import re
+import sys
 from collections.abc import Sequence
 
 Path = str | os.PathLike[str]
@@ -17,6 +18,14 @@ _TOKEN = re.compile(r"[!-~]{1,4096}")
 class Endpoint:
     address: str
     uses_tls: bool
+
+    @property
+    def is_loopback(self) -> bool:
+        return re.fullmatch(r"(localhost|127(\.[0-9]+){3}|\[::1\]):[0-9]+", self.address, re.I) is not None
+
+
+def program_name() -> str:
+    return pathlib.Path(sys.argv[0]).name if sys.argv else ""
 
 
 def _setting(argument: Path | None, variable: str) -> str:
@@ -31,6 +40,7 @@ class Tls:
         if bool(self._names[1]) != bool(self._names[2]):
             raise ValueError("a client certificate needs both cert and key")
         self.is_configured = any(self._names)
+        self.has_certificate = bool(self._names[2])
         self._contents = self._read()
 
     def contents(self) -> list[bytes | None]:

@@ -65,8 +65,8 @@ class Task(abc.ABC):
             except ClosedError:
                 return
             except Error as error:
-                is_new_refusal = isinstance(error, RefusedError) and str(error) != str(self._error)
-                if is_new_refusal or type(error) is not type(self._error):
+                # The connection logs an outage, with one line for each member.
+                if not isinstance(error, UnavailableError) and str(error) != str(self._error):
                     log.warning("%s: %s", self._name, error)
                 self._set_outcome(error)
                 if not isinstance(error, UnavailableError):
@@ -101,6 +101,12 @@ class Follower(Task, Generic[_T]):
         super().__init__(connection, name)
         self._state: _T | None = None
         self._listeners: set[Callable[[], None]] = set()
+        self._is_live = self._has_received = False
+
+    @property
+    def stale(self) -> bool:
+        """True while no member with a leader keeps the state up to date."""
+        return not self._is_live
 
     def __iter__(self) -> Iterator[_T]:
         seen, woken = None, threading.Event()
@@ -148,13 +154,24 @@ class Follower(Task, Generic[_T]):
         for listener in self._listeners.copy():
             listener()
 
-    def _responses(self, method: Method, request: Any) -> Iterator[Any]:
+    def _responses(self, method: Method, request: Any, is_last_part: Callable[[Any], bool]) -> Iterator[Any]:
         """Yields the responses of one stream."""
+        request.client_name = self._connection.client_name
+        # The state of a member without a leader is better than none. The next stream needs a leader again.
+        takes_stale = self._state is None and not self._has_received
         try:
-            yield from self._connection.stream(method, request, self._stop)
+            for response, has_leader in self._connection.stream(method, request, self._stop, takes_stale):
+                self._is_live = has_leader
+                yield response
+                if is_last_part(response):
+                    self._has_received = True
+                    if not has_leader:
+                        return
         except UnavailableError:
             # A rebuilt cluster can be below this revision. Its members would wait for it longer than an attempt lasts.
             request.after_revision = 0
             raise
+        finally:
+            self._is_live = False
         # The pause keeps the thread from spinning if members end each stream right after its first response.
         self._stop.wait(0.05)

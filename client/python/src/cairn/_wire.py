@@ -44,6 +44,7 @@ AUTHENTICATE = Method("etcdserverpb.Auth", "Authenticate")
 REGISTER = Method("cairn.v1.Registry", "Register")
 HEARTBEAT = Method("cairn.v1.Registry", "Heartbeat")
 DEREGISTER = Method("cairn.v1.Registry", "Deregister")
+DRAIN = Method("cairn.v1.Registry", "Drain")
 DISCOVER = Method("cairn.v1.Registry", "Discover")
 WATCH = Method("cairn.v1.Registry", "Watch")
 GET_CONFIG = Method("cairn.v1.Config", "GetConfig")
@@ -51,7 +52,7 @@ WATCH_CONFIG = Method("cairn.v1.Config", "WatchConfig")
 REPORT_CONFIG = Method("cairn.v1.Config", "ReportConfig")
 
 
-def plain_text(text: str) -> str:
-    """Returns a note or a reason as members accept it: up to 1,024 bytes of UTF-8 without control characters."""
-    printable = "".join(character if character.isprintable() else " " for character in text[:1024])
-    return printable.encode()[:1024].decode(errors="ignore")
+def plain_text(text: str, max_bytes: int = 1024) -> str:
+    """Returns a name, note or reason as members accept it: UTF-8 without control characters."""
+    printable = "".join(character if character.isprintable() else " " for character in text[:max_bytes])
+    return printable.encode()[:max_bytes].decode(errors="ignore")

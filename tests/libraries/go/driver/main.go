@@ -11,13 +11,17 @@ import (
 	"log"
 	"net"
 	"os"
+	"strconv"
 	"sync"
 	"time"
 
 	"cairn.dev/cairn"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
@@ -30,6 +34,9 @@ type command struct {
 	Config   cairn.ConfigOptions
 	Name     string
 	Avoid    []string
+
+	Failures      int
+	ServiceConfig string
 }
 
 type driver struct {
@@ -79,32 +86,40 @@ func (d *driver) apply(config *cairn.Config) error {
 	return nil
 }
 
-// serve answers every gRPC call with id, and returns its port.
-func serve(id string) (int, error) {
+// serve answers every gRPC call with id, and returns its port. The first attempts of each call fail.
+func serve(id string, failures int) (int, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return 0, err
 	}
 	go grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		earlier := append(metadata.ValueFromIncomingContext(stream.Context(), "grpc-previous-rpc-attempts"), "0")
+		if attempts, _ := strconv.Atoi(earlier[0]); attempts < failures {
+			return status.Error(codes.Unavailable, "not yet")
+		}
 		return stream.SendMsg(wrapperspb.String(id))
 	})).Serve(listener)
 	return listener.Addr().(*net.TCPAddr).Port, nil
 }
 
 // call makes 20 calls to a target, and counts who answered.
-func (d *driver) call(ctx context.Context, target string) (any, error) {
-	if d.connections[target] == nil {
-		conn, err := grpc.Dial(target, grpc.WithResolvers(d.client.Resolver()),
+func (d *driver) call(ctx context.Context, target, serviceConfig string) (any, error) {
+	key, resolver := target+serviceConfig, d.client.Resolver()
+	if serviceConfig != "" {
+		resolver = d.client.ResolverWithServiceConfig(serviceConfig)
+	}
+	if d.connections[key] == nil {
+		conn, err := grpc.Dial(target, grpc.WithResolvers(resolver),
 			grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
 			return nil, err
 		}
-		d.connections[target] = conn
+		d.connections[key] = conn
 	}
 	counts := map[string]int{}
 	for i := 0; i < 20; i++ {
 		var id wrapperspb.StringValue
-		if err := d.connections[target].Invoke(ctx, "/test.Web/Who", &emptypb.Empty{}, &id); err != nil {
+		if err := d.connections[key].Invoke(ctx, "/test.Web/Who", &emptypb.Empty{}, &id); err != nil {
 			return nil, err
 		}
 		counts[id.Value]++
@@ -177,9 +192,9 @@ func (d *driver) run(c command) (value any, err error) {
 		d.problems.Range(func(text, _ any) bool { problems += text.(string) + "\n"; return true })
 		return problems, nil
 	case "serve":
-		return serve(c.Name)
+		return serve(c.Name, c.Failures)
 	case "call":
-		return d.call(ctx, c.Name)
+		return d.call(ctx, c.Name, c.ServiceConfig)
 	case "count-keys":
 		return d.countKeys(ctx, c.Name)
 	case "close":

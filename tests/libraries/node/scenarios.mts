@@ -1,0 +1,65 @@
+// Runs the commands of test_alike.py with the Node library. drivers.py describes them.
+import { createInterface } from "node:readline";
+import { inspect } from "node:util";
+import { Cairn, type Config, type ConfigFollower, type Registration, type Service } from "cairn-client";
+
+type Command = Record<"do" | "service" | "key" | "zone" | "namespace" | "kind", string> & { check_port?: number };
+
+const options = JSON.parse(process.argv[2] ?? "");
+const clients: Cairn[] = [];
+let registration: Registration;
+let service: Service;
+let follower: ConfigFollower;
+
+function connect(): Cairn {
+  const client = new Cairn({ timeoutMs: options.seconds * 1000, clientName: options.name });
+  clients.push(client);
+  return client;
+}
+
+function apply({ items }: Config): void {
+  if ("reject" in items) throw new Error(`bad value ${JSON.stringify(items.reject)}`);
+}
+
+const cairn = connect();
+const commands: Record<string, (command: Command) => unknown> = {
+  async register({ service, key, check_port: port }) {
+    const checks = port ? [{ id: "open", tcp: {}, port, intervalMs: 1000, failingAfter: 1 }] : [];
+    registration = await cairn.register({ service, id: key, address: "127.0.0.1", checks, ttlSeconds: 3 });
+  },
+  registered: () => registration.registered,
+  drain: () => registration.drain("leaving"),
+  async watch(command) {
+    service = await cairn.watch(command.service, { onlyHealthy: false });
+  },
+  async watch_with_new_client(command) {
+    await connect().watch(command.service);
+  },
+  instances: () => ({ ids: service.instances.map((each) => each.id), stale: service.stale }),
+  pick: ({ zone }) => Array.from({ length: 4000 }, () => service.pick({ fromZone: zone }).id),
+  async follow({ namespace }) {
+    follower = await cairn.followConfig(namespace, { id: "node", apply, cacheFile: options.cache });
+  },
+  config() {
+    const config = follower.current;
+    const printed = [config, config.items, follower, cairn].map((each) => inspect(each) + JSON.stringify(each)).join();
+    return { values: { ...config.items }, stale: follower.stale, secrets: config.secretKeys, printed };
+  },
+  get({ kind, key }) {
+    const config = follower.current;
+    if (kind === "int") return config.getInt(key, 7);
+    if (kind === "float") return config.getFloat(key, 7);
+    if (kind === "bool") return config.getBool(key, true);
+    return kind === "seconds" ? config.getDurationMs(key, 7000) / 1000 : config.getJson(key, 7);
+  },
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const command: Command = JSON.parse(line);
+  try {
+    console.log(JSON.stringify({ value: await commands[command.do]?.(command) }));
+  } catch (error) {
+    console.log(JSON.stringify({ error: String(error) }));
+  }
+}
+await Promise.all(clients.map((client) => client.close()));

@@ -1,0 +1,401 @@
+"""The scenarios that the Python, Go and Node libraries all pass. client/README.md has the table of behaviour.
+
+Python runs with the newest grpcio of PyPI.
+"""
+
+import collections
+import contextlib
+import json
+import subprocess
+
+import logins
+import pytest
+from drivers import NAMES, PATIENCE, Drivers
+from harness import wait_until
+from harness.api import SOURCE_ROOT
+from harness.auth import AuthCluster, grant, password_of, revoke, secured
+from harness.cluster import free_port
+from harness.secret_keys import new_key, write_keys
+from harness.tls import TlsCluster
+from harness.waiting import despite_elections
+from projects import (
+    ENVIRONMENT,
+    GO_FLAGS,
+    HERE,
+    go_project,
+    make_repository,
+    make_venv,
+    node_project,
+    pip,
+    readme_blocks,
+    run,
+)
+
+CRITICAL = 4
+ALL = dict.fromkeys(NAMES, True)
+
+
+@pytest.fixture(scope="module")
+def repository(tmp_path_factory):
+    return make_repository(
+        tmp_path_factory.mktemp("git"), "client/python", "client/go", "client/node", "package.json", "proto"
+    )
+
+
+@pytest.fixture(scope="module")
+def python(tmp_path_factory, repository):
+    interpreter = make_venv(tmp_path_factory.mktemp("venv"))
+    pip(interpreter, "install", "--no-compile", f"git+file://{repository}#subdirectory=client/python")
+    return interpreter
+
+
+@pytest.fixture(scope="module")
+def commands(python):
+    return {
+        "go": [go_project() / "bin/scenarios"],
+        "node": ["node", node_project().directory / "out/scenarios.mjs"],
+        "python": [python, "-I", HERE / "python/scenarios.py"],
+    }
+
+
+@pytest.fixture
+def start(commands, tmp_path):
+    with contextlib.ExitStack() as stack:
+
+        def start_drivers(cluster, seconds=PATIENCE, name="", **variables):
+            variables = {"CAIRN_ENDPOINTS": ",".join(cluster.endpoints), **{k: str(v) for k, v in variables.items()}}
+            drivers = Drivers(commands, tmp_path, variables, seconds, name)
+            stack.callback(drivers.kill)
+            return drivers
+
+        yield start_drivers
+
+
+@pytest.fixture(scope="module")
+def shared_three(server):
+    with AuthCluster(server, members=3) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def three(shared_three):
+    """Three members without logins. Those that an earlier test has killed run again."""
+    shared_three.start()
+    return shared_three
+
+
+@pytest.fixture(scope="module")
+def one(server):
+    with AuthCluster(server) as cluster:
+        yield cluster
+
+
+def publish(caller, namespace, items, secret=False):
+    edit = {
+        "set": [{"key": key, "value": value, **({"secret": True} if secret else {})} for key, value in items.items()]
+    }
+    despite_elections(lambda: caller.Config.Publish(namespace=namespace, edit=edit))
+
+
+def register(caller, service, key, **fields):
+    instance = {"service": service, "id": key, "address": "127.0.0.1", **fields}
+    despite_elections(lambda: caller.Registry.Register(instances=[instance]))
+
+
+def instances_of(caller, service):
+    return {each.id: each for each in despite_elections(lambda: caller.Registry.Discover(service=service)).instances}
+
+
+def subscribers_of(caller, service):
+    return despite_elections(lambda: caller.Registry.Subscribers(service=service)).subscribers
+
+
+# --- Outages ---
+
+
+def test_a_registration_outlasts_an_outage_that_logs_one_line_for_each_member(three, start):
+    for member in three.members:
+        member.kill()
+    drivers = start(three, seconds=2)
+    drivers("register", service="early", key="LIBRARY")
+    assert not any(drivers("registered").values())
+    # This call fails only after many more attempts.
+    assert all("error" in answer for answer in drivers.ask("watch", service="early").values())
+    for library, log in drivers.logs().items():
+        lines = [line for line in log.splitlines() if "--trace-warnings" not in line]
+        assert len(lines) == 3, library
+        assert all(f"{endpoint} does not answer" in log for endpoint in three.endpoints)
+
+    three.start()
+    wait_until(lambda: drivers("registered") == ALL, PATIENCE, "the registrations", every=0.1)
+    assert tuple(instances_of(three.caller(), "early")) == NAMES
+
+
+def test_a_service_starts_with_one_member_and_knows_that_its_data_may_be_stale(three, start):
+    name = "acme/prod/alone"
+    publish(three.caller(), name, {"level": "info"})
+    register(three.caller(), "alone", "a")
+    instances_of(three.caller(), "alone")
+    for member in three.members[1:]:
+        member.kill()
+    status = three.caller().Maintenance.Status
+    wait_until(lambda: not status().leader, PATIENCE, "the loss of the leader")
+    drivers = start(three)
+    drivers("watch", service="alone")
+    drivers("follow", namespace=name)
+    drivers.expect("instances", patience=0, ids=["a"], stale=True)
+    drivers.expect("config", patience=0, values={"level": "info"}, stale=True)
+
+    three.start()
+    drivers.expect("instances", stale=False)
+    drivers.expect("config", stale=False)
+
+
+def test_clients_start_with_a_random_member(three, start):
+    drivers = start(three, name="spread")
+    for _ in range(20):
+        drivers("watch_with_new_client", service="LIBRARY")
+    for library in NAMES:
+        assert len({each.member_id for each in subscribers_of(three.caller(), library)}) > 1, library
+
+
+def test_a_watch_leaves_a_frozen_member(three, start):
+    """A quiet watch makes no calls, so only the pings can notice. Without its option, grpcio waits for 68 seconds."""
+    frozen = three.members[0]
+    # Each client moves on from the members that are killed, so all of them end up with the first member.
+    drivers = start(three)
+    drivers("watch", service="frozen")
+    for member in three.members[1:]:
+        member.kill()
+        wait_until(lambda: len(subscribers_of(three.caller(), "frozen")) == 3, PATIENCE, "the moves", every=0.1)
+        three.start()
+    three.lead_from(1)
+    frozen.pause()
+    try:
+        register(three.caller(1), "frozen", "a")
+        drivers.expect("instances", patience=50, ids=["a"], stale=False)
+    finally:
+        frozen.resume()
+
+
+# --- Connections and rights ---
+
+
+def test_a_proxy_does_not_catch_loopback(one, start, cli):
+    proxy = dict.fromkeys(["http_proxy", "https_proxy", "HTTPS_PROXY", "grpc_proxy"], f"http://127.0.0.1:{free_port()}")
+    proxy |= dict.fromkeys(["no_proxy", "NO_PROXY", "no_grpc_proxy"], "")
+    start(one, **proxy)("watch", service="proxied")
+    run([cli, f"--endpoints={one.endpoints[0]}", f"--timeout={PATIENCE}s", "service", "list"], proxy)
+
+
+def test_a_missing_client_certificate_is_called_that(server, start):
+    with TlsCluster(server, members=1) as cluster:
+        drivers = start(cluster, seconds=4, CAIRN_CACERT=cluster.trusted)
+        drivers("register", service="web", key="LIBRARY")
+        drivers.expect_log("needs a client certificate: set CAIRN_CERT and CAIRN_KEY")
+
+
+def test_watches_resume_when_a_revoked_right_is_granted_again(guarded, start):
+    name, root = "acme/prod/again", guarded.root
+    login = logins.add_service(guarded, "again", "password")
+    rights = [("service write", "default", "again"), ("config read", name)]
+    publish(root, name, {"level": "1"})
+    drivers = start(guarded, CAIRN_USER=f"{login['user']}:{login['password']}")
+    drivers("watch", service="again")
+    drivers("follow", namespace=name)
+    for right in rights:
+        revoke(root, "again", *right)
+    drivers.expect_log("needs config read")
+    drivers.expect_log("needs service read")
+    publish(root, name, {"level": "2"})
+    register(root, "again", "a")
+    drivers.expect("config", values={"level": "1"}, stale=True)
+    for right in rights:
+        grant(root, "again", *right)
+    drivers.expect("config", values={"level": "2"}, stale=False)
+    drivers.expect("instances", ids=["a"], stale=False)
+    assert [log.count("needs config read") for log in drivers.logs().values()] == [1, 1, 1]
+
+
+# --- Services ---
+
+
+def test_members_run_the_checks_of_a_registration(one, start):
+    start(one)("register", service="checked", key="LIBRARY", check_port=free_port())
+
+    def states():
+        return [status.state for each in instances_of(one.caller(), "checked").values() for status in each.check_status]
+
+    wait_until(lambda: states() == [CRITICAL] * 3, PATIENCE, "three failed checks", every=0.1)
+
+
+def test_a_drain_outlasts_a_new_registration_and_closing_deregisters(one, start):
+    caller, drivers = one.caller(), start(one)
+
+    def drained():
+        return {key: each.draining and each.note == "leaving" for key, each in instances_of(caller, "drained").items()}
+
+    drivers("register", service="drained", key="LIBRARY")
+    assert drivers("registered") == ALL
+    drivers("drain")
+    assert drained() == ALL
+    caller.Registry.Deregister(instances=[{"service": "drained", "id": key} for key in NAMES])
+    wait_until(lambda: drained() == ALL, PATIENCE, "the new registrations", every=0.1)
+    drivers.close()
+    assert not drained()
+
+
+def test_picks_follow_zone_and_weight(one, start):
+    caller, drivers = one.caller(), start(one)
+    for key, zone, weight in (("heavy", "north", 3), ("light", "north", 1), ("south", "south", 4)):
+        register(caller, "picked", key, zone=zone, weight=weight)
+    drivers("watch", service="picked")
+
+    def expect(zone, **counts):
+        for library, picks in drivers("pick", zone=zone).items():
+            assert collections.Counter(picks) == pytest.approx(counts, abs=250), library  # eight standard deviations
+
+    expect("", heavy=1500, light=500, south=2000)
+    expect("north", heavy=3000, light=1000)
+    expect("nowhere", heavy=1500, light=500, south=2000)
+    # A quarter of the zone's weight is left, and it carries 1.4 times its usual load.
+    caller.Registry.Drain(instance={"service": "picked", "id": "heavy"})
+    register(caller, "picked", "z", state="INSTANCE_STATE_CRITICAL")
+    drivers.expect("instances", ids=["heavy", "light", "south", "z"])
+    expect("north", light=1400, south=2600)
+
+
+@pytest.mark.parametrize(("name", "shown"), [("", "shop"), ("given", "given")])
+def test_the_client_name_defaults_to_the_registered_service(one, start, name, shown):
+    drivers = start(one, name=name)
+    drivers("register", service="shop", key="LIBRARY")
+    drivers("watch", service=f"used-by-{shown}")
+    drivers("follow", namespace=f"acme/prod/{shown}")
+    assert [each.client_name for each in subscribers_of(one.caller(), f"used-by-{shown}")] == [shown] * 3
+    clients = one.caller().Config.ListConfigClients(namespace=f"acme/prod/{shown}").clients
+    assert [each.client_name for each in clients] == [shown] * 3
+
+
+# --- Configurations ---
+
+VALUES = {
+    "int": ({"42": 42, " -7\n": -7, "+010": 10}, ["4.0", "1_000", "0x10", "", "1e3"]),
+    "float": ({"1.5": 1.5, "-2": -2, "1e3": 1000, ".5": 0.5}, ["nan", "inf", "1e999", "1,5", "0x1p2", ""]),
+    "bool": ({"true": True, "Yes": True, "ON": True, "1": True, "False": False, "no": False, "0": False}, ["y", ""]),
+    "seconds": ({"250ms": 0.25, "1m30s": 90, "1.5h": 5400, "2d": 172800}, ["30", "-1s", "1 s", "1w", ""]),
+    "json": ({'{"a": [1, true]}': {"a": [1, True]}, '"text"': "text"}, ["{a: 1}", "", "NaN"]),
+}
+
+
+def test_typed_getters_read_the_same_forms(one, start):
+    texts = {text for good, bad in VALUES.values() for text in (*good, *bad)}
+    keys = {text: f"key-{number}" for number, text in enumerate(sorted(texts))}
+    publish(one.caller(), "acme/prod/typed", {key: text for text, key in keys.items()})
+    drivers = start(one)
+    drivers("follow", namespace="acme/prod/typed")
+    for kind, (good, bad) in VALUES.items():
+        for text, value in good.items():
+            assert drivers("get", kind=kind, key=keys[text]) == dict.fromkeys(NAMES, value), text
+        for text in bad:
+            answers = drivers.ask("get", kind=kind, key=keys[text])
+            assert all(f"the value of {keys[text]} is not" in str(each) for each in answers.values()), (text, answers)
+        assert drivers("get", kind=kind, key="constructor") == dict.fromkeys(NAMES, True if kind == "bool" else 7)
+
+
+def test_a_namespace_that_does_not_exist_gets_a_warning_and_is_followed(one, start):
+    drivers = start(one)
+    drivers("follow", namespace="acme/prod/mistyped")
+    drivers.expect_log("configuration acme/prod/mistyped does not exist")
+    publish(one.caller(), "acme/prod/mistyped", {"level": "info"})
+    drivers.expect("config", values={"level": "info"})
+    assert [log.count("does not exist") for log in drivers.logs().values()] == [1, 1, 1]
+
+
+def test_secrets_are_read_and_stay_out_of_logs_reports_and_printed_objects(server, start, tmp_path):
+    name, values = "acme/prod/secret", {"password": "planted-1", "port": "80"}
+
+    def check(drivers):
+        drivers.expect("config", values=values, secrets=["password"])
+        shown = [each["printed"] for each in drivers("config").values()]
+        failures = drivers.ask("get", kind="int", key="password"), drivers.ask("get", kind="json", key="password")
+        assert "planted" not in str([shown, failures, drivers.logs()])
+        assert password_of("root") not in str(shown)
+
+    with secured(server, flags=[f"--secret-key-file={write_keys(tmp_path / 'keys', new_key())}"]) as cluster:
+        root, login = cluster.root, {"CAIRN_USER": "root", "CAIRN_PASSWORD": password_of("root")}
+        publish(root, name, {"port": "80"})
+        publish(root, name, {"password": "planted-1"}, secret=True)
+        drivers = start(cluster, **login)
+        drivers("follow", namespace=name)
+        drivers.expect("config", values=values)
+        # The program quotes this value with escapes, so a member would not recognize it.
+        publish(root, name, {"reject": "planted\n2"}, secret=True)
+
+        def reasons():
+            return [each.reason for each in root.Config.ListConfigClients(namespace=name).clients]
+
+        wait_until(lambda: sum("bad value" in reason for reason in reasons()) == 3, PATIENCE, "the rejections", 0.1)
+        assert "planted" not in str(reasons())
+        check(drivers)
+        drivers.close()
+
+        # The release is rejected again, so the local copies stand in. They remember which items are secrets.
+        drivers = start(cluster, **login)
+        drivers("follow", namespace=name)
+        check(drivers)
+
+
+# --- Installation ---
+
+
+def install_from_git(library, repository, python, folder):
+    """Returns the command that runs the README's program."""
+    if library == "python":
+        return [python, "-I", "-u", "-c", readme_blocks("python", "python")[0]]
+    if library == "node":
+        (folder / "package.json").write_text('{"private": true}')
+        run(["npm", "install", "--no-audit", "--no-fund", "--prefer-offline", f"git+file://{repository}"], cwd=folder)
+        (folder / "main.mjs").write_text(readme_blocks("node", "js")[0])
+        return ["node", folder / "main.mjs"]
+    # Git reads the README's URL from the local repository.
+    variables = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": f"url.file://{repository}.insteadOf"}
+    variables |= {"GIT_CONFIG_VALUE_0": "https://git.example.com/cairn", "GOFLAGS": GO_FLAGS}
+    (folder / "main.go").write_text(readme_blocks("go", "go")[0])
+    run(["sh", "-ec", f"go mod init shop\n{readme_blocks('go', 'sh')[0]}go build"], variables, cwd=folder)
+    return [folder / "shop"]
+
+
+def install_package(library, folder):
+    """test_python.py runs the wheel."""
+    if library == "go":
+        return [go_project() / "bin/readme"]
+    (folder / "node_modules").symlink_to(node_project().directory / "node_modules")
+    (folder / "main.mjs").write_text(readme_blocks("node", "js")[0])
+    return ["node", folder / "main.mjs"]
+
+
+@pytest.mark.parametrize(
+    ("library", "source"), [*((name, "git") for name in NAMES), ("go", "package"), ("node", "package")]
+)
+def test_the_program_of_the_readme_runs_and_deregisters_on_sigterm(one, repository, python, tmp_path, library, source):
+    is_git = source == "git"
+    command = install_from_git(library, repository, python, tmp_path) if is_git else install_package(library, tmp_path)
+    publish(one.caller(), "acme/prod/web", {"level": "debug"})
+    output, variables = tmp_path / "output", ENVIRONMENT | {"CAIRN_ENDPOINTS": one.endpoints[0]}
+    with output.open("w") as file, subprocess.Popen(command, cwd=tmp_path, env=variables, stdout=file) as program:
+        try:
+            wanted = "1 healthy, log level debug\nnext request to 10.0.0.7:8080\n"
+            wait_until(lambda: wanted in output.read_text(), PATIENCE, "the program's output")
+            program.terminate()
+            assert program.wait(PATIENCE) == 0
+        finally:
+            program.kill()
+    assert not instances_of(one.caller(), "web")
+
+
+def test_the_package_at_the_root_repeats_the_node_library():
+    root, library = (json.loads((SOURCE_ROOT / folder / "package.json").read_text()) for folder in (".", "client/node"))
+    for package in (root, library):
+        for own in ("description", "scripts", "devDependencies"):
+            package.pop(own, None)
+    assert root == library
