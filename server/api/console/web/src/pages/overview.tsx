@@ -228,7 +228,7 @@ function memberColumns(leader: string): Column<Member>[] {
     {
       head: "Data of quota",
       class: "n s",
-      width: 216,
+      width: 230,
       cell: known(({ liveBytes, quotaBytes }) => (
         <>
           {size(liveBytes)} of {size(quotaBytes)}
