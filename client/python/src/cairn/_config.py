@@ -17,7 +17,7 @@ _FIRST_REPORT_PAUSE_S = 0.1
 
 def _config_of(items: Iterable[Any], names: Any, from_cache: bool = False) -> Config:
     """`names` is a message with a release and a version."""
-    ordered = sorted(items, key=lambda item: item.key)
+    ordered = sorted(items, key=lambda item: str(item.key))
     secret_keys = [item.key for item in ordered if item.secret]
     return Config({item.key: item.value for item in ordered}, names.release, names.version, from_cache, secret_keys)
 
@@ -79,7 +79,7 @@ class ConfigFollower(Follower[Config]):
     def _step(self) -> None:
         parts: list[Any] = []
         try:
-            for response in self._responses(WATCH_CONFIG, self._request, lambda part: part.complete):
+            for response in self._responses(WATCH_CONFIG, self._request, lambda part: bool(part.complete)):
                 parts.append(response)
                 if not response.complete:
                     continue

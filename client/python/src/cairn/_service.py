@@ -78,7 +78,7 @@ class Service(Follower[list[Instance]]):
 
     def _step(self) -> None:
         changes: list[Any] = []
-        for response in self._responses(WATCH, self._request, lambda part: part.full_state_end):
+        for response in self._responses(WATCH, self._request, lambda part: bool(part.full_state_end)):
             changes += response.changes
             if response.full_state and not response.full_state_end:
                 # If the stream breaks now, the next one must start with a full state too.
