@@ -155,13 +155,17 @@ def test_clients_start_with_a_random_member(three, start):
     drivers = start(three, name="spread")
     for _ in range(20):
         drivers("watch_with_new_client", service="LIBRARY")
-    for library in NAMES:
-        assert len({each.member_id for each in subscribers_of(three.caller(), library)}) > 1, library
+
+    def members_in_use():
+        return [len({each.member_id for each in subscribers_of(three.caller(), library)}) for library in NAMES]
+
+    wait_until(lambda: min(members_in_use()) > 1, PATIENCE, "each library's watches at several members", every=0.1)
 
 
 def test_a_watch_leaves_a_frozen_member(three, start):
     """A quiet watch makes no calls, so only the pings can notice. Without its option, grpcio waits for 68 seconds."""
     frozen = three.members[0]
+    three.lead_from(0)
     # Each client moves on from the members that are killed, so all of them end up with the first member.
     drivers = start(three)
     drivers("watch", service="frozen")

@@ -388,6 +388,7 @@ def test_a_frozen_member_is_left_and_a_member_without_a_leader_still_answers(sec
     secure.members[0].pause()
     try:
         go.register("frozen", "b")
+        wait_until(lambda: "b" in go.discover("frozen"), PATIENCE, "the registration")
         with secure.connect(2) as client:
             status = client.Maintenance.Status
             secure.members[1].kill()

@@ -42,6 +42,12 @@ def no_settings_of_the_developer():
         yield
 
 
+@pytest.fixture(autouse=True)
+def clients_start_with_the_first_member(monkeypatch):
+    """These tests kill or freeze that member. test_alike.py checks the random choice."""
+    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
+
+
 @pytest.fixture(scope="module")
 def shared_cluster(server):
     with Cluster(server) as running:
@@ -271,8 +277,7 @@ def test_everything_survives_the_loss_of_each_member(cluster, client, operator):
     assert (beating.error, service.error, follower.error) == (None, None, None)
 
 
-def test_a_member_that_hangs_is_left(cluster, monkeypatch):
-    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
+def test_a_member_that_hangs_is_left(cluster):
     cluster.lead_from(1)
     cluster.members[0].pause()
     try:
@@ -375,8 +380,7 @@ def test_a_rollout_selects_by_label(client, operator):
     assert (canary.current["workers"], other.current["workers"]) == ("2", "1")
 
 
-def test_asyncio_survives_the_loss_of_a_member_and_cleans_up_after_cancellation(cluster, client, operator, monkeypatch):
-    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
+def test_asyncio_survives_the_loss_of_a_member_and_cleans_up_after_cancellation(cluster, client, operator):
     namespace = "acme/test/asyncio"
     operator.publish(namespace, "workers", "1")
 

@@ -14,6 +14,9 @@ def endpoints():
     with Cluster(members.program("cairnd")) as cluster:
         for command in ("service register compute 127.0.0.1:8080 --ttl 1h", "config set acme/prod/shop port 9090"):
             assert members.cli(members.program("cairn"), ",".join(cluster.endpoints), command.split())[0] == 0, command
+        # The example starts with a random member. A linearizable read waits until that member has the changes.
+        for endpoint in cluster.endpoints:
+            assert members.cli(members.program("cairn"), endpoint, ["config", "get", "acme/prod/shop"])[0] == 0
         yield cluster.endpoints
 
 

@@ -1,5 +1,6 @@
 """The programs of client/examples, made as their README says, against three members, one of which is killed half-way."""
 
+import json
 import pathlib
 import shutil
 import signal
@@ -123,7 +124,7 @@ def test_it_registers_follows_and_outlives_its_member(request, program):
             return {one.id: one for one in registry.Discover(api.DiscoverRequest(service="web")).instances}
 
         register("before", 1)
-        endpoints = [member.endpoint for member in cluster.members]
+        endpoints = [member.endpoint for member in cluster.members[:2]]  # The test itself needs the third member.
         with Running([*program, ",".join(endpoints), "web", "me", "10.0.0.7:8080"]) as running:
             running.wait_for("registered me")
             running.wait_for("discovered before at 10.0.0.9:1")
@@ -133,18 +134,18 @@ def test_it_registers_follows_and_outlives_its_member(request, program):
             me = instances()["me"]
             assert (me.state, me.ttl_s, me.ports[0].number) == (STATE_PASSING, 6, 8080)
 
-            cluster.members[0].kill()
-            running.wait_for(f"{endpoints[0]} does not answer")
+            lost = member_in_use(cluster)
+            lost.kill()
+            running.wait_for(f"{lost.endpoint} does not answer")
             register("after", 3)
             running.wait_for("there: after at 10.0.0.9:3")
             deregister("before")
             running.wait_for("gone: before")
 
             # Three heartbeats are a whole TTL: it lives by those that it sends to another member.
-            beats = cluster_heartbeats(cluster.members[1:])
-            wait_until(
-                lambda: cluster_heartbeats(cluster.members[1:]) >= beats + 3, WAIT_SECONDS, "heartbeats elsewhere"
-            )
+            others = [member for member in cluster.members if member is not lost]
+            beats = cluster_heartbeats(others)
+            wait_until(lambda: cluster_heartbeats(others) >= beats + 3, WAIT_SECONDS, "heartbeats elsewhere")
             after = instances()["me"]
             assert (after.generation, after.state, after.mod_revision) == (
                 me.generation, STATE_PASSING, me.mod_revision,
@@ -159,6 +160,17 @@ def test_it_registers_follows_and_outlives_its_member(request, program):
             assert running.end() == 0, running.lines
             running.wait_for("deregistered me")
             assert "me" not in instances()
+
+
+def member_in_use(cluster):
+    """Returns the member that serves the program's watch. The program has chosen it at random."""
+
+    def serves(member):
+        with urllib.request.urlopen(f"http://{member.endpoint}/v1/registry/subscribers", timeout=30) as answer:
+            listed = json.load(answer)
+        return any(each["memberId"] == listed["header"]["memberId"] for each in listed["subscribers"])
+
+    return wait_until(lambda: next(filter(serves, cluster.members), None), WAIT_SECONDS, "the program's watch")
 
 
 def cluster_heartbeats(members):
@@ -191,7 +203,7 @@ def test_it_runs_on_a_configuration_and_acknowledges_it(request, program):
 
         applied, rejected = 1, 2  # ConfigClientState
         assert publish(level="info", port="80") == 1
-        endpoints = [member.endpoint for member in cluster.members]
+        endpoints = [member.endpoint for member in cluster.members[:2]]  # The test itself needs the third member.
         with Running([*program, ",".join(endpoints), "web", "me", "10.0.0.7:8080", NAMESPACE]) as running:
             running.wait_for("applied release 1: level=info port=80")
             wait_until(lambda: said() == [("me", 1, applied, "")], WAIT_SECONDS, "the report")
@@ -200,8 +212,9 @@ def test_it_runs_on_a_configuration_and_acknowledges_it(request, program):
             wait_until(lambda: said() == [("me", 2, rejected, "level loud is none of debug, info, warn, error")],
                        WAIT_SECONDS, "the rejection")  # fmt: skip
 
-            cluster.members[0].kill()
-            running.wait_for(f"{endpoints[0]} does not answer")
+            lost = member_in_use(cluster)
+            lost.kill()
+            running.wait_for(f"{lost.endpoint} does not answer")
             # Where it watches now, what it said before is said again.
             wait_until(lambda: [each[:3] for each in said()] == [("me", 2, rejected)], WAIT_SECONDS, "the rejection, again")
             publish(level="debug")

@@ -23,6 +23,7 @@ await until(reported, ["2 applied", "2 rejected too loud", "2 rejected too loud"
 await ask("kill 0");
 await until(reported, ["2 applied", "2 rejected too loud", "2 rejected too loud"]);
 await until(() => running.every(({ web, config }) => web.connected && config.connected));
+assert.ok(errors.some((message) => message.startsWith(`${endpoints[0]} does not answer`)));
 await cli(`config set ${NAMESPACE} level debug`);
 await cli("service register web 10.0.0.2:1 --id after");
 await cli("service deregister web w0 w1");
@@ -36,5 +37,4 @@ await Promise.all(running.map(({ me }) => me.close()));
 await ask("kill 1");
 await until(() => running[0]?.web.connected, false);
 assert.ok(ids((await clients[0].watch("web")).instances).includes("after"));
-assert.ok(errors.some((message) => message.startsWith(`${endpoints[0]} does not answer`)));
 await Promise.all(clients.map((cairn) => cairn.close()));

@@ -45,10 +45,11 @@ await impatient.close();
 // A watch leaves a member that accepts the connection and then says nothing.
 const frozen = createServer((socket) => socket.unref()).listen(0, "127.0.0.1");
 await once(frozen, "listening");
-// Each client starts with a random member.
-const both = [`127.0.0.1:${(frozen.address() as AddressInfo).port}`, ...endpoints];
-const clients = Array.from({ length: 12 }, () => connect({ endpoints: both, timeoutMs: 500 }));
-const moved = await Promise.all(clients.map((wary) => wary.watch("db", { cacheFile: "db.json" })));
-await until(() => moved.every((each) => each.connected));
-await Promise.all(clients.map((wary) => wary.close()));
+const wary = connect({
+  endpoints: [`127.0.0.1:${(frozen.address() as AddressInfo).port}`, ...endpoints],
+  timeoutMs: 500,
+});
+const moved = await wary.watch("db", { cacheFile: "db.json" });
+await until(() => moved.connected);
+await wary.close();
 frozen.close();

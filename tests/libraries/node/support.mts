@@ -1,10 +1,14 @@
 // What the scenarios share: the command line, waiting, and requests to the parent process.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
+import crypto from "node:crypto";
 import { createInterface } from "node:readline";
 import { setTimeout as pause } from "node:timers/promises";
 import { isDeepStrictEqual, promisify } from "node:util";
 import { Cairn, type CairnOptions } from "cairn-client";
+
+// These scenarios kill or freeze the first member, so each client must start there. test_alike.py checks the choice.
+Object.assign(crypto, { randomInt: () => 0 });
 
 export const PATIENCE_MS = 60_000;
 export const endpoints = (process.env.CAIRN_ENDPOINTS ?? "").split(",");
