@@ -45,7 +45,7 @@ def no_settings_of_the_developer():
 @pytest.fixture(autouse=True)
 def clients_start_with_the_first_member(monkeypatch):
     """These tests kill or freeze that member. test_alike.py checks the random choice."""
-    monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
+    monkeypatch.setattr("cairn._connection._random_index", lambda _: 0)
 
 
 @pytest.fixture(scope="module")

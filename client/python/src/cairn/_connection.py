@@ -56,6 +56,11 @@ _WRONG_PASSWORD_PAUSE_S = 5.0
 _LIMITED_LOGIN_PAUSE_S = 1.0
 
 
+def _random_index(count: int) -> int:
+    """All processes of a program may have given `random` the same seed."""
+    return random.SystemRandom().randrange(count)
+
+
 def _another_member_may_serve(code: str, text: str) -> bool:
     return text.startswith(_LEARNER) or (code in _MEMBER_FAILURES and not text.startswith(_NO_SPACE))
 
@@ -94,8 +99,7 @@ class Connection:
         self._next_login = 0.0
         self._lock = threading.Lock()
         self._closed = False
-        # Many clients with the same list must not all use one member. A program may have seeded `random`.
-        self._index = random.SystemRandom().randrange(len(endpoints))
+        self._index = _random_index(len(endpoints))  # Many clients with the same list must not all use one member.
         self._failing: set[str] = set()  # These members' failures are logged, and they have not served since.
         self._has_had_answer = self._has_named_certificate = False
         self._channel = self._open()
