@@ -62,6 +62,9 @@ cairn_library(cairn_gossip_messages SEPARATE ${gossip_sources} LINK protobuf::li
 cairn_generate(member_set_sources PROTOS proto/internal/member_set.proto)
 cairn_library(cairn_member_set_messages SEPARATE ${member_set_sources} LINK protobuf::libprotobuf)
 
+# A project that embeds only the client library needs neither of them.
+set_target_properties(cairn_gossip_messages cairn_member_set_messages PROPERTIES EXCLUDE_FROM_ALL ON)
+
 if(CAIRN_SANITIZE MATCHES address)
   target_link_libraries(cairn_member_set_messages PRIVATE cairn_uninstrumented)
   target_link_libraries(cairn_gossip_messages PRIVATE cairn_uninstrumented)
