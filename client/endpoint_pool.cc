@@ -40,7 +40,8 @@ std::string WithoutScheme(const std::string& address) {
   return end == std::string::npos ? address : address.substr(end + 3);
 }
 
-// `target` is HOST:PORT, with an IPv6 address in brackets.
+// `target` is HOST:PORT, with an IPv6 address in brackets. Url::IsLoopback needs Boost, which
+// this library does not use.
 bool IsLoopbackTarget(const std::string& target) {
   const std::string host = target.substr(0, target.rfind(':'));
   const bool is_number = host.find_first_not_of("0123456789.") == std::string::npos;

@@ -163,7 +163,7 @@ def test_clients_start_with_a_random_member(three, start):
 
 
 def test_a_watch_leaves_a_frozen_member(three, start):
-    """A quiet watch makes no calls, so only the pings can notice. Without its option, grpcio waits for 68 seconds."""
+    """A quiet watch makes no calls, so only the pings can notice. Without its option, grpcio waits for a minute."""
     frozen = three.members[0]
     three.lead_from(0)
     # Each client moves on from the members that are killed, so all of them end up with the first member.
@@ -343,7 +343,7 @@ def test_secrets_are_read_and_stay_out_of_logs_reports_and_printed_objects(serve
         check(drivers)
         drivers.close()
 
-        # The release is rejected again, so the local copies stand in. They remember which items are secrets.
+        # The release is rejected again, so the programs use their local copies. A copy records which items are secrets.
         drivers = start(cluster, **login)
         drivers("follow", namespace=name)
         check(drivers)

@@ -97,7 +97,7 @@ func (r *serviceResolver) parse(target url.URL) error {
 	return nil
 }
 
-// run starts a new watch after a refusal, because gRPC never builds a second resolver for a busy connection.
+// run tries again if the watch is refused at its start, because gRPC never builds a second resolver for a busy connection.
 func (r *serviceResolver) run(ctx context.Context) {
 	for {
 		watch, err := r.client.WatchService(ctx, r.query)

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/config_files/import_export.h"
+#include "common/formats/document.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/names.h"
 #include "server/services/config/release_check.h"
@@ -38,18 +39,16 @@ absl::StatusOr<FileFormat> RequestedFormat(v1::ConfigFileFormat format) {
 // A release of 8 MiB can make a tree of gigabytes, because each dot of a key and each element of a list
 // becomes a node. A member builds only trees that it would also read from a file.
 absl::Status CheckTreeSize(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items, bool with_lists) {
-  constexpr int64_t kMaxDepth = 100;
-  constexpr int64_t kMaxNodes = 200'000;
   int64_t nodes = 0;
   for (const v1::ConfigItem& item : items) {
     const int64_t depth = std::ranges::count(item.key(), '.') + 1;
     nodes += depth;
     if (with_lists && item.format() != v1::CONFIG_FORMAT_TEXT && item.value().starts_with('['))
       nodes += std::ranges::count_if(item.value(), [](char c) { return c == ',' || c == '[' || c == '{'; });
-    if (depth <= kMaxDepth && nodes <= kMaxNodes) continue;
+    if (depth <= formats::kMaxDepth && std::cmp_less_equal(nodes, formats::kMaxValues)) continue;
     return absl::FailedPreconditionError(
-        absl::StrCat("a member converts only configurations with up to ", kMaxDepth, " levels and ",
-                     kMaxNodes, " values: use cairn config import or cairn config export"));
+        absl::StrCat("a member converts only configurations with up to ", formats::kMaxDepth, " levels and ",
+                     formats::kMaxValues, " values: use cairn config import or cairn config export"));
   }
   return absl::OkStatus();
 }

@@ -36,7 +36,7 @@ async function readFile(file: File): Promise<Record<string, string>> {
     throw new Error(`${file.name} has more than ${size(MAX_FILE_BYTES)}. Use cairn config import.`);
   const content = decode(file, new Uint8Array(await file.arrayBuffer()));
   const format = formatOf(file.name);
-  return { file: file.name, content, ...(format && { format }) };
+  return { content, ...(format && { format }) };
 }
 
 interface Plan {
