@@ -51,9 +51,11 @@ if(CAIRN_PROGRAMS)
   cairn_find_module(FYAML libfyaml-dev libfyaml)
   cairn_find_module(NGHTTP2 libnghttp2-dev libnghttp2)
   cairn_find_module(LDNS libldns-dev ldns)
-  cairn_find_module(RE2 libre2-dev re2)
   cairn_find_module(XCRYPT libcrypt-dev libxcrypt)
   cairn_find_file(path TOMLPLUSPLUS_INCLUDE libtomlplusplus-dev toml++/toml.h)
+  # On Debian 13, pkg-config needs minutes for RE2, because it follows every path through abseil's modules.
+  cairn_find_file(library RE2_LIBRARY libre2-dev re2)
+  cairn_find_file(path RE2_INCLUDE libre2-dev re2/re2.h)
   # The CMake package of prometheus-cpp asks for libraries that only its HTTP server and its push client need.
   cairn_find_file(library PROMETHEUS_CORE prometheus-cpp-dev prometheus-cpp-core)
   cairn_find_file(path PROMETHEUS_INCLUDE prometheus-cpp-dev prometheus/text_serializer.h)
@@ -82,15 +84,14 @@ add_library(PROMETHEUS::core SHARED IMPORTED)
 set_target_properties(PROMETHEUS::core PROPERTIES
   IMPORTED_LOCATION ${PROMETHEUS_CORE} INTERFACE_INCLUDE_DIRECTORIES ${PROMETHEUS_INCLUDE})
 
+# The header of a newer RE2 uses abseil's call_once and string_view.
+add_library(RE2::re2 UNKNOWN IMPORTED)
+set_target_properties(RE2::re2 PROPERTIES
+  IMPORTED_LOCATION ${RE2_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${RE2_INCLUDE}
+  INTERFACE_LINK_LIBRARIES "absl::base;absl::strings")
+
 # A program links this target first to use tcmalloc. The sanitizers bring their own allocator.
 add_library(cairn_malloc INTERFACE)
 if(NOT CAIRN_SANITIZE)
   target_link_libraries(cairn_malloc INTERFACE ${TCMALLOC_MINIMAL})
-endif()
-
-# Newer RE2 packages pass on abseil's -DNOMINMAX. Only Windows needs it, and it invalidates the precompiled headers.
-get_target_property(options PkgConfig::RE2 INTERFACE_COMPILE_OPTIONS)
-if(options)
-  list(REMOVE_ITEM options -DNOMINMAX)
-  set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_COMPILE_OPTIONS "${options}")
 endif()
