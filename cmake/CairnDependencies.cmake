@@ -28,6 +28,17 @@ macro(cairn_find_file kind variable package name)
   endif()
 endmacro()
 
+# gRPC's CMake package asks pkg-config for RE2 unless this target exists. On Debian 13, that takes over a minute, because
+# pkg-config follows every path through abseil's modules. The header of a newer RE2 uses abseil.
+if(CAIRN_PROGRAMS AND NOT TARGET re2::re2)
+  cairn_find_file(library RE2_LIBRARY libre2-dev re2)
+  cairn_find_file(path RE2_INCLUDE libre2-dev re2/re2.h)
+  add_library(re2::re2 UNKNOWN IMPORTED)
+  set_target_properties(re2::re2 PROPERTIES
+    IMPORTED_LOCATION ${RE2_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${RE2_INCLUDE}
+    INTERFACE_LINK_LIBRARIES "absl::base;absl::strings")
+endif()
+
 # The client library needs only these. cairn-config.cmake finds them again for the installed library.
 find_package(Threads REQUIRED)
 cairn_find_package(PkgConfig pkg-config)
@@ -53,9 +64,6 @@ if(CAIRN_PROGRAMS)
   cairn_find_module(LDNS libldns-dev ldns)
   cairn_find_module(XCRYPT libcrypt-dev libxcrypt)
   cairn_find_file(path TOMLPLUSPLUS_INCLUDE libtomlplusplus-dev toml++/toml.h)
-  # On Debian 13, pkg-config needs minutes for RE2, because it follows every path through abseil's modules.
-  cairn_find_file(library RE2_LIBRARY libre2-dev re2)
-  cairn_find_file(path RE2_INCLUDE libre2-dev re2/re2.h)
   # The CMake package of prometheus-cpp asks for libraries that only its HTTP server and its push client need.
   cairn_find_file(library PROMETHEUS_CORE prometheus-cpp-dev prometheus-cpp-core)
   cairn_find_file(path PROMETHEUS_INCLUDE prometheus-cpp-dev prometheus/text_serializer.h)
@@ -83,12 +91,6 @@ endif()
 add_library(PROMETHEUS::core SHARED IMPORTED)
 set_target_properties(PROMETHEUS::core PROPERTIES
   IMPORTED_LOCATION ${PROMETHEUS_CORE} INTERFACE_INCLUDE_DIRECTORIES ${PROMETHEUS_INCLUDE})
-
-# The header of a newer RE2 uses abseil's call_once and string_view.
-add_library(RE2::re2 UNKNOWN IMPORTED)
-set_target_properties(RE2::re2 PROPERTIES
-  IMPORTED_LOCATION ${RE2_LIBRARY} INTERFACE_INCLUDE_DIRECTORIES ${RE2_INCLUDE}
-  INTERFACE_LINK_LIBRARIES "absl::base;absl::strings")
 
 # A program links this target first to use tcmalloc. The sanitizers bring their own allocator.
 add_library(cairn_malloc INTERFACE)

@@ -7,4 +7,4 @@ cairn_protocol(cairn_consul
           node_checks.cc store_reads.cc consul_acl.cc consul_rights.cc instance_rights.cc
           check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc consul_json.cc
           instance_snapshot.cc
-  LINK cairn_http cairn_registry RE2::re2 PkgConfig::XXHASH)
+  LINK cairn_http cairn_registry re2::re2 PkgConfig::XXHASH)

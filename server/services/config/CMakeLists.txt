@@ -4,7 +4,7 @@ cairn_library(cairn_config_validation COLD
   SOURCES documents.cc schema_cost.cc validation.cc
           exact_number.cc json_schema.cc key_parts.cc release_check.cc schema_check.cc schema_pattern.cc
           schema_references.cc schema_view.cc warnings.cc xds_settings.cc
-  LINK cairn_names cairn_common cairn_proto RE2::re2 cairn_formats valijson nlohmann_json::nlohmann_json)
+  LINK cairn_names cairn_common cairn_proto re2::re2 cairn_formats valijson nlohmann_json::nlohmann_json)
 
 cairn_library(cairn_config
   SOURCES catalog.cc check_queue.cc client_counts.cc clients.cc config_metrics.cc config_service.cc difference.cc files.cc
