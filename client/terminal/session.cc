@@ -72,10 +72,12 @@ void Session::NoteAge(uint64_t age_ms) {
 }
 
 void Session::Note(std::string_view text) {
+  // Standard error has no buffer, and a container's log can reorder the pieces of a line that takes several
+  // writes.
   if (json()) {
-    streams_.err << Json{{"note", BytesToJson(text)}}.dump() << '\n';
+    streams_.err << absl::StrCat(Json{{"note", BytesToJson(text)}}.dump(), "\n");
   } else {
-    streams_.err << "cairn: " << ShownLines(text) << '\n';
+    streams_.err << absl::StrCat("cairn: ", ShownLines(text), "\n");
   }
 }
 
