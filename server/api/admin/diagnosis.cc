@@ -27,6 +27,13 @@ std::string Mebibytes(uint64_t bytes) {
   return absl::StrFormat("%.1f MiB", static_cast<double>(bytes) / (1 << 20));
 }
 
+// Drops the digits that nobody reads: "1.51ms" instead of "1.513613ms".
+std::string Brief(absl::Duration time) {
+  absl::Duration step = absl::Nanoseconds(1);
+  while (step < absl::Seconds(1) && time >= step * 1000) step *= 10;
+  return absl::FormatDuration(absl::Trunc(time, step));
+}
+
 std::string NameOf(const Measurements& measured, raft::NodeId id) {
   for (const MemberInfo& member : measured.members) {
     if (member.id == id && !member.name.empty())
@@ -98,8 +105,7 @@ void Findings::JudgeQuorum() {
       reachable, " of ", voters, " voting members are reachable from here, ", quorum, " are needed");
   if (!measured_.status.leader) {
     Add(Finding::CRITICAL, "quorum", {},
-        absl::StrCat("no leader is known since ", absl::FormatDuration(measured_.time_without_leader), "; ",
-                     counted),
+        absl::StrCat("no leader has been known for ", Brief(measured_.time_without_leader), "; ", counted),
         "start the members that are down, or mend the network between them; if their disks are lost, see "
         "`cairn recover`");
     return;
@@ -188,9 +194,9 @@ void Findings::JudgeProgress() {
 
 void Findings::JudgeSyncs() {
   if (measured_.syncs == 0) return Add(Finding::OK, "disk-sync", measured_.self, "no syncs yet");
-  const std::string text = absl::StrCat("the last ", measured_.syncs, " syncs of the log took ",
-                                        absl::FormatDuration(measured_.sync_median), " in the median, ",
-                                        absl::FormatDuration(measured_.sync_longest), " at worst");
+  const std::string text =
+      absl::StrCat("the last ", measured_.syncs, " syncs of the log took ", Brief(measured_.sync_median),
+                   " in the median, ", Brief(measured_.sync_longest), " at worst");
   if (measured_.sync_longest > measured_.election_timeout / 2) {
     return Add(Finding::WARNING, "disk-sync", measured_.self, text + ": long enough to lose the leadership",
                "use a disk of its own for the data directory, a faster one, or a larger --election-timeout");
