@@ -17,6 +17,7 @@ from .measures import Plan
 MEMBERS = 5
 ROUND_TRIP_US = 1000
 SYNC_US = 2000
+UNSUPPORTED = 77  # the exit status of slow-syncs if the kernel refuses its filter
 PROBES = 200
 MEMORY = pathlib.Path("/dev/shm")
 
@@ -36,6 +37,10 @@ print(statistics.median(times) * 1e6)
 
 def slow_syncs(delay_us: int) -> list[str]:
     return [str(ROOT / "build" / "slow-syncs"), str(delay_us)]
+
+
+def can_delay_syncs() -> bool:
+    return subprocess.run([*slow_syncs(0), "true"], check=False).returncode != UNSUPPORTED
 
 
 @contextlib.contextmanager

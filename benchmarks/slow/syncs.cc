@@ -25,9 +25,12 @@ namespace {
 // The number of threads that delay syncs. Further syncs wait for a free thread.
 constexpr int kSyncsAtOnce = 4;
 
-[[noreturn]] void Fail(const char* what) {
+// The exit status if the kernel or a container does not allow the filter.
+constexpr int kUnsupported = 77;
+
+[[noreturn]] void Fail(const char* what, int status = 1) {
   std::perror(what);
-  std::_Exit(1);
+  std::_Exit(status);
 }
 
 // The filter also holds for children. This process itself never syncs.
@@ -45,7 +48,7 @@ int ListenForSyncs() {
   const long listener =
       syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
               SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &filter);
-  if (listener < 0) Fail("slow-syncs: seccomp with notifications, which needs Linux 5.19");
+  if (listener < 0) Fail("slow-syncs: seccomp with notifications, which needs Linux 5.19", kUnsupported);
   return static_cast<int>(listener);
 }
 
