@@ -63,6 +63,14 @@ def own_network():
     enter_own_network()
 
 
+@pytest.fixture(scope="session")
+def own_mounts():
+    """For tests that give a process its own files in /etc. That is impossible in a plain chroot."""
+    tried = subprocess.run(["unshare", "--mount", "true"], capture_output=True, text=True, check=False)
+    if tried.returncode != 0:
+        pytest.skip(f"this test needs a mount namespace: {tried.stderr.strip()}")
+
+
 @pytest.fixture(scope="module")
 def own_ports():
     """For tests of fixed ports: in a network of its own, where one can be made, nobody else takes them."""

@@ -15,7 +15,7 @@ PEERS = f"_etcd-server._tcp.{DOMAIN}"
 
 
 @pytest.fixture
-def dns(own_network, tmp_path):
+def dns(own_network, own_mounts, tmp_path):
     with own_settings(tmp_path), contextlib.closing(NameServer(tmp_path)) as running:
         yield running
 

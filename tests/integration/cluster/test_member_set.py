@@ -19,7 +19,7 @@ from workload import Progress, Watcher
 
 
 @pytest.fixture
-def pods(own_network, server, cli, tmp_path):
+def pods(own_network, own_mounts, server, cli, tmp_path):
     with own_settings(tmp_path), Pods(server, cli) as running:
         yield running
 
