@@ -17,6 +17,7 @@ CHECKED = 34167  # The port of the instance that has a TCP check.
 TTL = 86_400  # The longest TTL. It runs down only while a cluster has a leader.
 YEARS = 300_000_000
 SHOP = "acme/prod/shop"
+VAULT, HEIR = "acme/secret/vault", "acme/secret/heir"
 PASSWORD = "recorded"
 
 
@@ -368,6 +369,22 @@ def fill_level_9(w):
     w.cli("--user", f"root:{PASSWORD}", "role", "grant", "team", "zookeeper", "write", "--path", "/app")
 
 
+def fill_level_10(w):
+    """Stores secrets in releases, a parent and a draft, the right to reveal them, and an edited instance."""
+    root = ("--user", f"root:{PASSWORD}")
+    w.cli(*root, "role", "grant", "team", "config", "reveal", "--namespace", VAULT)
+
+    def edit(key, value):
+        return {"set": [{"key": key, "value": value, "secret": True}]}
+
+    for value in ("first horse", "second horse"):
+        w.post("/v1/config/publish", namespace=VAULT, edit=edit("db.password", value))
+    heir = {**edit("token", "grüße\n" * 3000), "parents": {"parents": [{"namespace": VAULT}]}}
+    w.post("/v1/config/publish", namespace=HEIR, edit=heir)
+    w.post("/v1/config/edit-draft", namespace=VAULT, draft="next", edit=edit("db.password", "third horse"))
+    w.cli("service", "edit", "web", "a", "--weight", "5", "--meta", "edited=yes", "--remove-meta", "a")
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -380,6 +397,7 @@ def fill(w):
     fill_level_5(w)
     fill_levels_6_and_7(w)
     fill_level_9(w)
+    fill_level_10(w)
 
 
 # --- The questions ---
@@ -474,6 +492,8 @@ def questions(compacted):
         "acme/rollout/aborted",
         "acme/rollout/completed",
         "acme/old/deleted",
+        VAULT,
+        HEIR,
     ]
     for space in spaces:
         asked += [
@@ -486,5 +506,8 @@ def questions(compacted):
         {"http": f"/v1/config/diff?namespace={SHOP}&from=1&to=2"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1&labels=canary:yes&labels=zoo:1&labels=a:b"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1"},
+        {"http": f"/v1/config/release?namespace={VAULT}&number=1"},
+        {"http": f"/v1/config/draft?namespace={VAULT}&draft=next"},
+        {"http": f"/v1/config/get?namespace={HEIR}&withhold_secrets=true"},
     ]
     return asked

@@ -1,5 +1,6 @@
 """Runs members and agents on a release's stored data, asks them questions, and compares the answers."""
 
+import base64
 import contextlib
 import fcntl
 import hashlib
@@ -25,6 +26,8 @@ LONG_TEXT = 4000  # Longer texts are recorded by their length and SHA-256.
 ANY = "(any)"  # Stands for a value that differs from run to run.
 # The archives that hold a backup, and the backup's name in each. Only format version 7 and later have the last two.
 BACKUPS = {"backup": "backup.db", "backup-for-etcd": "for-etcd.db", "backup-folder": "continuous"}
+# This key encrypts the recorded secrets, so it must never change.
+SECRET_KEY = base64.b64encode(b"the key of the recorded secrets.")
 
 
 class Failure(Exception):
@@ -114,6 +117,9 @@ class Member(Process):
     def __init__(self, cairnd, folder, name, peer_port, flags=()):
         self.endpoint = f"127.0.0.1:{free_port()}"
         peer_url = f"http://127.0.0.1:{peer_port}"
+        key_file = pathlib.Path(folder) / "secret.keys"
+        key_file.touch(0o600)
+        key_file.write_bytes(SECRET_KEY + b"\n")
         command = [
             cairnd,
             f"--name={name}",
@@ -124,6 +130,7 @@ class Member(Process):
             "--initial-cluster-token=released",
             "--check-allow-cidr=127.0.0.0/8",
             "--quota-backend-bytes=268435456",
+            f"--secret-key-file={key_file.name}",
             *flags,
         ]
         super().__init__(name, command, folder)
