@@ -38,6 +38,7 @@ rocksdb::Options LogDatabaseOptions(const RocksDbLogStoreOptions& options) {
   db.max_total_wal_size = 32 << 20;
   db.avoid_flush_during_shutdown = true;  // the write-ahead log has it all
   db.max_open_files = 64;
+  db.max_manifest_file_size = options.most_manifest_bytes;
   return db;
 }
 
@@ -104,6 +105,8 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Options db_options = LogDatabaseOptions(options);
+  auto env = std::make_unique<PatientEnv>(db_options.env);
+  db_options.env = env.get();
   // RocksDB removes the WALs when it opens the database, so the check comes first. A database that is still
   // being created has acknowledged nothing.
   const absl::StatusOr<uint64_t> unfinished =
@@ -123,8 +126,8 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
     opened = open();
   }
   if (!opened.ok()) return LogOpeningError(options.path, FromFailedOpen(opened, "RocksDB"));
-  std::unique_ptr<RocksDbLogStore> store(
-      new RocksDbLogStore(std::move(options), std::unique_ptr<rocksdb::DB>(db), std::move(handles)));
+  std::unique_ptr<RocksDbLogStore> store(new RocksDbLogStore(
+      std::move(options), std::move(env), std::unique_ptr<rocksdb::DB>(db), std::move(handles)));
   store->stats_.torn_bytes = std::max(torn_bytes, *unfinished);
   if (absl::Status status = store->Load(); !status.ok()) return LogOpeningError(store->options_.path, status);
   if (store->options_.read_only) return store;

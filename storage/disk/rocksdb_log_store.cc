@@ -14,9 +14,14 @@ using raft::Entry;
 using raft::LogIndex;
 using raft::Term;
 
-RocksDbLogStore::RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<rocksdb::DB> db,
+RocksDbLogStore::RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<PatientEnv> env,
+                                 std::unique_ptr<rocksdb::DB> db,
                                  std::vector<rocksdb::ColumnFamilyHandle*> families)
-    : options_(std::move(options)), db_(std::move(db)), meta_(families[0]), log_(families[1]) {}
+    : options_(std::move(options)),
+      env_(std::move(env)),
+      db_(std::move(db)),
+      meta_(families[0]),
+      log_(families[1]) {}
 
 RocksDbLogStore::~RocksDbLogStore() {
   {
@@ -24,6 +29,7 @@ RocksDbLogStore::~RocksDbLogStore() {
     stop_ = true;
   }
   submitted_.notify_one();
+  env_->EndWaiting();
   if (sync_thread_.joinable()) sync_thread_.join();
 }
 
@@ -120,7 +126,9 @@ void RocksDbLogStore::ForgetConfChanges(LogIndex begin, LogIndex end, Submitted*
 
 void RocksDbLogStore::Submit(Submitted submitted) {
   CAIRN_CHECK(!options_.read_only) << "the log was opened to be looked at";
-  ++stats_.writes;
+  // A start writes before the loop runs, and must fail instead of waiting.
+  if (++stats_.writes == 1 && options_.on_full)
+    env_->BeginWaiting([this](const rocksdb::Status& refused) { TellOfFullDisk(refused); });
   {
     std::lock_guard lock(mutex_);
     queue_.push_back(std::move(submitted));

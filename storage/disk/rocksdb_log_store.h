@@ -35,6 +35,7 @@
 #include "rocksdb/write_batch.h"
 #include "storage/disk/log_sizes.h"
 #include "storage/disk/log_tail.h"
+#include "storage/disk/patient_env.h"
 #include "storage/ports/log_store.h"
 
 namespace cairn::storage {
@@ -67,6 +68,9 @@ struct RocksDbLogStoreOptions {
   // Space of cut entries is given back when there are so many, or so many bytes of them.
   uint64_t cut_entries = 64 << 10;
   uint64_t cut_bytes = 32 << 20;
+
+  // RocksDB then begins a new MANIFEST, which names each table in about 100 bytes.
+  uint64_t most_manifest_bytes = 1 << 20;
 
   absl::Duration slow_sync = absl::Milliseconds(100);
   std::function<void(absl::Duration)> on_slow_sync;  // optional, on the core loop: a sync took longer
@@ -145,8 +149,8 @@ class RocksDbLogStore : public LogStore {
     absl::Duration took;
   };
 
-  RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<rocksdb::DB> db,
-                  std::vector<rocksdb::ColumnFamilyHandle*> families);
+  RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<PatientEnv> env,
+                  std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families);
 
   // --- Opening (rocksdb_log_opening.cc) ---
   absl::Status Load();
@@ -163,6 +167,7 @@ class RocksDbLogStore : public LogStore {
   rocksdb::Status WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch);
   void AddToBatch(const Submitted& submitted, rocksdb::WriteBatch* batch) const;
   // Any thread.
+  void TellOfFullDisk(const rocksdb::Status& refused);
   rocksdb::Status LeaveSomethingToFlush();
   static rocksdb::WriteOptions SyncedWrite();
 
@@ -185,6 +190,7 @@ class RocksDbLogStore : public LogStore {
   CheckedEntries Check(raft::LogIndex from, raft::LogIndex to, size_t bytes) const;
 
   const RocksDbLogStoreOptions options_;
+  const std::unique_ptr<PatientEnv> env_;
   const std::unique_ptr<rocksdb::DB> db_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> meta_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> log_;

@@ -27,8 +27,7 @@ constexpr bool kSync = false;
 constexpr bool kSync = true;
 #endif
 
-// Nothing of the write was taken, and the database will take writes again. When not even the next log file
-// can be made the error is a fatal one.
+// Nothing of the write was taken, and the database will take writes again.
 bool FoundNoRoom(const rocksdb::Status& status) {
   return status.IsNoSpace() && status.severity() < rocksdb::Status::kFatalError;
 }
@@ -88,14 +87,18 @@ RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Subm
   return result;
 }
 
-// This is no second try over a failed sync: RocksDB recovers by writing all that it had taken to tables,
-// which it syncs, and goes on in a new log file. What the old one has of the refused write is cut short, and
-// no start reads it.
-rocksdb::Status RocksDbLogStore::WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch) {
+void RocksDbLogStore::TellOfFullDisk(const rocksdb::Status& refused) {
   options_.post(
       [this, alive = std::weak_ptr<bool>(alive_), why = FromRocksDb(refused, "writing the Raft log")] {
         if (!alive.expired()) options_.on_full(why);
       });
+}
+
+// This is no second try over a failed sync: RocksDB recovers by writing all that it had taken to tables,
+// which it syncs, and goes on in a new log file. What the old one has of the refused write is cut short, and
+// no start reads it.
+rocksdb::Status RocksDbLogStore::WriteWhenThereIsRoom(rocksdb::Status refused, rocksdb::WriteBatch* batch) {
+  TellOfFullDisk(refused);
   while (FoundNoRoom(refused)) {
     {
       std::unique_lock lock(mutex_);

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "storage/disk/batch_shape.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/wal_reserve.h"
 #include "storage/ports/coding.h"
@@ -15,10 +16,6 @@
 namespace cairn::storage {
 namespace {
 
-// RocksDB's format of write-ahead logs: blocks of fragments, none across two blocks; of a fragment the masked
-// checksum (of type and payload), the payload's length, the type.
-constexpr uint64_t kBlockBytes = 32 << 10;
-constexpr uint64_t kHeaderBytes = 7;
 enum Type : uint8_t { kFull = 1, kFirst = 2, kMiddle = 3, kLast = 4 };
 
 // So many zeros in one sector prove that the sector was not written. A record rarely has as many of its own.
@@ -61,13 +58,13 @@ struct Fragment {
 
 // By its header alone.
 std::optional<Fragment> HeaderAt(std::string_view log, uint64_t at) {
-  const uint64_t in_block = at % kBlockBytes;
-  if (in_block + kHeaderBytes > kBlockBytes || at + kHeaderBytes > log.size()) return std::nullopt;
+  const uint64_t in_block = at % kWalBlockBytes;
+  if (in_block + kWalHeaderBytes > kWalBlockBytes || at + kWalHeaderBytes > log.size()) return std::nullopt;
   const auto byte = [&](uint64_t i) { return static_cast<uint8_t>(log[at + i]); };
   const uint64_t length = byte(4) | uint64_t{byte(5)} << 8;
   if (byte(6) < kFull || byte(6) > kLast) return std::nullopt;
-  if (in_block + kHeaderBytes + length > kBlockBytes) return std::nullopt;
-  return Fragment{byte(6), at + kHeaderBytes + length};
+  if (in_block + kWalHeaderBytes + length > kWalBlockBytes) return std::nullopt;
+  return Fragment{byte(6), at + kWalHeaderBytes + length};
 }
 
 // A whole one.
@@ -81,8 +78,8 @@ std::optional<Fragment> FragmentAt(std::string_view log, uint64_t at) {
 
 // The end of a block has no room for a header.
 uint64_t SkipTrailer(uint64_t at) {
-  const uint64_t left = kBlockBytes - at % kBlockBytes;
-  return left < kHeaderBytes ? at + left : at;
+  const uint64_t left = kWalBlockBytes - at % kWalBlockBytes;
+  return left < kWalHeaderBytes ? at + left : at;
 }
 
 bool AllZero(std::string_view bytes) {
@@ -106,17 +103,18 @@ uint64_t FirstBadFragment(std::string_view log, uint64_t from) {
 bool HeaderLacksASector(std::string_view log, uint64_t at) {
   const uint64_t next = (at / kSectorBytes + 1) * kSectorBytes;
   if (at < log.size() && AllZero(log.substr(at, next - at))) return true;
-  return next < std::min<uint64_t>(at + kHeaderBytes, log.size()) && AllZero(log.substr(next, kSectorBytes));
+  return next < std::min<uint64_t>(at + kWalHeaderBytes, log.size()) &&
+         AllZero(log.substr(next, kSectorBytes));
 }
 
 // True if the file ends inside the fragment at `at`, and the fragment's length is not merely damaged.
 bool EndsInside(std::string_view log, uint64_t at) {
-  if (at + kHeaderBytes > log.size()) return true;
+  if (at + kWalHeaderBytes > log.size()) return true;
   const std::optional<Fragment> header = HeaderAt(log, at);
   if (!header || header->end <= log.size()) return false;
   const uint32_t checksum = LoadLittle32(log.data() + at);
   Crc32c crc;
-  for (uint64_t i = at + kHeaderBytes - 1; i < log.size(); ++i) {
+  for (uint64_t i = at + kWalHeaderBytes - 1; i < log.size(); ++i) {
     crc.Add(log[i]);
     if (crc.Masked() == checksum) return false;  // The fragment is whole, with another length.
     // A client's value may look like a fragment, so only one that ends the file counts.
@@ -140,7 +138,7 @@ std::optional<uint64_t> EndOfRecord(std::string_view log, uint64_t from) {
 bool AnotherFollows(std::string_view log, uint64_t from) {
   const std::optional<uint64_t> end = EndOfRecord(log, from);
   if (end && *end < log.size() && !AllZero(log.substr(*end))) return true;
-  for (uint64_t at = from + 1; at + kHeaderBytes <= log.size(); ++at) {
+  for (uint64_t at = from + 1; at + kWalHeaderBytes <= log.size(); ++at) {
     const std::optional<Fragment> fragment = FragmentAt(log, at);
     if (!fragment) continue;
     if (fragment->type == kFull || fragment->type == kFirst) return true;
@@ -179,32 +177,53 @@ bool HasTornSectors(std::string_view log, uint64_t whole, uint64_t min_zeros) {
   return zeros && !AnotherFollows(log, torn);
 }
 
-// Only the bytes after the whole records can be the reserve, because a client's value may look like one.
-void DropReserve(LogFile* wal) {
-  std::string& log = wal->content;
-  const auto sector = [&log](uint64_t at) { return std::string_view(log).substr(at, kSectorBytes); };
-  const uint64_t whole = EndOfWholeRecords(log);
-  const uint64_t first = (whole + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
-  std::optional<uint64_t> hole;  // the first unused sector
-  std::optional<uint64_t> tail;  // the first one after which nothing was written
-  for (uint64_t at = first; at < log.size(); at += kSectorBytes) {
-    if (IsUnusedSector(sector(at))) {
-      log.replace(at, kSectorBytes, kSectorBytes, '\0');
-      hole = hole.value_or(at);
-      tail = tail.value_or(at);
-    } else if (!AllZero(sector(at))) {
-      tail.reset();
-    }
+// True if the batch in the record at `from` shows damage. The header of the fragment at `bad` must agree with
+// it.
+bool BatchShowsDamage(std::string_view wal, uint64_t from, uint64_t bad) {
+  if (bad + kWalHeaderBytes > wal.size() || HeaderLacksASector(wal, bad)) return false;
+  const BatchShape batch = ReadBatchShape(wal, from);
+  if (batch.kind != BatchShape::Kind::kWhole) return batch.kind == BatchShape::Kind::kMalformed;
+  const uint64_t end = std::min(batch.end, (bad / kWalBlockBytes + 1) * kWalBlockBytes);
+  const bool is_last = end == batch.end;
+  const uint8_t type = bad == from ? (is_last ? kFull : kFirst) : (is_last ? kLast : kMiddle);
+  const std::optional<Fragment> header = HeaderAt(wal, bad);
+  return !header || header->end != end || header->type != type;
+}
+
+bool IsDamagedWithoutReserve(std::string_view wal, uint64_t whole, uint64_t bad) {
+  const uint64_t next = SkipTrailer(whole);
+  if (BatchShowsDamage(wal, next, bad)) return true;
+  if (EndsInside(wal, bad)) return false;
+  // Even zeros after the record prove that another write began, so the record had been synced.
+  const std::optional<uint64_t> end = EndOfRecord(wal, next);
+  return (end && *end < wal.size()) || !HasTornSectors(wal, whole, kWalZeros);
+}
+
+// In `wal`, the unused sectors are zeros. The first of them begins at `unused`.
+bool IsDamagedInReserve(std::string_view wal, uint64_t whole, uint64_t bad, uint64_t unused) {
+  const uint64_t next = SkipTrailer(whole);
+  // The write did not reach the zeros behind the previous record.
+  if (bad == next && HeaderLacksASector(wal, next)) return AnotherFollows(wal, next);
+  if (unused <= bad) return AnotherFollows(wal, bad);
+  const std::optional<Fragment> header = HeaderAt(wal, bad);
+  if (!header || header->end <= unused || BatchShowsDamage(wal, next, bad)) return true;
+  // A client's value may look like a record, so the search leaves out what precedes the unused sector.
+  if (const std::optional<uint64_t> end = EndOfRecord(wal, next))
+    return *end < wal.size() && !AllZero(wal.substr(*end));
+  return AnotherFollows(wal, unused);
+}
+
+WalEnd JudgeEndInReserve(std::string wal, uint64_t whole, uint64_t bad, uint64_t unused) {
+  for (uint64_t at = unused; at < wal.size(); at += kSectorBytes) {
+    if (IsUnusedSector(std::string_view(wal).substr(at, kSectorBytes)))
+      wal.replace(at, kSectorBytes, kSectorBytes, '\0');
   }
-  if (!hole) return;
-  wal->has_reserve = true;
-  if (tail) log.resize(*tail);
-  if (hole != tail) {
-    // Written bytes follow an unused sector. A tear explains that, unless they hold another record.
-    if (!AnotherFollows(log, SkipTrailer(whole))) log.resize(std::max(*hole, whole + 1));
-  } else if (log.size() <= EndOfPadding(whole) && AllZero(std::string_view(log).substr(whole))) {
-    log.resize(whole);  // Only the padding was left.
-  }
+  const size_t last = wal.find_last_not_of('\0');
+  if (last != std::string::npos && last >= whole)
+    return {IsDamagedInReserve(wal, whole, bad, unused), last + 1 - whole, /*needs_cut=*/true};
+  // A record that ends in zeros is whole without its last sector. The sector's mark then follows it closely.
+  if (unused < whole) return {false, unused + kSectorBytes - whole, /*needs_cut=*/true};
+  return {.torn_bytes = unused > EndOfPadding(whole) ? unused - whole : 0};
 }
 
 TornFile CutAt(const LogFile& file, uint64_t whole) {
@@ -214,7 +233,7 @@ TornFile CutAt(const LogFile& file, uint64_t whole) {
 }  // namespace
 
 bool TornFile::SpansBlocks() const {
-  return whole_bytes / kBlockBytes != (whole_bytes + torn_bytes - 1) / kBlockBytes;
+  return whole_bytes / kWalBlockBytes != (whole_bytes + torn_bytes - 1) / kWalBlockBytes;
 }
 
 absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path) {
@@ -222,12 +241,6 @@ absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path) {
   const rocksdb::Status status = rocksdb::ReadFileToString(env, file.path, &file.content);
   if (!status.ok()) return FromFailedOpen(status, absl::StrCat("reading ", file.path));
   return file;
-}
-
-absl::StatusOr<LogFile> ReadWal(rocksdb::Env* env, std::string path) {
-  absl::StatusOr<LogFile> wal = ReadLogFile(env, std::move(path));
-  if (wal.ok()) DropReserve(&*wal);
-  return wal;
 }
 
 absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory) {
@@ -270,7 +283,7 @@ uint64_t VisitWholeRecords(std::string_view log, absl::FunctionRef<void(std::str
     if (begins == inside) return whole;
     inside = fragment->type == kFirst || fragment->type == kMiddle;
     if (begins) record.clear();
-    record.append(log.substr(at + kHeaderBytes, fragment->end - at - kHeaderBytes));
+    record.append(log.substr(at + kWalHeaderBytes, fragment->end - at - kWalHeaderBytes));
     at = fragment->end;
     if (inside) continue;
     visit(record);
@@ -278,27 +291,31 @@ uint64_t VisitWholeRecords(std::string_view log, absl::FunctionRef<void(std::str
   }
 }
 
-bool IsWalDamaged(std::string_view wal, uint64_t whole) {
+WalEnd JudgeWalEnd(std::string_view wal, uint64_t whole) {
   const uint64_t next = SkipTrailer(whole);
-  if (EndsInside(wal, FirstBadFragment(wal, next))) return false;
-  // Even zeros after the record prove that another write began, so the record had been synced.
-  const std::optional<uint64_t> end = EndOfRecord(wal, next);
-  return (end && *end < wal.size()) || !HasTornSectors(wal, whole, kWalZeros);
+  const uint64_t bad = FirstBadFragment(wal, next);
+  // A client's value may look like the reserve, so fragments with a correct checksum are left out.
+  for (uint64_t at = (bad == next ? whole : bad) / kSectorBytes * kSectorBytes; at < wal.size();
+       at += kSectorBytes) {
+    if (IsUnusedSector(wal.substr(at, kSectorBytes)))
+      return JudgeEndInReserve(std::string(wal), whole, bad, at);
+  }
+  // RocksDB accepts a file that ends inside a record.
+  return {IsDamagedWithoutReserve(wal, whole, bad), wal.size() - whole,
+          HasTornSectors(wal, whole, kWalZeros)};
 }
 
 absl::StatusOr<std::optional<TornFile>> FindTornWal(rocksdb::Env* env, const std::string& directory) {
   const absl::StatusOr<std::map<uint64_t, std::string>> wals = ListWals(env, directory);
   if (!wals.ok()) return wals.status();
   for (auto newest = wals->rbegin(); newest != wals->rend(); ++newest) {
-    const absl::StatusOr<LogFile> wal = ReadWal(env, newest->second);
+    const absl::StatusOr<LogFile> wal = ReadLogFile(env, newest->second);
     if (!wal.ok()) return wal.status();
     if (wal->content.empty()) continue;
     const uint64_t whole = EndOfWholeRecords(wal->content);
-    // RocksDB accepts a file that ends inside a record, but not a record that ends inside the reserve.
-    const bool torn = wal->has_reserve ? whole < wal->content.size() && !IsWalDamaged(wal->content, whole)
-                                       : HasTornSectors(wal->content, whole, kWalZeros);
-    if (!torn) break;
-    return CutAt(*wal, whole);
+    const WalEnd end = JudgeWalEnd(wal->content, whole);
+    if (end.damaged || !end.needs_cut) break;
+    return TornFile{wal->path, whole, end.torn_bytes};
   }
   return std::nullopt;
 }

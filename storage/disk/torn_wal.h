@@ -10,8 +10,9 @@
 //   record | rec?rd | record                   damaged: another record follows
 //   record | rec?rd                            damaged: no sector is zeros
 //
-// In a WAL with a reserve (wal_reserve.h), an unwritten sector is an unused one. ReadWal() turns such a file
-// into the file that the same crash would have left without a reserve.
+// In a WAL with a reserve (wal_reserve.h), an unwritten sector is an unused one, and the file's size says
+// nothing about the last record. A record is then torn only if it lacks its header or includes an unused
+// sector.
 //
 // RocksDB does not draw this line. It reports some torn ends as corruption. It also drops records without an
 // error after a zeroed header, and after a length that points beyond the file's end.
@@ -36,11 +37,8 @@ namespace cairn::storage {
 struct LogFile {
   std::string path;
   std::string content;
-  bool has_reserve = false;
 };
 absl::StatusOr<LogFile> ReadLogFile(rocksdb::Env* env, std::string path);
-// Leaves the reserve out.
-absl::StatusOr<LogFile> ReadWal(rocksdb::Env* env, std::string path);
 // Reads the MANIFEST that CURRENT names.
 absl::StatusOr<LogFile> ReadManifest(rocksdb::Env* env, const std::string& directory);
 // Returns the paths of the WALs by file number.
@@ -48,8 +46,14 @@ absl::StatusOr<std::map<uint64_t, std::string>> ListWals(rocksdb::Env* env, cons
 
 // Visits the records before the first torn or damaged one, and returns the offset at which they end.
 uint64_t VisitWholeRecords(std::string_view log, absl::FunctionRef<void(std::string_view record)> visit);
-// True if a crash cannot explain the bytes after the `whole` bytes that VisitWholeRecords found in a WAL.
-bool IsWalDamaged(std::string_view wal, uint64_t whole);
+
+// What follows the `whole` bytes that VisitWholeRecords found in a WAL.
+struct WalEnd {
+  bool damaged = false;     // A crash cannot explain it.
+  uint64_t torn_bytes = 0;  // without the reserve
+  bool needs_cut = false;   // RocksDB may take this torn end for corruption.
+};
+WalEnd JudgeWalEnd(std::string_view wal, uint64_t whole);
 
 struct TornFile {
   std::string path;

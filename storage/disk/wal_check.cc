@@ -29,7 +29,7 @@ struct ScannedWal {
 };
 
 absl::StatusOr<ScannedWal> ScanWal(rocksdb::Env* env, uint64_t number, const std::string& path) {
-  const absl::StatusOr<LogFile> file = ReadWal(env, path);
+  const absl::StatusOr<LogFile> file = ReadLogFile(env, path);
   if (!file.ok()) return file.status();
   ScannedWal wal{.path = path, .number = number};
   const uint64_t whole = VisitWholeRecords(file->content, [&wal](std::string_view record) {
@@ -39,10 +39,11 @@ absl::StatusOr<ScannedWal> ScanWal(rocksdb::Env* env, uint64_t number, const std
     if (wal.first_sequence == 0) wal.first_sequence = sequence;
     wal.next_sequence = sequence + LoadLittle32(header + 8);
   });
-  if (IsWalDamaged(file->content, whole)) {
+  const WalEnd end = JudgeWalEnd(file->content, whole);
+  if (end.damaged) {
     return absl::DataLossError(absl::StrCat(path, " is damaged in the record at byte ", whole));
   }
-  wal.unfinished_bytes = file->content.size() - whole;
+  wal.unfinished_bytes = end.torn_bytes;
   return wal;
 }
 

@@ -106,6 +106,8 @@ class Writer:
                     self.acknowledged()
                 else:
                     value = self.random.randbytes(self.random.choice([10, 10, 100, 3000]))
+                    # Kubernetes' values end in zeros, and zeros also mark an unwritten sector.
+                    value += bytes(self.random.choice([0, 0, 1, 700]))
                     revision = self.put(client, {key: value}, lease=max(self.leases, default=0) * (number % 2))
                 if number == count // 2:
                     client.KV.Compact(self.api.CompactionRequest(revision=revision, physical=True), timeout=PATIENCE)
@@ -149,6 +151,7 @@ def originals(single, cli):
     writer.mixed(100)
     member.kill()
     made["killed"] = writer.keep("killed")
+    assert newest_wal(made["killed"].path).read_bytes().endswith(b"reserved"), "the sweep needs a WAL with a reserve"
     if DAMAGES > 100:
         single.start()
         tables = set(writer.directory.glob("raft/*.sst"))
@@ -167,9 +170,10 @@ def run(*command):
 @dataclasses.dataclass
 class Damage:
     file: pathlib.Path
-    kind: str  # flip, zero, cut or remove
+    kind: str  # flip, burst, zero, cut or remove
     at: int = 0
     size: int = 0  # the bytes to zero, or the bit to flip
+    burst: bytes = b""
 
     def apply(self, directory):
         path = directory / self.file
@@ -179,6 +183,8 @@ class Damage:
             if self.kind == "cut":
                 return file.truncate(self.at)
             file.seek(self.at)
+            if self.kind == "burst":
+                return file.write(self.burst)
             old = file.read(self.size if self.kind == "zero" else 1)
             file.seek(self.at)
             return file.write(bytes(len(old)) if self.kind == "zero" else bytes([old[0] ^ 1 << self.size]))
@@ -196,6 +202,10 @@ def choose_damage(dice, original):
     # Chance alone rarely hits the header of a WAL's record.
     headers = [end for name, end, _ in original.history if name == file.name and end + 7 < size]
     at_header = headers and dice.random() < 0.5
+    if at_header and kind == "flip" and dice.random() < 0.5:
+        # The burst changes the checksum, and gives the record a length that can reach into the reserve.
+        burst = dice.randbytes(5) + bytes([dice.randrange(64)])
+        return Damage(file, "burst", dice.choice(headers[-30:]), burst=burst)
     if at_header:
         at = dice.choice(headers) + (dice.randrange(7) if kind == "flip" else 0)
     if kind == "zero":
@@ -294,13 +304,13 @@ def test_a_damaged_member_has_every_write_or_says_why_not(single, cli, originals
     assert DAMAGES < 100 or min(outcomes["refused"], outcomes["whole"]) > DAMAGES // 10, "the sweep misses its aim"
 
 
-@pytest.mark.parametrize("kind", ["flip", "zero", "remove"])
+@pytest.mark.parametrize("kind", ["flip", "burst", "zero", "remove"])
 def test_a_damaged_or_missing_wal_is_named_and_kept(single, cli, originals, kind):
     original, directory = originals["killed"], single.directory / "m0"
     wal = newest_wal(original.path).relative_to(original.path)
     header = original.history[-5][1]
     # The flipped bit adds 16 KiB to the record's length.
-    damage = Damage(wal, kind, header + 5, 6) if kind == "flip" else Damage(wal, kind, header, 16)
+    damage = Damage(wal, kind, header + 5, 6) if kind == "flip" else Damage(wal, kind, header, 16, b"UUUU\0\x20")
     copy_directory(original.path, directory)
     damage.apply(directory)
     before = {path: path.read_bytes() for path in directory.glob("raft/*")}

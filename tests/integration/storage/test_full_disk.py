@@ -107,6 +107,33 @@ def test_member_without_room_to_start_gives_up_its_reserve(server, mounted):
             all_there(cluster, client, acknowledged)
 
 
+def test_member_that_can_create_no_file_waits_for_room(server, mounted):
+    """A full XFS refuses new files, as a volume without free inodes does."""
+    with Cluster(server, members=1, start=False) as cluster:
+        path = mounted(cluster, 0, size=f"{LARGE},nr_inodes=200")
+        cluster.start()
+        member = cluster.members[0]
+        with cluster.connect(0) as client:
+            acknowledged, _ = fill(cluster, client, 20)
+            others = [path / f"other-{number}" for number in range(os.statvfs(path).f_ffree)]
+            for other in others:
+                other.touch()
+            request = cluster.api.PutRequest(key=b"large", value=bytes(1_000_000))
+            with pytest.raises(grpc.RpcError):
+                for _ in range(30):
+                    client.KV.Put(request, timeout=3)
+            wait_until(lambda: "the log takes no writes" in member.log(1 << 20), 10, "the reason in the log")
+            for other in others:
+                other.unlink()
+            wait_until(lambda: client.KV.Put(cluster.api.PutRequest(key=b"again"), timeout=10), 30, "a put with room")
+        assert member.running, member.log()
+        member.kill()
+        member.start()
+        cluster.wait_until_ready()
+        with cluster.connect(0) as client:
+            all_there(cluster, client, acknowledged)
+
+
 def test_member_whose_log_finds_no_room_waits_for_it(server, mounted):
     """On a small volume the guard comes too late."""
     with Cluster(server, members=1, start=False) as cluster:

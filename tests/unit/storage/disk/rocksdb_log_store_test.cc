@@ -7,6 +7,8 @@
 #include <future>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@
 #include "raft/raft.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/log_record.h"
+#include "storage/disk/torn_wal.h"
 #include "tests/unit/storage/disk/fault_fs.h"
 #include "tests/unit/storage/disk/manual_loop.h"
 #include "tests/unit/storage/disk/storage_test_util.h"
@@ -223,6 +226,59 @@ TEST_F(RocksDbLogStoreTest, EndsInOrderWhenTheNextLogFileCannotBeMade) {
   store_.reset();
   fs_->SetFault(nullptr);
   EXPECT_TRUE(Open(Options(false)).ok());
+}
+
+TEST_F(RocksDbLogStoreTest, AWriteWaitsForRoomForTheNextLogFile) {
+  for (const bool room_comes : {true, false}) {
+    RocksDbLogStoreOptions options = Options(room_comes);
+    bool told = false;
+    options.on_full = [&told](const absl::Status& why) { told = absl::IsResourceExhausted(why); };
+    ASSERT_TRUE(Open(std::move(options)).ok());
+    fs_->SetFault([](FaultFs::Operation operation, const std::string&) {
+      return operation == FaultFs::Operation::kCreate ? rocksdb::IOStatus::NoSpace("injected")
+                                                      : rocksdb::IOStatus::OK();
+    });
+    std::optional<absl::Status> result;
+    uint64_t index = store_->LastIndex().value();
+    while (!told && index < 64) {
+      ++index;
+      result.reset();
+      store_->Append(MakeWrite(index, index, 1, std::string(1 << 20, 'x')),
+                     [&result](absl::Status status) { result = std::move(status); });
+      loop_.RunUntil([&] { return told || result.has_value(); });
+    }
+    ASSERT_TRUE(told);
+    ASSERT_FALSE(result.has_value());
+    if (!room_comes) store_.reset();  // A waiting write must not keep the member from stopping.
+    fs_->SetFault(nullptr);
+    if (room_comes) {
+      loop_.RunUntil([&] { return result.has_value(); });
+      EXPECT_EQ(*result, absl::OkStatus());
+      Crash();
+    }
+    ASSERT_TRUE(Open(ReadOnly()).ok());
+    EXPECT_EQ(store_->LastIndex(), LogIndex(room_comes ? index : index - 1));
+    store_.reset();
+  }
+}
+
+TEST_F(RocksDbLogStoreTest, TheListOfFilesStaysBoundedAndSurvivesACrash) {
+  RocksDbLogStoreOptions options = Options(true);
+  options.most_manifest_bytes = 1000;
+  options.cut_entries = 1;
+  ASSERT_TRUE(Open(std::move(options)).ok());
+  std::set<std::string> manifests;
+  constexpr uint64_t kEntries = 40;
+  for (uint64_t i = 1; i <= kEntries; ++i) {
+    ASSERT_TRUE(AppendAndWait(MakeWrite(i, i, 1, std::string(2 << 20, 'x'))).ok());
+    if (i > 2) store_->Cut(LogIndex(i - 2));
+    manifests.insert(ReadFile(path_ + "/CURRENT").value());
+  }
+  EXPECT_GE(manifests.size(), 3u);
+  Crash();
+  EXPECT_LT(ReadManifest(rocksdb::Env::Default(), path_).value().content.size(), 3000u);
+  ASSERT_EQ(Open(Options(false)), absl::OkStatus());
+  EXPECT_EQ(store_->LastIndex(), LogIndex(kEntries));
 }
 
 TEST_F(RocksDbLogStoreTest, TheWriteAheadLogStaysBoundedAlsoWhenOnlyEntriesAreWritten) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_replace.h"
 #include "gtest/gtest.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/rocksdb_log_store.h"
@@ -100,6 +101,87 @@ class WalReserveTest : public testing::Test {
     }
   }
 
+  // A write whose record ends `offset` bytes into a sector, and begins in the same block.
+  struct Write {
+    std::string before, after;  // the file
+    uint64_t previous = 0;      // where the record before it begins
+    uint64_t begin = 0, end = 0;
+  };
+  enum class Value : uint8_t { kText, kEndsInZeros, kZeros };
+  Write AppendEndingAt(uint64_t offset, Value kind) {
+    constexpr uint64_t kBlock = 32 << 10;
+    while (End() % kBlock > kBlock - 2000) Append(std::string(700, 'x'));
+    Write write;
+    write.previous = End();
+    const uint64_t size = 200 + random_() % 512;
+    Append(std::string(size, 'x'));
+    write.before = Wal();
+    write.begin = End();
+    const uint64_t overhead = write.begin - write.previous - size;
+    const uint64_t more =
+        (offset + kSectorBytes - (write.begin + overhead + 200) % kSectorBytes) % kSectorBytes;
+    std::string value(200 + more, kind == Value::kZeros ? '\0' : 'x');
+    if (kind == Value::kEndsInZeros)
+      std::fill(value.end() - 1 - static_cast<int>(random_() % 40), value.end(), '\0');
+    Append(value);
+    write.after = Wal();
+    write.end = End();
+    EXPECT_EQ(write.end % kSectorBytes, offset);
+    return write;
+  }
+
+  // The exception of docs/formats.md: all bytes of the record in one sector are zeros.
+  static bool HasSectorOfZeros(std::string_view wal, uint64_t begin, uint64_t end) {
+    for (uint64_t at = begin; at < end;) {
+      const uint64_t next = std::min(end, (at / kSectorBytes + 1) * kSectorBytes);
+      if (wal.substr(at, next - at).find_first_not_of('\0') == std::string_view::npos) return true;
+      at = next;
+    }
+    return false;
+  }
+
+  // Writes `bytes` at `at`, in the record at `record`. The WAL must be refused with its reserve and without
+  // it.
+  static void ExpectRefused(Write& write, uint64_t record, uint64_t at, const std::string& bytes) {
+    std::string& wal = write.after;
+    const std::string old = wal.substr(at, bytes.size());
+    if (old == bytes) return;
+    wal.replace(at, bytes.size(), bytes);
+    const bool may_look_torn = record == write.begin && HasSectorOfZeros(wal, write.begin, write.end);
+    const bool header_looks_torn =
+        record == write.begin &&
+        HasSectorOfZeros(wal, write.begin, (write.begin + 6) / kSectorBytes * kSectorBytes + kSectorBytes);
+    EXPECT_TRUE(header_looks_torn || JudgeWalEnd(wal, record).damaged)
+        << "with the reserve: " << testing::PrintToString(bytes) << " at byte " << at - record
+        << " of record " << record << ", the last one is " << write.begin << "-" << write.end;
+    EXPECT_TRUE(may_look_torn || JudgeWalEnd(std::string_view(wal).substr(0, write.end), record).damaged)
+        << "without the reserve: " << testing::PrintToString(bytes) << " at byte " << at - record
+        << " of record " << record << ", the last one is " << write.begin << "-" << write.end;
+    wal.replace(at, bytes.size(), old);
+  }
+
+  // Returns the files that a power cut during the write can leave: each of its sectors is old or new.
+  static std::vector<std::string> PowerCutsOf(const Write& write) {
+    const uint64_t first = write.begin / kSectorBytes * kSectorBytes;
+    const uint64_t sectors = (EndOfPadding(write.end) - first) / kSectorBytes;
+    std::vector<std::string> files(size_t{1} << sectors, write.after);
+    for (size_t lost = 0; lost < files.size(); ++lost) {
+      for (uint64_t i = 0; i < sectors; ++i) {
+        const uint64_t at = first + i * kSectorBytes;
+        if ((lost >> i & 1) != 0) files[lost].replace(at, kSectorBytes, write.before, at, kSectorBytes);
+      }
+    }
+    return files;
+  }
+
+  // Begins a new WAL, because each judgement reads the whole file.
+  void Restart() {
+    store_.reset();
+    std::filesystem::remove_all(live_);
+    entries_ = 0;
+    SetUp();
+  }
+
   TempDir directory_{MemoryDirectory()};
   const std::string live_ = directory_.path() + "/live";
   const std::string copy_ = directory_.path() + "/copy";
@@ -142,8 +224,8 @@ TEST_F(WalReserveTest, AKilledProcessLeavesNothingTorn) {
         EXPECT_EQ(found->entries, entries_);
         EXPECT_EQ(found->torn_bytes, 0u);
       }
-      // Releases that do not know the reserve check the file like this.
-      EXPECT_FALSE(IsWalDamaged(Wal(), End()));
+      // Releases that do not know the reserve see any other bytes in place of its marks.
+      EXPECT_FALSE(JudgeWalEnd(absl::StrReplaceAll(Wal(), {{"reserved", "whatever"}}), End()).damaged);
     }
   }
 }
@@ -203,6 +285,83 @@ TEST_F(WalReserveTest, AnyFlippedBitInTheLastRecordIsRefused) {
     std::string wal = whole;
     wal[bit / 8] = static_cast<char>(wal[bit / 8] ^ (1 << bit % 8));
     EXPECT_TRUE(absl::IsDataLoss(OpenCopyWith(wal).status())) << "bit " << bit - 8 * begin;
+  }
+}
+
+TEST_F(WalReserveTest, DamagedHeadersAreRefusedWhereverTheLastRecordEnds) {
+  for (uint64_t offset = 0; offset < kSectorBytes && !HasFailure(); ++offset) {
+    if (offset % 16 == 15) Restart();
+    for (const Value kind : {Value::kText, Value::kEndsInZeros, Value::kZeros}) {
+      Write write = AppendEndingAt(offset, kind);
+      const auto flip = [&write](uint64_t record, uint64_t bit) {
+        const uint64_t at = record + bit / 8;
+        ExpectRefused(write, record, at, {static_cast<char>(write.after[at] ^ (1 << bit % 8))});
+      };
+      // The length and the type decide where a record ends.
+      for (uint64_t bit = 32; bit < 56; ++bit) flip(write.begin, bit);
+      flip(write.begin, random_() % 32);
+      flip(write.begin, 56 + random_() % (8 * (write.end - write.begin - 7)));
+      for (const uint64_t record : {write.previous, write.begin}) {
+        flip(record, 32 + random_() % 24);
+        for (const uint64_t bytes : {2, 3, 4, 7, 12, 40}) {
+          const uint64_t from = bytes < 7 ? 3 : 0;
+          std::string burst(bytes, '\0');
+          for (char& byte : burst) byte = static_cast<char>(random_());
+          // Few random headers would have a possible length and type.
+          if (from + bytes > 5) burst[5 - from] = static_cast<char>(random_() % 8);
+          if (from + bytes > 6) burst[6 - from] = static_cast<char>(1 + random_() % 2);
+          ExpectRefused(write, record, record + from, burst);
+        }
+      }
+    }
+  }
+}
+
+TEST_F(WalReserveTest, APowerCutIsNoDamageWhereverTheLastRecordEnds) {
+  for (uint64_t offset = 0; offset < kSectorBytes && !HasFailure(); ++offset) {
+    if (offset % 16 == 15) Restart();
+    for (const Value kind : {Value::kText, Value::kEndsInZeros, Value::kZeros}) {
+      const Write write = AppendEndingAt(offset, kind);
+      for (const std::string& torn : PowerCutsOf(write)) {
+        const uint64_t whole =
+            torn.compare(0, write.end, write.after, 0, write.end) == 0 ? write.end : write.begin;
+        EXPECT_FALSE(JudgeWalEnd(torn, whole).damaged) << "record " << write.begin << "-" << write.end;
+      }
+    }
+  }
+}
+
+// RocksDB reads the mark behind such a record as a header if it is near enough.
+TEST_F(WalReserveTest, ARecordThatEndsInZerosIsWholeWithoutItsLastSector) {
+  for (const uint64_t offset : {1, 300, 497, 498, 500, 504, 505, 511}) {
+    SCOPED_TRACE(offset);
+    const Write write = AppendEndingAt(offset, Value::kZeros);
+    for (const std::string& torn : PowerCutsOf(write)) {
+      const absl::StatusOr<Found> found = OpenCopyWith(torn);
+      ASSERT_EQ(found.status(), absl::OkStatus());
+      EXPECT_EQ(found->entries, torn.starts_with(write.after.substr(0, write.end)) ? entries_ : entries_ - 1);
+    }
+  }
+}
+
+TEST_F(WalReserveTest, ALengthThatReachesIntoTheReserveDoesNotHideLaterRecords) {
+  const uint64_t record = End();
+  for (int i = 0; i < 30; ++i) Append("small");
+  std::string wal = Wal();
+  wal.replace(record + 3, 3, {static_cast<char>(~wal[record + 3]), '\0', '\x40'});
+  EXPECT_TRUE(absl::IsDataLoss(OpenCopyWith(wal).status()));
+}
+
+TEST_F(WalReserveTest, ADamagedHeaderInARecordOfSeveralBlocksIsRefused) {
+  const uint64_t begin = End();
+  Append(std::string(40'000, 'x'));
+  const std::string whole = Wal();
+  for (const uint64_t header : {begin, uint64_t{32 << 10}}) {
+    for (const uint64_t size : {whole.size(), End()}) {
+      std::string wal = whole.substr(0, size);
+      wal.replace(header + 3, 3, {static_cast<char>(~wal[header + 3]), '\0', '\x60'});
+      EXPECT_TRUE(absl::IsDataLoss(OpenCopyWith(wal).status())) << header << " of " << size;
+    }
   }
 }
 
