@@ -330,6 +330,9 @@ absl::Status Server::ListenForPeers() {
   options.self = identity_.member_id;
   options.start = ShownStart(identity_.incarnation_id, storage_.start, *storage_.log);
   options.start.build = OwnBuild();
+  for (const Url& url : options_.initial_advertise_peer_urls) {
+    if (!url.IsUnspecified()) options.advertised_urls.push_back(url.ToString());
+  }
   options.tls = tls_.peers();
   options.resolve = PeerResolver(options_.mdns_cluster);
   options.heartbeat_interval = options_.heartbeat_interval;

@@ -150,8 +150,9 @@ struct PeerBatch {
 struct PeerAddress {
   raft::NodeId id;
   std::string name;
-  std::vector<std::string> peer_urls;
-  uint64_t incarnation = 0;  // 0: any is accepted
+  std::vector<std::string> peer_urls;           // empty for a removed member whose vote Raft still needs
+  uint64_t incarnation = 0;                     // 0: any is accepted
+  std::vector<std::string> proposed_urls = {};  // from log entries that are not applied yet
 };
 
 // The program that a member runs. The defaults describe the first release, which reports nothing about
@@ -205,10 +206,11 @@ class Net {
   // False: not sent and never will be (no connection, or too many bytes wait already).
   virtual bool Send(raft::NodeId to, PeerBatch batch) = 0;
 
-  // Who the others are from now on, and who was removed and is told so when it calls. Connections to all else
-  // are closed; those to a member whose addresses or incarnation changed are made anew; the rest is judged
-  // anew.
+  // Names the peers, and the removed members, which are told so when they call. Existing connections are
+  // judged again. server/wire/peer_book/peer_book.h says which of them are closed.
   virtual void SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeId> removed) = 0;
+  // While `doubt` is true, no leader keeps the addresses of SetPeers() current, so others are tried too.
+  virtual void DoubtAddresses(bool doubt) = 0;
 };
 
 // Chance, from a seed in the simulator.

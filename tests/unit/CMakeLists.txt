@@ -29,6 +29,7 @@ foreach(folder
     server/services/registry
     server/wire/http
     server/wire/rpc
+    server/wire/peer_book
     server/wire/transport
     storage/auth
     storage/disk

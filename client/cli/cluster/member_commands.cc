@@ -256,6 +256,8 @@ int Added(Session& session, const MemberArguments& arguments, const ClusterView&
                       : member.auto_promote() ? "It is a learner, and votes as soon as it has caught up.\n"
                       : member.learner()      ? "It is a learner: cairn member promote makes it a voter.\n"
                                               : "It votes as soon as it has started and caught up.\n");
+    if (old != nullptr && old->active() && !ShareAnAddress(*old, member))
+      session.out() << "Keep " << NameOf(*old) << " running until then.\n";
     PrintStart(session, arguments, flags);
     session.out().flush();
   }
@@ -335,7 +337,19 @@ int Replace(Session& session, const MemberArguments& asked) {
   request.set_old_id(old->id());
   *request.mutable_peer_urls() = {arguments.peer_urls.begin(), arguments.peer_urls.end()};
   const auto response = session.client().ReplaceMember(request);
-  if (!response.ok()) return session.Fail(response.status());
+  if (!response.ok()) {
+    v1::ClusterMember successor;
+    *successor.mutable_peer_urls() = request.peer_urls();
+    const bool lacks_votes = absl::StrContains(response.status().message(), "unhealthy cluster");
+    if (!lacks_votes || !ShareAnAddress(*old, successor)) return session.Fail(response.status());
+    return session.Fail(absl::Status(
+        response.status().code(),
+        absl::StrCat(NameOf(*old),
+                     " must stop to free its address, and the other running voters are no majority. "
+                     "Nothing has changed. Start the members that are down, or finish an earlier "
+                     "replacement, or keep ",
+                     NameOf(*old), " running and give the new member another address with --peer-urls")));
+  }
   return Added(session, arguments, *before, response->member());
 }
 
@@ -469,7 +483,8 @@ void AddReplace(CLI::App& member, Action* action) {
       "One change: the new member joins, catches up, and when it begins to vote the old one leaves, so that\n"
       "there is never a voter more or less. The old one may be dead. Prints how to start the new one.\n"
       "Without a name or addresses the new one has those of the old one: the same machine, its disk "
-      "emptied.\n\n"
+      "emptied.\n"
+      "That is refused unless the other running voters are a majority.\n\n"
       "Examples:\n"
       "  cairn member replace m2\n"
       "  cairn member replace m2 m4 --peer-urls http://10.0.0.4:2380\n"
@@ -499,7 +514,10 @@ void AddChanges(CLI::App& member, Action* action) {
   auto updated = std::make_shared<MemberArguments>();
   CLI::App* update =
       AddMemberCommand(member, action, "update", "Change where the others reach a member", updated, Update);
-  update->footer("Example:\n  cairn member update m2 --peer-urls http://10.0.0.9:2380");
+  update->footer(
+      "Then start the member with the new listen-peer-urls and initial-advertise-peer-urls. Existing\n"
+      "connections stay until then, so a second update can correct a mistake.\n\nExample:\n  cairn member "
+      "update m2 --peer-urls http://10.0.0.9:2380");
   AddExisting(*update, updated);
   AddPeerUrls(*update, updated);
 

@@ -34,19 +34,24 @@ void Fill(const MemberInfo& member, etcdserverpb::Member* out) {
 
 // All that the responses but MemberAdd's hold.
 template <typename Response>
-void AnswerMembers(UnaryCall& call, Response response = Response()) {
-  for (const MemberInfo& member : call.door().kernel().Members()) Fill(member, response.add_members());
+void AnswerMembers(UnaryCall& call, Response response = Response(), raft::NodeId removed = raft::NodeId()) {
+  for (const MemberInfo& member : call.door().kernel().Members()) {
+    if (member.id != removed) Fill(member, response.add_members());
+  }
   call.Answer(storage::Revision(0), response.SerializeAsString());
 }
 
 template <typename Response>
 void Change(UnaryCall call, MemberChange change, Response response = Response()) {
   Kernel& kernel = call.door().kernel();
-  kernel.ChangeMembers(call.caller(), std::move(change),
-                       [call = std::move(call), response = std::move(response)](ClientError error) mutable {
-                         if (error != ClientError::kOk) return call.Fail(error);
-                         AnswerMembers(call, std::move(response));
-                       });
+  // A member can hear of its own removal from a peer, before its own list shows it.
+  const raft::NodeId removed(change.kind() == MemberChange::REMOVE ? change.member_id() : 0);
+  kernel.ChangeMembers(
+      call.caller(), std::move(change),
+      [call = std::move(call), response = std::move(response), removed](ClientError error) mutable {
+        if (error != ClientError::kOk) return call.Fail(error);
+        AnswerMembers(call, std::move(response), removed);
+      });
 }
 
 void MemberList(DoorContext& door, UnaryCall call, MemberListRequest& request) {

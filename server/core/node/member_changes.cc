@@ -23,6 +23,20 @@ bool HasFollowed(const internal::MemberChange& change, const raft::Configuration
   }
 }
 
+bool RecordShows(const internal::MemberRecord& member, const internal::MemberChange& change) {
+  if (member.member_id() != change.member_id()) return false;
+  switch (change.kind()) {
+    case internal::MemberChange::REMOVE:
+      return member.removed();
+    case internal::MemberChange::UPDATE:
+      return std::ranges::equal(member.peer_urls(), change.peer_urls());
+    case internal::MemberChange::PROMOTE:
+      return !member.removed() && !member.learner();
+    default:
+      return !member.removed();
+  }
+}
+
 }  // namespace
 
 bool HoldsMemberChange(const std::string& batch) {
@@ -91,6 +105,10 @@ void MemberChanges::OnProposed(uint64_t call_id, ClientError error,
                                const raft::Configuration& configuration) {
   const auto found = calls_.find(call_id);
   if (found == calls_.end()) return;
+  if (error == ClientError::kTimeoutConnectionLost || error == ClientError::kTimeout) {
+    found->second.step = Step::kUncertain;
+    return;
+  }
   if (error == ClientError::kOk && !HasFollowed(found->second.change, configuration)) {
     found->second.step = Step::kFollowing;
     return;
@@ -98,6 +116,13 @@ void MemberChanges::OnProposed(uint64_t call_id, ClientError error,
   Kernel::ErrorDone done = std::move(found->second.done);
   calls_.erase(found);
   done(error);
+}
+
+void MemberChanges::OnTable(const std::vector<internal::MemberRecord>& members) {
+  for (auto& [id, call] : calls_) {
+    const auto shows = [&change = call.change](const auto& member) { return RecordShows(member, change); };
+    if (call.step == Step::kUncertain && std::ranges::any_of(members, shows)) call.step = Step::kFollowing;
+  }
 }
 
 void MemberChanges::OnConfiguration(const raft::Configuration& configuration) {

@@ -4,6 +4,9 @@
 //   unsent ─▶ asked ─▶ proposed ─▶ following ─▶ done
 //     ▲─────────┘ no answer, or no leader any more: asking again does no harm
 //
+// A proposal whose answer is lost is `uncertain` until the member table shows the change. A removal itself
+// breaks the connection to the leader, if the leader or this member is the one that leaves.
+//
 // Thread safety: none; belongs to the core loop.
 // Invariants:    every `done` is called exactly once.
 #ifndef CAIRN_SERVER_CORE_NODE_MEMBER_CHANGES_H_
@@ -49,6 +52,8 @@ class MemberChanges {
   Caller CallerOf(uint64_t call_id) const { return calls_.at(call_id).caller; }
   // What became of the proposal.
   void OnProposed(uint64_t call_id, ClientError error, const raft::Configuration& configuration);
+  // The member table has changed. OnConfiguration() must follow.
+  void OnTable(const std::vector<internal::MemberRecord>& members);
   // Raft's configuration as the state has it is another one.
   void OnConfiguration(const raft::Configuration& configuration);
   // The member itself is told that it is none any more, which is all that it hears of its removal: nobody
@@ -61,7 +66,7 @@ class MemberChanges {
   void FailAll(ClientError error);
 
  private:
-  enum class Step : uint8_t { kUnsent, kAsked, kProposed, kFollowing };
+  enum class Step : uint8_t { kUnsent, kAsked, kProposed, kUncertain, kFollowing };
   struct Call {
     Caller caller;
     internal::MemberChange change;

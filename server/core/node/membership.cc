@@ -44,6 +44,7 @@ void Membership::Tick() {
   }
   Reconcile();
   RecordStarts();
+  if (address_doubt_.Tick()) SetPeers();
   // A removed leader first commits its removal and hands over.
   if (left_ && !is_leader()) OnRemoved(self());
 }
@@ -156,6 +157,7 @@ void Membership::Reload() {
   learner_ = own != members_.end() ? own->learner() : told != options_.members.end() && told->is_learner;
   commands_.SetLearner(learner_);
   peers_.OnMembersChanged(members_);
+  changes_.OnTable(members_);
   SetPeers();
   if (own != members_.end() && own->removed() && HasLeft(self())) left_ = true;
   if (store().level() <= reported_level_) return;
@@ -178,7 +180,8 @@ void Membership::SetPeers() {
       peers.push_back({id,
                        member.name(),
                        {member.peer_urls().begin(), member.peer_urls().end()},
-                       raft_.configuration().IncarnationOf(id)});
+                       raft_.configuration().IncarnationOf(id),
+                       address_doubt_.ProposedFor(id)});
     }
   }
   if (members_.empty()) {
@@ -304,6 +307,10 @@ void Membership::OnCheckAnswer(const MemberCheckAnswer& answer) {
   commands_.Propose(changes_.CallerOf(answer.call_id), command,
                     context_.lifetime.Guard([this, id = answer.call_id](const storage::Result& result) {
                       changes_.OnProposed(id, result.error, store().configuration());
+                      if (result.error == ClientError::kOk || context_.stopped) return;
+                      // A snapshot may have brought the change.
+                      changes_.OnTable(members_);
+                      changes_.OnConfiguration(store().configuration());
                     }));
 }
 

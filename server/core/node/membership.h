@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/core/kernel/upgrades.h"
+#include "server/core/node/address_doubt.h"
 #include "server/core/node/founding.h"
 #include "server/core/node/integrity.h"
 #include "server/core/node/member_changes.h"
@@ -80,6 +81,7 @@ class Membership final : public Upgrades, NodePart {
   std::deque<raft::LogIndex> last_indexes_ = {log_.LastIndex()};  // at each tick of the last election timeout
   std::map<raft::NodeId, absl::Duration> recorded_at_;
   MemberChanges changes_;
+  AddressDoubt address_doubt_{context_, peers_};
 };
 
 }  // namespace cairn::server

@@ -119,6 +119,12 @@ void Node::Propose(const Caller& caller, internal::Command command, Done done) {
 }
 
 void Node::ProposeChecked(const Caller& caller, internal::Command& command, Done&& done) {
+  if (alarm_waits_.Delays(caller, command))
+    return alarm_waits_.Add(caller, std::move(command), std::move(done));
+  ProposeAudited(caller, command, std::move(done));
+}
+
+void Node::ProposeAudited(const Caller& caller, internal::Command& command, Done&& done) {
   // After each start, a member clears its own alarm without knowing whether the alarm stands.
   const auto changes_nothing = [&] {
     return caller.is_member() && command.alarm_change().clear() && store().Alarms().empty();
@@ -229,6 +235,7 @@ void Node::Tick() {
   raft_.Tick();
   commands_.proposals().Expire(now, bool(raft_.leader()));
   reads_.Tick(now);
+  alarm_waits_.Tick(now);
   leases_.calls().Tick(now);
   membership_.BeginTick(now);
   leadership_.Tick(now);

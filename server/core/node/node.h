@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "server/core/kernel/member_kernel.h"
+#include "server/core/node/alarm_waits.h"
 #include "server/core/node/call_checks.h"
 #include "server/core/node/leases.h"
 #include "server/core/node/peer_queries.h"
@@ -132,6 +133,7 @@ class Node final : public MemberKernel, public NetEvents {
   void OnApplied(storage::Outcome outcome);
   void OnQuarantined();
   void ProposeChecked(const Caller& caller, internal::Command& command, Done&& done);
+  void ProposeAudited(const Caller& caller, internal::Command& command, Done&& done);
   ErrorDone Audited(const Caller& caller, std::string target, ErrorDone done);
   void OnRightsChanged(bool narrowed);
   void SetOutOfService(std::string_view reason);
@@ -151,6 +153,10 @@ class Node final : public MemberKernel, public NetEvents {
   Membership membership_;
   Reads reads_;
   CallChecks checks_{rights_, reads_};
+  AlarmWaits alarm_waits_{context_, reads_,
+                          [this](const Caller& caller, internal::Command& command, Done&& done) {
+                            ProposeAudited(caller, command, std::move(done));
+                          }};
   Leases leases_;
   Applier applier_;
   LogFeed feed_;

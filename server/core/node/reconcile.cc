@@ -1,6 +1,8 @@
 #include "server/core/node/reconcile.h"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 
 namespace cairn::server {
 namespace {
@@ -30,13 +32,52 @@ bool IsNearlyCaughtUp(const ClusterView& view, raft::NodeId id) {
 }
 
 // Raft counts one as active for up to an election timeout after its end; its connection is gone at once.
-bool HasActiveQuorum(const ClusterView& view, const std::vector<raft::NodeId>& voters) {
+bool HasActiveQuorum(const ClusterView& view, const std::vector<raft::NodeId>& voters,
+                     const std::set<raft::NodeId>& stopping = {}) {
   const auto active = std::count_if(voters.begin(), voters.end(), [&](raft::NodeId id) {
+    if (stopping.contains(id)) return false;
     if (id == view.self) return true;
     const raft::PeerStatus* peer = FindPeer(view, id);
     return peer != nullptr && peer->active && view.shown.count(id) > 0;
   });
   return active >= static_cast<std::ptrdiff_t>(voters.size() / 2 + 1);
+}
+
+// The scheme does not count, because two processes cannot listen on one port.
+bool SharePort(const internal::MemberRecord& one, const internal::MemberRecord& other) {
+  const auto address = [](std::string_view url) { return url.substr(url.find(':') + 1); };
+  return std::ranges::find_first_of(one.peer_urls(), other.peer_urls(), {}, address, address) !=
+         one.peer_urls().end();
+}
+
+// Returns the voters that must stop before their replacements can start.
+std::set<raft::NodeId> ReplacedInPlace(const std::vector<internal::MemberRecord>& members) {
+  std::set<raft::NodeId> replaced;
+  for (const internal::MemberRecord& member : members) {
+    const auto old = std::ranges::find(members, member.replaces(), &internal::MemberRecord::member_id);
+    if (old != members.end() && SharePort(member, *old)) replaced.emplace(old->member_id());
+  }
+  return replaced;
+}
+
+// Returns the table after the change, as far as ReplacedInPlace() reads it.
+std::vector<internal::MemberRecord> TableAfter(const ClusterView& view,
+                                               const internal::MemberChange& change) {
+  std::vector<internal::MemberRecord> members = view.members;
+  const bool replaces = change.kind() == internal::MemberChange::REPLACE;
+  const auto member = std::ranges::find(members, replaces ? change.replaces() : change.member_id(),
+                                        &internal::MemberRecord::member_id);
+  if (member == members.end()) return members;
+  if (change.kind() == internal::MemberChange::REMOVE) {
+    members.erase(member);
+  } else if (replaces && view.configuration.IsVoter(raft::NodeId(change.replaces()))) {
+    members.emplace_back().set_replaces(change.replaces());
+    members.back().set_member_id(change.member_id());
+    *members.back().mutable_peer_urls() = change.peer_urls();
+  } else if (replaces || change.kind() == internal::MemberChange::UPDATE) {
+    *member->mutable_peer_urls() = change.peer_urls();
+  }
+  return members;
 }
 
 void AddChange(internal::MemberChange::Kind kind, uint64_t id, internal::CommandBatch* context) {
@@ -109,6 +150,12 @@ ClientError CheckReachable(const ClusterView& view, const internal::MemberChange
   for (const internal::MemberRecord& member : view.members) {
     if (member.removed()) std::erase(voters, raft::NodeId(member.member_id()));
   }
+  // A voter that must give its address to its replacement cannot vote for that replacement.
+  const std::set<raft::NodeId> stopping = ReplacedInPlace(TableAfter(view, change));
+  const bool loses_vote = !std::ranges::includes(ReplacedInPlace(view.members), stopping) ||
+                          (change.kind() == internal::MemberChange::REMOVE && view.configuration.IsVoter(id));
+  if (loses_vote && !voters.empty() && !HasActiveQuorum(view, voters, stopping))
+    return ClientError::kUnhealthy;
   // … and of those that will. (Who is added begins without a vote.)
   return HasActiveQuorum(view, voters) || voters.empty() ? ClientError::kOk : ClientError::kUnhealthy;
 }

@@ -36,23 +36,6 @@ PeerStart StartIn(const internal::Hello& hello) {
           BuildIn(hello)};
 }
 
-void Handshake::SetPeers(const std::vector<PeerAddress>& peers, const std::vector<raft::NodeId>& removed) {
-  members_.clear();
-  for (const PeerAddress& peer : peers) {
-    if (peer.id != self_) {
-      members_[peer.id] = {peer.name, peer.incarnation, peer.peer_urls};
-      continue;
-    }
-    own_urls_.clear();
-    size_t bytes = 0;
-    for (const std::string& url : peer.peer_urls) {
-      bytes += url.size();
-      if (bytes <= kMaxOwnUrlBytes) own_urls_.push_back(url);
-    }
-  }
-  removed_ = {removed.begin(), removed.end()};
-}
-
 internal::Hello Handshake::HelloTo(raft::NodeId to) const {
   internal::Hello hello;
   hello.set_protocol_version(kPeerProtocolVersion);
@@ -68,7 +51,11 @@ internal::Hello Handshake::HelloTo(raft::NodeId to) const {
   hello.set_newest_level(storage::NumberOf(own_.build.newest_level));
   hello.set_build(own_.build.version);
   hello.set_running_ms(static_cast<uint64_t>(absl::ToInt64Milliseconds(loop_.Now() - started_at_)));
-  for (const std::string& url : own_urls_) hello.add_peer_urls(url);
+  size_t bytes = 0;
+  for (const std::string& url : book_.OwnUrls()) {
+    bytes += url.size();
+    if (bytes <= kMaxOwnUrlBytes) hello.add_peer_urls(url);
+  }
   return hello;
 }
 
@@ -105,37 +92,7 @@ absl::Status Handshake::Check(const internal::Hello& hello) const {
         "wrong member: ", FormatId(hello.to_member_id()), " was called, this is ", FormatId(self_.value()),
         ": its data directory is another member's, or a peer URL leads to the wrong member"));
   }
-  if (removed_.contains(sender)) {
-    return absl::PermissionDeniedError(absl::StrCat("member ", FormatId(sender.value()),
-                                                    " has been removed from the cluster: its data directory "
-                                                    "is of no more use; add a new member in its place"));
-  }
-  const auto member = members_.find(sender);
-  if (member == members_.end() && hello.peer_urls_size() == 0) {
-    return absl::FailedPreconditionError(
-        absl::StrCat("unknown member: ", FormatId(sender.value()), " is not one of this cluster's members"));
-  }
-  // First, for it may be certain of what is no more than a mismatch here.
-  if (judge_ != nullptr) {
-    if (absl::Status judged = judge_(sender, StartIn(hello)); !judged.ok()) return judged;
-  }
-  const uint64_t known = member == members_.end() ? 0 : member->second.incarnation_id;
-  if (known != 0 && known != hello.incarnation_id()) {
-    const std::string id = FormatId(sender.value());
-    return absl::FailedPreconditionError(
-        absl::StrCat("member ", member->second.name, " (", id, ") comes with another data directory (",
-                     FormatId(hello.incarnation_id()), ", recorded is ", FormatId(known),
-                     "): it has forgotten its votes and must not vote again; give it its old data directory "
-                     "back, or put a new member in its place: cairn member replace ",
-                     id));
-  }
-  return absl::OkStatus();
-}
-
-std::vector<std::string> Handshake::PeerUrlsOf(const internal::Hello& hello) const {
-  const auto known = members_.find(raft::NodeId(hello.member_id()));
-  if (known != members_.end()) return known->second.peer_urls;
-  return {hello.peer_urls().begin(), hello.peer_urls().end()};
+  return book_.Check(sender, StartIn(hello), hello.peer_urls_size() > 0);
 }
 
 PeerRefusal Handshake::KindOf(const internal::Hello& hello, const absl::Status& checked) const {

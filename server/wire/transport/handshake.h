@@ -8,17 +8,12 @@
 #define CAIRN_SERVER_WIRE_TRANSPORT_HANDSHAKE_H_
 
 #include <cstdint>
-#include <functional>
-#include <map>
-#include <set>
-#include <string>
-#include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "proto/internal/peer.pb.h"
 #include "raft/types.h"
 #include "server/loop/ports.h"
+#include "server/wire/peer_book/peer_book.h"
 #include "server/wire/transport/transport_stats.h"
 
 namespace cairn::server {
@@ -28,19 +23,10 @@ PeerStart StartIn(const internal::Hello& hello);
 
 class Handshake {
  public:
-  // What is known of the members' data directories and their starts: not OK for one that runs on an older
-  // copy or, for certain, on another one.
-  using Judge = std::function<absl::Status(raft::NodeId member, const PeerStart& shown)>;
-
-  // `loop` outlives this object.
-  Handshake(uint64_t cluster_id, raft::NodeId self, const PeerStart& own, const Loop& loop)
-      : cluster_id_(cluster_id), self_(self), own_(own), loop_(loop), started_at_(loop.Now()) {}
-
-  // Until then nobody's start is judged.
-  void SetJudge(Judge judge) { judge_ = std::move(judge); }
-
-  // As Net::SetPeers; this member itself may be among `peers`.
-  void SetPeers(const std::vector<PeerAddress>& peers, const std::vector<raft::NodeId>& removed);
+  // `book` and `loop` outlive this object.
+  Handshake(uint64_t cluster_id, raft::NodeId self, const PeerStart& own, const PeerBook& book,
+            const Loop& loop)
+      : cluster_id_(cluster_id), self_(self), own_(own), book_(book), loop_(loop), started_at_(loop.Now()) {}
 
   internal::Hello HelloTo(raft::NodeId to) const;
   // Closes a connection with a reason that the other side can log. PERMISSION_DENIED: the other side has been
@@ -53,8 +39,6 @@ class Handshake {
   absl::Status Check(const internal::Hello& hello) const;
   // The same for the answer of a member that we called.
   absl::Status CheckAnswer(const internal::Hello& hello, raft::NodeId called) const;
-  // The known URLs of the calling member. For a member that is not known yet, those that it names itself.
-  std::vector<std::string> PeerUrlsOf(const internal::Hello& hello) const;
 
   // What kind of refusal `checked` is, which Check has said of `hello`.
   PeerRefusal KindOf(const internal::Hello& hello, const absl::Status& checked) const;
@@ -68,21 +52,12 @@ class Handshake {
   // A refusal of this member by the one that it called.
   bool RefusesUs(const internal::Hello& hello, raft::NodeId called) const;
 
-  struct Member {
-    std::string name;
-    uint64_t incarnation_id = 0;  // 0: any is accepted
-    std::vector<std::string> peer_urls;
-  };
-
   const uint64_t cluster_id_;
   const raft::NodeId self_;
   const PeerStart own_;
+  const PeerBook& book_;
   const Loop& loop_;
   const absl::Duration started_at_;
-  Judge judge_;
-  std::vector<std::string> own_urls_;
-  std::map<raft::NodeId, Member> members_;  // without this one
-  std::set<raft::NodeId> removed_;
 };
 
 }  // namespace cairn::server

@@ -18,8 +18,8 @@ constexpr size_t kKeepBelowBytes = 1 << 20;
 
 }  // namespace
 
-PeerLink::PeerLink(const TransportContext& context, ClusterMember peer, NetEvents* events)
-    : context_(context), peer_(std::move(peer)), events_(events) {}
+PeerLink::PeerLink(const TransportContext& context, raft::NodeId peer, NetEvents* events)
+    : context_(context), peer_(peer), events_(events) {}
 
 void PeerLink::Start() { Dial(); }
 
@@ -40,7 +40,7 @@ bool PeerLink::Send(const PeerBatch& batch) {
   if (!encoder_.Append(batch, &frames)) {
     ++traffic_.sent_failures;
     context_.log.Error("batch for a peer is too large for one frame",
-                       {{"peer", peer_.name}, {"limit", kMaxFrameBytes}});
+                       {{"peer", name()}, {"limit", kMaxFrameBytes}});
     return false;
   }
   traffic_.sent_bytes += frames.size() - before;
@@ -71,17 +71,23 @@ std::optional<PeerStart> PeerLink::shown() const {
   return std::nullopt;
 }
 
-void PeerLink::TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown) {
+void PeerLink::TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown,
+                            PeerBook::Urls named) {
   // The peer has closed the one before, or lost it: it calls only when it has none.
   if (incoming_ != nullptr) Break("the peer has connected anew");
   if (up_ && shown != outgoing_start_)
     Break("the peer has connected with another start of its data directory");
   if (stopped_) return connection->Close();
+  context_.book.OnCalled(peer_, std::move(named));
   incoming_ = std::move(connection);
   incoming_start_ = shown;
   incoming_->AllowBatches();
   incoming_->SetCallbacks([this](const Frame& frame) { OnIncomingFrame(frame); },
                           [this](const std::string& reason) { Break(reason); });
+  Hurry();
+}
+
+void PeerLink::Hurry() {
   // TCP waits twice as long before each further packet: no reason to wait with it once the way is free.
   const bool hangs =
       connecting_ != nullptr && context_.loop.Now() - dialled_at_ >= context_.options.max_redial;
@@ -98,36 +104,44 @@ void PeerLink::TakeIncoming(std::shared_ptr<PeerConnection> connection, const Pe
 
 void PeerLink::Dial() {
   const uint64_t attempt = ++attempt_;
-  dialling_ = true;
+  std::optional<PeerBook::Address> address = context_.book.NextAddress(peer_);
+  dialling_ = address.has_value();
+  if (!address.has_value()) return timer_.reset();  // The peer's call will name an address.
+  address_ = *std::move(address);
   dialled_at_ = context_.loop.Now();
-  const Url& url = peer_.peer_urls[next_url_++ % peer_.peer_urls.size()];
+  const absl::StatusOr<Url> parsed = ParseUrl(address_.url);
+  if (!parsed.ok()) return DialFailed(std::string(parsed.status().message()));
+  const Url& url = *parsed;
   timer_ = context_.loop.After(context_.options.handshake_timeout, [this, url] {
     DialFailed(absl::StrCat(url.ToString(), ": no answer within ",
                             absl::FormatDuration(context_.options.handshake_timeout)));
   });
   boost::system::error_code not_an_address;
-  const auto address = boost::asio::ip::make_address(url.host, not_an_address);
-  if (!not_an_address) return Connect(attempt, {Tcp::endpoint(address, url.port)}, url);
-  LookUp(attempt, url);
+  const auto ip = boost::asio::ip::make_address(url.host, not_an_address);
+  if (!not_an_address) return Connect(attempt, {Tcp::endpoint(ip, url.port)}, url);
+  LookUp(attempt, url, address_.choices);
 }
 
-void PeerLink::LookUp(uint64_t attempt, const Url& url) {
-  if (!lookups_.insert_or_assign(url, attempt).second) return;
-  if (names_ == nullptr) {
-    constexpr size_t kMostAtOnce = 16;  // who calls may name hundreds
-    names_ = std::make_unique<NameLookups>(context_.loop.io(), std::min(peer_.peer_urls.size(), kMostAtOnce),
-                                           context_.options.resolve);
+void PeerLink::LookUp(uint64_t attempt, const Url& url, size_t choices) {
+  constexpr size_t kMostAtOnce = 16;
+  // The lookup of a former address may still hang, and must not delay this one.
+  const size_t threads =
+      std::min(std::max(choices, lookups_.size() + (lookups_.contains(url) ? 0 : 1)), kMostAtOnce);
+  if (threads > name_threads_) {
+    name_threads_ = threads;
+    names_ = std::make_unique<NameLookups>(context_.loop.io(), threads, context_.options.resolve);
+    lookups_.clear();
   }
+  if (!lookups_.insert_or_assign(url, attempt).second) return;
   names_->Begin(
       url.host, std::to_string(url.port),
       [weak = weak_from_this(), url](boost::system::error_code error, const NameLookups::Found& found) {
         const std::shared_ptr<PeerLink> self = weak.lock();
         if (self == nullptr) return;
-        const uint64_t attempt = self->lookups_.extract(url).mapped();
-        if (attempt != self->attempt_) return;
+        const auto lookup = self->lookups_.extract(url);
+        if (lookup.empty() || lookup.mapped() != self->attempt_) return;
         if (error) return self->DialFailed(absl::StrCat("cannot look up ", url.host, ": ", error.message()));
-        const size_t round = (self->next_url_ - 1) / self->peer_.peer_urls.size();
-        self->Connect(attempt, NameLookups::AddressesIn(found, round), url);
+        self->Connect(self->attempt_, NameLookups::AddressesIn(found, self->address_.round), url);
       });
 }
 
@@ -161,7 +175,7 @@ void PeerLink::Secure(uint64_t attempt, Tcp::socket socket, const Url& url) {
 
 void PeerLink::SayHello(uint64_t attempt, wire::Socket socket) {
   outgoing_ = std::make_shared<PeerConnection>(std::move(socket), context_.options.unanswered_limit);
-  AppendHello(context_.handshake.HelloTo(peer_.id), outgoing_->outgoing());
+  AppendHello(context_.handshake.HelloTo(peer_), outgoing_->outgoing());
   outgoing_->Start([this](const Frame& frame) { OnAnswer(frame); },
                    [this, attempt](const std::string& reason) {
                      if (attempt == attempt_) DialFailed(reason);
@@ -175,18 +189,15 @@ void PeerLink::OnAnswer(const Frame& frame) {
       !hello.ParseFromArray(frame.body.data(), static_cast<int>(frame.body.size()))) {
     return DialFailed("no hello in the answer: not a cairn member");
   }
-  const absl::Status checked = context_.handshake.CheckAnswer(hello, peer_.id);
+  const absl::Status checked = context_.handshake.CheckAnswer(hello, peer_);
   if (!checked.ok()) {
     DialFailed(std::string(checked.message()));
-    if (context_.handshake.SaysRemoved(hello, peer_.id)) events_->OnRemoved(peer_.id);
-    if (context_.handshake.SaysOutdated(hello, peer_.id)) events_->OnOutdated(peer_.id, hello.refused());
+    if (context_.handshake.SaysRemoved(hello, peer_)) events_->OnRemoved(peer_);
+    if (context_.handshake.SaysOutdated(hello, peer_)) events_->OnOutdated(peer_, hello.refused());
     return;
   }
   // Both directions belong to one life of the peer: what comes in is taken for what OnPeerUp said.
-  if (incoming_ != nullptr && incoming_start_ != StartIn(hello)) {
-    incoming_->Close();
-    incoming_.reset();
-  }
+  if (incoming_start_ != StartIn(hello)) CloseIncoming();
   outgoing_start_ = StartIn(hello);
   timer_ = context_.loop.After(context_.options.round_trip_interval, [this] { MeasureRoundTrip(); });
   dialling_ = false;
@@ -196,10 +207,17 @@ void PeerLink::OnAnswer(const Frame& frame) {
   up_ = true;
   outgoing_->SetCallbacks([this](const Frame&) { Break("unexpected frame on the connection dialled here"); },
                           [this](const std::string& reason) { Break(reason); });
-  context_.log.Info(
-      "peer connected",
-      {{"peer", peer_.name}, {"id", FormatId(peer_.id.value())}, {"remote", outgoing_->remote()}});
-  events_->OnPeerUp(peer_.id, outgoing_start_);
+  context_.log.Info("peer connected",
+                    {{"peer", name()}, {"id", FormatId(peer_.value())}, {"remote", outgoing_->remote()}});
+  if (!context_.book.OnAnswered(peer_, address_.url)) {
+    context_.log.Warn(
+        absl::StrCat(
+            "a peer answers at an address that this member's list lacks: if cairn member list lacks it "
+            "too, run cairn member update ",
+            FormatId(peer_.value()), " --peer-urls ", address_.url),
+        {{"peer", name()}});
+  }
+  events_->OnPeerUp(peer_, outgoing_start_);
 }
 
 void PeerLink::DialFailed(const std::string& reason) {
@@ -219,7 +237,7 @@ void PeerLink::DialFailed(const std::string& reason) {
     last_failure_ = reason;
     failure_logged_at_ = now;
     context_.log.Warn("cannot reach peer, trying on",
-                      {{"peer", peer_.name}, {"id", FormatId(peer_.id.value())}, {"reason", reason}});
+                      {{"peer", name()}, {"id", FormatId(peer_.value())}, {"reason", reason}});
   }
   DialLater();
 }
@@ -247,13 +265,13 @@ void PeerLink::OnIncomingFrame(const Frame& frame) {
     ++traffic_.received_failures;
     return Break("a second hello");
   }
-  absl::StatusOr<PeerBatch> batch = DecodeBatch(frame.body, peer_.id, context_.options.self, &decoded_);
+  absl::StatusOr<PeerBatch> batch = DecodeBatch(frame.body, peer_, context_.options.self, &decoded_);
   if (!batch.ok()) {
     ++traffic_.received_failures;
     return Break(std::string(batch.status().message()));
   }
   if (frame.body.size() > kKeepBelowBytes) decoded_ = internal::PeerFrame();
-  events_->OnPeerBatch(peer_.id, *std::move(batch));
+  events_->OnPeerBatch(peer_, *std::move(batch));
 }
 
 void PeerLink::Break(const std::string& reason) {
@@ -263,18 +281,15 @@ void PeerLink::Break(const std::string& reason) {
   up_ = false;
   if (was_dialling) {
     // The call under way is a new one and stands on its own.
-    if (incoming_ != nullptr) incoming_->Close();
-    incoming_.reset();
-    return;
+    return CloseIncoming();
   }
   CloseBoth();
   if (stopped_) return;
   DialLater();
   if (!was_up) return;
   ++traffic_.disconnects;
-  context_.log.Warn("peer lost",
-                    {{"peer", peer_.name}, {"id", FormatId(peer_.id.value())}, {"reason", reason}});
-  events_->OnPeerDown(peer_.id);
+  context_.log.Warn("peer lost", {{"peer", name()}, {"id", FormatId(peer_.value())}, {"reason", reason}});
+  events_->OnPeerDown(peer_);
 }
 
 void PeerLink::CloseBoth() {
@@ -287,9 +302,15 @@ void PeerLink::CloseBoth() {
     connecting_.reset();
   }
   if (outgoing_ != nullptr) outgoing_->Close();
-  if (incoming_ != nullptr) incoming_->Close();
   outgoing_.reset();
+  CloseIncoming();
+}
+
+void PeerLink::CloseIncoming() {
+  if (incoming_ == nullptr) return;
+  incoming_->Close();
   incoming_.reset();
+  context_.book.OnCallEnded(peer_);
 }
 
 }  // namespace cairn::server

@@ -23,6 +23,7 @@
 #include "server/loop/name_lookups.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log.h"
+#include "server/wire/peer_book/peer_book.h"
 #include "server/wire/transport/handshake.h"
 #include "server/wire/transport/identity.h"
 #include "server/wire/transport/peer_connection.h"
@@ -35,13 +36,14 @@ struct TransportContext {
   AsioLoop& loop;
   Random& random;
   Logger& log;
+  PeerBook& book;
   Handshake& handshake;
   const TransportOptions& options;
 };
 
 class PeerLink : public std::enable_shared_from_this<PeerLink> {
  public:
-  PeerLink(const TransportContext& context, ClusterMember peer, NetEvents* events);
+  PeerLink(const TransportContext& context, raft::NodeId peer, NetEvents* events);
 
   void Start();
   void Stop();  // no event after this
@@ -49,10 +51,10 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool Send(const PeerBatch& batch);
 
   // The peer has called and shaken hands.
-  void TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown);
+  void TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown, PeerBook::Urls named);
+  // Dials without the back-off, unless the link is up or an attempt makes progress.
+  void Hurry();
 
-  const ClusterMember& peer() const { return peer_; }
-  void set_name(const std::string& name) { peer_.name = name; }
   bool up() const { return up_; }
   // What the peer has shown over a connection that stands.
   std::optional<PeerStart> shown() const;
@@ -63,7 +65,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   void CountLateHeartbeat(const PeerBatch& batch);
   void Dial();
-  void LookUp(uint64_t attempt, const Url& url);
+  void LookUp(uint64_t attempt, const Url& url, size_t choices);
   void Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpoints, const Url& url);
   void Secure(uint64_t attempt, Tcp::socket socket, const Url& url);
   void SayHello(uint64_t attempt, wire::Socket socket);
@@ -75,9 +77,11 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void OnIncomingFrame(const Frame& frame);
   void Break(const std::string& reason);
   void CloseBoth();
+  void CloseIncoming();
+  std::string name() const { return context_.book.NameOf(peer_); }
 
   const TransportContext context_;
-  ClusterMember peer_;
+  const raft::NodeId peer_;
   NetEvents* const events_;
 
   std::shared_ptr<PeerConnection> outgoing_;  // calling or up
@@ -91,12 +95,13 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   uint64_t attempt_ = 0;
   absl::Duration dialled_at_;
   bool dialling_ = false;
-  int failures_ = 0;  // in a row
-  size_t next_url_ = 0;
+  int failures_ = 0;           // in a row
+  PeerBook::Address address_;  // of the last attempt
   // This peer's own, with a thread for each URL: a name that nobody answers for holds up no other.
   raft::Term heartbeat_term_;  // of the last heartbeat on this connection
   absl::Duration heartbeat_at_;
   std::unique_ptr<NameLookups> names_;  // made with the first lookup
+  size_t name_threads_ = 0;
   // Those under way, with the last attempt at that URL: a late answer serves it.
   std::map<Url, uint64_t> lookups_;
   std::shared_ptr<Tcp::socket> connecting_;

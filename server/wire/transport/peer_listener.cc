@@ -90,13 +90,28 @@ void PeerListener::Accept(Address& address) {
       });
 }
 
+bool PeerListener::ChecksHosts(const wire::Socket& socket) const {
+  return socket.is_tls() && context_.options.verify_peer_hosts;
+}
+
+PeerBook::Urls PeerListener::NamedUrls(const internal::Hello& hello, const wire::Socket& socket) const {
+  PeerBook::Urls named;
+  for (const std::string& text : hello.peer_urls()) {
+    const absl::StatusOr<Url> url = ParseUrl(text);
+    // A forgotten http URL in the caller's settings must not take a link off TLS.
+    if (!url.ok() || (socket.is_tls() && !url->tls)) continue;
+    if (!ChecksHosts(socket) || socket.CertificateAllowsHost(url->host)) named.push_back(url->ToString());
+  }
+  return named;
+}
+
 // etcd looks up the caller's address in reverse DNS. This check also works behind NAT and without DNS.
-bool PeerListener::CertificateFits(const internal::Hello& hello, const PeerConnection& connection) const {
-  if (!connection.socket().is_tls() || !context_.options.verify_peer_hosts) return true;
-  const std::vector<std::string> urls = context_.handshake.PeerUrlsOf(hello);
-  return urls.empty() || std::ranges::any_of(urls, [&connection](const std::string& text) {
+bool PeerListener::CertificateFits(raft::NodeId member, const PeerBook::Urls& named,
+                                   const wire::Socket& socket) const {
+  return !ChecksHosts(socket) ||
+         context_.book.CertificateFits(member, named, [&socket](const std::string& text) {
            const absl::StatusOr<Url> url = ParseUrl(text);
-           return url.ok() && connection.socket().CertificateAllowsHost(url->host);
+           return url.ok() && socket.CertificateAllowsHost(url->host);
          });
 }
 
@@ -168,7 +183,8 @@ void PeerListener::OnHello(StrangerList::iterator stranger, const Frame& frame) 
   const raft::NodeId member(hello.member_id());
   PeerConnection& connection = *stranger->connection;
   absl::Status checked = context_.handshake.Check(hello);
-  if (checked.ok() && !CertificateFits(hello, connection)) {
+  PeerBook::Urls named = NamedUrls(hello, connection.socket());
+  if (checked.ok() && !CertificateFits(member, named, connection.socket())) {
     checked = absl::FailedPreconditionError(
         absl::StrCat("the certificate of member ", FormatId(member.value()),
                      " does not name the host of any of its peer URLs: "
@@ -185,7 +201,7 @@ void PeerListener::OnHello(StrangerList::iterator stranger, const Frame& frame) 
   connection.Flush();
   std::shared_ptr<PeerConnection> accepted = std::move(stranger->connection);
   strangers_.erase(stranger);
-  on_member_(hello, std::move(accepted));
+  on_member_(hello, std::move(named), std::move(accepted));
 }
 
 void PeerListener::Drop(StrangerList::iterator stranger, const std::string& reason) {

@@ -25,8 +25,9 @@ namespace cairn::server {
 class PeerListener : public std::enable_shared_from_this<PeerListener> {
  public:
   // A caller that has shaken hands, and what it said. Whoever takes it keeps or closes the connection.
-  using OnMember =
-      std::function<void(const internal::Hello& hello, std::shared_ptr<PeerConnection> connection)>;
+  // `named` are those of the caller's addresses that its certificate allows.
+  using OnMember = std::function<void(const internal::Hello& hello, PeerBook::Urls named,
+                                      std::shared_ptr<PeerConnection> connection)>;
   // Whom the cluster consists of, for those that are to join.
   using DescribeMembers = std::function<internal::MemberAnswer()>;
 
@@ -63,7 +64,9 @@ class PeerListener : public std::enable_shared_from_this<PeerListener> {
                                     bool v6_only, bool allows_plain);
   void Accept(Address& address);
   void Welcome(wire::Socket socket);
-  bool CertificateFits(const internal::Hello& hello, const PeerConnection& connection) const;
+  bool ChecksHosts(const wire::Socket& socket) const;
+  PeerBook::Urls NamedUrls(const internal::Hello& hello, const wire::Socket& socket) const;
+  bool CertificateFits(raft::NodeId member, const PeerBook::Urls& named, const wire::Socket& socket) const;
   void OnFirstFrame(StrangerList::iterator stranger, const Frame& frame);
   void OnHello(StrangerList::iterator stranger, const Frame& frame);
   void OnMemberQuery(StrangerList::iterator stranger, const Frame& frame);

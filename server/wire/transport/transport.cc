@@ -1,6 +1,5 @@
 #include "server/wire/transport/transport.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "server/wire/transport/peer_link.h"
@@ -12,8 +11,9 @@ Transport::Transport(const TransportOptions& options, AsioLoop& loop, Random& ra
     : options_(options),
       loop_(loop),
       log_(log),
-      handshake_(options.cluster_id, options.self, options.start, loop),
-      context_(new TransportContext{loop, random, log, handshake_, options_}),
+      book_(options.self, options.advertised_urls, options.max_unlisted_members),
+      handshake_(options.cluster_id, options.self, options.start, book_, loop),
+      context_(new TransportContext{loop, random, log, book_, handshake_, options_}),
       listener_(std::make_shared<PeerListener>(*context_)) {}
 
 Transport::~Transport() { Stop(); }
@@ -24,17 +24,14 @@ absl::StatusOr<uint16_t> Transport::Listen(const Url& url, bool v6_only, bool al
 
 void Transport::Start(NetEvents* events, std::function<internal::MemberAnswer()> describe_members) {
   events_ = events;
-  handshake_.SetJudge(
+  book_.SetJudge(
       [events](raft::NodeId member, const PeerStart& shown) { return events->JudgePeer(member, shown); });
   listener_->Start(
-      [this](const internal::Hello& hello, std::shared_ptr<PeerConnection> connection) {
-        OnCaller(hello, std::move(connection));
+      [this](const internal::Hello& hello, PeerBook::Urls named, std::shared_ptr<PeerConnection> connection) {
+        OnCaller(hello, std::move(named), std::move(connection));
       },
       std::move(describe_members));
-  std::vector<ClusterMember> waiting;
-  for (const auto& [id, link] : links_) waiting.push_back(link->peer());
-  links_.clear();
-  for (ClusterMember& peer : waiting) AddLink(std::move(peer));
+  AddMissingLinks();
 }
 
 void Transport::AnswerSet(std::function<internal::SetAnswer(const internal::SetQuery&)> answer) {
@@ -53,38 +50,21 @@ bool Transport::Send(raft::NodeId to, PeerBatch batch) {
 }
 
 void Transport::SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeId> removed) {
-  handshake_.SetPeers(peers, removed);
   if (!*running_) return;
-  std::set<raft::NodeId> listed;
-  for (const PeerAddress& peer : peers) {
-    if (peer.id == options_.self) continue;
-    const std::string name = peer.name.empty() ? FormatId(peer.id.value()) : peer.name;
-    ClusterMember member{peer.id, name, UrlsOf(peer.peer_urls, peer.id)};
-    if (member.peer_urls.empty()) continue;
-    listed.insert(peer.id);
-    if (const auto found = links_.find(peer.id); found != links_.end()) {
-      PeerLink& link = *found->second;
-      const std::optional<PeerStart> shown = link.shown();
-      const bool wrong_directory =
-          shown.has_value() && ((peer.incarnation != 0 && shown->incarnation != peer.incarnation) ||
-                                !events_->JudgePeer(peer.id, *shown).ok());
-      if (link.peer().peer_urls == member.peer_urls && !wrong_directory) {
-        link.set_name(name);
-        continue;
-      }
-      DropLink(peer.id);
-    }
-    AddLink(std::move(member));
+  const auto link_of = [this](raft::NodeId id) {
+    const auto link = links_.find(id);
+    return link == links_.end() ? PeerBook::Link()
+                                : PeerBook::Link{link->second->shown(), link->second->up()};
+  };
+  for (const raft::NodeId id : book_.SetPeers(peers, removed, link_of)) DropLink(id);
+  AddMissingLinks();
+}
+
+void Transport::DoubtAddresses(bool doubt) {
+  if (!*running_) return;
+  for (const raft::NodeId id : book_.SetDoubt(doubt)) {
+    if (const auto link = links_.find(id); link != links_.end()) link->second->Hurry();
   }
-  std::vector<raft::NodeId> gone;
-  for (const auto& [id, link] : links_) {
-    // One that is not listed has called by itself: it stays, unless it was a member once.
-    const bool called = !listed.contains(id) && !listed_.contains(id);
-    const bool was_removed = std::find(removed.begin(), removed.end(), id) != removed.end();
-    if (!listed.contains(id) && (!called || was_removed)) gone.push_back(id);
-  }
-  for (raft::NodeId id : gone) DropLink(id);
-  listed_ = std::move(listed);
 }
 
 TransportStats Transport::stats() const {
@@ -97,31 +77,17 @@ TransportStats Transport::stats() const {
   return stats;
 }
 
-std::vector<Url> Transport::UrlsOf(const std::vector<std::string>& texts, raft::NodeId id) {
-  std::vector<Url> urls;
-  for (const std::string& text : texts) {
-    const absl::StatusOr<Url> url = ParseUrl(text);
-    if (url.ok()) {
-      urls.push_back(*url);
-    } else {
-      log_.Warn("a peer address that makes no sense",
-                {{"id", FormatId(id.value())}, {"reason", url.status()}});
-    }
+void Transport::AddMissingLinks() {
+  if (events_ == nullptr) return;
+  for (const raft::NodeId id : book_.Ids()) {
+    if (links_.contains(id)) continue;
+    (links_[id] = std::make_shared<PeerLink>(*context_, id, events_))->Start();
   }
-  std::sort(urls.begin(), urls.end());
-  return urls;
-}
-
-std::shared_ptr<PeerLink> Transport::AddLink(ClusterMember peer) {
-  const raft::NodeId id = peer.id;
-  auto link = std::make_shared<PeerLink>(*context_, std::move(peer), events_);
-  links_[id] = link;
-  if (events_ != nullptr) link->Start();
-  return link;
 }
 
 void Transport::DropLink(raft::NodeId id) {
   const auto found = links_.find(id);
+  if (found == links_.end()) return;
   const std::shared_ptr<PeerLink> link = std::move(found->second);
   links_.erase(found);
   const bool was_up = link->up();
@@ -133,26 +99,19 @@ void Transport::DropLink(raft::NodeId id) {
   });
 }
 
-size_t Transport::UnlistedCount() const {
-  return static_cast<size_t>(std::count_if(
-      links_.begin(), links_.end(), [this](const auto& link) { return !listed_.contains(link.first); }));
-}
-
-void Transport::OnCaller(const internal::Hello& hello, std::shared_ptr<PeerConnection> connection) {
+void Transport::OnCaller(const internal::Hello& hello, PeerBook::Urls named,
+                         std::shared_ptr<PeerConnection> connection) {
   const raft::NodeId caller(hello.member_id());
-  auto found = links_.find(caller);
-  if (found == links_.end()) {
-    ClusterMember member{caller, FormatId(caller.value()),
-                         UrlsOf({hello.peer_urls().begin(), hello.peer_urls().end()}, caller)};
-    if (member.peer_urls.empty() || UnlistedCount() >= options_.max_unlisted_members) {
+  if (!book_.Has(caller)) {
+    if (!book_.OnCalled(caller, named)) {
       ++unlisted_refused_;
       return connection->Close();
     }
     log_.Info("called by a member that this one has not heard of yet", {{"id", FormatId(caller.value())}});
-    AddLink(std::move(member));
-    found = links_.find(caller);
+    AddMissingLinks();
   }
-  found->second->TakeIncoming(std::move(connection), StartIn(hello));
+  const std::shared_ptr<PeerLink> link = links_.at(caller);
+  link->TakeIncoming(std::move(connection), StartIn(hello), std::move(named));
 }
 
 }  // namespace cairn::server

@@ -3,9 +3,7 @@
 // Delivery: in order or not at all while a connection stands; what waits when it breaks is lost, and
 //           OnPeerDown says so at once (a killed process's connections break with it, which is what makes
 //           fail-over fast).
-// Members:  those of SetPeers are called, and called again when they are lost. Besides, a member of the same
-//           cluster that this one has not heard of may call: it was added while this one was behind. It is
-//           called back at the addresses that it names, until SetPeers says that it has been removed.
+// Members:  a PeerBook decides whom to call, whom to admit and when to hang up.
 // Thread safety: none; everything on the core loop's thread.
 // Lifetime: the destructor stops; the loop, log and random source outlive it, and the loop runs no handler of
 //           it that does anything afterwards.
@@ -15,7 +13,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -26,6 +23,7 @@
 #include "server/loop/asio_loop.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log.h"
+#include "server/wire/peer_book/peer_book.h"
 #include "server/wire/transport/handshake.h"
 #include "server/wire/transport/identity.h"
 #include "server/wire/transport/transport_options.h"
@@ -64,25 +62,25 @@ class Transport final : public Net {
   // Before Start or after it. This member itself may be among `peers`: its addresses are told to members that
   // have not heard of it. OnPeerDown of connections that are closed comes in a later turn.
   void SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeId> removed) override;
+  void DoubtAddresses(bool doubt) override;
 
   // A system call for each connection that stands.
   TransportStats stats() const;
 
  private:
-  void OnCaller(const internal::Hello& hello, std::shared_ptr<PeerConnection> connection);
-  std::shared_ptr<PeerLink> AddLink(ClusterMember peer);
+  void OnCaller(const internal::Hello& hello, PeerBook::Urls named,
+                std::shared_ptr<PeerConnection> connection);
+  void AddMissingLinks();
   void DropLink(raft::NodeId id);
-  std::vector<Url> UrlsOf(const std::vector<std::string>& texts, raft::NodeId id);
-  size_t UnlistedCount() const;
 
   const TransportOptions options_;
   AsioLoop& loop_;
   Logger& log_;
+  PeerBook book_;
   Handshake handshake_;
   std::unique_ptr<TransportContext> context_;
   std::shared_ptr<PeerListener> listener_;
   std::map<raft::NodeId, std::shared_ptr<PeerLink>> links_;
-  std::set<raft::NodeId> listed_;  // of links_, those of the last SetPeers
   uint64_t unlisted_refused_ = 0;
   uint64_t late_heartbeats_of_dropped_ = 0;
   NetEvents* events_ = nullptr;  // set by Start

@@ -4,6 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "raft/types.h"
@@ -17,6 +19,8 @@ struct TransportOptions {
   uint64_t cluster_id = 0;
   raft::NodeId self;
   PeerStart start;  // of this member's data directory
+  // The peer URLs in this member's settings. Peers whose member table is outdated call back there.
+  std::vector<std::string> advertised_urls;
 
   // Serves and calls https addresses. It must outlive the transport. Null: the member has no peer
   // certificate.
