@@ -8,6 +8,7 @@ cairn_library(cairn_simulation
     client_leases.cc
     config_watcher.cc
     deaths.cc
+    drills.cc
     failed_syncs.cc
     faults.cc
     guards.cc
@@ -32,7 +33,7 @@ cairn_library(cairn_simulation
           cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
   SEPARATE pod.cc pods.cc
   LINK cairn_config cairn_health cairn_registry cairn_guard cairn_member_set cairn_node cairn_memory_engines
-       cairn_zookeeper_core cairn_zookeeper_history)
+       cairn_peer_book cairn_zookeeper_core cairn_zookeeper_history)
 cairn_program(simulate SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
 if(NOT CAIRN_TESTS)
   return()

@@ -13,6 +13,7 @@ namespace cairn::sim {
 namespace {
 
 constexpr absl::Duration kJoinPause = absl::Milliseconds(200);
+constexpr int kChangesInDrills = 5;
 constexpr absl::Duration kWatcherCare = absl::Milliseconds(100);
 // A stream that takes nothing for a moment gets its progress mark within this.
 constexpr absl::Duration kProgressPatience = absl::Seconds(1);
@@ -77,7 +78,7 @@ Cluster::Cluster(const RunOptions& options)
     server::MemberInfo& info = node_options_.members.emplace_back();
     info.id = id;
     info.name = absl::StrCat("m", i);
-    info.peer_urls = {absl::StrCat("http://m", i, ":1")};
+    info.peer_urls = {Member::FirstUrlOf(id)};
   }
   node_options_.watch.ring_bytes = 4 << 10;  // small, so that watchers fall back to the store
   node_options_.watch.max_response_bytes = 2 << 10;
@@ -90,6 +91,7 @@ Cluster::Cluster(const RunOptions& options)
     node_options_.snapshot_receiving = profile_.snapshot_receiving;
   }
   network_.SetFaults(profile_.network);
+  if (profile_.certificates) network_.UseCertificates();
   MakeLateFaults();
   MakeServiceClients();
   for (const server::MemberInfo& info : node_options_.members) AddMember(info.id, /*founds=*/true);
@@ -134,7 +136,25 @@ Cluster::Cluster(const RunOptions& options)
   };
   operators_ =
       std::make_unique<Operators>(profile_, options.seed * 0xBF58476D1CE4E5B9ull + 3, std::move(operated));
+  MakeDrills();
   current_cluster = this;
+}
+
+void Cluster::MakeDrills() {
+  Drills::World world{
+      AllMachines(),
+      [this](absl::Duration time) { return RunUntil(scheduler_.now() + time); },
+      [this](std::string what) { Violate(Checker::kLiveness, std::move(what)); },
+      [this]() -> Member& {
+        Member& member = AddMember(raft::NodeId(members_.size() + 1), /*founds=*/false);
+        member.SetFaults({});
+        return member;
+      },
+      [this](Member& member) { RetireMember(member); },
+      [this] { return operators_->CheckWhole(); },
+  };
+  drills_ = std::make_unique<Drills>(options_.seed * 0xFF51AFD7ED558CCDull + 3, profile_.election_timeout,
+                                     std::move(world));
 }
 
 Machines Cluster::AllMachines() {
@@ -277,6 +297,25 @@ RunReport Cluster::SoFar() const {
   return report;
 }
 
+void Cluster::Heal() {
+  Note("faults stop");
+  healing_ = true;
+  std::vector<Member*> were_down = Active();
+  std::erase_if(were_down, [](const Member* member) { return member->running() && !member->paused(); });
+  operators_->Mend();
+  if (old_copies_ != nullptr) old_copies_->Stop();
+  if (failed_syncs_ != nullptr) failed_syncs_->Stop();
+  if (guards_ != nullptr) guards_->Stop();
+  faults_->Stop();
+  if (builds_ != nullptr) builds_->Stop();
+  if (bad_memory_ != nullptr) bad_memory_->Stop();
+  // With a wrong state among them, the running members rightly stop all writes.
+  if (bad_memory_ == nullptr) drills_->KeepMinorityDown(std::move(were_down));
+  healed_at_ = scheduler_.now();
+  if (services_ != nullptr) services_->Finish();
+  if (profile_.has(FaultKind::kQuota)) MakeSpace();
+}
+
 RunReport Cluster::Run() {
   for (auto& member : members_) StartMember(*member);
   for (auto& client : clients_) client->Start();
@@ -289,24 +328,14 @@ RunReport Cluster::Run() {
   if (builds_ != nullptr) builds_->Start();
   if (services_ != nullptr) services_->Start();
   if (RunUntil(options_.faulty_time)) {
-    Note("faults stop");
-    healing_ = true;
-    operators_->Mend();
-    if (old_copies_ != nullptr) old_copies_->Stop();
-    if (failed_syncs_ != nullptr) failed_syncs_->Stop();
-    if (guards_ != nullptr) guards_->Stop();
-    faults_->Stop();
-    if (builds_ != nullptr) builds_->Stop();
-    if (bad_memory_ != nullptr) bad_memory_->Stop();
-    if (services_ != nullptr) services_->Finish();
-    if (profile_.has(FaultKind::kQuota)) MakeSpace();
+    Heal();
     const absl::Duration settled =
         std::max(options_.healing_time - absl::Seconds(2), options_.healing_time / 2);
-    if (RunUntil(options_.faulty_time + settled)) AwaitStates();
+    if (RunUntil(healed_at_ + settled)) AwaitStates();
     if (report_.violation.empty()) CheckLiveness();
     for (auto& client : clients_) client->Finish();
     for (auto& watcher : watchers_) watcher->AskProgress();
-    const absl::Duration end = options_.faulty_time + options_.healing_time + awaited_;
+    const absl::Duration end = healed_at_ + options_.healing_time + awaited_;
     if (report_.violation.empty() && RunUntil(end - kProgressPatience)) {
       const int64_t shown = Active().front()->store().revision().value();
       if (RunUntil(end)) {
@@ -316,11 +345,17 @@ RunReport Cluster::Run() {
     }
   }
   CheckHistory();
+  // The checks of the services expect no further fault.
+  if (profile_.has(FaultKind::kMembers) && services_ == nullptr) {
+    operators_->Stop();
+    for (int i = 0; i < kChangesInDrills && report_.violation.empty(); ++i) drills_->ChangeMembers();
+  }
   if (report_.violation.empty()) EndMembers();
   report_ = SoFar();
   report_.revisions = history_.last_revision();
   report_.faults = faults_->counts();
   report_.operators = operators_->counts();
+  report_.operators.changes += drills_->changes();
   if (old_copies_ != nullptr) report_.old_copies = old_copies_->counts();
   if (builds_ != nullptr) report_.builds = builds_->counts();
   if (bad_memory_ != nullptr) report_.bad_memory = bad_memory_->counts();

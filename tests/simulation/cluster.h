@@ -18,6 +18,7 @@
 #include "tests/simulation/bad_memory.h"
 #include "tests/simulation/build_changes.h"
 #include "tests/simulation/client.h"
+#include "tests/simulation/drills.h"
 #include "tests/simulation/failed_syncs.h"
 #include "tests/simulation/faults.h"
 #include "tests/simulation/guards.h"
@@ -100,6 +101,9 @@ class Cluster {
   // Those whom only some seeds have.
   void MakeLateFaults();
   void MakeServiceClients();
+  void MakeDrills();
+  // Ends the faults, demands progress from a majority, and then starts all members.
+  void Heal();
   // Deletes and compacts until there is space again.
   void MakeSpace();
   // For whom NOSPACE stands; 0: for nobody.
@@ -144,6 +148,7 @@ class Cluster {
   std::vector<std::unique_ptr<Watcher>> observers_;  // one a member, sees all it delivers
   std::unique_ptr<FaultInjector> faults_;
   std::unique_ptr<Operators> operators_;
+  std::unique_ptr<Drills> drills_;
   std::unique_ptr<OldCopies> old_copies_;      // kOldCopy
   std::unique_ptr<BadMemory> bad_memory_;      // kBadMemory
   std::unique_ptr<ServiceClients> services_;   // optional
@@ -152,6 +157,7 @@ class Cluster {
   std::unique_ptr<BuildChanges> builds_;       // kBuilds
   std::set<raft::NodeId> joining_;
   bool healing_ = false;         // all faults have stopped
+  absl::Duration healed_at_;     // when the last member was started again
   absl::Duration last_removal_;  // when a member last learnt of its removal
   absl::Duration had_space_;     // when NOSPACE last stood for nobody, as MakeSpace saw it
 

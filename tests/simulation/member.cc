@@ -28,7 +28,7 @@ bool Member::MemberNet::Send(raft::NodeId to, server::PeerBatch batch) {
 }
 
 void Member::MemberNet::SetPeers(std::vector<server::PeerAddress> peers, std::vector<raft::NodeId> removed) {
-  member_.network_.SetPeers(member_.id(), std::move(peers), std::move(removed));
+  member_.network_.SetPeers(member_.id(), peers, removed);
 }
 
 Member::MemberLog::MemberLog(Member& member, storage::MemoryLogStoreOptions options)
@@ -105,6 +105,13 @@ std::string Member::VersionOf(storage::Level newest) {
   return absl::StrCat("for-level-", storage::NumberOf(newest));
 }
 
+std::string Member::FirstUrlOf(raft::NodeId id) { return absl::StrCat("http://m", id.value(), ":1"); }
+
+void Member::SetUrl(std::string url) {
+  CAIRN_CHECK(!running()) << "member " << id() << " runs";
+  url_ = std::move(url);
+}
+
 void Member::InstallBuild(storage::Level newest) {
   CAIRN_CHECK(!running()) << "member " << id() << " runs";
   options_.build = {newest, VersionOf(newest)};
@@ -158,7 +165,7 @@ void Member::Start() {
   life_->node = std::make_unique<server::Node>(
       std::move(options_of_life),
       server::Node::Dependencies{life_->loop, life_->net, life_->random, *life_->log, shown_keeper, *this});
-  network_.Attach(id(), life_->node.get(), &life_->loop, shown);
+  network_.Attach(id(), url_, life_->node.get(), &life_->loop, shown);
   if (on_open) on_open();
   life_->node->Start();
   // A member that joined has its log from now on, or waits for it: whom it asked counts no more.

@@ -37,6 +37,10 @@ class Member final : public server::NodeObserver {
   void RestoreLog(const storage::MemoryLogDisk& copy);
   // The disk is replaced by an empty one. Not while it runs.
   void Wipe();
+  // The address at which it listens, and which its settings advertise. It changes only while it does not run.
+  const std::string& url() const { return url_; }
+  void SetUrl(std::string url);
+  static std::string FirstUrlOf(raft::NodeId id);
   // It has been removed from the cluster, or is lost: it never runs again.
   void Retire() { retired_ = true; }
   // Its disk is an older copy of what it has been: nobody may listen to it.
@@ -163,6 +167,7 @@ class Member final : public server::NodeObserver {
     explicit MemberNet(Member& member) : member_(member) {}
     bool Send(raft::NodeId to, server::PeerBatch batch) override;
     void SetPeers(std::vector<server::PeerAddress> peers, std::vector<raft::NodeId> removed) override;
+    void DoubtAddresses(bool doubt) override { member_.network_.DoubtAddresses(member_.id(), doubt); }
 
    private:
     Member& member_;
@@ -211,6 +216,7 @@ class Member final : public server::NodeObserver {
   Network& network_;
   Dice& dice_;
   server::NodeOptions options_;
+  std::string url_ = FirstUrlOf(options_.self);
   const double clock_rate_;
   DiskFaults faults_;
   absl::Duration stalled_until_;

@@ -1,15 +1,20 @@
 // The simulated network between members: delays with a heavy tail, silent loss, cut links (also in one
 // direction), connections that break with what was under way.
+//
+// As in the server, each member dials its own connection to each peer, and sends only on that one. The
+// production PeerBook decides whom it dials, at which address, and when it hangs up.
 #ifndef CAIRN_TESTS_SIMULATION_NETWORK_H_
 #define CAIRN_TESTS_SIMULATION_NETWORK_H_
 
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "server/loop/ports.h"
+#include "server/wire/peer_book/peer_book.h"
 #include "tests/simulation/scheduler.h"
 
 namespace cairn::sim {
@@ -26,6 +31,7 @@ struct NetworkFaults {
   double late = 0;      // share of what is under way that still arrives when its connection breaks
   double repeated = 0;  // share of Raft's messages that come once more, behind later ones
   absl::Duration repeated_delay = absl::Seconds(3);
+  absl::Duration call_back = absl::ZeroDuration();  // the longest time between a call and the peer's own call
 };
 
 class Network {
@@ -33,9 +39,12 @@ class Network {
   Network(Scheduler& scheduler, Dice& dice) : scheduler_(scheduler), dice_(dice) {}
 
   void SetFaults(const NetworkFaults& faults) { faults_ = faults; }
+  // Gives each member a certificate that fits only the address at which it listens.
+  void UseCertificates() { certificates_ = true; }
 
   // A member's process begins to listen and to dial. Both must stay valid until Detach.
-  void Attach(raft::NodeId member, server::NetEvents* events, SimLoop* loop, const server::PeerStart& start);
+  void Attach(raft::NodeId member, const std::string& url, server::NetEvents* events, SimLoop* loop,
+              const server::PeerStart& start);
   // It is gone. The others notice at once (the kernel closes its sockets) or, after a power cut, only later.
   void Detach(raft::NodeId member, bool silent);
 
@@ -57,10 +66,10 @@ class Network {
 
   bool Send(raft::NodeId from, raft::NodeId to, server::PeerBatch batch);
 
-  // As Net::SetPeers, of one member: who calls it hears that it was removed, connections that do not stand up
-  // to its judgement any more break. A member of which nobody was told yet may be called all the same.
-  void SetPeers(raft::NodeId member, std::vector<server::PeerAddress> peers,
-                std::vector<raft::NodeId> removed);
+  // As in Net, for one member.
+  void SetPeers(raft::NodeId member, const std::vector<server::PeerAddress>& peers,
+                const std::vector<raft::NodeId>& removed);
+  void DoubtAddresses(raft::NodeId member, bool doubt);
 
   uint64_t delivered() const { return delivered_; }
 
@@ -72,12 +81,12 @@ class Network {
     uint64_t life = 0;
     server::PeerStart start;
     absl::Duration started_at;
-    // What its core has said of the others.
-    std::map<raft::NodeId, uint64_t> directories;
-    std::vector<raft::NodeId> removed;
+    std::string url;
+    std::unique_ptr<server::PeerBook> book;
   };
+  // The two connections between two members. They break together.
   struct Connection {
-    bool up = false;
+    bool up[2] = {};                  // by direction: the sender's call was answered
     uint64_t epoch = 0;               // rises when it breaks: what is under way is lost
     absl::Duration last_delivery[2];  // by direction, keeps order
     bool told[2] = {};                // by direction: the sender has had its OnPeerUp
@@ -85,6 +94,7 @@ class Network {
   // On its way.
   struct Sent {
     raft::NodeId from;
+    size_t direction;
     const Connection& connection;
     uint64_t epoch;  // … as it was
     const Endpoint& receiver;
@@ -96,6 +106,8 @@ class Network {
   };
 
   static Pair Key(raft::NodeId a, raft::NodeId b) { return a < b ? Pair(a, b) : Pair(b, a); }
+  static size_t Direction(raft::NodeId from, raft::NodeId to) { return from < to ? 0 : 1; }
+  bool IsUp(raft::NodeId from, raft::NodeId to) const;
   bool IsCut(raft::NodeId from, raft::NodeId to) const {
     if (cut_.empty()) return false;
     auto it = cut_.find({from, to});
@@ -105,8 +117,10 @@ class Network {
   absl::Duration LagOf(raft::NodeId to) const;
   void Dial(raft::NodeId a, raft::NodeId b, absl::Duration after);
   void TellUp(raft::NodeId whom, raft::NodeId about);
-  bool Knows(const Endpoint& endpoint, raft::NodeId other);
-  bool Introduce(raft::NodeId member, raft::NodeId judge);
+  // Returns true if the call connects now.
+  bool Call(raft::NodeId from, raft::NodeId to);
+  void TellRefusal(raft::NodeId whom, raft::NodeId by, const absl::Status& refusal);
+  void Close(raft::NodeId a, raft::NodeId b);
   void Deliver(std::unique_ptr<Sent> sent);
   void Repeat(raft::NodeId from, raft::NodeId to, absl::Duration at, const server::PeerBatch& batch);
   void TellDown(raft::NodeId whom, raft::NodeId about, absl::Duration after);
@@ -114,6 +128,7 @@ class Network {
   Scheduler& scheduler_;
   Dice& dice_;
   NetworkFaults faults_;
+  bool certificates_ = false;
   // Maps, whose elements stay where they are.
   std::map<raft::NodeId, Endpoint> endpoints_;
   std::map<Pair, Connection> connections_;

@@ -53,6 +53,7 @@ void Operators::Next() {
   const absl::Duration pause =
       mending_ ? kMendingPause : dice_.Between(absl::ZeroDuration(), 2 * profile_.change_every);
   world_.scheduler.After(pause, [this] {
+    if (stopped_) return;
     Act();
     Next();
   });
@@ -69,6 +70,7 @@ void Operators::Mend() {
 
 void Operators::Act() {
   ForgetWhatIsMended();
+  if (TendAddresses()) return;
   if (!to_be_removed_.empty() && asking_ == 0 && dice_.Chance(0.7)) return InsistOnRemoval();
   if (!lost_.empty() && (mending_ || dice_.Chance(0.5))) return MendOne();
   if (mending_) return;
@@ -190,8 +192,8 @@ void Operators::ChangeSomething() {
   if (die < 30 && members < kMostMembers) return Add(/*learner=*/dice_.Chance(0.5));
   if (die < 45 && !learners.empty()) return Promote(learners[dice_.Below(learners.size())]);
   if (die < 60 && members < kMostMembers && lost_.empty()) return Replace(any_voter);
-  if (die < 65) return MoveHouse(any_voter);
-  if (die < 75 && !learners.empty()) return Remove(learners[dice_.Below(learners.size())]);
+  if (die < 70) return MoveHouse(any_voter);
+  if (die < 78 && !learners.empty()) return Remove(learners[dice_.Below(learners.size())]);
   // Whoever is removed while a disk is missing might be the one who had what it lost.
   if (lost_.empty() && (voters.size() > 1 || dice_.Chance(0.1))) return Remove(any_voter);
 }
@@ -208,16 +210,21 @@ void Operators::Replace(raft::NodeId old) {
   Change change;
   change.set_kind(Change::REPLACE);
   change.set_replaces(old.value());
-  AskWithMachine(std::move(change));
+  AskWithMachine(std::move(change), /*in_place=*/lost_.contains(old) && dice_.Chance(0.5));
 }
 
-void Operators::AskWithMachine(Change change) {
+void Operators::AskWithMachine(Change change, bool in_place) {
   if (next_id_.value() > kMostMachines) return;
   const raft::NodeId id = next_id_;
   next_id_ = next_id_ + 1;
   change.set_member_id(id.value());
-  change.add_peer_urls(absl::StrCat("http://m", id.value(), ":1"));
   Member& machine = world_.new_machine(id);
+  if (in_place) {
+    Member& lost = *Find(raft::NodeId(change.replaces()));
+    if (!lost.retired()) world_.retire(lost);
+    machine.SetUrl(lost.url());
+  }
+  change.add_peer_urls(machine.url());
   world_.scheduler.After(dice_.Spread(absl::Milliseconds(1), absl::Seconds(3)), [this, &machine] {
     if (!machine.retired() && !machine.running()) world_.start(machine);
   });
@@ -261,11 +268,55 @@ void Operators::Promote(raft::NodeId id) {
 }
 
 void Operators::MoveHouse(raft::NodeId id) {
+  Member* machine = Find(id);
+  if (!IsQuiet() || !lost_.empty() || !machine->running() || !KnowsAllAddresses(*machine)) return;
+  const std::string url = absl::StrCat("http://m", id.value(), "-", dice_.Below(60'000), ":1");
+  if (dice_.Chance(0.7)) moves_[id] = url;
+  updating_ = true;
+  Update(id, url);
+}
+
+void Operators::Update(raft::NodeId id, const std::string& url) {
   Change change;
   change.set_kind(Change::UPDATE);
   change.set_member_id(id.value());
-  change.add_peer_urls(absl::StrCat("http://m", id.value(), ":", 2 + dice_.Below(60'000)));
-  Ask(std::move(change), [](std::optional<ClientError>) {});
+  change.add_peer_urls(url);
+  Ask(std::move(change), [this, id](std::optional<ClientError> error) {
+    if (error != ClientError::kOk || !moves_.contains(id)) return;
+    world_.scheduler.After(dice_.Spread(absl::Microseconds(100), absl::Seconds(1)), [this] {
+      if (!stopped_) TendAddresses();
+    });
+  });
+}
+
+bool Operators::TendAddresses() {
+  const Member* leader = Leader();
+  if (leader == nullptr || Leader()->store().applied_term() != leader->raft().term()) return updating_;
+  for (const internal::MemberRecord& record : Table()) {
+    Member* machine = Find(raft::NodeId(record.member_id()));
+    if (record.removed() || machine->retired() || record.peer_urls(0) == machine->url()) continue;
+    updating_ = true;
+    const auto move = moves_.find(machine->id());
+    if (move == moves_.end() || move->second != record.peer_urls(0)) {
+      if (asking_ == 0) Update(machine->id(), machine->url());
+      return true;
+    }
+    if (machine->running()) world_.crash(*machine, /*silent=*/dice_.Chance(0.3));
+    world_.note(absl::StrCat("member ", machine->id().value(), " moves to ", move->second));
+    machine->SetUrl(moves_.extract(move).mapped());
+    world_.start(*machine);
+    return true;
+  }
+  updating_ = updating_ && asking_ > 0;
+  return updating_;
+}
+
+bool Operators::KnowsAllAddresses(Member& machine) {
+  const std::vector<server::MemberInfo> known = machine.node().Members();
+  return std::ranges::all_of(Table(), [&](const internal::MemberRecord& record) {
+    const auto info = std::ranges::find(known, raft::NodeId(record.member_id()), &server::MemberInfo::id);
+    return record.removed() || (info != known.end() && info->peer_urls.front() == record.peer_urls(0));
+  });
 }
 
 void Operators::Ask(Change change, Answered answered) {
@@ -334,7 +385,7 @@ bool Operators::KnowsAnyOf(Member& machine) {
   return std::any_of(known.begin(), known.end(), [&](const server::MemberInfo& info) {
     const Member* other = Find(info.id);
     return info.id != machine.id() && other != nullptr && !other->retired() && other->has_identity() &&
-           !lost_.contains(info.id);
+           !lost_.contains(info.id) && info.peer_urls.front() == other->url();
   });
 }
 
@@ -356,6 +407,8 @@ std::string Operators::CheckWhole() {
     if (machine == nullptr || machine->retired()) {
       return absl::StrCat("member ", id.value(), " is lost, and still in the table of members");
     }
+    if (member.peer_urls(0) != machine->url())
+      return absl::StrCat("the table has a wrong address for member ", id.value());
     (member.learner() ? expected.learners : expected.voters).push_back(id);
     if (member.incarnation() != machine->incarnation()) {
       return absl::StrCat("member ", id.value(), " is recorded with another disk than its own");

@@ -3,7 +3,8 @@
 // the end that the cluster is whole.
 //
 // They never do what no cluster could survive: disks are lost only while the others of every configuration
-// that could still count are a majority, and nobody is removed while a disk is missing or may have been.
+// that could still count are a majority, and nobody is removed while a disk is missing or may have been. They
+// change one address at a time, and only of a member that knows where the others are.
 //
 // Thread safety: none; the simulator's thread.
 #ifndef CAIRN_TESTS_SIMULATION_OPERATORS_H_
@@ -44,6 +45,8 @@ class Operators {
   void Start();
   // From now on they only mend: who is lost is replaced or removed.
   void Mend();
+  // From now on they do nothing.
+  void Stop() { stopped_ = true; }
   // Machines whose members were removed, or never added, are switched off. Empty: the table of members and
   // the configuration agree, and nobody in them is lost; else what is wrong.
   std::string CheckWhole();
@@ -68,10 +71,15 @@ class Operators {
   void AddAgain(raft::NodeId id);
   void Remove(raft::NodeId id);
   void Promote(raft::NodeId id);
-  void MoveHouse(raft::NodeId id);  // other addresses
+  // Gives a member another address. Some of these are typing errors.
+  void MoveHouse(raft::NodeId id);
+  void Update(raft::NodeId id, const std::string& url);
+  // Moves a machine to its new address, or corrects the table. Returns false if all addresses are right.
+  bool TendAddresses();
+  bool KnowsAllAddresses(Member& machine);
   void Ask(Change change, Answered answered);
   // Asks for a change that names a new member, whose machine is switched on meanwhile.
-  void AskWithMachine(Change change);
+  void AskWithMachine(Change change, bool in_place = false);
 
   Member* Find(raft::NodeId id);
   // A member that would answer.
@@ -89,7 +97,10 @@ class Operators {
   Dice dice_;
   World world_;
   bool mending_ = false;
-  int asking_ = 0;  // changes without an answer
+  bool stopped_ = false;
+  bool updating_ = false;                      // until the table and the machines have the same addresses
+  std::map<raft::NodeId, std::string> moves_;  // the addresses to which machines are to move
+  int asking_ = 0;                             // changes without an answer
   raft::NodeId next_id_;
   std::set<raft::NodeId> lost_;           // their disks are gone; still members
   std::set<raft::NodeId> replaced_;       // of them; perhaps in vain

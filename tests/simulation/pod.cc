@@ -66,6 +66,7 @@ Member& Pod::NewVolume(uint64_t cluster_id, raft::NodeId id, bool founds) {
   }
   Member& member = *volumes_.emplace_back(std::make_unique<Member>(
       world_.scheduler, world_.network, world_.dice, std::move(options), world_.disks, /*clock_rate=*/1));
+  member.SetUrl(set_.PeerUrlOf(set_.own).ToString());
   member.on_fatal = [this](const absl::Status& why) { world_.violate(why.ToString()); };
   member.on_leader = [this](raft::NodeId leader, raft::Term) {
     if (leader && joiner_ != nullptr) joiner_->OnLeader();

@@ -81,6 +81,14 @@ Profile::Profile(const RunOptions& options, Dice& dice) {
   workload.clock_error = clock_error;
   DrawTheme(options);
   DrawLate(options);
+  DrawConnections(options);
+}
+
+void Profile::DrawConnections(const RunOptions& options) {
+  if (!has(FaultKind::kMembers)) return;
+  Dice dice(options.seed * 0xB5026F5AA96619E9ull + 23);
+  certificates = dice.Chance(0.5);
+  if (dice.Chance(0.5)) network.call_back = dice.Spread(absl::Milliseconds(1), absl::Milliseconds(200));
 }
 
 // The least of all, so that the seeds without any of these are what they would be.
@@ -164,6 +172,7 @@ std::string Profile::Describe() const {
     if (enabled[i]) absl::StrAppend(&text, " ", NameOf(static_cast<FaultKind>(i)));
   }
   if (max_waiting > 0) absl::StrAppend(&text, "; ", max_waiting, " calls may wait");
+  if (certificates) absl::StrAppend(&text, "; with certificates");
   if (registry) absl::StrAppend(&text, "; with a registry");
   if (health) absl::StrAppend(&text, "; with health checks");
   if (locks) absl::StrAppend(&text, "; with locks");

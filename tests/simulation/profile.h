@@ -109,6 +109,7 @@ struct Profile {
   bool locks = false;                   // owners of sessions want the same locks
   bool zookeeper = false;               // ZooKeeper's clients use the members
   bool renew_at_moves = false;          // clients keep their leases alive just when a leader hands over
+  bool certificates = false;            // each member's certificate fits only its current address
   bool slow_moves = false;              // leaders hand over slowly, to one that some do not hear
 
   void DrawApart(const RunOptions& options);
@@ -123,6 +124,7 @@ struct Profile {
   void DrawServices(const RunOptions& options);
   void DrawLimits(const RunOptions& options);
   void DrawBuilds(const RunOptions& options);
+  void DrawConnections(const RunOptions& options);
   void OnlyEvents(const std::vector<FaultKind>& kinds);
 };
 

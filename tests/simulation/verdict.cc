@@ -112,7 +112,7 @@ void Cluster::CheckLiveness() {
   if (leaders != 1)
     Violate(Checker::kLiveness, absl::StrCat(leaders, " leaders though all faults have stopped"));
   for (auto& client : clients_) {
-    const std::string unanswered = client->Unanswered(options_.faulty_time);
+    const std::string unanswered = client->Unanswered(healed_at_);
     if (!unanswered.empty()) Violate(Checker::kLiveness, unanswered + ", and all faults have stopped");
   }
 }
@@ -156,7 +156,7 @@ void Cluster::CheckEqualState() {
     });
   };
   while (!level() && RunUntil(scheduler_.now() + absl::Milliseconds(1))) {
-    if (scheduler_.now() < options_.faulty_time + 2 * options_.healing_time + awaited_) continue;
+    if (scheduler_.now() < healed_at_ + 2 * options_.healing_time + awaited_) continue;
     return Violate(Checker::kLiveness, "the members do not come level though all faults have stopped");
   }
   std::string hash;
@@ -188,9 +188,9 @@ void Cluster::CheckHistory() {
   std::string broken = history_.Check();
   if (broken.empty())
     // An operator's change that ends late may take the leader with it: the next one counts anew.
-    broken = history_.CheckLeasesEnd(std::max(options_.faulty_time, last_removal_), profile_.election_timeout,
+    broken = history_.CheckLeasesEnd(std::max(healed_at_, last_removal_), profile_.election_timeout,
                                      profile_.clock_error, scheduler_.now());
-  if (services_ != nullptr && broken.empty()) broken = services_->CheckEnd(Active(), options_.faulty_time);
+  if (services_ != nullptr && broken.empty()) broken = services_->CheckEnd(Active(), healed_at_);
   if (!broken.empty()) Violate(Checker::kHistory, broken);
 }
 

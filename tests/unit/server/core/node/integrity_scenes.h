@@ -48,7 +48,7 @@ class IntegrityScenesTest : public ScenesTest {
     add.set_kind(internal::MemberChange::ADD);
     add.set_member_id(id);
     add.set_learner(true);
-    add.add_peer_urls("http://127.0.0.1:2380");
+    add.add_peer_urls(sim::Member::FirstUrlOf(raft::NodeId(id)));
     EXPECT_EQ(ChangeMembers(add), ClientError::kOk);
     sim::Member& learner = AddMember(id, /*founders=*/0);
     learner.Start();

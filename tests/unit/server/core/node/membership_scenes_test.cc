@@ -34,7 +34,7 @@ class MembershipScenesTest : public ScenesTest {
     change.set_kind(kind);
     change.set_member_id(id);
     if (kind != internal::MemberChange::REMOVE && kind != internal::MemberChange::PROMOTE) {
-      change.add_peer_urls("http://127.0.0.1:" + std::to_string(2380 + id));
+      change.add_peer_urls(Member::FirstUrlOf(NodeId(id)));
     }
     return change;
   }
@@ -122,7 +122,7 @@ TEST_F(MembershipScenesTest, ALeaderWithASlowDiskDoesNotBringBackWhoWasReplaced)
   change.set_kind(internal::MemberChange::REPLACE);
   change.set_member_id(4);
   change.set_replaces(old.value());
-  change.add_peer_urls("http://127.0.0.1:2380");
+  change.add_peer_urls(Member::FirstUrlOf(NodeId(4)));
   std::optional<ClientError> answer;
   leader.node().ChangeMembers(Caller::Anonymous(), change, [&](ClientError error) { answer = error; });
   ASSERT_TRUE(RunUntil([&] { return answer.has_value(); }));
@@ -312,6 +312,48 @@ TEST_F(MembershipScenesTest, NewAddressesAreInTheTableWhenTheChangeIsAnswered) {
   update.set_peer_urls(0, "http://10.0.0.9:2380");
   ASSERT_EQ(Change(update), ClientError::kOk);
   EXPECT_EQ(InfoOf(2).peer_urls, std::vector<std::string>{"http://10.0.0.9:2380"});
+}
+
+TEST_F(MembershipScenesTest, AMemberThatAppliesLateConfirmsItsOwnRemoval) {
+  Found(3);
+  Member& gone = Follower();
+  gone.RefuseWrites(scheduler_.now() + absl::Seconds(3));
+  std::optional<ClientError> answer;
+  gone.node().ChangeMembers(Caller::Anonymous(),
+                            MakeChange(internal::MemberChange::REMOVE, gone.id().value()),
+                            [&](ClientError error) { answer = error; });
+  ASSERT_TRUE(RunUntil([&] { return answer.has_value(); }));
+  EXPECT_EQ(answer, ClientError::kOk);
+}
+
+// Neither has the other's address in its table, and neither would ever be called.
+TEST_F(MembershipScenesTest, AnAddressInTheUnappliedLogJoinsTwoMembersThatHaveBothMoved) {
+  network_.UseCertificates();
+  Found(3);
+  Member& leader = *Leader();
+  Member& witness = Follower(0);
+  Member& absent = Follower(1);
+  const auto update = [this](const Member& member, const std::string& url) {
+    internal::MemberChange change = MakeChange(internal::MemberChange::UPDATE, member.id().value());
+    change.set_peer_urls(0, url);
+    return Change(change);
+  };
+  absent.Crash(/*silent=*/false);
+  ASSERT_EQ(update(witness, "http://first-move:1"), ClientError::kOk);
+  witness.Crash(/*silent=*/false);
+  witness.SetUrl("http://first-move:1");
+  witness.Start();
+  RunFor(absl::Seconds(3));
+  ASSERT_EQ(Leader(), &leader);
+  ASSERT_EQ(update(absent, "http://second-move:1"), ClientError::kOk);
+  leader.Crash(/*silent=*/true);
+  witness.Crash(/*silent=*/true);
+  witness.Start();
+  ASSERT_LT(witness.raft().commit(), witness.raft().last_index());
+  absent.SetUrl("http://second-move:1");
+  absent.Start();
+  ASSERT_TRUE(RunUntil([this] { return Leader() != nullptr; }));
+  EXPECT_EQ(Put("k"), ClientError::kOk);
 }
 
 // --- Older copies of a data directory, and others ---

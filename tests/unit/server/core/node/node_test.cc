@@ -119,6 +119,52 @@ class NodeTest : public ScenesTest {
 
 // --- Commands ---
 
+class NodeAlarmTest : public NodeTest {
+ protected:
+  void SetAlarm(bool stands) {
+    internal::Command command;
+    command.mutable_alarm_change()->set_clear(!stands);
+    command.mutable_alarm_change()->set_member_id(Leader()->id().value());
+    command.mutable_alarm_change()->set_type(etcdserverpb::NOSPACE);
+    ASSERT_EQ(ErrorOf(Propose(*Leader(), std::move(command))), ClientError::kOk);
+  }
+  ClientError ErrorOf(const Result& answer) {
+    EXPECT_TRUE(RunUntil([&] { return answer->value.has_value(); }));
+    return answer->value.has_value() ? answer->value->error : ClientError::kTimeout;
+  }
+};
+
+TEST_F(NodeAlarmTest, AFollowerThatHasNotAppliedADisarmTakesCommandsInTheirOrder) {
+  Begin();
+  Member& follower = Follower();
+  SetAlarm(true);
+  RunFor(absl::Seconds(1));
+  EXPECT_EQ(ErrorOf(Propose(follower, PutOf("k"))), ClientError::kNoSpace);
+  follower.RefuseWrites(scheduler_.now() + absl::Milliseconds(200));
+  follower.StallDisk(scheduler_.now() + absl::Milliseconds(200));
+  SetAlarm(false);
+  ASSERT_FALSE(follower.store().Alarms().empty());
+  const Result put = Propose(follower, PutOf("k"));
+  internal::Command removal;
+  removal.mutable_delete_range()->set_key("k");
+  const Result deleted = Propose(follower, std::move(removal));
+  ASSERT_EQ(ErrorOf(put), ClientError::kOk);
+  ASSERT_EQ(ErrorOf(deleted), ClientError::kOk);
+  EXPECT_GT(deleted->value->revision, put->value->revision);
+}
+
+TEST_F(NodeAlarmTest, AMemberThatCannotPassTheBarrierStillNamesTheAlarm) {
+  Begin();
+  Member& follower = Follower();
+  SetAlarm(true);
+  RunFor(absl::Seconds(1));
+  follower.StallDisk(scheduler_.now() + absl::Minutes(1));
+  SetAlarm(true);
+  const absl::Duration asked = scheduler_.now();
+  EXPECT_EQ(ErrorOf(Propose(follower, PutOf("k"))), ClientError::kNoSpace);
+  EXPECT_LT(scheduler_.now() - asked, absl::Seconds(2));
+}
+
 TEST_F(NodeTest, AFollowersCommandIsAnsweredFromItsOwnApply) {
   Begin();
   Member& follower = Follower();

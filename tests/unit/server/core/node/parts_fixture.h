@@ -29,6 +29,7 @@ class Surroundings final : public NodeObserver, public Net, public Random {
 
   bool Send(raft::NodeId, PeerBatch) override { return true; }
   void SetPeers(std::vector<PeerAddress> all, std::vector<raft::NodeId>) override { peers = std::move(all); }
+  void DoubtAddresses(bool) override {}
   uint64_t Next() override { return 0; }
   void OnLeader(raft::NodeId, raft::Term) override {}
   void OnPublished() override { events.emplace_back("published"); }

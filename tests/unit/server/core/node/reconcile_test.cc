@@ -56,8 +56,49 @@ class ReconcileTest : public ::testing::Test {
     return change;
   }
 
+  // Gives each voter an address, and returns a replacement of `old` at `url`.
+  MemberChange Replacement(uint64_t old, const std::string& url) {
+    for (internal::MemberRecord& member : view_.members) {
+      if (member.peer_urls().empty())
+        member.add_peer_urls("http://m" + std::to_string(member.member_id()) + ":1");
+    }
+    MemberChange change = Change(MemberChange::REPLACE, 10 + old);
+    change.set_replaces(old);
+    change.add_peer_urls(url);
+    return change;
+  }
+  void Accept(const MemberChange& replacement) {
+    Record(replacement.member_id()).set_replaces(replacement.replaces());
+    *view_.members.back().mutable_peer_urls() = replacement.peer_urls();
+  }
+
   ClusterView view_;
 };
+
+TEST_F(ReconcileTest, AReplacementInPlaceNeedsAMajorityWithoutTheOldMember) {
+  EXPECT_EQ(CheckReachable(view_, Replacement(1, "http://m1:1")), ClientError::kOk);
+  view_.shown.erase(Id(3));
+  EXPECT_EQ(CheckReachable(view_, Replacement(1, "http://m1:1")), ClientError::kUnhealthy);
+  EXPECT_EQ(CheckReachable(view_, Replacement(2, "https://m2:1")), ClientError::kUnhealthy);
+  EXPECT_EQ(CheckReachable(view_, Replacement(2, "http://elsewhere:1")), ClientError::kOk);
+  EXPECT_EQ(CheckReachable(view_, Replacement(3, "http://m3:1")), ClientError::kOk);
+}
+
+TEST_F(ReconcileTest, LaterChangesDoNotCountOnAMemberThatIsReplacedInPlace) {
+  Accept(Replacement(2, "http://m2:1"));
+  EXPECT_EQ(CheckReachable(view_, Replacement(3, "http://m3:1")), ClientError::kUnhealthy);
+  EXPECT_EQ(CheckReachable(view_, Change(MemberChange::REMOVE, 3)), ClientError::kUnhealthy);
+  view_.shown.erase(Id(3));
+  EXPECT_EQ(CheckReachable(view_, Change(MemberChange::REMOVE, 12)), ClientError::kOk) << "takes it back";
+}
+
+TEST_F(ReconcileTest, AnUpdateCannotTurnAReplacementIntoOneInPlace) {
+  Accept(Replacement(2, "http://elsewhere:1"));
+  view_.shown.erase(Id(3));
+  MemberChange update = Change(MemberChange::UPDATE, 12);
+  update.add_peer_urls("http://m2:1");
+  EXPECT_EQ(CheckReachable(view_, update), ClientError::kUnhealthy);
+}
 
 TEST_F(ReconcileTest, NothingIsDueWhenTheConfigurationFollowsTheTable) {
   EXPECT_FALSE(DesiredConfiguration(view_).has_value());

@@ -35,6 +35,7 @@ class ScenesTest : public ::testing::Test {
       MemberInfo& info = options.members.emplace_back();
       info.id = raft::NodeId(i);
       info.name = "m" + std::to_string(i);
+      info.peer_urls = {sim::Member::FirstUrlOf(info.id)};
     }
     options.found_cluster = id <= founders;
     options.self = raft::NodeId(id);

@@ -194,7 +194,7 @@ TEST_F(UpgradeScenesTest, OldMemberIsRefusedAndJoinsWithTheNewBuild) {
   Found({kNew, kNew, kNew});
   internal::MemberChange add;
   add.set_member_id(4);
-  add.add_peer_urls("http://127.0.0.1:2380");
+  add.add_peer_urls(Member::FirstUrlOf(raft::NodeId(4)));
   ASSERT_EQ(ChangeMembers(add), ClientError::kOk);
   Member& late = AddMember(4, /*founders=*/0);
   Restart(late, kOld);

@@ -1,0 +1,73 @@
+// Demands progress from a cluster in which nothing fails except the members that a drill stops.
+//
+// Under random faults, any call may time out, and a restart of all members hides a majority that cannot find
+// itself. The drills therefore run after the faults.
+//
+// Thread safety: none; the simulator's thread. The calls run the scheduler until they are done.
+#ifndef CAIRN_TESTS_SIMULATION_DRILLS_H_
+#define CAIRN_TESTS_SIMULATION_DRILLS_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tests/simulation/machines.h"
+
+namespace cairn::sim {
+
+class Drills {
+ public:
+  struct World : Machines {
+    std::function<bool(absl::Duration)> run_for;  // false: a check has failed
+    std::function<void(std::string)> violate;
+    std::function<Member&()> new_machine;
+    std::function<void(Member&)> retire;
+    std::function<std::string()> check_whole;  // as Operators::CheckWhole
+  };
+
+  Drills(uint64_t seed, absl::Duration election_timeout, World world)
+      : dice_(seed), election_timeout_(election_timeout), world_(std::move(world)) {}
+
+  // Stops a minority, preferably of `were_down`, demands a write from the others, and starts it again.
+  void KeepMinorityDown(std::vector<Member*> were_down);
+  // Makes one change of members in a whole cluster, perhaps with one member down and a crash right after it.
+  // The change must be refused or confirmed. Every running majority must then take writes.
+  void ChangeMembers();
+
+  uint64_t changes() const { return changes_; }
+
+ private:
+  enum class Kind : uint8_t { kAdd, kRemove, kReplace, kReplaceInPlace, kMove, kMistype, kCount };
+
+  // Returns false if the change was refused.
+  bool Perform(Kind kind, Member& target, Member& via);
+  // Returns true for a confirmation. A call that ends with an unknown outcome is a violation.
+  bool Ask(Member& via, const internal::MemberChange& change);
+  // Returns the members that it has stopped.
+  std::vector<Member*> CrashSome(Member& target, Member* down);
+  void DemandWholeCluster();
+
+  // Returns false if the running members are no majority. A majority that takes no write is a violation.
+  bool DemandWrite();
+  bool HasMajority(const std::vector<Member*>& without = {}) const;
+  bool Await(const std::function<bool()>& reached, absl::Duration limit);
+  void Violate(std::string what);
+  void StartAll(const std::vector<Member*>& members) const;
+
+  std::vector<Member*> Running() const;
+  Member* Leader() const;
+  void Shuffle(std::vector<Member*>* members);
+
+  Dice dice_;
+  const absl::Duration election_timeout_;
+  World world_;
+  bool failed_ = false;
+  uint64_t changes_ = 0;
+};
+
+}  // namespace cairn::sim
+
+#endif  // CAIRN_TESTS_SIMULATION_DRILLS_H_
