@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/functional/function_ref.h"
 #include "rocksdb/file_system.h"
 
 namespace cairn::storage {
@@ -20,12 +19,15 @@ class PatientEnv::Files final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* debug) override {
-    return WhenThereIsRoom([&] { return target()->NewWritableFile(path, options, file, debug); });
-  }
-
-  rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
-                               const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override {
-    return WhenThereIsRoom([&] { return target()->RenameFile(from, to, options, debug); });
+    constexpr std::chrono::milliseconds kPause{50};
+    for (bool told = false;; told = true) {
+      rocksdb::IOStatus status = target()->NewWritableFile(path, options, file, debug);
+      if (!status.IsNoSpace() || !path.ends_with(".log")) return status;
+      std::unique_lock lock(mutex_);
+      if (on_full_ == nullptr) return status;
+      if (!told) on_full_(status);
+      changed_.wait_for(lock, kPause);
+    }
   }
 
   void SetOnFull(OnFull on_full) {
@@ -35,18 +37,6 @@ class PatientEnv::Files final : public rocksdb::FileSystemWrapper {
   }
 
  private:
-  rocksdb::IOStatus WhenThereIsRoom(absl::FunctionRef<rocksdb::IOStatus()> operation) {
-    constexpr std::chrono::milliseconds kPause{50};
-    for (bool told = false;; told = true) {
-      rocksdb::IOStatus status = operation();
-      if (!status.IsNoSpace()) return status;
-      std::unique_lock lock(mutex_);
-      if (on_full_ == nullptr) return status;
-      if (!told) on_full_(status);
-      changed_.wait_for(lock, kPause);
-    }
-  }
-
   std::mutex mutex_;
   std::condition_variable changed_;
   OnFull on_full_ ABSL_GUARDED_BY(mutex_);  // null: nobody waits

@@ -1,7 +1,8 @@
-// An environment in which RocksDB waits for room when it creates or renames a file.
+// An environment in which RocksDB waits for room when it creates a write-ahead log (WAL).
 //
-// RocksDB recovers from a full disk during a write, but never from a write-ahead log that it cannot create. A
-// full XFS refuses new files, and so does any file system without free inodes.
+// A full XFS refuses new files, and so does any file system without free inodes. RocksDB treats that as fatal
+// for a WAL, and recovers by itself for its other files. Those must not wait, because all databases share one
+// thread for their flushes.
 //
 // Thread safety: safe. The environment must outlive its database.
 #ifndef CAIRN_STORAGE_DISK_PATIENT_ENV_H_
@@ -20,10 +21,9 @@ class PatientEnv final : public rocksdb::EnvWrapper {
 
   explicit PatientEnv(rocksdb::Env* base);
 
-  // Until this call, operations fail as in `base`. The waiting thread calls `on_full`, once for each
-  // operation.
+  // Until this call, a creation fails as in `base`. The waiting thread calls `on_full`, once for each WAL.
   void BeginWaiting(OnFull on_full);
-  // Lets waiting and later operations fail, so that the database can close.
+  // Lets waiting and later creations fail, so that the database can close.
   void EndWaiting();
 
  private:

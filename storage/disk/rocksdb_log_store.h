@@ -13,6 +13,7 @@
 #ifndef CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
 #define CAIRN_STORAGE_DISK_ROCKSDB_LOG_STORE_H_
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstdint>
@@ -69,7 +70,7 @@ struct RocksDbLogStoreOptions {
   uint64_t cut_entries = 64 << 10;
   uint64_t cut_bytes = 32 << 20;
 
-  // RocksDB then begins a new MANIFEST, which names each table in about 100 bytes.
+  // RocksDB replaces a larger MANIFEST by a new one, which names each table in about 100 bytes.
   uint64_t most_manifest_bytes = 1 << 20;
 
   absl::Duration slow_sync = absl::Milliseconds(100);
@@ -224,8 +225,9 @@ class RocksDbLogStore : public LogStore {
   // Between the core loop and the log-sync thread.
   std::mutex mutex_;
   std::condition_variable submitted_;
-  std::vector<Submitted> queue_;  // guarded by mutex_
-  bool stop_ = false;             // guarded by mutex_
+  std::vector<Submitted> queue_;               // guarded by mutex_
+  bool stop_ = false;                          // guarded by mutex_
+  std::atomic<bool> found_disk_full_ = false;  // since the last write ended
 
   std::thread sync_thread_;
   WorkerPool reader_;  // last: its work uses the rest

@@ -76,10 +76,9 @@ RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Subm
   }
   result.bytes = batch->GetDataSize();
   rocksdb::Status status = db_->Write(rocksdb::WriteOptions(), batch);
-  if (FoundNoRoom(status) && options_.on_full) {
-    status = WriteWhenThereIsRoom(status, batch);
+  if (FoundNoRoom(status) && options_.on_full) status = WriteWhenThereIsRoom(status, batch);
+  if (found_disk_full_.exchange(false))
     start = std::chrono::steady_clock::now();  // a full disk is not a slow one
-  }
   // On its own, so that its error is told from a write's: it may have lost what others rest on.
   if (status.ok() && kSync) status = db_->SyncWAL();
   result.status = FromRocksDb(status, "writing the Raft log");
@@ -88,6 +87,7 @@ RocksDbLogStore::SyncResult RocksDbLogStore::WriteAndSync(const std::vector<Subm
 }
 
 void RocksDbLogStore::TellOfFullDisk(const rocksdb::Status& refused) {
+  found_disk_full_ = true;
   options_.post(
       [this, alive = std::weak_ptr<bool>(alive_), why = FromRocksDb(refused, "writing the Raft log")] {
         if (!alive.expired()) options_.on_full(why);

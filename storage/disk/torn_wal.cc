@@ -195,7 +195,12 @@ bool IsDamagedWithoutReserve(std::string_view wal, uint64_t whole, uint64_t bad)
   if (BatchShowsDamage(wal, next, bad)) return true;
   if (EndsInside(wal, bad)) return false;
   // Even zeros after the record prove that another write began, so the record had been synced.
-  const std::optional<uint64_t> end = EndOfRecord(wal, next);
+  std::optional<uint64_t> end = EndOfRecord(wal, next);
+  // Only its batch says where a record of several blocks ends.
+  if (!end && !HeaderLacksASector(wal, next)) {
+    const BatchShape batch = ReadBatchShape(wal, next);
+    if (batch.kind == BatchShape::Kind::kWhole) end = batch.end;
+  }
   return (end && *end < wal.size()) || !HasTornSectors(wal, whole, kWalZeros);
 }
 

@@ -262,6 +262,34 @@ TEST_F(RocksDbLogStoreTest, AWriteWaitsForRoomForTheNextLogFile) {
   }
 }
 
+TEST_F(RocksDbLogStoreTest, WritesGoOnAfterATableOrAListOfFilesFoundNoRoom) {
+  for (const std::string name : {".sst", "MANIFEST-", ".dbtmp"}) {
+    SCOPED_TRACE(name);
+    std::filesystem::remove_all(path_);
+    RocksDbLogStoreOptions options = Options(true);
+    options.most_manifest_bytes = 1;
+    options.on_full = [](const absl::Status&) {};
+    ASSERT_TRUE(Open(std::move(options)).ok());
+    std::atomic<bool> full = true;
+    fs_->SetFault([&](FaultFs::Operation operation, const std::string& path) {
+      const bool refused = operation == FaultFs::Operation::kCreate && path.find(name) != std::string::npos &&
+                           full.exchange(false);
+      return refused ? rocksdb::IOStatus::NoSpace("injected") : rocksdb::IOStatus::OK();
+    });
+    uint64_t index = 0;
+    for (int after = 0; after < 6 && index < 100; after += full ? 0 : 1) {
+      ++index;
+      ASSERT_EQ(AppendAndWait(MakeWrite(index, index, 1, std::string(1 << 20, 'x'))), absl::OkStatus());
+    }
+    EXPECT_FALSE(full);
+    fs_->SetFault(nullptr);
+    Crash();
+    ASSERT_EQ(Open(Options(false)), absl::OkStatus());
+    EXPECT_EQ(store_->LastIndex(), LogIndex(index));
+    store_.reset();
+  }
+}
+
 TEST_F(RocksDbLogStoreTest, TheListOfFilesStaysBoundedAndSurvivesACrash) {
   RocksDbLogStoreOptions options = Options(true);
   options.most_manifest_bytes = 1000;

@@ -365,6 +365,18 @@ TEST_F(WalReserveTest, ADamagedHeaderInARecordOfSeveralBlocksIsRefused) {
   }
 }
 
+TEST_F(WalReserveTest, ZerosFromARecordOfSeveralBlocksOverLaterRecordsAreRefused) {
+  Append(std::string(33'000, 'x'));
+  for (int i = 0; i < 10; ++i) Append("small");
+  for (const uint64_t from : {30 << 10, 32 << 10}) {
+    for (const uint64_t size : {Wal().size(), End()}) {
+      std::string wal = Wal().substr(0, size);
+      wal.replace(from, End() - from, End() - from, '\0');
+      EXPECT_TRUE(absl::IsDataLoss(OpenCopyWith(wal).status())) << from << " of " << size;
+    }
+  }
+}
+
 TEST_F(WalReserveTest, DamageInTheUnusedSectorsLosesNothing) {
   for (const uint64_t sector : {0, 1, 50}) {
     std::string wal = Wal();
