@@ -23,6 +23,7 @@
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/port_key.h"
 
 namespace cairn::client {
 namespace {
@@ -92,9 +93,24 @@ int ListMembers(Session& session) {
 }
 
 bool ShareAnAddress(const v1::ClusterMember& one, const v1::ClusterMember& other) {
-  return std::any_of(one.peer_urls().begin(), one.peer_urls().end(), [&](const std::string& url) {
-    return std::find(other.peer_urls().begin(), other.peer_urls().end(), url) != other.peer_urls().end();
-  });
+  return std::ranges::find_first_of(one.peer_urls(), other.peer_urls(), {}, PortKey, PortKey) !=
+         one.peer_urls().end();
+}
+
+bool LacksVotes(const absl::Status& refusal) {
+  return absl::StrContains(refusal.message(), "unhealthy cluster");
+}
+
+// Explains a refusal that an unfinished replacement may have caused.
+void NoteReplacementsInPlace(Session& session, const ClusterView& view) {
+  for (const v1::ClusterMember& member : view.members) {
+    const v1::ClusterMember* old = view.FindById(member.replaces());
+    if (old == nullptr || !ShareAnAddress(member, *old)) continue;
+    session.Note(absl::StrCat(NameOf(*old),
+                              " is being replaced at its own address, so its vote does not count: finish "
+                              "that replacement, or take it back with cairn member remove ",
+                              FormatId(member.id())));
+  }
 }
 
 // --initial-cluster of the new member: those that are there, and itself. Whom it replaces at the same address
@@ -103,9 +119,13 @@ std::string InitialCluster(const ClusterView& view, const MemberArguments& argum
                            const v1::ClusterMember& added) {
   std::vector<std::string> parts;
   for (const v1::ClusterMember& member : view.members) {
-    if (ShareAnAddress(member, added) || member.name() == arguments.name) continue;
+    if (ShareAnAddress(member, added)) continue;
+    // The new member must ask somebody, so the only member is listed under its id if its name is taken.
+    const bool same_name = member.name() == arguments.name;
+    if (same_name && view.members.size() > 1) continue;
     for (const std::string& url : member.peer_urls()) {
-      parts.push_back(absl::StrCat(member.name().empty() ? FormatId(member.id()) : member.name(), "=", url));
+      parts.push_back(
+          absl::StrCat(same_name || member.name().empty() ? FormatId(member.id()) : member.name(), "=", url));
     }
   }
   for (const std::string& url : arguments.peer_urls) parts.push_back(absl::StrCat(arguments.name, "=", url));
@@ -340,8 +360,9 @@ int Replace(Session& session, const MemberArguments& asked) {
   if (!response.ok()) {
     v1::ClusterMember successor;
     *successor.mutable_peer_urls() = request.peer_urls();
-    const bool lacks_votes = absl::StrContains(response.status().message(), "unhealthy cluster");
-    if (!lacks_votes || !ShareAnAddress(*old, successor)) return session.Fail(response.status());
+    if (!LacksVotes(response.status()) || !ShareAnAddress(*old, successor))
+      return session.Fail(response.status());
+    NoteReplacementsInPlace(session, *before);
     return session.Fail(absl::Status(
         response.status().code(),
         absl::StrCat(NameOf(*old),
@@ -364,6 +385,7 @@ int Remove(Session& session, const MemberArguments& arguments) {
       arguments.yes);
   if (!confirmed.ok()) return session.Fail(confirmed);
   const auto response = session.client().MemberRemove(member->id());
+  if (LacksVotes(response.status())) NoteReplacementsInPlace(session, *view);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
     session.PrintJson({{"header", ToJson(response->header())}, {"removed", FormatId(member->id())}});
@@ -389,8 +411,10 @@ int Update(Session& session, const MemberArguments& arguments) {
                        {"updated", FormatId(member->id())},
                        {"peer_urls", arguments.peer_urls}});
   } else {
-    session.out() << "the others now reach member " << NameOf(*member) << " at "
+    session.out() << "member " << NameOf(*member) << " is now listed at "
                   << absl::StrJoin(arguments.peer_urls, " ") << '\n';
+    session.Note(
+        "the address has not been tried: start the member there, then check it with cairn member wait");
   }
   return kExitOk;
 }

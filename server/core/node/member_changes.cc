@@ -39,6 +39,10 @@ bool RecordShows(const internal::MemberRecord& member, const internal::MemberCha
 
 }  // namespace
 
+bool TableShows(const std::vector<internal::MemberRecord>& members, const internal::MemberChange& change) {
+  return std::ranges::any_of(members, [&change](const auto& member) { return RecordShows(member, change); });
+}
+
 bool HoldsMemberChange(const std::string& batch) {
   using google::protobuf::internal::WireFormatLite;
   google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(batch.data()),
@@ -120,8 +124,7 @@ void MemberChanges::OnProposed(uint64_t call_id, ClientError error,
 
 void MemberChanges::OnTable(const std::vector<internal::MemberRecord>& members) {
   for (auto& [id, call] : calls_) {
-    const auto shows = [&change = call.change](const auto& member) { return RecordShows(member, change); };
-    if (call.step == Step::kUncertain && std::ranges::any_of(members, shows)) call.step = Step::kFollowing;
+    if (call.step == Step::kUncertain && TableShows(members, call.change)) call.step = Step::kFollowing;
   }
 }
 

@@ -27,6 +27,8 @@ namespace cairn::server {
 
 // Whether a serialized CommandBatch holds a change of members. Reads no more of a command than its kind.
 bool HoldsMemberChange(const std::string& batch);
+// True if the table has the effect of the change.
+bool TableShows(const std::vector<internal::MemberRecord>& members, const internal::MemberChange& change);
 
 class MemberChanges {
  public:

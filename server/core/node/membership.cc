@@ -32,6 +32,7 @@ void Membership::BeginTick(absl::Duration now) {
   if (std::ssize(last_indexes_) > options_.election_timeout / options_.heartbeat_interval + 1)
     last_indexes_.pop_front();
   changes_.Tick(now);
+  std::erase_if(approvals_, [now](const Approval& approval) { return approval.expires <= now; });
 }
 
 void Membership::Tick() {
@@ -158,6 +159,8 @@ void Membership::Reload() {
   commands_.SetLearner(learner_);
   peers_.OnMembersChanged(members_);
   changes_.OnTable(members_);
+  std::erase_if(approvals_,
+                [this](const Approval& approval) { return TableShows(members_, approval.change); });
   SetPeers();
   if (own != members_.end() && own->removed() && HasLeft(self())) left_ = true;
   if (store().level() <= reported_level_) return;
@@ -293,10 +296,15 @@ void Membership::Drive() {
   }
 }
 
-ClientError Membership::CheckAtLeader(const internal::MemberChange& change) const {
+ClientError Membership::CheckAtLeader(const internal::MemberChange& change) {
   if (!is_leader() || !TermIsApplied()) return ClientError::kNotLeader;
-  const ClientError error = store().Check(change);
-  return error == ClientError::kOk ? CheckReachable(View(), change) : error;
+  if (const ClientError error = store().Check(change); error != ClientError::kOk) return error;
+  ClusterView view = View();
+  for (const Approval& approval : approvals_) view.approved.push_back(approval.change);
+  const ClientError error = CheckReachable(view, change);
+  if (error == ClientError::kOk && !TableShows(members_, change))
+    approvals_.push_back({change, loop_.Now() + options_.time_limit()});
+  return error;
 }
 
 void Membership::OnCheckAnswer(const MemberCheckAnswer& answer) {

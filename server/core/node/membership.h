@@ -42,7 +42,7 @@ class Membership final : public Upgrades, NodePart {
   void Change(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done);
   // Asks the leader whether it would accept the changes that wait.
   void Drive();
-  ClientError CheckAtLeader(const internal::MemberChange& change) const;
+  ClientError CheckAtLeader(const internal::MemberChange& change);
   void OnCheckAnswer(const MemberCheckAnswer& answer);
   MemberChanges& changes() { return changes_; }
 
@@ -80,6 +80,12 @@ class Membership final : public Upgrades, NodePart {
   bool left_reported_ = false;
   std::deque<raft::LogIndex> last_indexes_ = {log_.LastIndex()};  // at each tick of the last election timeout
   std::map<raft::NodeId, absl::Duration> recorded_at_;
+  // The changes that this member has allowed as the leader, until the table shows them or their calls expire.
+  struct Approval {
+    internal::MemberChange change;
+    absl::Duration expires;
+  };
+  std::vector<Approval> approvals_;
   MemberChanges changes_;
   AddressDoubt address_doubt_{context_, peers_};
 };

@@ -4,6 +4,8 @@
 #include <set>
 #include <string_view>
 
+#include "common/port_key.h"
+
 namespace cairn::server {
 namespace {
 
@@ -43,10 +45,8 @@ bool HasActiveQuorum(const ClusterView& view, const std::vector<raft::NodeId>& v
   return active >= static_cast<std::ptrdiff_t>(voters.size() / 2 + 1);
 }
 
-// The scheme does not count, because two processes cannot listen on one port.
 bool SharePort(const internal::MemberRecord& one, const internal::MemberRecord& other) {
-  const auto address = [](std::string_view url) { return url.substr(url.find(':') + 1); };
-  return std::ranges::find_first_of(one.peer_urls(), other.peer_urls(), {}, address, address) !=
+  return std::ranges::find_first_of(one.peer_urls(), other.peer_urls(), {}, PortKey, PortKey) !=
          one.peer_urls().end();
 }
 
@@ -62,8 +62,8 @@ std::set<raft::NodeId> ReplacedInPlace(const std::vector<internal::MemberRecord>
 
 // Returns the table after the change, as far as ReplacedInPlace() reads it.
 std::vector<internal::MemberRecord> TableAfter(const ClusterView& view,
+                                               std::vector<internal::MemberRecord> members,
                                                const internal::MemberChange& change) {
-  std::vector<internal::MemberRecord> members = view.members;
   const bool replaces = change.kind() == internal::MemberChange::REPLACE;
   const auto member = std::ranges::find(members, replaces ? change.replaces() : change.member_id(),
                                         &internal::MemberRecord::member_id);
@@ -78,6 +78,25 @@ std::vector<internal::MemberRecord> TableAfter(const ClusterView& view,
     *member->mutable_peer_urls() = change.peer_urls();
   }
   return members;
+}
+
+// A voter that must give its address to its replacement cannot vote for that replacement. `voters` are those
+// after the change. Changes that were approved at the same time count too, because their callers will act on
+// them.
+bool NeedsVoterReplacedInPlace(const ClusterView& view, const internal::MemberChange& change,
+                               std::vector<raft::NodeId> voters) {
+  std::vector<internal::MemberRecord> before = view.members;
+  for (const internal::MemberChange& approved : view.approved) {
+    if (approved.kind() == change.kind() && approved.member_id() == change.member_id()) continue;
+    before = TableAfter(view, std::move(before), approved);
+    if (approved.kind() == internal::MemberChange::REMOVE)
+      std::erase(voters, raft::NodeId(approved.member_id()));
+  }
+  const std::set<raft::NodeId> stopping = ReplacedInPlace(TableAfter(view, before, change));
+  const bool removes_voter = change.kind() == internal::MemberChange::REMOVE &&
+                             view.configuration.IsVoter(raft::NodeId(change.member_id()));
+  const bool loses_vote = removes_voter || !std::ranges::includes(ReplacedInPlace(before), stopping);
+  return loses_vote && !stopping.empty() && !HasActiveQuorum(view, voters, stopping);
 }
 
 void AddChange(internal::MemberChange::Kind kind, uint64_t id, internal::CommandBatch* context) {
@@ -150,12 +169,7 @@ ClientError CheckReachable(const ClusterView& view, const internal::MemberChange
   for (const internal::MemberRecord& member : view.members) {
     if (member.removed()) std::erase(voters, raft::NodeId(member.member_id()));
   }
-  // A voter that must give its address to its replacement cannot vote for that replacement.
-  const std::set<raft::NodeId> stopping = ReplacedInPlace(TableAfter(view, change));
-  const bool loses_vote = !std::ranges::includes(ReplacedInPlace(view.members), stopping) ||
-                          (change.kind() == internal::MemberChange::REMOVE && view.configuration.IsVoter(id));
-  if (loses_vote && !voters.empty() && !HasActiveQuorum(view, voters, stopping))
-    return ClientError::kUnhealthy;
+  if (NeedsVoterReplacedInPlace(view, change, voters)) return ClientError::kUnhealthy;
   // … and of those that will. (Who is added begins without a vote.)
   return HasActiveQuorum(view, voters) || voters.empty() ? ClientError::kOk : ClientError::kUnhealthy;
 }

@@ -32,6 +32,8 @@ struct ClusterView {
   raft::LogIndex last_index;
   raft::LogIndex last_index_before;        // … one election timeout ago
   std::map<raft::NodeId, uint64_t> shown;  // data directories of the members that are connected
+  // Changes that this leader has allowed, and that the table does not show yet.
+  std::vector<internal::MemberChange> approved = {};
 };
 
 struct DesiredChange {

@@ -70,8 +70,8 @@ bool PeerBook::Update(Peer& peer, const PeerAddress& row, const Link& link) cons
     if (row.incarnation != 0 && link.shown->incarnation != row.incarnation) return true;
     if (judge_ != nullptr && !judge_(row.id, *link.shown).ok()) return true;
   }
-  // A working link outlasts a change of the address, which may be outdated or mistyped. Only a move to TLS
-  // must end it.
+  // A working link outlasts a change of the address, which may be outdated or mistyped. A move to TLS ends
+  // it, so that the https address is tried first.
   const bool needs_tls = !IsHttps(peer.answered_at) && std::ranges::all_of(peer.urls, IsHttps);
   return moved && (!link.up || needs_tls);
 }
@@ -177,11 +177,20 @@ std::optional<PeerBook::Address> PeerBook::NextAddress(raft::NodeId id) {
   return Address{std::move(choices[peer.next++]), choices.size(), peer.round};
 }
 
-bool PeerBook::OnAnswered(raft::NodeId id, const std::string& url) {
+void PeerBook::OnAnswered(raft::NodeId id, const std::string& url) {
   Peer& peer = peers_.at(id);
   peer.answered_at = url;
   peer.next = 0;
-  return peer.urls.empty() || std::ranges::find(peer.urls, url) != peer.urls.end();
+}
+
+bool PeerBook::IsOffTable(raft::NodeId id, const std::string& url) const {
+  const Urls& urls = peers_.at(id).urls;
+  return !urls.empty() && std::ranges::find(urls, url) == urls.end();
+}
+
+bool PeerBook::ListsPlainUrls() const {
+  const auto has_plain = [](const auto& peer) { return !std::ranges::all_of(peer.second.urls, IsHttps); };
+  return !std::ranges::all_of(own_in_table_, IsHttps) || std::ranges::any_of(peers_, has_plain);
 }
 
 }  // namespace cairn::server

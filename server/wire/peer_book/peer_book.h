@@ -83,8 +83,11 @@ class PeerBook {
 
   // Returns the address for the next attempt, or nothing if none is known.
   std::optional<Address> NextAddress(raft::NodeId id);
-  // The peer has answered at `url`. Returns false if the table has only other addresses for it.
-  bool OnAnswered(raft::NodeId id, const std::string& url);
+  void OnAnswered(raft::NodeId id, const std::string& url);
+  // True if the table has addresses for the peer, and `url` is not among them.
+  bool IsOffTable(raft::NodeId id, const std::string& url) const;
+  // True if the table has an address without TLS, as during a move to TLS.
+  bool ListsPlainUrls() const;
 
  private:
   struct Peer {

@@ -209,15 +209,22 @@ void PeerLink::OnAnswer(const Frame& frame) {
                           [this](const std::string& reason) { Break(reason); });
   context_.log.Info("peer connected",
                     {{"peer", name()}, {"id", FormatId(peer_.value())}, {"remote", outgoing_->remote()}});
-  if (!context_.book.OnAnswered(peer_, address_.url)) {
-    context_.log.Warn(
-        absl::StrCat(
-            "a peer answers at an address that this member's list lacks: if cairn member list lacks it "
-            "too, run cairn member update ",
-            FormatId(peer_.value()), " --peer-urls ", address_.url),
-        {{"peer", name()}});
-  }
+  context_.book.OnAnswered(peer_, address_.url);
+  off_table_ = false;
+  ReportAddress();
   events_->OnPeerUp(peer_, outgoing_start_);
+}
+
+void PeerLink::ReportAddress() {
+  const bool off_table = up_ && context_.book.IsOffTable(peer_, address_.url);
+  if (std::exchange(off_table_, off_table) || !off_table) return;
+  context_.log.Warn(
+      "a peer is connected at another address than its listed one: compare with cairn member list, then "
+      "restart the "
+      "peer at the listed address, or correct the list with cairn member update",
+      {{"peer", name()},
+       {"connected_at", address_.url},
+       {"encrypted", outgoing_->socket().is_tls() ? "yes" : "no"}});
 }
 
 void PeerLink::DialFailed(const std::string& reason) {

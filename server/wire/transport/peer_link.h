@@ -54,6 +54,8 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   void TakeIncoming(std::shared_ptr<PeerConnection> connection, const PeerStart& shown, PeerBook::Urls named);
   // Dials without the back-off, unless the link is up or an attempt makes progress.
   void Hurry();
+  // Warns once if the link is up at an address that the member table lacks.
+  void ReportAddress();
 
   bool up() const { return up_; }
   // What the peer has shown over a connection that stands.
@@ -90,6 +92,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   PeerStart incoming_start_;  // valid while incoming_ is there
   bool up_ = false;
   bool stopped_ = false;
+  bool off_table_ = false;  // ReportAddress() has warned of this connection.
 
   // Of dialling. `attempt_` makes completions of earlier attempts void.
   uint64_t attempt_ = 0;

@@ -98,9 +98,12 @@ PeerBook::Urls PeerListener::NamedUrls(const internal::Hello& hello, const wire:
   PeerBook::Urls named;
   for (const std::string& text : hello.peer_urls()) {
     const absl::StatusOr<Url> url = ParseUrl(text);
-    // A forgotten http URL in the caller's settings must not take a link off TLS.
-    if (!url.ok() || (socket.is_tls() && !url->tls)) continue;
-    if (!ChecksHosts(socket) || socket.CertificateAllowsHost(url->host)) named.push_back(url->ToString());
+    if (!url.ok() || (ChecksHosts(socket) && !socket.CertificateAllowsHost(url->host))) continue;
+    // During a move to TLS, a caller still advertises http, and its port serves both schemes. Afterwards, a
+    // forgotten http URL must not take the link off TLS.
+    const bool is_weaker = socket.is_tls() && !url->tls;
+    if (is_weaker) named.push_back(Url{url->host, url->port, /*tls=*/true}.ToString());
+    if (!is_weaker || context_.book.ListsPlainUrls()) named.push_back(url->ToString());
   }
   return named;
 }

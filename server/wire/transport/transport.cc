@@ -57,6 +57,7 @@ void Transport::SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeI
                                 : PeerBook::Link{link->second->shown(), link->second->up()};
   };
   for (const raft::NodeId id : book_.SetPeers(peers, removed, link_of)) DropLink(id);
+  for (const auto& [id, link] : links_) link->ReportAddress();
   AddMissingLinks();
 }
 

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 from harness import Cluster, despite_elections, wait_until
 from harness.cluster import Member, free_port
-from harness.tls import TlsCluster, pair_files, whole_log
+from harness.tls import LOOPBACK, Authority, TlsCluster, pair_files, whole_log
 
 PATIENCE = 30
 
@@ -88,6 +88,24 @@ def test_a_mistyped_address_can_be_corrected_also_after_a_restart(server, api, k
         write(cluster, 1)
 
 
+def test_a_mistyped_address_can_be_corrected_during_a_move_to_tls(server):
+    with Cluster(server, members=2, start=False) as cluster:
+        authority, secure = Authority(cluster.directory / "peer-ca"), []
+        for member in cluster.members:
+            own, plain = authority.issue(member.name, LOOPBACK), member.flag("listen-peer-urls")
+            secure.append(plain.replace("http:", "https:"))
+            member.set_flags(peer_cert_file=own.cert, peer_key_file=own.key, peer_trusted_ca_file=authority.cert)
+            member.set_flags(listen_peer_urls=f"{plain},{secure[-1]}")
+        cluster.start()
+        update(cluster, 1, 0, secure[0])
+        update(cluster, 0, 1, f"https://127.0.0.1:{free_port()}")
+        cluster.members[0].kill()
+        cluster.start()
+        wait_until(lambda: "another address than its listed one" in cluster.members[0].log(), PATIENCE, "the warning")
+        update(cluster, 0, 1, secure[1])
+        write(cluster, 1)
+
+
 def test_a_cluster_with_a_leader_refuses_a_certificate_for_an_address_that_it_does_not_list(server, api):
     with TlsCluster(server, api=api) as cluster:
         cluster.lead_from(0)
@@ -140,8 +158,12 @@ def test_a_replacement_in_place_is_refused_if_the_quorum_needs_the_old_member(se
         refused = cairn(cli, first, "member", "replace", "m0", "--yes")
         assert refused.returncode == 1
         assert "the other running voters are no majority" in refused.stderr and "--peer-urls" in refused.stderr
-        accepted = cairn(cli, first, "member", "replace", "m0", "new", "--peer-urls", new_url(cluster), "--yes")
+        own = first.flag("initial-advertise-peer-urls")
+        alias = cairn(cli, first, "member", "replace", "m0", "--peer-urls", own.replace("127.0.0.1", "localhost"), "--yes")
+        assert alias.stderr == refused.stderr
+        accepted = cairn(cli, first, "member", "replace", "m0", "--peer-urls", new_url(cluster), "--yes")
         assert "Keep m0 running until then." in accepted.stdout, accepted.stderr
+        assert size > 1 or f"={own}," in accepted.stdout, "the new member has nobody to ask"
 
 
 def test_no_put_is_refused_for_an_alarm_that_was_disarmed_before(cluster):

@@ -401,7 +401,7 @@ TEST_F(MemberCommandsTest, UpdateAndPromoteNameTheMemberById) {
   EXPECT_EQ(Run({"member", "update", "m2", "--peer-urls", "http://10.0.0.9:2380"}), kExitOk);
   EXPECT_EQ(updated.id(), kFollower);
   EXPECT_EQ(updated.peerurls(0), "http://10.0.0.9:2380");
-  EXPECT_EQ(out_, "the others now reach member m2 at http://10.0.0.9:2380\n");
+  EXPECT_EQ(out_, "member m2 is now listed at http://10.0.0.9:2380\n");
   member_.on_member_promote = [&](const auto&, auto*) { return WireStatus(ClientError::kLearnerNotReady); };
   EXPECT_EQ(Run({"member", "promote", "m2"}), kExitFailed);
   EXPECT_THAT(err_, HasSubstr("next: wait until it has caught up"));

@@ -314,6 +314,21 @@ TEST_F(MembershipScenesTest, NewAddressesAreInTheTableWhenTheChangeIsAnswered) {
   EXPECT_EQ(InfoOf(2).peer_urls, std::vector<std::string>{"http://10.0.0.9:2380"});
 }
 
+TEST_F(MembershipScenesTest, OfTwoReplacementsInPlaceAtOnceOnlyOneIsAccepted) {
+  Found(3);
+  std::vector<ClientError> answers;
+  for (const int number : {0, 1}) {
+    Member& old = Follower(number);
+    internal::MemberChange change = MakeChange(internal::MemberChange::REPLACE, 4 + number);
+    change.set_replaces(old.id().value());
+    change.set_peer_urls(0, old.url());
+    old.node().ChangeMembers(Caller::Anonymous(), change,
+                             [&](ClientError error) { answers.push_back(error); });
+  }
+  ASSERT_TRUE(RunUntil([&] { return answers.size() == 2; }));
+  EXPECT_EQ(answers, (std::vector{ClientError::kUnhealthy, ClientError::kOk}));
+}
+
 TEST_F(MembershipScenesTest, AMemberThatAppliesLateConfirmsItsOwnRemoval) {
   Found(3);
   Member& gone = Follower();

@@ -92,6 +92,14 @@ TEST_F(ReconcileTest, LaterChangesDoNotCountOnAMemberThatIsReplacedInPlace) {
   EXPECT_EQ(CheckReachable(view_, Change(MemberChange::REMOVE, 12)), ClientError::kOk) << "takes it back";
 }
 
+TEST_F(ReconcileTest, ApprovedChangesCountBeforeTheTableShowsThem) {
+  view_.approved = {Change(MemberChange::REMOVE, 3)};
+  EXPECT_EQ(CheckReachable(view_, Replacement(2, "http://m2:1")), ClientError::kUnhealthy);
+  view_.approved = {Replacement(2, "http://m2:1")};
+  EXPECT_EQ(CheckReachable(view_, Change(MemberChange::REMOVE, 3)), ClientError::kUnhealthy);
+  EXPECT_EQ(CheckReachable(view_, view_.approved.front()), ClientError::kOk) << "asked again";
+}
+
 TEST_F(ReconcileTest, AnUpdateCannotTurnAReplacementIntoOneInPlace) {
   Accept(Replacement(2, "http://elsewhere:1"));
   view_.shown.erase(Id(3));

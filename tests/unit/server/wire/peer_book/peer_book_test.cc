@@ -83,7 +83,7 @@ TEST_F(PeerBookTest, AMoveToTlsEndsAPlainLinkAndIsTriedFirst) {
   book_.SetDoubt(true);
   EXPECT_THAT(List({"https://m2:1"}), ElementsAre(kPeer));
   EXPECT_EQ(book_.NextAddress(kPeer).value_or(PeerBook::Address()).url, "https://m2:1");
-  EXPECT_TRUE(book_.OnAnswered(kPeer, "https://m2:1"));
+  book_.OnAnswered(kPeer, "https://m2:1");
   EXPECT_THAT(Dialled(), ElementsAre("https://m2:1"));
 }
 
