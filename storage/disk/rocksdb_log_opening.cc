@@ -105,7 +105,7 @@ absl::StatusOr<std::unique_ptr<RocksDbLogStore>> RocksDbLogStore::Open(RocksDbLo
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Options db_options = LogDatabaseOptions(options);
-  auto env = std::make_unique<PatientEnv>(db_options.env);
+  auto env = std::make_unique<WalEnv>(db_options.env);
   db_options.env = env.get();
   // RocksDB removes the WALs when it opens the database, so the check comes first. A database that is still
   // being created has acknowledged nothing.

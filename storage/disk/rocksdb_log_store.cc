@@ -14,7 +14,7 @@ using raft::Entry;
 using raft::LogIndex;
 using raft::Term;
 
-RocksDbLogStore::RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<PatientEnv> env,
+RocksDbLogStore::RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<WalEnv> env,
                                  std::unique_ptr<rocksdb::DB> db,
                                  std::vector<rocksdb::ColumnFamilyHandle*> families)
     : options_(std::move(options)),

@@ -36,7 +36,7 @@
 #include "rocksdb/write_batch.h"
 #include "storage/disk/log_sizes.h"
 #include "storage/disk/log_tail.h"
-#include "storage/disk/patient_env.h"
+#include "storage/disk/wal_env.h"
 #include "storage/ports/log_store.h"
 
 namespace cairn::storage {
@@ -150,7 +150,7 @@ class RocksDbLogStore : public LogStore {
     absl::Duration took;
   };
 
-  RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<PatientEnv> env,
+  RocksDbLogStore(RocksDbLogStoreOptions options, std::unique_ptr<WalEnv> env,
                   std::unique_ptr<rocksdb::DB> db, std::vector<rocksdb::ColumnFamilyHandle*> families);
 
   // --- Opening (rocksdb_log_opening.cc) ---
@@ -191,7 +191,7 @@ class RocksDbLogStore : public LogStore {
   CheckedEntries Check(raft::LogIndex from, raft::LogIndex to, size_t bytes) const;
 
   const RocksDbLogStoreOptions options_;
-  const std::unique_ptr<PatientEnv> env_;
+  const std::unique_ptr<WalEnv> env_;
   const std::unique_ptr<rocksdb::DB> db_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> meta_;
   const std::unique_ptr<rocksdb::ColumnFamilyHandle> log_;

@@ -228,6 +228,22 @@ TEST_F(RocksDbLogStoreTest, EndsInOrderWhenTheNextLogFileCannotBeMade) {
   EXPECT_TRUE(Open(Options(false)).ok());
 }
 
+TEST_F(RocksDbLogStoreTest, ALogFileIsNotSyncedAgainWithoutNewBytes) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  std::atomic<uint64_t> syncs = 0;
+  fs_->SetFault([&syncs](FaultFs::Operation operation, const std::string& path) {
+    if (operation == FaultFs::Operation::kSync && path.ends_with(".log")) ++syncs;
+    return rocksdb::IOStatus::OK();
+  });
+  const std::string first = NewestWal();
+  for (uint64_t i = 1; i <= 10; ++i)
+    ASSERT_TRUE(AppendAndWait(MakeWrite(i, i, 1, std::string(1 << 20, 'x'))).ok());
+  store_.reset();
+  fs_->SetFault(nullptr);
+  ASSERT_NE(NewestWal(), first);
+  EXPECT_EQ(syncs, 10u);
+}
+
 TEST_F(RocksDbLogStoreTest, AWriteWaitsForRoomForTheNextLogFile) {
   for (const bool room_comes : {true, false}) {
     RocksDbLogStoreOptions options = Options(room_comes);
