@@ -129,6 +129,13 @@ bool Network::Call(raft::NodeId from, raft::NodeId to) {
     return false;
   }
   caller.book->OnAnswered(to, address->url);
+  // A real process admits the caller only after the events that already wait for it, such as the answer of
+  // the caller's previous process.
+  if (called.loop->paused() || called.loop->BusyUntil() > scheduler_.now()) {
+    called.loop->Schedule(absl::ZeroDuration(), [events = called.events, from, start = caller.start] {
+      events->JudgePeer(from, start).IgnoreError();
+    });
+  }
   Connection& connection = connections_[Key(from, to)];
   connection.up[Direction(from, to)] = true;
   connection.last_delivery[Direction(from, to)] = absl::ZeroDuration();
