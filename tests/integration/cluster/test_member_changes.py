@@ -159,8 +159,8 @@ def test_a_replacement_in_place_is_refused_if_the_quorum_needs_the_old_member(se
         assert refused.returncode == 1
         assert "the other running voters are no majority" in refused.stderr and "--peer-urls" in refused.stderr
         own = first.flag("initial-advertise-peer-urls")
-        alias = cairn(cli, first, "member", "replace", "m0", "--peer-urls", own.replace("127.0.0.1", "localhost"), "--yes")
-        assert alias.stderr == refused.stderr
+        alias = own.replace("127.0.0.1", "localhost")
+        assert cairn(cli, first, "member", "replace", "m0", "--peer-urls", alias, "--yes").stderr == refused.stderr
         accepted = cairn(cli, first, "member", "replace", "m0", "--peer-urls", new_url(cluster), "--yes")
         assert "Keep m0 running until then." in accepted.stdout, accepted.stderr
         assert size > 1 or f"={own}," in accepted.stdout, "the new member has nobody to ask"
