@@ -37,7 +37,7 @@ def releases() -> list[str]:
 def released_programs(commit: str = FIRST_RELEASE) -> pathlib.Path | None:
     """Returns a folder with the programs of a release, or None if none can run here.
 
-    Only the first release has simulate and replay. It never builds them. Several processes may call it at once.
+    Later releases may lack simulate and replay. It never builds them. Several processes may call it at once.
     """
     return next((folder for folder in _candidates(commit) if _problem(folder, commit) is None), None)
 
@@ -97,7 +97,7 @@ def _unpack(archive: pathlib.Path, commit: str) -> pathlib.Path:
         if not target.exists():
             partial = _empty_folder(CACHE / commit / "partial")
             with tarfile.open(archive) as opened:  # A minimal Debian has no xz program.
-                for name in _programs_of(commit):
+                for name in set(PROGRAMS) & set(opened.getnames()):
                     (partial / name).write_bytes(opened.extractfile(name).read())
                     (partial / name).chmod(0o755)
             partial.rename(target)

@@ -92,6 +92,9 @@ def check_random(seeds):
         if released is None:
             print(f"Skipped: {programs.why_unavailable(commit)}")
             continue
+        if not (released / "replay").exists():
+            print(f"Skipped: The programs of release {commit} in {released} do not include replay.")
+            continue
         level = newest_level(programs.HERE / commit)
         with temporary_folder() as folder:
             entries = sum(check_seed(released, level, seed, pathlib.Path(folder) / "data") for seed in seeds)
