@@ -25,9 +25,9 @@ class WalEnv final : public rocksdb::EnvWrapper {
 
   explicit WalEnv(rocksdb::Env* base);
 
-  // Until this call, a creation fails as in `base`. The waiting thread calls `on_full`, once for each WAL.
+  // From now on, a thread that cannot create a WAL calls `on_full` once, and retries until there is room.
   void BeginWaiting(OnFull on_full);
-  // Lets waiting and later creations fail, so that the database can close.
+  // Makes such threads return their error again, so that the database can close.
   void EndWaiting();
 
  private:

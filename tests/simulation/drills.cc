@@ -167,7 +167,7 @@ void Drills::DemandWholeCluster() {
     return problem.empty();
   };
   if (!Await(is_whole, kDrillLimit)) return Violate(problem + " after a drill");
-  // The next change must not meet a connection that is still being made.
+  // The members may still be dialling each other, which could make the next change time out.
   Await([] { return false; }, 2 * election_timeout_);
 }
 
@@ -234,15 +234,6 @@ std::vector<Member*> Drills::Running() const {
     if (member->running()) running.push_back(member.get());
   }
   return running;
-}
-
-Member* Drills::Leader() const {
-  Member* leader = nullptr;
-  for (Member* member : Running()) {
-    if (member->leads() && (leader == nullptr || member->raft().term() > leader->raft().term()))
-      leader = member;
-  }
-  return leader;
 }
 
 void Drills::Shuffle(std::vector<Member*>* members) {

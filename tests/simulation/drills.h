@@ -58,7 +58,7 @@ class Drills {
   void StartAll(const std::vector<Member*>& members) const;
 
   std::vector<Member*> Running() const;
-  Member* Leader() const;
+  Member* Leader() const { return world_.Leader(); }
   void Shuffle(std::vector<Member*>* members);
 
   Dice dice_;

@@ -18,6 +18,16 @@ struct Machines {
   std::function<void(Member&)> start;
   std::function<void(Member&, bool silent)> crash;
   std::function<void(std::string)> note;
+
+  // The leader of the highest term, or null.
+  Member* Leader() const {
+    Member* leader = nullptr;
+    for (const auto& member : members) {
+      if (member->leads() && (leader == nullptr || member->raft().term() > leader->raft().term()))
+        leader = member.get();
+    }
+    return leader;
+  }
 };
 
 }  // namespace cairn::sim

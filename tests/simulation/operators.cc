@@ -290,8 +290,8 @@ void Operators::Update(raft::NodeId id, const std::string& url) {
 }
 
 bool Operators::TendAddresses() {
-  const Member* leader = Leader();
-  if (leader == nullptr || Leader()->store().applied_term() != leader->raft().term()) return updating_;
+  Member* leader = Leader();
+  if (leader == nullptr || leader->store().applied_term() != leader->raft().term()) return updating_;
   for (const internal::MemberRecord& record : Table()) {
     Member* machine = Find(raft::NodeId(record.member_id()));
     if (record.removed() || machine->retired() || record.peer_urls(0) == machine->url()) continue;
@@ -362,16 +362,6 @@ Member* Operators::AnyVoter() {
     }
   }
   return voters.empty() ? nullptr : voters[dice_.Below(voters.size())];
-}
-
-Member* Operators::Leader() {
-  Member* leader = nullptr;
-  for (auto& member : world_.members) {
-    if (!member->leads()) continue;
-    if (leader == nullptr || member->node().raft().term() > leader->node().raft().term())
-      leader = member.get();
-  }
-  return leader;
 }
 
 std::vector<internal::MemberRecord> Operators::Table() {

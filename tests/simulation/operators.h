@@ -84,7 +84,7 @@ class Operators {
   Member* Find(raft::NodeId id);
   // A member that would answer.
   Member* AnyVoter();
-  Member* Leader();
+  Member* Leader() const { return world_.Leader(); }
   std::vector<internal::MemberRecord> Table();  // as the leader has it; empty: there is no leader
   // No change is under way or may be, and every voter of the table votes.
   bool IsQuiet();

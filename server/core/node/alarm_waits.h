@@ -1,5 +1,5 @@
-// Delays a command that an alarm would refuse, until a linearizable barrier shows that the alarm still
-// is raised. This member may not have applied a disarm that another member has already answered.
+// Delays a command that an alarm would refuse, until a linearizable barrier confirms the alarm.
+// This member may not have applied a disarm that another member has already answered.
 //
 // Later commands wait behind a delayed one, so that a caller's commands keep their order.
 #ifndef CAIRN_SERVER_CORE_NODE_ALARM_WAITS_H_

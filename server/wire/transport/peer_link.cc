@@ -124,7 +124,7 @@ void PeerLink::Dial() {
 
 void PeerLink::LookUp(uint64_t attempt, const Url& url, size_t choices) {
   constexpr size_t kMostAtOnce = 16;
-  // The lookup of a former address may still hang, and must not delay this one.
+  // Each address gets a thread, because the lookup of a former address may still hang.
   const size_t threads =
       std::min(std::max(choices, lookups_.size() + (lookups_.contains(url) ? 0 : 1)), kMostAtOnce);
   if (threads > name_threads_) {

@@ -59,8 +59,8 @@ class Transport final : public Net {
 
   bool Send(raft::NodeId to, PeerBatch batch) override;
 
-  // Before Start or after it. This member itself may be among `peers`: its addresses are told to members that
-  // have not heard of it. OnPeerDown of connections that are closed comes in a later turn.
+  // Before Start or after it. This member itself may be among `peers`: it names those addresses in its calls.
+  // OnPeerDown of connections that are closed comes in a later turn.
   void SetPeers(std::vector<PeerAddress> peers, std::vector<raft::NodeId> removed) override;
   void DoubtAddresses(bool doubt) override;
 
