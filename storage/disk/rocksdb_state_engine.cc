@@ -212,8 +212,13 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
         limiter_(std::move(limiter)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status* error) override {
-    // A compaction that finds no room is a soft error: flushes go on.
-    if (!error->IsNoSpace() || error->severity() >= rocksdb::Status::kHardError) SetError(*error);
+    // A compaction that finds no room is tried again, so its error is dropped. RocksDB 7.8 would fail the
+    // next flush with that error, and never take a write again (its pull request 11872).
+    if (error->IsNoSpace() && error->severity() < rocksdb::Status::kHardError) {
+      *error = rocksdb::Status::OK();
+      return;
+    }
+    SetError(*error);
     // Once it has met damage it takes no write, and says so: the member can be rebuilt.
     if (error->IsNoSpace() || error->IsCorruption() || !on_fatal_) return;
     post_([alive = alive_, on_fatal = on_fatal_, status = FromRocksDb(*error, "writing the state")] {
@@ -346,7 +351,8 @@ absl::Status RocksDbStateEngine::Prepare(const RocksDbStateEngineOptions& option
   if (options.create && db_->GetLatestSequenceNumber() == 0) {
     rocksdb::WriteOptions write;
     write.disableWAL = true;
-    if (absl::Status status = StampFormat(db_.get(), write, kStateFormat); !status.ok()) return status;
+    if (absl::Status status = StampFormat(db_.get(), write, kStateFormat); !status.ok())
+      return status;
     std::vector<rocksdb::ColumnFamilyHandle*> all(families_.begin(), families_.end());
     all.push_back(default_family_);
     absl::Status flushed = FromRocksDb(db_->Flush(rocksdb::FlushOptions(), all), "making the state database");

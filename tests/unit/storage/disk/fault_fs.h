@@ -12,6 +12,7 @@
 #ifndef CAIRN_TESTS_UNIT_STORAGE_DISK_FAULT_FS_H_
 #define CAIRN_TESTS_UNIT_STORAGE_DISK_FAULT_FS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -51,6 +52,9 @@ class FaultFs : public rocksdb::FileSystemWrapper {
   // Asked before each read of a file, likewise. Reads are no operations.
   void SetReadFault(std::function<rocksdb::IOStatus(const std::string& path)> fault);
 
+  // RocksDB keeps the error of a full disk until it sees free space.
+  void ReportNoFreeSpace(bool none) { no_free_space_ = none; }
+
   uint64_t file_syncs() const;
   uint64_t bytes_appended() const;
 
@@ -85,6 +89,11 @@ class FaultFs : public rocksdb::FileSystemWrapper {
                               rocksdb::IODebugContext* debug) override;
   rocksdb::IOStatus RenameFile(const std::string& from, const std::string& to,
                                const rocksdb::IOOptions& options, rocksdb::IODebugContext* debug) override;
+  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions& options, uint64_t* bytes,
+                                 rocksdb::IODebugContext* debug) override {
+    *bytes = 0;
+    return no_free_space_ ? rocksdb::IOStatus::OK() : target()->GetFreeSpace(path, options, bytes, debug);
+  }
 
  private:
   friend class FaultSequentialFile;
@@ -114,6 +123,7 @@ class FaultFs : public rocksdb::FileSystemWrapper {
   void TakeBackBytes(const std::string& path, const File& file, bool torn_sectors, std::mt19937_64* random);
   static void Undo(const Change& change);
 
+  std::atomic<bool> no_free_space_ = false;
   mutable std::mutex mutex_;
   bool dead_ = false;  // guarded by mutex_, as all below
   bool lie_ = false;

@@ -526,6 +526,28 @@ TEST_F(RocksDbStateEngineTest, FullDiskIsNotFatalAndWritesGoOnWhenThereIsRoom) {
   EXPECT_TRUE(fatal_.empty());
 }
 
+TEST_F(RocksDbStateEngineTest, ACompactionThatFoundNoRoomDoesNotFailTheNextFlush) {
+  ASSERT_TRUE(Open(Options(true)).ok());
+  for (int table = 0; table < 2; ++table) {
+    ASSERT_TRUE(WriteEvent(1, 100).ok());
+    ASSERT_TRUE(FlushAndWait().ok());
+  }
+  fs_->ReportNoFreeSpace(true);
+  fs_->SetFault([](FaultFs::Operation operation, const std::string& path) {
+    return operation == FaultFs::Operation::kAppend && path.ends_with(".sst")
+               ? rocksdb::IOStatus::NoSpace("injected")
+               : rocksdb::IOStatus::OK();
+  });
+  ASSERT_EQ(CompactAndWait(Key(0), Key(2)).code(), absl::StatusCode::kResourceExhausted);
+  fs_->SetFault(nullptr);
+
+  ASSERT_TRUE(WriteEvent(2, 100).ok());
+  EXPECT_EQ(FlushAndWait(), absl::OkStatus());
+  EXPECT_EQ(WriteEvent(3, 100), absl::OkStatus());
+  EXPECT_EQ(CompactAndWait(Key(0), Key(2)), absl::OkStatus());
+  EXPECT_TRUE(fatal_.empty());
+}
+
 TEST_F(RocksDbStateEngineTest, FlushedFilesAreMovedNotRewritten) {
   RocksDbStateEngineOptions options = Options(true);
   options.memtable_bytes = 1 << 20;
