@@ -5,6 +5,7 @@ import contextlib
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import socket
@@ -265,7 +266,9 @@ class Cluster:
         return next(flag.partition("=")[2] for flag in member.command if flag.startswith(f"--{name}="))
 
     def logs(self):
-        return "\n".join(f"--- log of {member.name} ---\n{member.log()}" for member in self.members)
+        """Returns the end of each log. It leaves out the lines on slow requests, which would hide their cause."""
+        logs = {member.name: re.sub(r".* slow request .*\n", "", member.log(1 << 20)) for member in self.members}
+        return "\n".join(f"--- log of {name} ---\n{log[-6000:]}" for name, log in logs.items())
 
     def close(self):
         """Kills what runs and removes the data. Safe to call twice."""
