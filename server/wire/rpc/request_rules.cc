@@ -2,6 +2,8 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include "server/wire/rpc/field_text.h"
+
 namespace cairn::rpc {
 namespace {
 
@@ -9,10 +11,10 @@ enum Pseudo : uint8_t { kMethod = 1, kScheme = 2, kPath = 4, kAuthority = 8, kUn
 constexpr uint8_t kRequired = kMethod | kScheme | kPath;
 
 Pseudo PseudoOf(std::string_view name) {
-  if (name == ":method") return kMethod;
-  if (name == ":scheme") return kScheme;
-  if (name == ":path") return kPath;
-  if (name == ":authority") return kAuthority;
+  if (IsText(name, ":method")) return kMethod;
+  if (IsText(name, ":scheme")) return kScheme;
+  if (IsText(name, ":path")) return kPath;
+  if (IsText(name, ":authority")) return kAuthority;
   return kUnknown;
 }
 
@@ -20,13 +22,13 @@ Pseudo PseudoOf(std::string_view name) {
 bool IsOfConnection(std::string_view name) {
   switch (name.size()) {
     case 7:
-      return name == "upgrade";
+      return IsText(name, "upgrade");
     case 10:
-      return name == "connection" || name == "keep-alive";
+      return IsText(name, "connection") || IsText(name, "keep-alive");
     case 16:
-      return name == "proxy-connection";
+      return IsText(name, "proxy-connection");
     case 17:
-      return name == "transfer-encoding";
+      return IsText(name, "transfer-encoding");
     default:
       return false;
   }
@@ -47,7 +49,7 @@ bool RequestRules::OnField(std::string_view name, std::string_view value) {
     return field == kAuthority || !value.empty();
   }
   pseudo_allowed_ = false;
-  if (name == "te") return value == "trailers";
+  if (IsText(name, "te")) return IsText(value, "trailers");
   return !IsOfConnection(name);
 }
 

@@ -10,6 +10,7 @@
 #include "server/access/refusal.h"
 #include "server/wire/rpc/compression.h"
 #include "server/wire/rpc/connection.h"
+#include "server/wire/rpc/field_text.h"
 #include "server/wire/rpc/request_shape.h"
 #include "server/wire/rpc/status.h"
 
@@ -186,7 +187,7 @@ bool Stream::BeginHttp(bool end_stream) {
 bool Stream::OnHeader(std::string_view name, std::string_view value) {
   if (malformed_) return true;
   // A token is only compared, so its characters need no check.
-  const bool is_token = name == "token";
+  const bool is_token = IsText(name, "token");
   if (!rules_.OnField(name, is_token ? std::string_view() : value)) {
     malformed_ = true;
     ResetMalformed();
@@ -196,7 +197,7 @@ bool Stream::OnHeader(std::string_view name, std::string_view value) {
   header_bytes_ += name.size() + value.size() + kFieldOverheadBytes;
   // Only the rules above read these two fields. A flood of them still meets the limit.
   const size_t limit = connection_->core().options.max_header_list_bytes;
-  if ((name == ":scheme" || name == "te") && header_bytes_ <= limit) return true;
+  if ((IsText(name, ":scheme") || IsText(name, "te")) && header_bytes_ <= limit) return true;
   if (http_ == nullptr) OnGrpcHeader(name, value);
   if (http_ != nullptr) return http_->OnHeader(name, value, header_bytes_);
   return header_bytes_ <= limit * kHeaderFloodFactor;
@@ -209,20 +210,20 @@ void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
     ExpectHttp();  // HTTP has its own limit.
     return;
   }
-  if (name == ":authority") return connection_->early_fields().Add(name, value);
-  if (name == ":path") {
+  if (IsText(name, ":authority")) return connection_->early_fields().Add(name, value);
+  if (IsText(name, ":path")) {
     method_ = connection_->core().router.Find(value);
     if (method_ == nullptr && !ExpectHttp()) RefuseUnknownPath(value);
     return;
   }
-  if (name == ":method") {
-    if (value == "POST") return;
+  if (IsText(name, ":method")) {
+    if (IsText(value, "POST")) return;
     Refuse("405", GrpcCode::kInternal,
            "Received a HEADERS frame with :method " + Quoted(value) + " which should be POST");
     ExpectHttp();
     return;
   }
-  if (name == "content-type") {
+  if (IsText(name, "content-type")) {
     if (!IsGrpcContentType(value)) {
       Refuse("415", GrpcCode::kInvalidArgument, "invalid gRPC request content-type " + Quoted(value));
       if (ExpectHttp()) return;
@@ -231,26 +232,26 @@ void Stream::OnGrpcHeader(std::string_view name, std::string_view value) {
     return;
   }
   if (!has_content_type_) connection_->early_fields().Add(name, value);
-  if (name == "token") {
+  if (IsText(name, "token")) {
     token_ = value.substr(0, kMaxTokenBytes);  // The string keeps its capacity for the next call.
-  } else if (name == "grpc-timeout") {
+  } else if (IsText(name, "grpc-timeout")) {
     const std::optional<absl::Duration> timeout = ParseTimeout(value);
     if (timeout) {
       timeout_ = *timeout;
     } else {
       Refuse("400", GrpcCode::kInternal, "malformed grpc-timeout: " + Quoted(value));
     }
-  } else if (name == "grpc-encoding") {
-    if (value == "gzip") {
+  } else if (IsText(name, "grpc-encoding")) {
+    if (IsText(value, "gzip")) {
       encoding_ = Encoding::kGzip;
     } else if (value != "identity") {
       encoding_ = Encoding::kUnknown;
       encoding_name_ = Quoted(value);
     }
-  } else if (name == "grpc-accept-encoding") {
+  } else if (IsText(name, "grpc-accept-encoding")) {
     accepts_gzip_ = accepts_gzip_ || AcceptsGzip(value);
   } else if (!IsReservedKey(name) ||
-             (method_ != nullptr && method_->shows_user_agent && name == "user-agent")) {
+             (method_ != nullptr && method_->shows_user_agent && IsText(name, "user-agent"))) {
     const size_t bytes = MetadataBytes(name, value);
     if (bytes > limit - metadata_bytes_) {
       Refuse("200", GrpcCode::kResourceExhausted, HeadersTooLarge(limit));
