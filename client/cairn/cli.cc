@@ -35,6 +35,7 @@
 #include "client/endpoint.h"
 #include "client/offline/commands.h"
 #include "client/offline/etcdutl_options.h"
+#include "client/terminal/session.h"
 #include "common/version.h"
 
 namespace cairn::client {

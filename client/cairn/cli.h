@@ -4,7 +4,7 @@
 #ifndef CAIRN_CLIENT_CAIRN_CLI_H_
 #define CAIRN_CLIENT_CAIRN_CLI_H_
 
-#include "client/terminal/session.h"
+#include "client/terminal/streams.h"
 
 namespace cairn::client {
 

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "client/client.h"
 #include "client/terminal/json.h"
+#include "client/terminal/streams.h"
 
 namespace cairn::client {
 
@@ -28,18 +29,6 @@ enum ExitCode : int {
   kExitUsage = 2,   // the command line or its input is wrong
   kExitNo = 3,      // carried out, and the answer is no: key not there, comparison false, member unhealthy
   kExitOutcomeUnknown = 4,  // a write may or may not have happened
-};
-
-struct Streams {
-  std::istream& in;
-  std::ostream& out;
-  std::ostream& err;
-  // A person can be asked: `in` and `err` are a terminal.
-  bool interactive = false;
-  // A person looks on: `err` is a terminal.
-  bool err_is_terminal = false;
-  // `out` is a terminal that shows colours, and nobody has asked for none (NO_COLOR).
-  bool colours = false;
 };
 
 enum class Format { kTable, kJson };

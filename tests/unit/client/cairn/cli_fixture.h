@@ -8,6 +8,7 @@
 
 #include "client/cairn/cli.h"
 #include "client/terminal/json.h"
+#include "client/terminal/session.h"
 #include "gtest/gtest.h"
 #include "tests/unit/client/fake_member.h"
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "client/terminal/session.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/unit/client/cairn/cli_fixture.h"
