@@ -10,7 +10,7 @@
 namespace cairn::server {
 namespace {
 
-constexpr absl::Duration kLogInterval = absl::Seconds(10);
+constexpr absl::Duration kJoinLogInterval = absl::Seconds(10);
 
 std::vector<Url> Sorted(std::vector<Url> urls) {
   std::sort(urls.begin(), urls.end());
@@ -109,7 +109,7 @@ void Joining::EndRound() {
   }
   const absl::Duration now = loop_.Now();
   const absl::Status reason = refusal_.ok() ? unreachable_ : refusal_;
-  if (!logged_at_.has_value() || now - *logged_at_ >= kLogInterval) {
+  if (!logged_at_.has_value() || now - *logged_at_ >= kJoinLogInterval) {
     logged_at_ = now;
     log_.Warn("cannot join the cluster yet, asking on", {{"reason", reason}});
   }

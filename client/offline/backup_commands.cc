@@ -42,7 +42,7 @@ std::string ScratchOf(const StatusArguments& arguments) {
 
 std::string SumOf(const storage::BackupInfo& info) { return absl::BytesToHexString(info.sha256); }
 
-Json ToJson(const internal::MemberRecord& member) {
+Json MemberRecordJson(const internal::MemberRecord& member) {
   return {{"id", FormatId(member.member_id())},
           {"name", member.name()},
           {"peer_urls", std::vector<std::string>(member.peer_urls().begin(), member.peer_urls().end())},
@@ -67,7 +67,7 @@ int Status(Session& session, const StatusArguments& arguments) {
   if (session.json()) {
     Json members = Json::array();
     for (const internal::MemberRecord& member : contents->members) {
-      if (!member.removed()) members.push_back(ToJson(member));
+      if (!member.removed()) members.push_back(MemberRecordJson(member));
     }
     session.PrintJson({{"file", arguments.file},
                        {"bytes", contents->info.bytes},

@@ -135,7 +135,7 @@ absl::StatusOr<std::vector<Survivor>> SurveyAll(const std::vector<std::string>& 
   return survivors;
 }
 
-int Compare(Session& session, const RecoverArguments& arguments) {
+int CompareSurveys(Session& session, const RecoverArguments& arguments) {
   const auto survivors = SurveyAll(arguments.directories);
   if (!survivors.ok()) return session.Fail(survivors.status());
   const absl::StatusOr<Advice> advice = Advise(*survivors);
@@ -173,7 +173,7 @@ int MakeCluster(Session& session, const RecoverArguments& arguments) {
 
 int Recover(Session& session, const RecoverArguments& arguments) {
   if (arguments.from.empty()) {
-    if (!arguments.directories.empty()) return Compare(session, arguments);
+    if (!arguments.directories.empty()) return CompareSurveys(session, arguments);
     return session.FailUsage(absl::InvalidArgumentError(
         "name the data directories that are left, or the one to go on from with --from"));
   }

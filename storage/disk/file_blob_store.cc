@@ -20,7 +20,7 @@
 namespace cairn::storage {
 namespace {
 
-constexpr std::string_view kMagic = "CAIRNBLB";
+constexpr std::string_view kBlobMagic = "CAIRNBLB";
 constexpr uint32_t kBlobFormat = 1;
 constexpr size_t kHeaderSize = 16;
 constexpr size_t kTrailerSize = 8;
@@ -92,9 +92,9 @@ absl::StatusOr<std::unique_ptr<BlobWriter>> FileBlobStore::Create(std::string_vi
   StagedFile file(absl::StrCat(directory_, "/", std::string(name)));
   if (!file.Create(file.path() + std::string(kTemporarySuffix), O_WRONLY | O_TRUNC)) return ErrnoStatus(file);
   auto writer = std::make_unique<FileBlobWriter>(std::move(file));
-  std::string header(kMagic);
+  std::string header(kBlobMagic);
   header.resize(kHeaderSize);
-  StoreLittle32(header.data() + kMagic.size(), kBlobFormat);
+  StoreLittle32(header.data() + kBlobMagic.size(), kBlobFormat);
   if (absl::Status status = writer->Append(header); !status.ok()) return status;
   return writer;
 }
@@ -104,11 +104,11 @@ absl::StatusOr<std::string> FileBlobStore::Read(std::string_view name) const {
   const std::string path = absl::StrCat(directory_, "/", std::string(name));
   absl::StatusOr<std::string> bytes = ReadFile(path);
   if (!bytes.ok()) return bytes.status();
-  if (bytes->size() < kHeaderSize + kTrailerSize || !bytes->starts_with(kMagic)) {
+  if (bytes->size() < kHeaderSize + kTrailerSize || !bytes->starts_with(kBlobMagic)) {
     return absl::DataLossError(
         absl::StrCat(path, " is no blob of cairn: it is too short or begins with other bytes"));
   }
-  const uint32_t format = LoadLittle32(bytes->data() + kMagic.size());
+  const uint32_t format = LoadLittle32(bytes->data() + kBlobMagic.size());
   if (format > kBlobFormat) return NewerFormatError(path, format, kBlobFormat);
   const size_t hashed = bytes->size() - kTrailerSize;
   if (LoadLittle64(bytes->data() + hashed) != XXH3_64bits(bytes->data(), hashed)) {

@@ -25,7 +25,7 @@
 namespace cairn::storage {
 namespace {
 
-constexpr uint32_t kStateFormat = 1;
+constexpr uint32_t kStateDatabaseFormat = 1;
 constexpr uint64_t kTableBytes = 32 << 20;
 constexpr uint64_t kSmallTableBytes = kTableBytes / 8;  // on average
 // Flushed tables stay on level 0 while a compaction is under way, and from 20 there on RocksDB refuses
@@ -351,7 +351,7 @@ absl::Status RocksDbStateEngine::Prepare(const RocksDbStateEngineOptions& option
   if (options.create && db_->GetLatestSequenceNumber() == 0) {
     rocksdb::WriteOptions write;
     write.disableWAL = true;
-    if (absl::Status status = StampFormat(db_.get(), write, kStateFormat); !status.ok())
+    if (absl::Status status = StampFormat(db_.get(), write, kStateDatabaseFormat); !status.ok())
       return status;
     std::vector<rocksdb::ColumnFamilyHandle*> all(families_.begin(), families_.end());
     all.push_back(default_family_);
@@ -363,7 +363,7 @@ absl::Status RocksDbStateEngine::Prepare(const RocksDbStateEngineOptions& option
   if (events->Valid()) newest_event_ = events->key().ToString();
   if (absl::Status status = FromRocksDb(events->status(), "looking for the newest event"); !status.ok())
     return status;
-  return CheckFormat(db_.get(), options.path, kStateFormat);
+  return CheckFormat(db_.get(), options.path, kStateDatabaseFormat);
 }
 
 std::unique_ptr<StateBatch> RocksDbStateEngine::NewBatch() {

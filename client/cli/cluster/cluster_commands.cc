@@ -94,7 +94,7 @@ std::vector<Answer> AskEach(Session& session, const Endpoints& endpoints, Sessio
 
 absl::StatusOr<StatusResponse> AskStatus(Client& client) { return client.Status(); }
 
-int Status(Session& session, bool whole_cluster) {
+int ClusterStatus(Session& session, bool whole_cluster) {
   const auto endpoints = EndpointsToAsk(session, whole_cluster);
   if (!endpoints.ok()) return session.Fail(endpoints.status());
   const auto answers = AskEach(session, *endpoints, Session::Absent::kTell, AskStatus);
@@ -232,7 +232,8 @@ void AddClusterCommands(CLI::App& app, Action* action) {
       "  cairn status --cluster      every member, found through the ones given");
   auto status_of_all = std::make_shared<bool>(false);
   status->add_flag("--cluster", *status_of_all, "Ask every member of the cluster");
-  status->callback([=] { *action = [=](Session& session) { return Status(session, *status_of_all); }; });
+  status->callback(
+      [=] { *action = [=](Session& session) { return ClusterStatus(session, *status_of_all); }; });
 
   CLI::App* health = app.add_subcommand("health", "Check that members answer through a quorum");
   health->footer(

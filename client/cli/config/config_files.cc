@@ -30,7 +30,7 @@ namespace {
 
 constexpr size_t kFileBytes = 32 << 20;  // more than any release can hold
 
-absl::StatusOr<FileFormat> FormatOf(const std::string& named, const std::string& path) {
+absl::StatusOr<FileFormat> ChosenFormat(const std::string& named, const std::string& path) {
   const std::optional<FileFormat> format = named.empty() ? FileFormatOf(path) : ParseFileFormat(named);
   if (format.has_value()) return *format;
   return absl::InvalidArgumentError(absl::StrCat("how ", path == "-" ? "standard input" : path,
@@ -74,7 +74,7 @@ int Import(Session& session, const ImportArguments& arguments) {
     return session.FailUsage(
         absl::InvalidArgumentError("--search-paths needs a folder: leave it out for a file"));
   const PublicationArguments& publication = arguments.edit.publication;
-  const absl::StatusOr<FileFormat> format = FormatOf(arguments.format, arguments.file);
+  const absl::StatusOr<FileFormat> format = ChosenFormat(arguments.format, arguments.file);
   if (!format.ok()) return session.FailUsage(format.status());
   const absl::StatusOr<std::string> text = ReadInput(session, arguments.file, kFileBytes);
   if (!text.ok()) return session.FailUsage(text.status());
@@ -184,7 +184,7 @@ int PrintExported(Session& session, const ExportArguments& arguments, uint64_t r
 int Export(Session& session, const ExportArguments& arguments) {
   const bool to_file = !arguments.file.empty() && arguments.file != "-";
   const std::string named = arguments.format.empty() && !to_file ? "yaml" : arguments.format;
-  const absl::StatusOr<FileFormat> format = FormatOf(named, arguments.file);
+  const absl::StatusOr<FileFormat> format = ChosenFormat(named, arguments.file);
   if (!format.ok()) return session.FailUsage(format.status());
   std::error_code error;
   if (to_file && std::filesystem::is_directory(arguments.file, error)) {

@@ -260,11 +260,11 @@ int PrintRolloutAnswer(Session& session, const absl::StatusOr<v1::GetRolloutResp
   return kExitOk;
 }
 
-struct StatusArguments {
+struct RolloutStatusArguments {
   std::string name_space;
 };
 
-int RolloutStatus(Session& session, const StatusArguments& arguments) {
+int RolloutStatus(Session& session, const RolloutStatusArguments& arguments) {
   v1::GetRolloutRequest request;
   request.set_namespace_(arguments.name_space);
   const auto response = ConfigClient(session.client()).GetRollout(request);
@@ -304,7 +304,7 @@ int Abort(Session& session, const MoveArguments& arguments) {
 }
 
 void AddMoves(CLI::App& rollout, Action* action) {
-  auto shown = std::make_shared<StatusArguments>();
+  auto shown = std::make_shared<RolloutStatusArguments>();
   CLI::App* status =
       rollout.add_subcommand("status", "Show the rollout that is under way, or else the last one");
   status->footer(

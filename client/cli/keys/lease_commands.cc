@@ -117,8 +117,8 @@ int ListLeases(Session& session) {
   return kExitOk;
 }
 
-CLI::App* AddWithId(CLI::App& lease, const std::string& name, const std::string& what,
-                    const SharedLeaseArguments& arguments) {
+CLI::App* AddLeaseCommand(CLI::App& lease, const std::string& name, const std::string& what,
+                          const SharedLeaseArguments& arguments) {
   CLI::App* command = lease.add_subcommand(name, what);
   command->add_option("lease", arguments->id, "The lease, as grant and list show it")
       ->required()
@@ -141,14 +141,14 @@ void AddGrant(CLI::App& lease, Action* action) {
 
 void AddRevoke(CLI::App& lease, Action* action) {
   auto arguments = std::make_shared<LeaseArguments>();
-  CLI::App* command = AddWithId(lease, "revoke", "End a lease and delete its keys", arguments);
+  CLI::App* command = AddLeaseCommand(lease, "revoke", "End a lease and delete its keys", arguments);
   command->footer("Example:\n  cairn lease revoke 32695410dcc0ca06");
   Runs(command, action, arguments, Revoke);
 }
 
 void AddKeepAlive(CLI::App& lease, Action* action) {
   auto arguments = std::make_shared<LeaseArguments>();
-  CLI::App* command = AddWithId(lease, "keep-alive", "Renew a lease, again and again", arguments);
+  CLI::App* command = AddLeaseCommand(lease, "keep-alive", "Renew a lease, again and again", arguments);
   command->footer(
       "Goes on until it is interrupted, at whichever member answers.\n\n"
       "Examples:\n"
@@ -160,7 +160,7 @@ void AddKeepAlive(CLI::App& lease, Action* action) {
 
 void AddTimeToLive(CLI::App& lease, Action* action) {
   auto arguments = std::make_shared<LeaseArguments>();
-  CLI::App* command = AddWithId(lease, "timetolive", "Show how long a lease still lives", arguments);
+  CLI::App* command = AddLeaseCommand(lease, "timetolive", "Show how long a lease still lives", arguments);
   command->footer(
       "Ends with 3 when there is no such lease.\n\n"
       "Example:\n  cairn lease timetolive --keys 32695410dcc0ca06");

@@ -17,7 +17,7 @@
 namespace cairn::client {
 namespace {
 
-using CertificateUse = CertificateRequest::Use;
+using RequestedUse = CertificateRequest::Use;
 
 constexpr size_t kMaxCommonNameBytes = 64;  // RFC 5280
 
@@ -105,7 +105,7 @@ absl::StatusOr<std::vector<std::string>> CertificateFolder::Init() const {
   // Revocation lists name their authority, so an authority and its successor need different names.
   const std::string mark(Secret::RandomLettersAndDigits(8).Reveal());
   for (const char* authority : {kClientAuthority, kPeerAuthority}) {
-    const CertificateRequest request{CertificateUse::kAuthority,
+    const CertificateRequest request{RequestedUse::kAuthority,
                                      absl::StrCat("cairn ", authority, " ", mark),
                                      {},
                                      kAuthorityDays * absl::Hours(24)};
@@ -126,17 +126,17 @@ absl::StatusOr<std::vector<std::string>> CertificateFolder::Issue(const Order& o
   };
   std::vector<Part> parts = {{kClientAuthority,
                               PairOf(order.name),
-                              {CertificateUse::kClient, order.name, order.hosts, order.validity}}};
+                              {RequestedUse::kClient, order.name, order.hosts, order.validity}}};
   if (!order.hosts.empty()) {
     // A member's certificate must not log in as a user, so it is valid only for a server.
     CertificateRequest& server = parts.front().request;
-    server.use = CertificateUse::kServer;
+    server.use = RequestedUse::kServer;
     for (const char* host : {"localhost", "127.0.0.1"}) {
       if (std::ranges::count(server.hosts, host) == 0) server.hosts.emplace_back(host);
     }
     parts.push_back({kPeerAuthority,
                      PairOf(order.name + kPeerSuffix),
-                     {CertificateUse::kServerAndClient, order.name, order.hosts, order.validity}});
+                     {RequestedUse::kServerAndClient, order.name, order.hosts, order.validity}});
   }
 
   const FolderLock lock(path_);

@@ -20,7 +20,7 @@
 namespace cairn::client {
 namespace {
 
-struct ImportArguments {
+struct ConsulImportArguments {
   std::vector<std::string> files;
   bool dry_run = false;
   bool accept_wider = false;
@@ -114,7 +114,7 @@ absl::Status PlanUser(AuthClient& auth, const std::string& name, const ConsulAcl
   return absl::OkStatus();
 }
 
-int RunConsulImport(Session& session, const ImportArguments& arguments) {
+int RunConsulImport(Session& session, const ConsulImportArguments& arguments) {
   const absl::StatusOr<ConsulAcls> acls = ReadConsulAcls(arguments.files);
   if (!acls.ok()) return session.FailUsage(acls.status());
   for (const std::string& sentence : acls->left_out) session.Note(sentence);
@@ -168,7 +168,7 @@ int RunConsulImport(Session& session, const ImportArguments& arguments) {
 }  // namespace
 
 void AddConsulImportCommand(CLI::App& auth, Action* action) {
-  const auto arguments = std::make_shared<ImportArguments>();
+  const auto arguments = std::make_shared<ConsulImportArguments>();
   CLI::App* command = auth.add_subcommand("import-consul", "Make users and roles from Consul's ACLs");
   command->footer(
       "The files hold Consul's answers to GET /v1/acl/tokens, /v1/acl/token/ID, /v1/acl/roles,\n"

@@ -146,7 +146,7 @@ ConsulJson TagsJson(const Instance& instance) {
   return tags;
 }
 
-uint32_t PortOf(const Instance& instance) {
+uint32_t ConsulPortOf(const Instance& instance) {
   return instance.ports().empty() ? 0 : instance.ports(0).number();
 }
 
@@ -361,7 +361,7 @@ ConsulJson AgentServiceJson(const Instance& instance, const std::string& datacen
                         {"Service", instance.service()},
                         {"Tags", TagsJson(instance)},
                         {"Meta", MetaJson(instance)},
-                        {"Port", PortOf(instance)},
+                        {"Port", ConsulPortOf(instance)},
                         {"Address", instance.address()},
                         {"Weights", WeightsJson(instance)},
                         {"EnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
@@ -385,7 +385,7 @@ ConsulJson CatalogServiceJson(const Instance& instance, const ConsulJson& node) 
                       {"ServiceAddress", instance.address()},
                       {"ServiceWeights", WeightsJson(instance)},
                       {"ServiceMeta", MetaJson(instance)},
-                      {"ServicePort", PortOf(instance)},
+                      {"ServicePort", ConsulPortOf(instance)},
                       {"ServiceEnableTagOverride", !MetaOf(instance, kTagOverride).empty()},
                       {"CreateIndex", instance.create_revision()},
                       {"ModifyIndex", instance.mod_revision()}};

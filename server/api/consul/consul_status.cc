@@ -16,7 +16,7 @@ namespace {
 constexpr char kConsulVersion[] = "1.8.0";
 
 // "10.0.0.1:2380" of the first peer URL.
-std::string AddressOf(const MemberInfo& member) {
+std::string MemberAddressOf(const MemberInfo& member) {
   if (member.peer_urls.empty()) return {};
   const absl::StatusOr<Url> url = ParseUrl(member.peer_urls.front());
   return url.ok() ? url->HostPort() : std::string();
@@ -55,7 +55,7 @@ ConsulDoor::Json ConsulDoor::SelfJson(const ConsulCaller& caller) const {
   std::string leader_address;
   for (const MemberInfo& member : members) {
     if (member.id == options_.self) own = MemberJson(member);
-    if (member.id == leader) leader_address = AddressOf(member);
+    if (member.id == leader) leader_address = MemberAddressOf(member);
   }
   Json dns_addresses = Json::array();
   for (const Url& url : options_.dns_urls) dns_addresses.push_back("udp://" + url.HostPort());
@@ -94,13 +94,13 @@ void ConsulDoor::AddStatus(HttpRouter& router) {
   router.Add("GET", "/v1/status/leader", Rule::kOpen, [self](const HttpRequest&, HttpReply reply) {
     std::string leader;
     for (const MemberInfo& member : self->options_.members()) {
-      if (member.id == self->options_.leader()) leader = AddressOf(member);
+      if (member.id == self->options_.leader()) leader = MemberAddressOf(member);
     }
     reply(ConsulAnswer(leader));
   });
   router.Add("GET", "/v1/status/peers", Rule::kOpen, [self](const HttpRequest&, HttpReply reply) {
     Json peers = Json::array();
-    for (const MemberInfo& member : self->options_.members()) peers.push_back(AddressOf(member));
+    for (const MemberInfo& member : self->options_.members()) peers.push_back(MemberAddressOf(member));
     reply(ConsulAnswer(peers));
   });
   router.Add("GET", "/v1/agent/members", Rule::kLogin, [self](const HttpRequest&, HttpReply reply) {

@@ -34,7 +34,7 @@ constexpr Setting kEurekaSettings[] = {kEurekaPort, kEurekaDeltaRetention};
 constexpr Dialect kEurekaDialect{.name = "eureka"};
 
 // It holds all the metadata that the registry allows.
-constexpr size_t kMaxRegistrationBytes = 128 << 10;
+constexpr size_t kMaxInstanceBytes = 128 << 10;
 
 class EurekaApi final : public Api {
  public:
@@ -59,7 +59,7 @@ class EurekaApi final : public Api {
     read("/svips/*", Rule::kServiceList, &Reads::GetSecureVip);
     const std::string apps = base + "/apps/*";
     router.Add("POST", apps, Rule::kServiceWrite, std::bind_front(&Writes::Post, &writes_),
-               kMaxRegistrationBytes);
+               kMaxInstanceBytes);
     router.Add("PUT", apps, Rule::kServiceWrite, std::bind_front(&Writes::Put, &writes_));
     router.Add("DELETE", apps, Rule::kServiceWrite, std::bind_front(&Writes::Delete, &writes_));
   }

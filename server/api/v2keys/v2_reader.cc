@@ -18,7 +18,7 @@ namespace {
 // What one answer may show.
 constexpr size_t kMaxNodes = 10'000;
 constexpr size_t kMaxBytes = 8 << 20;
-constexpr int64_t kKeysARead = 64;
+constexpr int64_t kNodesARead = 64;
 
 etcdserverpb::RangeResponse ParseRange(const storage::Result& result) {
   etcdserverpb::RangeResponse response;
@@ -99,7 +99,7 @@ class NodeRead : public std::enable_shared_from_this<NodeRead> {
     if (RefuseTooLarge()) return;
     etcdserverpb::RangeRequest request = LocalRange(next_, answer_.revision);
     request.set_range_end(end_);
-    request.set_limit(kKeysARead);
+    request.set_limit(kNodesARead);
     kernel_.Range(caller_, std::move(request),
                   [self = shared_from_this()](const storage::Result& result) { self->OnKeys(result); });
   }

@@ -7,7 +7,7 @@ namespace {
 
 // The longest time from one entry to the next, unless the leader's own sync takes longer. A distant quorum
 // therefore costs no throughput.
-constexpr absl::Duration kLongestInterval = absl::Microseconds(1500);
+constexpr absl::Duration kLongestEntryInterval = absl::Microseconds(1500);
 // So many commands make an entry cheap enough.
 constexpr size_t kEnoughCommands = 8;
 
@@ -16,11 +16,11 @@ constexpr size_t kEnoughCommands = 8;
 bool EntryPacer::Waits(size_t queued) {
   if (raft_.commit() < appended_) {
     overlapped_ = true;
-    return log_writer_.persisted() < appended_ || timer_.WaitsUntil(appended_at_ + kLongestInterval);
+    return log_writer_.persisted() < appended_ || timer_.WaitsUntil(appended_at_ + kLongestEntryInterval);
   }
   if (!overlapped_ || queued >= kEnoughCommands) return false;
   if (!round_) round_ = loop_.Now() - appended_at_;
-  return timer_.WaitsUntil(appended_at_ + std::min(2 * *round_, kLongestInterval));
+  return timer_.WaitsUntil(appended_at_ + std::min(2 * *round_, kLongestEntryInterval));
 }
 
 void EntryPacer::OnAppended() {

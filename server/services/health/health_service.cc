@@ -18,7 +18,7 @@ constexpr absl::Duration kFirstRunWithin = absl::Seconds(1);
 // Of the interval, to both sides.
 constexpr double kJitter = 0.1;
 
-std::string KeyOf(const ServiceName& service, const std::string& id) {
+std::string WatchedKey(const ServiceName& service, const std::string& id) {
   return storage::InstanceKeyOf({service.name_space, service.service, id});
 }
 
@@ -162,10 +162,10 @@ void HealthService::Reconcile(const ServiceName& service, const std::string& id,
   // Its owner reports the others.
   if (instance == nullptr ||
       static_cast<size_t>(instance->shown.checks_size()) == instance->ttl_checks.size()) {
-    if (!watched_.empty()) watched_.erase(KeyOf(service, id));
+    if (!watched_.empty()) watched_.erase(WatchedKey(service, id));
     return;
   }
-  const std::string key = KeyOf(service, id);
+  const std::string key = WatchedKey(service, id);
   if (stopped_ || out_of_service_ || OwnerOf(plan_, key) != kernel_.self()) {
     watched_.erase(key);
     return;
@@ -180,7 +180,7 @@ void HealthService::Reconcile(const ServiceName& service, const std::string& id,
 }
 
 void HealthService::StartChecks(const cairn::v1::Instance& instance, Watched* watched) {
-  const std::string key = KeyOf({watched->name_space, watched->service}, watched->id);
+  const std::string key = WatchedKey({watched->name_space, watched->service}, watched->id);
   auto former = std::exchange(watched->checks, {});
   for (const cairn::v1::Check& check : instance.checks()) {
     if (check.has_ttl()) continue;
@@ -271,7 +271,7 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
 
 HealthService::Recorded HealthService::RecordedResult(const Watched& watched, const std::string& check,
                                                       bool needs_port) {
-  const std::string key = KeyOf({watched.name_space, watched.service}, watched.id);
+  const std::string key = WatchedKey({watched.name_space, watched.service}, watched.id);
   const auto window = kernel_.store().FindSystem(storage::FlapKeyOf(key, check));
   internal::FlapRecord flaps;
   if (window.ok() && window->has_value() && flaps.ParseFromString(*(*window)->bytes) &&

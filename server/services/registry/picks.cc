@@ -12,7 +12,6 @@
 namespace cairn::server {
 namespace {
 
-using balance::Candidate;
 using balance::Policy;
 using cairn::v1::PickRequest;
 
@@ -40,8 +39,8 @@ Policy PolicyOf(cairn::v1::PickPolicy policy) {
   }
 }
 
-std::string QuestionOf(const CatalogService& service, const PickRequest& request,
-                       const InstanceSelector& selector) {
+std::string PickQuestionOf(const CatalogService& service, const PickRequest& request,
+                           const InstanceSelector& selector) {
   std::string question = service.name.name_space;
   question.push_back('\0');  // names have none
   question += service.name.service;
@@ -80,11 +79,11 @@ size_t BytesOf(Policy policy, size_t instances, uint32_t ring_points, bool zone_
 void InstancePicks::Update(const CatalogService& service, const PickRequest& request, Kept* kept) {
   const InstanceSelector selector = SelectorOf(request);
   kept->instances.clear();
-  std::vector<Candidate> candidates;
+  std::vector<balance::Candidate> candidates;
   for (const auto& [id, instance] : service.instances) {
     const cairn::v1::Instance& shown = instance->shown;
     if (!selector.Matches(shown)) continue;
-    Candidate candidate{.id = id};
+    balance::Candidate candidate{.id = id};
     // Zone first keeps tables for each zone there is; of all of them only the caller's is needed.
     if (!request.from_zone().empty() && shown.zone() == request.from_zone()) candidate.zone = shown.zone();
     if (shown.has_weight()) candidate.weight = shown.weight();
@@ -111,7 +110,7 @@ void InstancePicks::Update(const CatalogService& service, const PickRequest& req
 }
 
 InstancePicks::Kept& InstancePicks::KeptFor(const CatalogService& service, const PickRequest& request) {
-  std::string question = QuestionOf(service, request, SelectorOf(request));
+  std::string question = PickQuestionOf(service, request, SelectorOf(request));
   if (const auto found = by_question_.find(question); found != by_question_.end()) {
     kept_.splice(kept_.begin(), kept_, found->second);
   } else {

@@ -7,7 +7,7 @@ namespace cairn::storage {
 
 namespace {
 
-constexpr char kSeparator = '\0';
+constexpr char kConfigSeparator = '\0';
 constexpr size_t kNumberBytes = sizeof(uint64_t);
 
 std::string Begin(std::string_view kind, std::string_view name_space) {
@@ -18,7 +18,7 @@ std::string Begin(std::string_view kind, std::string_view name_space) {
 
 std::string BeginInside(std::string_view kind, std::string_view name_space) {
   std::string key = Begin(kind, name_space);
-  key.push_back(kSeparator);
+  key.push_back(kConfigSeparator);
   return key;
 }
 
@@ -64,7 +64,7 @@ std::string ConfigPartKey(std::string_view name_space, uint64_t part) {
 
 std::string ConfigDraftItemKey(std::string_view name_space, std::string_view draft, std::string_view key) {
   std::string whole = BeginInside("cse", name_space);
-  whole.append(draft).push_back(kSeparator);
+  whole.append(draft).push_back(kConfigSeparator);
   return whole.append(key);
 }
 
@@ -84,7 +84,7 @@ bool ParseConfigKey(std::string_view key, ConfigKey* parsed) {
   if (!key.starts_with(kConfigInMemory) || key.size() <= kConfigInMemory.size()) return false;
   parsed->kind = static_cast<ConfigKind>(key[kConfigInMemory.size()]);
   const std::string_view rest = key.substr(kConfigInMemory.size() + 1);
-  parsed->name_space = rest.substr(0, rest.find(kSeparator));
+  parsed->name_space = rest.substr(0, rest.find(kConfigSeparator));
   if (parsed->kind == ConfigKind::kHead || parsed->kind == ConfigKind::kLeftover) {
     return parsed->name_space.size() == rest.size();
   }

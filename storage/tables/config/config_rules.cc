@@ -25,7 +25,9 @@ using cairn::internal::ConfigDraftRecord;
 using cairn::internal::ConfigHead;
 using cairn::internal::ConfigResult;
 
-bool IsName(std::string_view name) { return !name.empty() && name.find('\0') == std::string_view::npos; }
+bool IsConfigName(std::string_view name) {
+  return !name.empty() && name.find('\0') == std::string_view::npos;
+}
 
 // A draft while a command edits it. Nothing is written before Write.
 class DraftEditor {
@@ -59,14 +61,14 @@ class DraftEditor {
       Set({}, std::move(schema));
     }
     for (const std::string& key : edit.remove()) {
-      if (!IsName(key)) return ClientError::kConfigInvalid;
+      if (!IsConfigName(key)) return ClientError::kConfigInvalid;
       ConfigDraftItem removed;
       removed.mutable_item()->set_key(key);
       removed.set_removed(true);
       Set(key, std::move(removed));
     }
     for (const ConfigItem& item : edit.set()) {
-      if (!IsName(item.key())) return ClientError::kConfigInvalid;
+      if (!IsConfigName(item.key())) return ClientError::kConfigInvalid;
       ConfigDraftItem set;
       *set.mutable_item() = item;
       Set(item.key(), std::move(set));
@@ -157,13 +159,13 @@ ClientError SetRetention(const cairn::v1::ConfigRetention& retention, int64_t no
 
 ClientError ApplyConfigCommand(const ConfigCommand& command, TableTxn* txn, ConfigResult* result) {
   // The doors say what is wrong with a name. Here it is only kept from being mistaken for another.
-  if (!IsName(command.namespace_())) return ClientError::kConfigInvalid;
+  if (!IsConfigName(command.namespace_())) return ClientError::kConfigInvalid;
   ConfigTables tables(command.namespace_(), txn);
   ConfigResult nobody;
   ConfigResult* out = result == nullptr ? &nobody : result;
   switch (command.change_case()) {
     case ConfigCommand::kEditDraft:
-      if (!IsName(command.edit_draft().draft())) return ClientError::kConfigInvalid;
+      if (!IsConfigName(command.edit_draft().draft())) return ClientError::kConfigInvalid;
       return DraftEditor(command.edit_draft(), command.now_ms(), &tables).Run(out);
     case ConfigCommand::kDiscardDraft:
       return DiscardDraft(command.discard_draft().draft(), &tables, out);

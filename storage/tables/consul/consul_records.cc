@@ -18,7 +18,7 @@ constexpr char kInstances = 'i';
 constexpr char kHeld = 'h';
 constexpr char kCreators = 'c';
 constexpr char kDelays = 'd';
-constexpr char kSeparator = '\0';  // neither names of nodes nor ids of sessions hold one
+constexpr char kConsulSeparator = '\0';  // neither names of nodes nor ids of sessions hold one
 
 std::string KeyIn(char table, std::string_view rest) {
   std::string key;
@@ -30,7 +30,7 @@ std::string KeyIn(char table, std::string_view rest) {
 
 std::string KeyIn(char table, std::string_view first, std::string_view second) {
   std::string key = KeyIn(table, first);
-  key.push_back(kSeparator);
+  key.push_back(kConsulSeparator);
   return key.append(second);
 }
 

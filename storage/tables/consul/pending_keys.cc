@@ -12,7 +12,7 @@ namespace {
 
 using cairn::internal::ConsulKeyMark;
 
-ConsulKeyMark ParseMark(const TableValue& value) {
+ConsulKeyMark ParsePendingMark(const TableValue& value) {
   ConsulKeyMark mark;
   CAIRN_CHECK(mark.ParseFromString(*value.bytes)) << "a stored mark of a key does not parse";
   return mark;
@@ -32,7 +32,7 @@ KeyEntry PendingKeys::EntryOf(std::string_view key, const TableValue& value) {
   entry.modify_index = value.mod_revision.value();
   entry.lease = value.lease;
   if (const std::optional<TableValue> stored = txn_->Get(Space::kSystem, ConsulMarkKey(key))) {
-    const ConsulKeyMark mark = ParseMark(*stored);
+    const ConsulKeyMark mark = ParsePendingMark(*stored);
     entry.flags = mark.flags();
     entry.lock_index = mark.lock_index();
     entry.session = mark.session();
@@ -139,7 +139,7 @@ void ForgetKeyMark(std::string_view key, TableTxn* txn) {
   const std::string mark_key = ConsulMarkKey(key);
   const std::optional<TableValue> stored = txn->Get(Space::kSystem, mark_key);
   if (!stored.has_value()) return;
-  const ConsulKeyMark mark = ParseMark(*stored);
+  const ConsulKeyMark mark = ParsePendingMark(*stored);
   if (!mark.session().empty()) txn->Delete(Space::kSystem, ConsulHeldKey(mark.session(), key));
   txn->Delete(Space::kSystem, mark_key);
 }

@@ -26,13 +26,13 @@ using cairn::v1::InstanceState;
 constexpr uint64_t kSecondNs = 1'000'000'000;
 constexpr uint64_t kMaxLockDelayNs = 60 * kSecondNs;
 
-ConsulSession Parse(const TableValue& value) {
+ConsulSession ParseSession(const TableValue& value) {
   ConsulSession session;
   CAIRN_CHECK(session.ParseFromString(*value.bytes)) << "a stored session does not parse";
   return session;
 }
 
-std::string KeyOf(const ConsulSessionInstance& instance) {
+std::string KeyOfInstance(const ConsulSessionInstance& instance) {
   return InstanceKeyOf({instance.namespace_(), instance.service(), instance.id()});
 }
 
@@ -115,7 +115,7 @@ void LetGoOfKeys(std::string_view id, const ConsulSession& session, TableTxn* tx
 void Remove(std::string_view id, const ConsulSession& session, TableTxn* txn) {
   LetGoOfKeys(id, session, txn);
   for (const ConsulSessionInstance& instance : session.instances()) {
-    txn->Delete(Space::kSystem, ConsulInstanceKey(KeyOf(instance), id));
+    txn->Delete(Space::kSystem, ConsulInstanceKey(KeyOfInstance(instance), id));
   }
   for (const std::string& creator : Below(ConsulCreatorKey(id, ""), txn))
     txn->Delete(Space::kSystem, ConsulCreatorKey(id, creator));
@@ -135,7 +135,7 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
     return result;
   }
   for (const ConsulSessionInstance& instance : session.instances()) {
-    const std::optional<InstanceRecord> record = FindInstance(KeyOf(instance), txn);
+    const std::optional<InstanceRecord> record = FindInstance(KeyOfInstance(instance), txn);
     const Support support = record.has_value() ? SupportOf(*record, instance) : Support::kMissing;
     if (support == Support::kMissing) {
       result.add_errors()->set_what(absl::StrCat("Missing check '", instance.check(), "' registration"));
@@ -151,7 +151,7 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
   if (txn->level() >= Level::kOwners && !creator.empty())
     txn->Put(Space::kSystem, ConsulCreatorKey(request.id(), creator), "", 0);
   for (const ConsulSessionInstance& instance : session.instances()) {
-    txn->Put(Space::kSystem, ConsulInstanceKey(KeyOf(instance), request.id()), "", 0);
+    txn->Put(Space::kSystem, ConsulInstanceKey(KeyOfInstance(instance), request.id()), "", 0);
   }
   return result;
 }
@@ -159,7 +159,7 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
 void EndConsulSession(std::string_view id, TableTxn* txn) {
   const std::optional<TableValue> value = txn->Get(Space::kSystem, ConsulSessionKey(id));
   if (!value.has_value()) return;
-  const ConsulSession session = Parse(*value);
+  const ConsulSession session = ParseSession(*value);
   Remove(id, session, txn);
   if (session.lease() != 0) txn->EndLease(session.lease());
 }
@@ -171,11 +171,11 @@ void OnInstanceChanged(std::string_view instance_key, TableTxn* txn) {
   for (const std::string& id : sessions) {
     const std::optional<TableValue> value = txn->Get(Space::kSystem, ConsulSessionKey(id));
     CAIRN_CHECK(value.has_value()) << "an instance names a session that is not there";
-    const ConsulSession session = Parse(*value);
+    const ConsulSession session = ParseSession(*value);
     const auto& instances = session.instances();
     const bool ends =
         std::any_of(instances.begin(), instances.end(), [&](const ConsulSessionInstance& instance) {
-          return KeyOf(instance) == instance_key &&
+          return KeyOfInstance(instance) == instance_key &&
                  (!record.has_value() || SupportOf(*record, instance) != Support::kStands);
         });
     if (ends) EndConsulSession(id, txn);
@@ -191,7 +191,7 @@ void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn) {
     CAIRN_CHECK(IsConsulSessionKey(key)) << "a record of an unknown table was attached to a lease";
     const std::optional<TableValue> value = txn->Get(Space::kSystem, key);
     CAIRN_CHECK(value.has_value()) << "a lease holds a session that is not there";
-    Remove(ConsulIdOf(key), Parse(*value), txn);
+    Remove(ConsulIdOf(key), ParseSession(*value), txn);
   }
 }
 

@@ -58,7 +58,7 @@ std::optional<TableValue> FirstBelow(const std::string& path, TableTxn* txn) {
   return first;
 }
 
-Found Find(const std::string& path, TableTxn* txn) {
+Found FindV2Node(const std::string& path, TableTxn* txn) {
   Found found;
   found.file = txn->Get(Space::kEtcd, path);
   if (found.file) {
@@ -196,7 +196,7 @@ void Write(const V2Command& command, TableTxn* txn, V2Result* result) {
     path = absl::StrCat(BelowV2Path(path), absl::StrFormat("%020d", txn->revision().value()));
   }
   if (path == "/") return Refuse(kV2RootReadOnly, "/", result);
-  const Found found = Find(path, txn);
+  const Found found = FindV2Node(path, txn);
   if (!MayWrite(command, path, found, txn, result)) return;
 
   V2Mark mark;
@@ -237,7 +237,7 @@ void Write(const V2Command& command, TableTxn* txn, V2Result* result) {
 void Delete(const V2Command& command, TableTxn* txn, V2Result* result) {
   const std::string& path = command.path();
   if (path == "/") return Refuse(kV2RootReadOnly, "/", result);
-  const Found found = Find(path, txn);
+  const Found found = FindV2Node(path, txn);
   if (!found.exists()) return Refuse(kV2KeyNotFound, path, result);
   if (Compares(command) && !Compare(command, found, result)) return;
   if (found.is_dir()) {
