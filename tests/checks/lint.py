@@ -4,6 +4,7 @@
 usage: lint.py clang-tidy|ruff|shellcheck|mypy BUILD_DIRECTORY
 
 With CAIRN_LINT=changed, it lints only the files that differ from the last commit, and those that may use them.
+With CAIRN_LINT=unreleased, it lints only the files that differ from the newest release, if git has that commit.
 clang-tidy needs a configured build in which the target cairn_proto_headers is up to date.
 """
 
@@ -58,11 +59,19 @@ def new_files(wanted: str) -> list[str]:
     return [name for name in sorted(names - exempt) if not (ROOT / name).is_symlink() and language(name) == wanted]
 
 
-def changed_files(tool: str) -> set[str] | None:
-    """Returns the files that differ from the last commit, or None if the tool must check all files."""
-    if os.environ.get("CAIRN_LINT") != "changed":
+def newest_release() -> str | None:
+    """Returns the newest commit that has a folder in tests/released, or None in a copy without history."""
+    names = [path.parent.name for path in ROOT.glob("tests/released/*/SHA256SUMS")]
+    command = ["git", "rev-list", "--ignore-missing", "--topo-order", "--max-count=1", *names, "--"]
+    return subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True).stdout.strip() or None
+
+
+def changed_files(tool: str, mode: str | None) -> set[str] | None:
+    """Returns the files that differ from the mode's commit, or None if the tool must check all files."""
+    commit = "HEAD" if mode == "changed" else newest_release() if mode == "unreleased" else None
+    if commit is None:
         return None
-    changed = git_files("diff", "--name-only", "--no-renames", "HEAD", "--")
+    changed = git_files("diff", "--name-only", "--no-renames", commit, "--")
     changed |= git_files("ls-files", "--others", "--exclude-standard")
     return None if SETTINGS.get(tool) in changed else changed
 
@@ -98,11 +107,12 @@ def main(arguments: list[str]) -> int:
         sys.exit(__doc__)
     tool, build = arguments[0], pathlib.Path(arguments[1]).resolve()
     files = [name for name in new_files(LANGUAGES[tool]) if tool != "mypy" or not name.startswith("tests/")]
-    changed = changed_files(tool)
+    mode = os.environ.get("CAIRN_LINT")
+    changed = changed_files(tool, mode)
     if changed is not None and not any(name.endswith(IMPORTED.get(tool, ())) for name in changed):
         files = [name for name in files if name in changed]
     if tool == "clang-tidy" and files:
-        return tidy.check(files, changed, ROOT, build)
+        return tidy.check(files, changed, ROOT, build, with_users=mode == "changed")
     print(f"{tool} checks {len(files)} files: {' '.join(files)}", flush=True)
     return {"ruff": ruff, "shellcheck": shellcheck, "mypy": mypy}[tool](files, build) if files else 0
 

@@ -34,8 +34,14 @@ class Clone:
         for script in [*HERE.glob("lint*.py"), *HERE.glob("tidy*.py")]:
             shutil.copy(script, root / "tests/checks")
         self.configure()
-        commit = "git -c user.name=test -c user.email=test@example.org -c commit.gpgSign=false commit -qm first"
-        subprocess.run(f"git init -q && git add -A && {commit}", shell=True, cwd=root, check=True)
+        subprocess.run(["git", "init", "-q"], cwd=root, check=True)
+        self.commit()
+
+    def commit(self):
+        """Commits all files, and returns the commit's short name."""
+        commit = "git -c user.name=test -c user.email=test@example.org -c commit.gpgSign=false commit -qm change"
+        command = f"git add -A && {commit} && git rev-parse --short HEAD"
+        return subprocess.check_output(command, shell=True, cwd=self.root, text=True).strip()
 
     def write(self, name, text):
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
@@ -126,6 +132,21 @@ def test_the_quick_mode_lints_what_differs_from_the_last_commit(clone):
     clone.write("server/untracked.cc", "")
     clone.write("server/shape.h", HEADER + FINDING)
     assert clone.lint(CAIRN_LINT="changed") == (1, ["server/shape.cc", "server/shape.h", "server/untracked.cc"])
+
+
+def test_the_default_mode_lints_what_differs_from_the_newest_release(clone):
+    for name in ("first", "second"):
+        clone.write("server/other.cc", f"// {name}\n")
+        clone.write(f"tests/released/{clone.commit()}/SHA256SUMS", "")
+    assert clone.lint(CAIRN_LINT="unreleased") == (0, [])
+    clone.write("server/shape.h", HEADER + FINDING)
+    clone.commit()
+    assert clone.lint(CAIRN_LINT="unreleased") == (1, ["server/shape.h"])
+
+
+def test_a_copy_without_the_release_is_linted_completely(clone):
+    clone.write("tests/released/c814ed1/SHA256SUMS", "")
+    assert clone.lint(CAIRN_LINT="unreleased") == (0, ALL)
 
 
 def test_the_least_recently_used_passes_are_removed(tmp_path):

@@ -66,10 +66,10 @@ class Checker:
             print(*COMPILE_ERROR.findall(done.stdout), sep="\n")
             names = unit.files
             done = self.run(unit, names)
-        if COMPILE_ERROR.search(done.stdout) and len(unit.targets) > 1:
-            print("These targets are checked one by one, which is slow. Two files may have equal local names.")
+        if COMPILE_ERROR.search(done.stdout) and len(unit.folders) > 1:
+            print("These folders are checked one by one, which is slow. Two files may have equal local names.")
             print(*COMPILE_ERROR.findall(done.stdout), sep="\n")
-            parts = [part for part in unit.targets.values() if set(part) & set(stale)]
+            parts = [part for part in unit.folders if set(part) & set(stale)]
             verdicts = [self.conclude(part, self.run(unit, part)) for part in parts]
             return all(verdicts)
         return self.conclude(names, done)
@@ -83,12 +83,14 @@ def affected(files: list[str], changed: set[str], inputs: Inputs) -> list[str]:
     return [name for name in files if name not in inputs.includes or inputs.includes[name] & paths]
 
 
-def check(files: list[str], changed: set[str] | None, root: pathlib.Path, build: pathlib.Path) -> int:
-    """Checks all files, or only those that `changed` affects. Returns the exit code."""
+def check(files: list[str], changed: set[str] | None, root: pathlib.Path, build: pathlib.Path, with_users: bool) -> int:
+    """Checks all files, or only the changed ones and perhaps those that include them. Returns the exit code."""
     units = tidy_units.units(files, root, build)
     inputs = Inputs(units, root, build)
     passes = lint_cache.Passes(lint_cache.folder("clang-tidy", build))
-    wanted = files if changed is None else affected(files, changed, inputs)
+    wanted = files
+    if changed is not None:
+        wanted = affected(files, changed, inputs) if with_users else [name for name in files if name in changed]
     stale = [name for name in wanted if name not in inputs.keys or not passes.use(inputs.keys[name])]
     print(f"{len(wanted) - len(stale)} files have passed before.")
     print(f"clang-tidy checks {len(stale)} files: {' '.join(stale)}", flush=True)
