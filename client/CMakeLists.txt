@@ -1,10 +1,6 @@
-set(cairn_precompiled none)
 cairn_library(cairn_durable_file SOURCES durable_file.cc LINK cairn_common)
 
 # The client library: the whole API over grpc++.
-if(CAIRN_PROGRAMS)
-  set(cairn_precompiled client)
-endif()
 cairn_library(cairn_client
   SOURCES balancer.cc client.cc client_cluster.cc config_client.cc config_follower.cc config_snapshot.cc
           config_watcher.cc credential_files.cc endpoint.cc endpoint_pool.cc error.cc lease_keeper.cc login.cc
@@ -17,6 +13,7 @@ if(NOT CAIRN_PROGRAMS)
 endif()
 
 # The command line. Each folder links only folders that come before it.
+set(cairn_unit client)
 add_subdirectory(terminal)
 add_subdirectory(offline)
 add_subdirectory(gossip)

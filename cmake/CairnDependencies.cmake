@@ -88,6 +88,9 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+# Without this, ldns redefines bool, true and false.
+target_compile_definitions(PkgConfig::LDNS INTERFACE HAVE_STDBOOL_H)
+
 add_library(PROMETHEUS::core SHARED IMPORTED)
 set_target_properties(PROMETHEUS::core PROPERTIES
   IMPORTED_LOCATION ${PROMETHEUS_CORE} INTERFACE_INCLUDE_DIRECTORIES ${PROMETHEUS_INCLUDE})

@@ -15,9 +15,15 @@ endif()
 # common/asio.cc compiles the functions of Asio that are not templates once.
 add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION)
 
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC collects its garbage from 128 MB on by default, which costs large files a fifth of their compile time.
   add_compile_options(--param=ggc-min-heapsize=1048576)
+  if(memory_mb LESS 6000)
+    # By default, the heap may double between two collections.
+    add_compile_options(--param=ggc-min-expand=20)
+  endif()
   if(CAIRN_UNITY_BUILD)
     # GCC treats each file of a unity build as a header, and warns about its anonymous namespace.
     add_compile_options(-Wno-subobject-linkage)
@@ -44,10 +50,12 @@ if(CAIRN_HAS_O2_MACHINE_FLAGS)
   list(APPEND cairn_cold_flags -munroll-only-small-loops -mvzeroupper)
 endif()
 
-# One compiler process needs up to 2 GB, so the memory limits the number of parallel jobs too.
+# One compiler process needs up to 3 GB, so the memory limits the number of parallel jobs too.
 if(PROJECT_IS_TOP_LEVEL)
-  cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
-  math(EXPR compile_jobs "(${memory_mb} + 2047) / 2048")
+  math(EXPR compile_jobs "(${memory_mb} + 512) / 3072")
+  if(compile_jobs LESS 1)
+    set(compile_jobs 1)
+  endif()
   set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
   set(CMAKE_JOB_POOL_COMPILE compile)
 endif()

@@ -1,4 +1,4 @@
-// As precompiled_messages.h, for tests.
-#include "cmake/precompiled_messages.h"
+// As precompiled_server.h, for tests.
+#include "cmake/precompiled_server.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"

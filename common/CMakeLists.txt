@@ -7,7 +7,6 @@ block()
   configure_file(version.cc.in unknown_version.cc @ONLY)
 endblock()
 
-set(cairn_precompiled base)
 cairn_library(cairn_common
   SOURCES check.cc escapes.cc file.cc host_routes.cc key_lines.cc message_text.cc shown_text.cc utf8.cc
   SEPARATE ${CMAKE_CURRENT_BINARY_DIR}/unknown_version.cc
@@ -20,6 +19,8 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+set(cairn_unit common)
+set(cairn_precompiled ON)
 add_subdirectory(dns)
 add_subdirectory(doctor)
 add_subdirectory(formats)
@@ -32,7 +33,6 @@ cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann
 cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Threads)
 
 # Everything that uses Boost links this library. The client library does not.
-set(cairn_precompiled none)
 cairn_library(cairn_net
   SOURCES asio.cc browser_rules.cc cidr.cc member_set.cc timer_queue.cc url.cc
   LINK cairn_common Boost::headers Threads::Threads)

@@ -1,11 +1,6 @@
 # Messages and services. cairn_proto holds messages only (the server links no grpc++);
 # cairn_proto_grpc adds grpc++ stubs for the client, tests and benchmarks.
 
-set(cairn_precompiled base)
-if(CAIRN_SANITIZE MATCHES address)
-  set(cairn_precompiled uninstrumented)
-endif()
-
 # Compiles protos (paths from the source root) to <build>/<path>.pb.{h,cc}, or .grpc.pb.{h,cc} with GRPC.
 # Sets `out` to the generated sources.
 function(cairn_generate out)
@@ -34,25 +29,35 @@ function(cairn_generate out)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
-set(messages proto/etcd/auth.proto proto/etcd/authpb.proto proto/etcd/election.proto proto/etcd/kv.proto proto/etcd/lock.proto proto/etcd/rpc.proto
-    proto/internal/auth.proto proto/internal/backup.proto proto/internal/command.proto proto/internal/config.proto proto/internal/consul.proto proto/internal/registry.proto proto/internal/options.proto proto/internal/peer.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
-    proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/overview.proto
-    proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto
-    proto/internal/etcd_rows.proto proto/internal/zookeeper.proto proto/internal/zookeeper_records.proto
-    proto/xds/envoy.proto
-    proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto)
+# The client library has stubs for these.
+set(services proto/etcd/auth.proto proto/etcd/rpc.proto proto/cairn/v1/access.proto proto/cairn/v1/admin.proto
+    proto/cairn/v1/config.proto proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
+set(client_messages proto/etcd/authpb.proto proto/etcd/kv.proto ${services})
+set(server_messages proto/cairn/v1/overview.proto proto/etcd/election.proto proto/etcd/lock.proto
+    proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto
+    proto/internal/auth.proto proto/internal/backup.proto proto/internal/command.proto proto/internal/config.proto
+    proto/internal/consul.proto proto/internal/etcd_rows.proto proto/internal/options.proto proto/internal/peer.proto
+    proto/internal/registry.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
+    proto/internal/zookeeper.proto proto/internal/zookeeper_records.proto proto/xds/envoy.proto)
+set(messages ${client_messages} ${server_messages})
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
-cairn_generate(message_sources PROTOS ${messages})
-# The generated files have static arrays with equal names, so each is compiled alone.
-cairn_library(cairn_messages SEPARATE ${message_sources} LINK protobuf::libprotobuf)
-set(cairn_precompiled none)
+# cairn_messages_object(NAME proto...): compiles the messages as one object of cairn_messages. A user's program links
+# only the client's object, so it can have its own copy of gRPC's or Envoy's messages.
+function(cairn_messages_object name)
+  cairn_generate(generated PROTOS ${ARGN})
+  set(message_sources ${message_sources} ${generated} PARENT_SCOPE)
+  cairn_unity_file(sources ${name} ${generated})
+  target_sources(cairn_messages PRIVATE ${sources})
+endfunction()
+
+cairn_library(cairn_messages LINK protobuf::libprotobuf)
+cairn_messages_object(client_messages ${client_messages})
+cairn_messages_object(server_messages ${server_messages})
 cairn_library(cairn_proto SOURCES errors.cc LINK cairn_messages absl::status absl::statusor absl::strings)
 
-cairn_generate(service_sources GRPC PROTOS proto/etcd/auth.proto proto/etcd/rpc.proto
-    proto/cairn/v1/access.proto proto/cairn/v1/admin.proto proto/cairn/v1/config.proto proto/cairn/v1/registry.proto
-    proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
-cairn_library(cairn_proto_grpc SOURCES ${service_sources} LINK cairn_proto gRPC::grpc++)
+cairn_generate(service_sources GRPC PROTOS ${services})
+cairn_library(cairn_proto_grpc UNOPTIMISED SOURCES ${service_sources} LINK cairn_proto gRPC::grpc++)
 
 # Only agents use these messages, so a change of them does not compile the server again.
 cairn_generate(gossip_sources PROTOS proto/internal/gossip.proto)

@@ -1,7 +1,11 @@
 # Each folder links only folders that come before it.
+set(cairn_precompiled ON)
+set(cairn_unit tables)
 add_subdirectory(ports)
 add_subdirectory(tables)
+set(cairn_unit storage)
 add_subdirectory(auth)
 add_subdirectory(mvcc)
 add_subdirectory(disk)
+set(cairn_unit recovery)
 add_subdirectory(recovery)

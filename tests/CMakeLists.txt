@@ -6,10 +6,14 @@ target_link_libraries(cairn_test_paths PRIVATE cairn_flags cairn_test_flags)
 target_compile_definitions(cairn_test_paths PRIVATE
   CAIRN_SOURCE_DIR="${PROJECT_SOURCE_DIR}" CAIRN_BUILD_DIR="${PROJECT_BINARY_DIR}" CAIRN_UNDER_TEST="${CAIRN_UNDER_TEST}")
 
+add_library(cairn_test_main STATIC harness/test_main.cc)
+target_link_libraries(cairn_test_main PRIVATE cairn_flags GTest::gmock cairn_test_flags)
+
 add_subdirectory(unit)
 add_subdirectory(simulation)
 add_subdirectory(gossip)
 if(CAIRN_SANITIZE)
+  cairn_finish_test_units()
   # ctest builds the tests of a sanitizer first, at the lowest priority. The compiler thus uses the time in which
   # the cluster tests of the release build wait.
   cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
@@ -46,3 +50,4 @@ add_subdirectory(console)
 add_subdirectory(differential)
 add_subdirectory(libraries)
 add_subdirectory(packages)
+cairn_finish_test_units()

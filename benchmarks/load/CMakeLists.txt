@@ -1,5 +1,3 @@
-set(cairn_precompiled sockets)
-
 # The client alone, for micro benchmarks as well.
 cairn_library(cairn_load_client SOURCES channel.cc credentials.cc reactor.cc tcp.cc
               LINK cairn_rpc cairn_raft absl::status absl::statusor absl::strings OpenSSL::SSL)

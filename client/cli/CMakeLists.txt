@@ -1,5 +1,5 @@
 # What several groups of commands use.
-cairn_library(cairn_cli COLD SOURCES arguments.cc completion.cc LINK cairn_replace_file cairn_terminal)
+cairn_library(cairn_cli UNOPTIMISED SOURCES arguments.cc completion.cc LINK cairn_replace_file cairn_terminal)
 
 # Each group of commands is one folder. client/cairn/cli.cc lists the groups.
 add_subdirectory(backup)
@@ -16,6 +16,5 @@ add_subdirectory(doctor)
 add_subdirectory(xds)
 add_subdirectory(zookeeper)
 
-# This needs no gRPC, which keeps its sanitizer build small.
-set(cairn_precompiled none)
+unset(cairn_unit) # Its test replaces fsync and close, and needs a small program of its own.
 cairn_library(cairn_replace_file SOURCES replace_file.cc LINK cairn_common)

@@ -1,5 +1,5 @@
 # The protocol between agents: a state machine without I/O, and the seal around its datagrams.
-set(cairn_precompiled none)
+unset(cairn_unit) # Its tests run under the sanitizers, without the rest of the command line.
 cairn_library(cairn_gossip
   SOURCES isolation.cc node.cc outbox.cc prober.cc record_pulls.cc repairs.cc rumours.cc seal.cc suspicions.cc
           table.cc wire.cc

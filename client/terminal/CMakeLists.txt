@@ -2,7 +2,6 @@
 cairn_library(cairn_terminal COLD SOURCES service_text.cc session.cc LINK cairn_client cairn_text CLI11::CLI11)
 
 # Text, tables, JSON and progress.
-set(cairn_precompiled messages)
-cairn_library(cairn_text
+cairn_library(cairn_text COLD
   SOURCES json.cc progress.cc table.cc text.cc
   LINK cairn_common cairn_proto nlohmann_json::nlohmann_json)

@@ -1,5 +1,4 @@
 # Converts between files and the items of a configuration, for the command line and for the members.
-set(cairn_precompiled messages)
 cairn_library(cairn_config_files COLD
   SOURCES config_documents.cc import_export.cc
   LINK cairn_formats cairn_proto)

@@ -1,5 +1,4 @@
 # Passwords and certificates, on libxcrypt and OpenSSL.
-set(cairn_precompiled base)
 
 # The client library links this part too. gRPC already depends on OpenSSL.
 cairn_library(cairn_x509 COLD SOURCES trust.cc x509.cc LINK cairn_common OpenSSL::Crypto)
@@ -7,6 +6,8 @@ if(NOT CAIRN_PROGRAMS)
   return()
 endif()
 
+set(cairn_unit common)
+set(cairn_precompiled ON)
 cairn_library(cairn_crypto COLD
   SOURCES certificate_authority.cc password.cc secret.cc
   LINK cairn_x509 PkgConfig::XCRYPT)

@@ -1,5 +1,4 @@
 # One reader and one writer for each format of configuration files. The client library does not link this library.
-set(cairn_precompiled base)
 cairn_library(cairn_formats COLD
   SOURCES document.cc env_reader.cc json_reader.cc line_files.cc problem.cc properties_reader.cc
           spring_profiles.cc spring_scalars.cc text.cc tree_builder.cc tree_files.cc yaml_guard.cc yaml_reader.cc

@@ -1,5 +1,4 @@
 # The names, limits and health checks that the registry accepts. The agent applies the same rules.
-set(cairn_precompiled messages)
 cairn_library(cairn_names
   SOURCES check_request.cc check_url.cc checks.cc first_release.cc names.cc
   LINK cairn_common cairn_proto PkgConfig::XXHASH)

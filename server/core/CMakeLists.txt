@@ -1,5 +1,4 @@
 # One member: the deterministic core that the simulator runs too.
-set(cairn_precompiled messages)
 add_subdirectory(kernel)
 add_subdirectory(watch)
 add_subdirectory(lease)

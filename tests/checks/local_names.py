@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 UNITY_FILE = re.compile(r'"file": "(.*/Unity/.*)"')
 INCLUDED = re.compile(r'#include "(.*\.cc)"')
 HEADER = re.compile(r'#include "(.*\.h)"')
+NAMESPACE = re.compile(r"^namespace ([\w:]+) \{$", re.M)
 ANONYMOUS_NAMESPACE = re.compile(r"^namespace \{$(.*?)^\}  // namespace$", re.M | re.S)
 FUNCTION = re.compile(r"^(?!using |template |struct |class )[A-Za-z][^=({\n]*?[ *&](\w+)\(", re.M)
 
@@ -34,12 +35,15 @@ def clashes(build):
     for unity_file in UNITY_FILE.findall((build / "compile_commands.json").read_text()):
         owners = {}
         for path in map(ROOT.joinpath, INCLUDED.findall(pathlib.Path(unity_file).read_text())):
-            if path.is_relative_to(build):
+            if not path.exists():  # The file is generated.
                 continue
             text = path.read_text()
-            for name in sorted(owners.keys() & (local_functions(text) | called_from_headers(text))):
-                yield f"{path}: {name} is also a local function of {owners[name].name}. Rename that function."
-            owners.update(dict.fromkeys(local_functions(text), path))
+            namespace = "".join(f"{name}::" for name in NAMESPACE.findall(text)[:1])
+            local, called = local_functions(text), called_from_headers(text)
+            for (outer, name), owner in sorted(owners.items()):
+                if (name in local and namespace == outer) or (name in called and namespace.startswith(outer)):
+                    yield f"{path}: {name} is also a local function of {owner.name}. Rename that function."
+            owners.update({(namespace, name): path for name in local})
 
 
 if __name__ == "__main__":

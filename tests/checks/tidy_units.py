@@ -1,6 +1,7 @@
 """Groups C++ files into the units that clang-tidy checks, with the flags of a configured build."""
 
 import dataclasses
+import itertools
 import json
 import os
 import pathlib
@@ -17,11 +18,15 @@ class Unit:
 
     name: str
     flags: list[str]
-    targets: dict[str, list[str]]
+    files: list[str]
 
     @property
-    def files(self) -> list[str]:
-        return [name for names in self.targets.values() for name in names]
+    def folders(self) -> list[list[str]]:
+        """Returns the files of each folder."""
+        folders: dict[str, list[str]] = {}
+        for name in self.files:
+            folders.setdefault(os.path.dirname(name), []).append(name)
+        return list(folders.values())
 
 
 def language_flags(command: str) -> list[Flag]:
@@ -42,7 +47,7 @@ def commands_by_source(root: pathlib.Path, build: pathlib.Path) -> dict[str, str
     for entry in json.loads((build / "compile_commands.json").read_text()):
         path = pathlib.Path(entry["file"]).resolve()
         if path.parent.name == "Unity":
-            names = re.findall(r'#include "(.*)"', path.read_text())
+            names = re.findall(r'#include "(?:isolated/)?(.*)"', path.read_text())
         else:
             names = [os.path.relpath(path, root)]
         for name in names:
@@ -76,4 +81,4 @@ def units(files: list[str], root: pathlib.Path, build: pathlib.Path) -> list[Uni
     def merged_flags(group: dict[str, list[str]]) -> list[str]:
         return [word for flag in dict.fromkeys(flag for target in group for flag in flags[target]) for word in flag]
 
-    return [Unit(name, merged_flags(group), group) for name, group in groups.items()]
+    return [Unit(name, merged_flags(group), [*itertools.chain(*group.values())]) for name, group in groups.items()]

@@ -1,18 +1,18 @@
-set(cairn_precompiled client)
-
 # Compares every answer of cairn with etcd's on random operations (docs/hacking.md).
 set(ETCD ${CMAKE_BINARY_DIR}/reference/etcd)
 add_test(NAME differential_reference COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference)
 set_tests_properties(differential_reference PROPERTIES FIXTURES_SETUP reference TIMEOUT 900 LABELS differential COST 400)
 
-cairn_library(cairn_test_cluster SOURCES ../harness/cluster.cc
+set(cairn_unit differential)
+set(cairn_test_unit client)
+cairn_library(cairn_test_cluster UNOPTIMISED SOURCES ../harness/cluster.cc
   LINK cairn_proto_grpc absl::statusor absl::strings absl::time)
-cairn_library(cairn_differential
+cairn_library(cairn_differential UNOPTIMISED
   SOURCES call.cc compare.cc coverage.cc expected_differences.cc generator.cc session.cc translate.cc
           streams.cc
   LINK cairn_proto_grpc absl::strings absl::time Threads::Threads)
 
-cairn_program(differential SOURCES differential.cc LINK cairn_differential cairn_test_cluster CLI11::CLI11)
+cairn_program(differential UNOPTIMISED SOURCES differential.cc LINK cairn_differential cairn_test_cluster CLI11::CLI11)
 cairn_test(differential_compare_test SOURCES compare_test.cc LINK cairn_differential LABELS unit)
 
 # The two together do 200,000 operations.

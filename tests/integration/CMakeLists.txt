@@ -94,7 +94,9 @@ integration_test(range_stream apis/test_range_stream.py)
 integration_test(etcd_habits apis/test_etcd_habits.py)
 set_tests_properties(integration_etcd_habits PROPERTIES FIXTURES_REQUIRED reference)
 integration_test(migrate_compare cluster/test_migrate_compare.py)
-cairn_program(cairnd_with_toy SEPARATE protocols/toy_protocol.cc ${CMAKE_SOURCE_DIR}/server/protocols.cc LINK cairn_member)
+cairn_program(cairnd_with_toy COLD
+  SOURCES protocols/toy_protocol.cc ${CMAKE_SOURCE_DIR}/server/protocols.cc
+  LINK cairn_member)
 target_compile_definitions(cairnd_with_toy PRIVATE CAIRN_PROTOCOL_LIST="tests/integration/protocols/protocols.def")
 set_target_properties(cairnd_with_toy PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(toy_protocol protocols/test_toy_protocol.py)
@@ -126,7 +128,7 @@ set_tests_properties(reference_etcdutl PROPERTIES FIXTURES_SETUP etcdutl FIXTURE
 set_tests_properties(integration_etcd_files_reference PROPERTIES FIXTURES_REQUIRED "reference;etcdutl")
 set_property(TEST integration_etcd_files_reference APPEND PROPERTY ENVIRONMENT CAIRN_ETCD_DIR=${CMAKE_BINARY_DIR}/reference)
 set_property(TEST integration_etcd_files_reference reference_etcdutl APPEND PROPERTY LABELS packages)
-cairn_program(differ SOURCES storage/differ.cc LINK cairn_memory_engines)
+cairn_program(differ COLD SOURCES storage/differ.cc LINK cairn_memory_engines)
 set_target_properties(differ PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(integrity storage/test_integrity.py TIMEOUT 120)
 integration_test(quorum cluster/test_quorum.py TIMEOUT 300)
@@ -216,5 +218,6 @@ integration_test(cut_off cluster/test_cut_off.py)
 add_library(real_timers MODULE cluster/real_timers.cc) # preloaded by test_clocks.py
 set_target_properties(real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(clocks cluster/test_clocks.py)
+set(cairn_test_unit client)
 cairn_test(integration_balancer SOURCES registry/balancer_test.cc LINK cairn_client cairn_test_cluster
   LABELS integration)

@@ -13,19 +13,13 @@ add_custom_command(
   DEPENDS ${catalogue} ${script} ${originals}
   COMMENT "Planting bugs")
 
-# A unity build makes one object of a library, and the linker can replace only whole objects. So every library with
-# a planted bug is compiled again, with the copies in place of their originals.
+# The linker can replace only whole objects. So every library or unit with a planted bug is compiled again, with the
+# copies in place of their originals.
 set(sources)
-get_property(libraries GLOBAL PROPERTY cairn_libraries)
-foreach(library ${libraries})
-  get_target_property(folder ${library} SOURCE_DIR)
-  get_target_property(own ${library} CAIRN_FILES)
-  list(TRANSFORM own PREPEND ${folder}/)
-  set(unchanged ${own})
-  list(REMOVE_ITEM unchanged ${originals})
-  if(unchanged STREQUAL own)
-    continue()
-  endif()
+get_property(targets GLOBAL PROPERTY cairn_compiled)
+list(REMOVE_DUPLICATES targets)
+foreach(target ${targets})
+  get_target_property(own ${target} CAIRN_FILES)
   set(mutated)
   foreach(source ${own})
     if(source IN_LIST originals)
@@ -33,14 +27,22 @@ foreach(library ${libraries})
     endif()
     list(APPEND mutated ${source})
   endforeach()
-  cairn_unity_file(mutated ${library}_mutated ${mutated})
-  list(APPEND sources ${mutated})
+  if(own AND NOT mutated STREQUAL own)
+    cairn_unity_file(mutated ${target}_mutated ${mutated})
+    list(APPEND sources ${mutated})
+  endif()
 endforeach()
 
-cairn_program(simulate_mutated
+cairn_program(simulate_mutated COLD
   SEPARATE simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc ${sources}
            ${generated}/mutation_list.cc
   LINK cairn_simulation CLI11::CLI11)
 
 add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
-set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS simulation)
+set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS "simulation;long")
+
+# The program takes minutes to compile, so ./test only checks that each planted bug still fits its source.
+set_target_properties(simulate_mutated PROPERTIES EXCLUDE_FROM_ALL ON)
+add_dependencies(long_tests simulate_mutated)
+add_test(NAME mutations_fit COMMAND /usr/bin/python3 ${script} ${catalogue} --root ${CMAKE_SOURCE_DIR} --out fitted)
+set_tests_properties(mutations_fit PROPERTIES LABELS simulation)

@@ -18,7 +18,6 @@ LIBRARIES = {
     "common",
     "durable_file",
     "messages",
-    "precompiled_base",
     "proto",
     "proto_grpc",
     "x509",

@@ -31,13 +31,14 @@ foreach(example ${examples})
 endforeach()
 
 cairn_library(cairn_released_logs COLD SOURCES logs.cc LINK cairn_memory_engines)
-cairn_program(replay SOURCES replay.cc LINK cairn_released_logs)
-cairn_program(random_log SOURCES random_log.cc LINK cairn_released_logs cairn_simulation)
+cairn_program(replay COLD SOURCES replay.cc LINK cairn_released_logs)
+cairn_program(random_log COLD SOURCES random_log.cc LINK cairn_released_logs cairn_simulation)
 set_target_properties(random_log PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 released_test(levels_replay LABELS levels released COMMAND replay_logs.py stored)
 released_test(levels_random LABELS levels COMMAND replay_logs.py random --seed 101 --seeds 100)
 released_test(levels_random_500 LABELS levels long COMMAND replay_logs.py random --seed 201 --seeds 500)
 released_test(levels_fields LABELS levels unit COMMAND level_fields.py)
+set(cairn_test_unit services)
 cairn_test(levels_hashes SOURCES hashes_test.cc LINK cairn_config cairn_health cairn_transport cairn_consul_rules
   LABELS levels unit)

@@ -34,7 +34,7 @@ cairn_library(cairn_simulation
   SEPARATE pod.cc pods.cc
   LINK cairn_config cairn_health cairn_registry cairn_guard cairn_member_set cairn_node cairn_memory_engines
        cairn_peer_book cairn_zookeeper_core cairn_zookeeper_history)
-cairn_program(simulate SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
+cairn_program(simulate COLD SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
 if(NOT CAIRN_TESTS)
   return()
 endif()
@@ -61,6 +61,7 @@ cairn_simulation_test(makes_no_system_calls 300 --seed 2001 --seeds 10 --no-syst
 cairn_simulation_test(zookeeper_makes_no_system_calls 300 --seed 2001 --seeds 3 --zookeeper --no-system-calls)
 # The same under the sanitizers (and quickly here, too).
 cairn_simulation_test(sanitized 600 --seed 5001 --seeds 20 LABELS sanitized)
+set(cairn_test_unit core)
 cairn_test(config_history_test SOURCES config_history_test.cc LINK cairn_simulation LABELS unit sanitized)
 cairn_test(health_history_test SOURCES health_history_test.cc LINK cairn_simulation LABELS unit sanitized)
 cairn_test(history_test SOURCES history_test.cc LINK cairn_simulation LABELS unit sanitized)

@@ -1,40 +1,19 @@
-# These folders mirror the source folders. Each test program costs compile time, so a program may also list files of
-# other folders, as ${unit}/FOLDER/FILE. The folders below declare the programs.
+# These folders mirror the source folders. A test may also list files of other folders, as ${unit}/FOLDER/FILE.
 set(unit ${CMAKE_CURRENT_SOURCE_DIR})
-foreach(folder
-    client
-    client/agent
-    common/balance
-    common/formats
-    common/mdns
-    raft
-    server
-    server/api/admin
-    server/api/config
-    server/api/consul
-    server/api/dns
-    server/api/etcd
-    server/api/keys
-    server/api/metrics
-    server/api/registry
-    server/api/spring_config
-    server/api/v2keys
-    server/core/guard
-    server/core/lease
-    server/core/node
-    server/core/watch
-    server/services/access
-    server/services/config
-    server/services/health
-    server/services/registry
-    server/wire/http
-    server/wire/rpc
-    server/wire/peer_book
-    server/wire/transport
-    storage/auth
-    storage/disk
-    storage/mvcc
-    storage/recovery
-    storage/tables/config)
-  add_subdirectory(${folder})
-endforeach()
+
+# unit_folders(UNIT folder...): the tests of these folders share the program UNIT_tests (cmake/CairnTests.cmake).
+function(unit_folders cairn_test_unit)
+  foreach(folder ${ARGN})
+    add_subdirectory(${folder})
+  endforeach()
+endfunction()
+
+unit_folders(base common/balance common/formats common/mdns raft)
+unit_folders(disk storage/disk storage/recovery)
+unit_folders(store storage/auth storage/mvcc storage/tables/config storage/tables/zookeeper)
+unit_folders(wire server/wire/rpc server/wire/http server/wire/peer_book server/wire/transport)
+unit_folders(core server/core/guard server/core/lease server/core/node server/core/watch)
+unit_folders(services server/services/access server/services/config server/services/health server/services/registry)
+unit_folders(api server server/api/admin server/api/config server/api/consul server/api/dns server/api/etcd
+                 server/api/keys server/api/metrics server/api/registry server/api/spring_config server/api/v2keys)
+unit_folders(client client client/agent)

@@ -1,11 +1,10 @@
 # The commands of `cairn config`.
-cairn_library(cairn_cli_config COLD
+cairn_library(cairn_cli_config UNOPTIMISED
   SOURCES config_arguments.cc config_changes.cc config_files.cc config_reads.cc config_reencrypt.cc config_releases.cc
           config_rollout.cc config_watch.cc environments.cc large_edits.cc spring_import.cc stored_items.cc
   LINK cairn_cli cairn_cli_config_files)
 
-# Readers and printers of configurations. They need no gRPC, which keeps their sanitizer build small.
-set(cairn_precompiled messages)
-cairn_library(cairn_cli_config_files COLD
+# Readers and printers of configurations.
+cairn_library(cairn_cli_config_files UNOPTIMISED
   SOURCES config_diff.cc config_text.cc rollout_syntax.cc spring_folder.cc
   LINK cairn_text cairn_config_files)

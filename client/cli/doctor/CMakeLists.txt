@@ -1,4 +1,4 @@
 # The command `cairn doctor`.
-cairn_library(cairn_cli_doctor COLD
+cairn_library(cairn_cli_doctor UNOPTIMISED
   SOURCES config_findings.cc doctor.cc doctor_command.cc xds_findings.cc
   LINK cairn_cli_cluster cairn_cli_config cairn_cli_upgrade)

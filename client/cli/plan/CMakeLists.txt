@@ -8,6 +8,6 @@ string(JSON capacity_cpu_error GET "${capacity_json}" off_by "cpu_us, held_out")
 configure_file(capacity_data.h.in ${PROJECT_BINARY_DIR}/client/cli/plan/capacity_data.h @ONLY)
 
 # The command `cairn plan`.
-cairn_library(cairn_cli_plan COLD
+cairn_library(cairn_cli_plan UNOPTIMISED
   SOURCES capacity.cc plan_command.cc
   LINK cairn_cli)

@@ -1,4 +1,4 @@
 # The commands of `cairn service`.
-cairn_library(cairn_cli_service COLD
+cairn_library(cairn_cli_service UNOPTIMISED
   SOURCES service_changes.cc service_commands.cc
   LINK cairn_cli)

@@ -33,6 +33,9 @@ endif()
 
 cairn_protocol(cairn_console COLD
   SOURCES protocol.cc console_routes.cc
-  SEPARATE ${console_files}
-  LINK cairn_http)
-set_source_files_properties(${console_files} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+  LINK cairn_console_files cairn_http)
+
+# The files are a library of their own, so that a change of the console compiles nothing else.
+unset(cairn_unit)
+unset(cairn_precompiled)
+cairn_library(cairn_console_files SOURCES ${console_files})

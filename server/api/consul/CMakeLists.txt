@@ -1,4 +1,5 @@
 # Consul's HTTP API.
+set(cairn_unit discovery)
 cairn_protocol(cairn_consul
   SOURCES protocol.cc catalog_reads.cc catalog_registration.cc catalog_request.cc consul_events.cc external_checks.cc
           filter_samples.cc health_reads.cc node_record.cc shown_checks.cc unserved_routes.cc

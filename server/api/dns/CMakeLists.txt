@@ -1,4 +1,5 @@
 # The registry over DNS.
+set(cairn_unit discovery)
 cairn_protocol(cairn_dns
   SOURCES protocol.cc node_records.cc
   LINK cairn_dns_records cairn_registry cairn_rpc)

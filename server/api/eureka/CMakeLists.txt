@@ -1,4 +1,5 @@
 # Eureka's REST API.
+set(cairn_unit discovery)
 cairn_protocol(cairn_eureka
   SOURCES protocol.cc answer.cc fields.cc gzip_parts.cc reads.cc registration.cc rendering.cc view.cc writes.cc
           xml_reader.cc

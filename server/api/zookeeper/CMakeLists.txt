@@ -1,10 +1,5 @@
 # ZooKeeper's client protocol.
 cairn_protocol(cairn_zookeeper SOURCES protocol.cc socket_link.cc LINK cairn_zookeeper_reports)
-# Sessions, requests and watches without sockets, so that the simulator can run them.
-cairn_library(cairn_zookeeper_core
-  SOURCES commands.cc connection.cc handshake.cc hub.cc identities.cc local_reads.cc session_lease.cc sweeper.cc
-          watches.cc
-  LINK cairn_kernel cairn_log cairn_logins cairn_zookeeper_rules)
 cairn_protocol(cairn_zookeeper_mirror COLD
   SOURCES mirror_protocol.cc service_mirror.cc service_node.cc
   LINK cairn_formats cairn_registry cairn_zookeeper_rules)
@@ -16,3 +11,10 @@ cairn_library(cairn_zookeeper_reports COLD
 cairn_protocol(cairn_zookeeper_tree COLD
   SOURCES tree_import.cc tree_service.cc
   LINK cairn_rpc cairn_zookeeper_core)
+
+# Sessions, requests and watches without sockets, so that the simulator can run them.
+set(cairn_unit services)
+cairn_library(cairn_zookeeper_core
+  SOURCES commands.cc connection.cc handshake.cc hub.cc identities.cc local_reads.cc session_lease.cc sweeper.cc
+          watches.cc
+  LINK cairn_kernel cairn_log cairn_logins cairn_zookeeper_rules)

@@ -1,5 +1,4 @@
 # Dynamic configuration: the catalog, validation, watches and rollouts.
-set(cairn_precompiled messages)
 cairn_library(cairn_config_validation COLD
   SOURCES documents.cc schema_cost.cc validation.cc
           exact_number.cc json_schema.cc key_parts.cc release_check.cc schema_check.cc schema_pattern.cc

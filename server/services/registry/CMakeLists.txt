@@ -1,5 +1,4 @@
 # The service registry.
-set(cairn_precompiled messages)
 cairn_library(cairn_registry
   SOURCES catalog.cc command_pacer.cc encoding.cc heartbeats.cc instance_edit.cc nodes.cc picks.cc plain_metadata.cc reads.cc
           registry_metrics.cc registry_service.cc rights.cc selector.cc vips.cc watches.cc writes.cc

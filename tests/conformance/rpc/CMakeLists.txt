@@ -1,15 +1,16 @@
 # The gRPC server against the clients people use: grpc++, grpcio, grpc-go, grpc-js.
 cairn_generate(echo_sources PROTOS tests/conformance/rpc/echo.proto)
-cairn_library(rpc_echo_proto SOURCES ${echo_sources} LINK protobuf::libprotobuf)
+cairn_library(rpc_echo_proto UNOPTIMISED SOURCES ${echo_sources} LINK protobuf::libprotobuf)
 cairn_generate(echo_service_sources GRPC PROTOS tests/conformance/rpc/echo.proto)
 cairn_generate(grpc_service_sources GRPC PROTOS proto/grpc/health.proto proto/grpc/reflection_v1.proto
                                                 proto/grpc/reflection_v1alpha.proto)
-cairn_library(rpc_echo_stubs SOURCES ${echo_service_sources} ${grpc_service_sources}
+cairn_library(rpc_echo_stubs UNOPTIMISED SOURCES ${echo_service_sources} ${grpc_service_sources}
   LINK rpc_echo_proto cairn_proto gRPC::grpc++)
 
-cairn_program(rpc_echo_server SOURCES echo_server.cc LINK cairn_rpc rpc_echo_proto)
+cairn_program(rpc_echo_server COLD SOURCES echo_server.cc LINK cairn_rpc rpc_echo_proto)
 set_target_properties(rpc_echo_server PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
+set(cairn_test_unit client)
 cairn_test(rpc_conformance_cpp SOURCES grpcpp_test.cc LINK rpc_echo_stubs LABELS conformance)
 add_dependencies(rpc_conformance_cpp rpc_echo_server)
 

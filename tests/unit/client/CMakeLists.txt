@@ -28,11 +28,13 @@ endif()
 
 # What reads files of strangers.
 cairn_test(client_documents_test
-  SOURCES
-    cli/config/config_documents_test.cc
-    durable_file_test.cc
-    ${unit}/common/escapes_test.cc
-    ${unit}/common/file_test.cc
-    cli/replace_file_test.cc
-  LINK cairn_cli_config_files cairn_durable_file cairn_replace_file
+  SOURCES cli/config/config_documents_test.cc
+  LINK cairn_cli_config_files
+  LABELS unit sanitized)
+
+# These tests replace fsync and close, so they need a program of their own.
+unset(cairn_test_unit)
+cairn_test(client_files_test
+  SOURCES durable_file_test.cc ${unit}/common/escapes_test.cc ${unit}/common/file_test.cc cli/replace_file_test.cc
+  LINK cairn_durable_file cairn_replace_file
   LABELS unit sanitized)

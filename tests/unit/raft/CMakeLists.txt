@@ -1,5 +1,4 @@
 # The random test spends its time in this library, so the library is optimised.
-set(cairn_precompiled base)
 cairn_library(raft_test_cluster SOURCES cluster.cc test_log.cc LINK cairn_raft GTest::gtest)
 
 cairn_test(raft_scenario_test SOURCES scenario_test.cc LINK raft_test_cluster

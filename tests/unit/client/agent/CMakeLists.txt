@@ -10,5 +10,5 @@ cairn_test(agent_test
     local_http_test.cc
     probe_test.cc
     template_text_test.cc
-  LINK cairn_agent
+  LINK cairn_agent_command
   LABELS unit)

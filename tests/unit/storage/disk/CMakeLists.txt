@@ -3,7 +3,7 @@ cairn_test(storage_data_dir_test SOURCES data_dir_test.cc LINK cairn_recovery LA
 cairn_test(storage_log_store_contract_test SOURCES log_store_contract_test.cc LINK cairn_memory_engines LABELS unit sanitized)
 cairn_test(storage_state_engine_contract_test SOURCES state_engine_contract_test.cc LINK cairn_memory_engines LABELS unit sanitized)
 
-cairn_library(storage_fault_fs SOURCES fault_fs.cc LINK cairn_memory_engines)
+cairn_library(storage_fault_fs COLD SOURCES fault_fs.cc LINK cairn_memory_engines)
 
 cairn_test(storage_log_tail_test SOURCES log_tail_test.cc steady_rate_limiter_test.cc LINK cairn_memory_engines LABELS unit sanitized)
 cairn_test(storage_rocksdb_log_store_test SOURCES rocksdb_log_store_test.cc LINK storage_fault_fs LABELS unit sanitized threads)

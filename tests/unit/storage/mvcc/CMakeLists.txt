@@ -20,8 +20,7 @@ cairn_test(mvcc_test
     table_reads_test.cc
     value_cache_test.cc
     ${unit}/storage/tables/registry/ttl_checks_test.cc
-    ${unit}/storage/tables/zookeeper/zookeeper_fuzz_test.cc
-  LINK mvcc_store_disk cairn_proto cairn_consul_rules cairn_registry_rules cairn_zookeeper_rules
+  LINK mvcc_store_disk cairn_proto cairn_consul_rules cairn_registry_rules
   LABELS unit mvcc sanitized)
 
 cairn_test(mvcc_model_test

@@ -1,4 +1,4 @@
-// The precompiled header of folders that use no messages (cmake/CairnPrecompiled.cmake).
+// The precompiled header of the server and its storage (cmake/CairnPrecompiled.cmake).
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -25,7 +25,14 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
-#include "google/protobuf/generated_enum_reflection.h"
-#include "google/protobuf/generated_message_reflection.h"
-#include "google/protobuf/map_field.h"
-#include "google/protobuf/message.h"
+#include "boost/asio/io_context.hpp"
+#include "boost/asio/ip/tcp.hpp"
+#include "boost/asio/post.hpp"
+#include "boost/asio/steady_timer.hpp"
+#include "nlohmann/json.hpp"
+#include "proto/cairn/v1/admin.pb.h"
+#include "proto/cairn/v1/config.pb.h"
+#include "proto/cairn/v1/registry.pb.h"
+#include "proto/etcd/rpc.pb.h"
+#include "proto/internal/command.pb.h"
+#include "proto/internal/peer.pb.h"
