@@ -12,11 +12,22 @@ export CCACHE_DEPEND=1
 # Precompiled headers need these two settings. No source uses __DATE__ or __TIME__.
 export CCACHE_SLOPPINESS=pch_defines,time_macros
 
+# Huge pages for malloc save the compiler some misses of the TLB.
+export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1}"
+
 # A read-only home folder must not stop the build.
 if ! mkdir -p "$CCACHE_DIR" 2>/dev/null || [ ! -w "$CCACHE_DIR" ]; then exec "$@"; fi
 
 # ccache would take an outdated precompiled header for an input of its successor.
+output=
+previous=
 for argument; do
-  case $argument in *.gch) rm -f "$argument" ;; esac
+  [ "$previous" != -o ] || output=$argument
+  previous=$argument
 done
+case $output in *.gch) rm -f "$output" ;; esac
+# ./test prints the processor time of its longest steps.
+if [ -n "${CAIRN_STEP_TIMES:-}" ]; then
+  exec /usr/bin/time --quiet --append --output "$CAIRN_STEP_TIMES" --format "%e %U %S %M compile ${PWD##*/}/$output" ccache "$@"
+fi
 exec ccache "$@"

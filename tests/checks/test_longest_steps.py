@@ -1,5 +1,6 @@
 """Runs longest_steps.py around the real ctest."""
 
+import os
 import pathlib
 import re
 import subprocess
@@ -7,37 +8,38 @@ import sys
 
 import pytest
 
-SCRIPT = [sys.executable, pathlib.Path(__file__).with_name("longest_steps.py"), "steps"]
+HERE = pathlib.Path(__file__).resolve().parent
+SCRIPT = [sys.executable, HERE / "longest_steps.py", "steps"]
 CTEST = ["ctest", "--output-on-failure"]
 
 
 @pytest.fixture
 def folder(tmp_path):
-    earlier = "# ninja log v5\n0\t900000\t1\told\ta\n"
-    new = "0\t70000\t2\tx/CMakeFiles/core.dir/Unity/core.cc.o\tb\n0\t60000\t2\ta.pb.h\tc\n0\t60000\t2\ta.pb.cc\tc\n"
-    for name in ("steps", "build"):
-        (tmp_path / name).mkdir()
-    (tmp_path / "steps/timed").write_text("80 install packages\n")
-    (tmp_path / "steps/build.ninja_log").write_text(earlier)
-    (tmp_path / "build/.ninja_log").write_text(earlier + new)
+    compiled = "70.00 60.00 5.00 compile build/x/CMakeFiles/core.dir/Unity/core.cc.o\n"
+    (tmp_path / "steps").write_text(compiled + "80,000 1,500 0,500 install packages\n")
     return tmp_path
 
 
 def run(folder, *command):
-    return subprocess.run([*SCRIPT, *command], cwd=folder, capture_output=True, text=True, check=False)
+    environment = {**os.environ, "CAIRN_STEP_TIMES": str(folder / "steps")}
+    return subprocess.run([*SCRIPT, *command], cwd=folder, env=environment, capture_output=True, text=True, check=False)
+
+
+def declare(folder, tests):
+    (folder / "CTestTestfile.cmake").write_text(f"include([[{HERE}/timed_tests.cmake]])\n{tests}")
 
 
 def steps(output):
-    return re.findall(r"^ +\d+\.\d s  (.*)", output, re.MULTILINE)
+    return re.findall(r"^ +\d+\.\d s +\d+\.\d s  (.*)", output, re.MULTILINE)
 
 
-def test_only_the_steps_of_this_run_are_listed(folder):
-    expected = ["install packages", "build: compile core.cc of core", "build: generate a.pb.h"]
-    assert steps(run(folder).stdout) == expected
+def test_the_steps_have_their_wall_and_processor_times(folder):
+    lines = [line.split() for line in run(folder).stdout.splitlines()]
+    assert lines[3:5] == ["80.0 s 2.0 s install packages".split(), "70.0 s 65.0 s compile core.cc in build".split()]
 
 
 def test_the_summary_follows_ten_steps(folder):
-    (folder / "CTestTestfile.cmake").write_text("".join(f"add_test(t{i} true)\n" for i in range(12)))
+    declare(folder, "".join(f"add_test(t{i} true)\n" for i in range(12)))
     done = run(folder, *CTEST)
     before, _, after = done.stdout.partition("100% tests passed, 0 tests failed out of 12")
     assert done.returncode == 0
@@ -47,7 +49,7 @@ def test_the_summary_follows_ten_steps(folder):
 
 def test_a_failure_keeps_its_summary_and_exit_code(folder):
     nested = "echo '100% tests passed, 0 tests failed out of 7'; exit 1"
-    (folder / "CTestTestfile.cmake").write_text(f'add_test(bad sh -c "{nested}")\n')
+    declare(folder, f'add_test(bad sh -c "{nested}")\n')
     done = run(folder, *CTEST)
     before, _, after = done.stdout.partition("The longest steps")
     assert done.returncode == 8
