@@ -44,6 +44,9 @@ endif()
 # The flags of COLD libraries (CairnTargets.cmake). On x86, -O2 implies two machine flags in GCC 13 and later. GCC
 # rejects the precompiled headers unless -O1 comes with these flags too.
 set(cairn_cold_flags -O1)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  list(APPEND cairn_cold_flags -Wno-maybe-uninitialized) # With -O1, it has false positives in std::optional.
+endif()
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-munroll-only-small-loops CAIRN_HAS_O2_MACHINE_FLAGS)
 if(CAIRN_HAS_O2_MACHINE_FLAGS)

@@ -24,8 +24,6 @@ cairn_library(cairn_member COLD
           server.cc server_in_set.cc systemd.cc
   LINK cairn_access_api cairn_guard cairn_joining cairn_member_set cairn_node cairn_prober cairn_protocols
        cairn_storage)
-# With -O1, GCC has a false positive in main.cc.
-target_compile_options(cairn_member PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
 cairn_link_first(cairnd cairn_messages cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage
                  cairn_unit_wire cairn_unit_core cairn_unit_services cairn_unit_api cairn_unit_discovery)
