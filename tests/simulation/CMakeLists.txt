@@ -44,15 +44,17 @@ function(cairn_simulation_test name timeout)
   cairn_add_test(simulation_${name} PROGRAM simulate TIMEOUT ${timeout} LABELS simulation ARGUMENTS ${ARGN})
 endfunction()
 
-cairn_simulation_test(seeds_1 600 --seed 1 --seeds 500)
-cairn_simulation_test(seeds_2 900 --seed 501 --seeds 1400 LABELS long)
+cairn_simulation_test(seeds_1 600 --seed 1 --seeds 300)
+cairn_simulation_test(seeds_2 900 --seed 301 --seeds 1600 LABELS long)
 cairn_simulation_test(seven_members 600 --seed 20001 --seeds 40 --members 7)
 # Long enough for many compactions and checkpoints in one run.
 cairn_simulation_test(long_runs 600 --seed 30001 --seeds 4 --seconds 600)
 # Values spoiled in one member's memory: it is found and rebuilt, and nobody else believes it.
-cairn_simulation_test(wrong_states 600 --seed 1 --seeds 200 --wrong-states)
+cairn_simulation_test(wrong_states 600 --seed 1 --seeds 100 --wrong-states)
+cairn_simulation_test(wrong_states_2 600 --seed 101 --seeds 100 --wrong-states LABELS long)
 # Members exchange their builds, forwards and back, while the feature level rises.
-cairn_simulation_test(levels 600 --seed 40001 --seeds 200 --levels LABELS levels)
+cairn_simulation_test(levels 600 --seed 40001 --seeds 100 --levels LABELS levels)
+cairn_simulation_test(levels_2 600 --seed 40101 --seeds 100 --levels LABELS levels long)
 cairn_simulation_test(zookeeper 600 --seed 50001 --seeds 30 --zookeeper)
 cairn_simulation_test(member_set_1 600 --seed 1 --seeds 80 --member-set)
 cairn_simulation_test(member_set_2 900 --seed 81 --seeds 1000 --member-set LABELS long)
