@@ -34,8 +34,8 @@ def steps(output):
 
 
 def test_the_steps_have_their_wall_and_processor_times(folder):
-    lines = [line.split() for line in run(folder).stdout.splitlines()]
-    assert lines[3:5] == ["80.0 s 2.0 s install packages".split(), "70.0 s 65.0 s compile core.cc in build".split()]
+    lines = [" ".join(line.split()) for line in run(folder).stdout.splitlines()]
+    assert lines[3:5] == ["80.0 s 2.0 s install packages", "70.0 s 65.0 s compile core.cc in build"]
 
 
 def test_the_summary_follows_ten_steps(folder):

@@ -12,6 +12,7 @@ namespace cairn::rpc {
 // file, and that costs a get 3% of its instructions.
 template <size_t kSize>
 [[gnu::always_inline]] inline bool IsText(std::string_view text, const char (&literal)[kSize]) {
+  // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is checked first.
   return text.size() == kSize - 1 && std::memcmp(text.data(), literal, kSize - 1) == 0;
 }
 
