@@ -212,8 +212,9 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
         limiter_(std::move(limiter)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/, rocksdb::Status* error) override {
-    // A compaction that finds no room is tried again, so its error is dropped. RocksDB 7.8 would fail the
-    // next flush with that error, and never take a write again (its pull request 11872).
+    // A compaction that finds no room must leave no error. RocksDB 7.8 would fail the next flush with it, and
+    // never take a write again (its pull request 11872). The price is that the compaction retries every
+    // second, also while it still cannot fit.
     if (error->IsNoSpace() && error->severity() < rocksdb::Status::kHardError) {
       *error = rocksdb::Status::OK();
       return;
