@@ -27,7 +27,11 @@ show_progress() {
       continue
     fi
     object=${line##* }
-    finished=$((finished + ${weights[$object]:-0}))
+    if [ -z "${weights[$object]:-}" ]; then
+      [[ $line != "step: Building "* ]] || echo "Compiled ${object##*/} again."
+      continue
+    fi
+    finished=$((finished + ${weights[$object]}))
     percent=$((100 * finished / total))
     [ "$percent" -gt "$shown" ] || continue
     shown=$percent
@@ -38,4 +42,4 @@ show_progress() {
     printf '%3d%% compiled after %d:%02d%s\n' "$percent" $((SECONDS / 60)) $((SECONDS % 60)) "$left"
   done
 }
-NINJA_STATUS="step: " "${build[@]}" | show_progress
+NINJA_STATUS="step: " exec "${build[@]}" > >(show_progress)
