@@ -53,9 +53,13 @@ if(CAIRN_HAS_O2_MACHINE_FLAGS)
   list(APPEND cairn_cold_flags -munroll-only-small-loops -mvzeroupper)
 endif()
 
-# One compiler process needs up to 3 GB, so the memory limits the number of parallel jobs too.
+# A unit needs up to 3 GB and a single file 1.5 GB, so the memory limits the number of parallel jobs too.
 if(PROJECT_IS_TOP_LEVEL)
-  math(EXPR compile_jobs "(${memory_mb} + 512) / 3072")
+  set(job_mb 1536)
+  if(CAIRN_UNITY_BUILD)
+    set(job_mb 3072)
+  endif()
+  math(EXPR compile_jobs "(${memory_mb} + 512) / ${job_mb}")
   if(compile_jobs LESS 1)
     set(compile_jobs 1)
   endif()
