@@ -73,6 +73,9 @@ def changed_files(tool: str, mode: str | None) -> set[str] | None:
         return None
     changed = git_files("diff", "--name-only", "--no-renames", commit, "--")
     changed |= git_files("ls-files", "--others", "--exclude-standard")
+    # A file also counts as changed when it is no longer exempt.
+    listing = subprocess.run(["git", "diff", commit, "--", EXEMPT], cwd=ROOT, check=True, stdout=subprocess.PIPE)
+    changed |= {line[1:] for line in listing.stdout.decode().splitlines() if line.startswith("-")}
     return None if SETTINGS.get(tool) in changed else changed
 
 
