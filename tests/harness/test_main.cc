@@ -13,6 +13,15 @@
 
 namespace {
 
+// GoogleTest prints its filter after it has selected the cases. This listener shortens that line again.
+class FilterRestorer : public testing::EmptyTestEventListener {
+ public:
+  void OnTestProgramStart(const testing::UnitTest& /*program*/) override { GTEST_FLAG_SET(filter, filter_); }
+
+ private:
+  const std::string filter_ = GTEST_FLAG_GET(filter);
+};
+
 // Adds the cases of all other files to the negative part of --gtest_filter. Returns false if a case would
 // then run under no test's name.
 bool SelectCasesOf(const std::string& files) {
@@ -50,6 +59,7 @@ bool SelectCasesOf(const std::string& files) {
 
 int main(int argc, char** argv) {
   testing::InitGoogleMock(&argc, argv);
+  testing::UnitTest::GetInstance()->listeners().Append(new FilterRestorer);
   const char* files = std::getenv("CAIRN_TEST_FILES");
   if (files != nullptr && !SelectCasesOf(files)) return EXIT_FAILURE;
   return RUN_ALL_TESTS();
