@@ -8,4 +8,4 @@ cairn_test(metrics_test
     ${unit}/server/wire/transport/transport_metrics_test.cc
     ${unit}/server/api/shared/watch_events_test.cc
   LINK mvcc_store_disk cairn_metrics cairn_transport cairn_etcd cairn_watch cairn_rpc cairn_mvcc cairn_storage
-  LABELS unit sanitized)
+  LABELS unit sanitized threads)
