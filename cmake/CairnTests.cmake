@@ -14,8 +14,6 @@ set(CAIRN_SANITIZED_TESTS "." CACHE STRING "A sanitizer build has only the tests
 # The programs of the tests that have the label `unit`, and of the tests of a sanitizer build.
 add_custom_target(unit_tests)
 add_custom_target(sanitized_tests)
-# The programs that only tests with the label `long` need. They are no part of the target `all`.
-add_custom_target(long_tests)
 
 # cairn_has_test(VARIABLE NAME label...): sets VARIABLE to whether this build has such a test.
 function(cairn_has_test variable name)

@@ -26,8 +26,4 @@ for argument; do
   previous=$argument
 done
 case $output in *.gch) rm -f "$output" ;; esac
-# ./test prints the processor time of its longest steps.
-if [ -n "${CAIRN_STEP_TIMES:-}" ]; then
-  exec /usr/bin/time --quiet --append --output "$CAIRN_STEP_TIMES" --format "%e %U %S %M compile ${PWD##*/}/$output" ccache "$@"
-fi
-exec ccache "$@"
+exec "$CCACHE_BASEDIR/cmake/timed.sh" "compile ${PWD##*/}/$output" ccache "$@"

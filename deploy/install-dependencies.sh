@@ -16,7 +16,7 @@ build_packages=(
 quick_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
   clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv
-  python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps time util-linux
+  python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux
 )
 test_packages=(
   etcd-server etcd-client nghttp2-client haproxy python3-h2

@@ -3,8 +3,7 @@
 
 usage: longest_steps.py FILE [CTEST_COMMAND...]
 
-FILE has a line "WALL USER SYSTEM NAME" for each step, with the times in seconds. ./test, cached_compiler.sh and
-timed_tests.cmake write these lines.
+FILE has a line "WALL USER SYSTEM NAME" for each step, with the times in seconds (cmake/timed.sh).
 
 With a command, this script runs it, prints the steps before ctest's summary, and exits with the command's code.
 """

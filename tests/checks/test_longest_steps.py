@@ -58,6 +58,13 @@ def test_a_failure_keeps_its_summary_and_exit_code(folder):
     assert re.search(r"1 tests failed out of 1\n.*The following tests FAILED:\n.*bad", after, re.DOTALL)
 
 
+def test_a_crash_is_no_expected_failure(folder):
+    declare(folder, 'add_test(crash sh -c "kill -SEGV $$")\nset_tests_properties(crash PROPERTIES WILL_FAIL ON)\n')
+    done = run(folder, *CTEST)
+    assert done.returncode == 8
+    assert "SEGFAULT" in done.stdout
+
+
 def test_progress_arrives_early_and_a_signal_reaches_the_command(folder):
     with subprocess.Popen([*SCRIPT, "cat"], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         process.stdin.write(b"Start 1: first\n")

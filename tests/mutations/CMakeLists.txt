@@ -38,11 +38,13 @@ cairn_program(simulate_mutated COLD
            ${generated}/mutation_list.cc
   LINK cairn_simulation CLI11::CLI11)
 
-add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
-set_tests_properties(mutations_are_found PROPERTIES TIMEOUT 900 LABELS "simulation;long")
-
-# The program takes minutes to compile, so ./test only checks that each planted bug still fits its source.
+# The program takes minutes to compile, so only the test that runs it builds it. cpack runs ninja in this folder too.
 set_target_properties(simulate_mutated PROPERTIES EXCLUDE_FROM_ALL ON)
-add_dependencies(long_tests simulate_mutated)
+add_test(NAME mutations_build COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target simulate_mutated)
+add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
+set_tests_properties(mutations_build PROPERTIES FIXTURES_SETUP mutations RESOURCE_LOCK cpack)
+set_tests_properties(mutations_are_found PROPERTIES FIXTURES_REQUIRED mutations)
+set_tests_properties(mutations_build mutations_are_found PROPERTIES TIMEOUT 3600 LABELS "simulation;long")
+
 add_test(NAME mutations_fit COMMAND /usr/bin/python3 ${script} ${catalogue} --root ${CMAKE_SOURCE_DIR} --out fitted)
 set_tests_properties(mutations_fit PROPERTIES LABELS simulation)
