@@ -43,4 +43,7 @@ if(CAIRN_TESTS)
   add_test(NAME dns_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/dns --smoke)
   set_tests_properties(dns_load_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
+  # Tests with the lock run one after another. They start early, because they would leave a core idle at the end.
+  get_directory_property(tests TESTS)
+  set_tests_properties(${tests} PROPERTIES COST 50)
 endif()
