@@ -21,7 +21,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC collects its garbage from 128 MB on by default, which costs large files a fifth of their compile time.
   add_compile_options(--param=ggc-min-heapsize=1048576)
   if(memory_mb LESS 6000)
-    # By default, the heap may double between two collections.
+    # This lowers the peak. By default, GCC lets its heap double between two collections.
     add_compile_options(--param=ggc-min-expand=20)
   endif()
   if(CAIRN_UNITY_BUILD)
@@ -53,9 +53,9 @@ if(CAIRN_HAS_O2_MACHINE_FLAGS)
   list(APPEND cairn_cold_flags -munroll-only-small-loops -mvzeroupper)
 endif()
 
-# A unit needs up to 3 GB and a single file 1.5 GB, so the memory limits the number of parallel jobs too.
+# A unit needs about 3 GB and a single file up to 2 GB, so the memory limits the number of parallel jobs too.
 if(PROJECT_IS_TOP_LEVEL)
-  set(job_mb 1536)
+  set(job_mb 2048)
   if(CAIRN_UNITY_BUILD)
     set(job_mb 3072)
   endif()
