@@ -11,11 +11,11 @@ struct Streams {
   std::istream& in;
   std::ostream& out;
   std::ostream& err;
-  // A person can be asked: `in` and `err` are a terminal.
+  // True if `in` and `err` are a terminal, so that a command may ask questions.
   bool interactive = false;
-  // A person looks on: `err` is a terminal.
+  // True if `err` is a terminal.
   bool err_is_terminal = false;
-  // `out` is a terminal that shows colours, and nobody has asked for none (NO_COLOR).
+  // True if `out` is a terminal that shows colours, and NO_COLOR is unset or empty.
   bool colours = false;
 };
 

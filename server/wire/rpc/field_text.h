@@ -8,8 +8,8 @@
 
 namespace cairn::rpc {
 
-// Each call makes about 50 of these comparisons. GCC does not inline operator== of string_view in a large
-// file, and that costs a get 3% of its instructions.
+// The server makes about 50 of these comparisons for each gRPC call. GCC does not inline operator== of
+// string_view in a large file, and that costs a get 3% of its instructions.
 template <size_t kSize>
 [[gnu::always_inline]] inline bool IsText(std::string_view text, const char (&literal)[kSize]) {
   // NOLINTNEXTLINE(bugprone-suspicious-stringview-data-usage): the size is checked first.
