@@ -123,6 +123,10 @@ paths:
           in: query
           description: "Counts the clients of all members."
           schema: {type: boolean}
+        - name: reveal_reasons
+          in: query
+          description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -171,6 +175,10 @@ paths:
         - name: count_clients
           in: query
           description: "Counts the clients of all members."
+          schema: {type: boolean}
+        - name: reveal_reasons
+          in: query
+          description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."
           schema: {type: boolean}
       responses:
         '200':
@@ -453,6 +461,10 @@ paths:
           in: query
           description: "Wait (at most a request's time limit) until this member shows at least this revision; 0 = do not wait."
           schema: {type: string, format: int64}
+        - name: reveal_reasons
+          in: query
+          description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -490,6 +502,10 @@ paths:
           in: query
           description: "0 = 1000, at most 10000."
           schema: {type: integer, minimum: 0}
+        - name: reveal_reasons
+          in: query
+          description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."
+          schema: {type: boolean}
       responses:
         '200':
           description: Done
@@ -546,6 +562,23 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/DiscardDraftResponse'}
+        default:
+          $ref: '#/components/responses/Error'
+  /v1/config/rebase-draft:
+    post:
+      summary: "Moves a draft's edits onto the current release. An open conflict gives 409."
+      operationId: rebaseDraft
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/RebaseDraftRequest'}
+      responses:
+        '200':
+          description: Done
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/RebaseDraftResponse'}
         default:
           $ref: '#/components/responses/Error'
   /v1/config/plan-import:
@@ -834,7 +867,7 @@ components:
         literalDots: {type: array, items: {type: integer, format: uint32}, description: "The dots of `key` that belong to a name and do not nest, as ascending byte offsets. Exports use them. A cluster below feature level 3 does not store them."}
         release: {type: string, format: uint64, description: "The release of `from` in which the item became as it is."}
         from: {type: string, description: "The namespace it comes from; only in effective configurations, and there empty when it is the one asked for."}
-        secret: {type: boolean, description: "True: the item is a secret. In a request, an item without this field is a secret if it replaces one. Needs feature level 10."}
+        secret: {type: boolean, description: "True: the item is a secret. In a request, an item without this field is a secret if its key is one (docs/secrets.md). Needs feature level 10."}
         withheld: {type: boolean, description: "The item is a secret, and this answer leaves out its value."}
         ciphertext: {type: string, format: byte, description: "Only members store this field. No answer has it."}
     ConfigParent:
@@ -936,6 +969,12 @@ components:
         edit: {$ref: '#/components/schemas/ConfigEdit'}
         author: {type: string, description: "Who edits. The caller's user replaces it while authentication is on. Up to 128 bytes."}
         restart: {type: boolean, description: "Begin the draft anew on top of the current release."}
+        seen: {description: "If set, the call fails with 409 when the edit would replace a change of an item that the caller has not seen.", allOf: [{$ref: '#/components/schemas/ConfigSeen'}]}
+    ConfigSeen:
+      type: object
+      properties:
+        release: {type: string, format: uint64, description: "The release that was current when the editing began; 0 = there was none."}
+        draftRevision: {type: string, format: int64, description: "The draft's revision; 0 = the editor showed none of its edits."}
     ConfigDraft:
       type: object
       properties:
@@ -952,6 +991,7 @@ components:
       properties:
         header: {$ref: '#/components/schemas/ConfigHeader'}
         draft: {$ref: '#/components/schemas/ConfigDraft'}
+        warnings: {type: array, items: {type: string}, description: "Sentences for a person."}
     GetDraftRequest:
       type: object
       properties:
@@ -977,6 +1017,24 @@ components:
       type: object
       properties:
         header: {$ref: '#/components/schemas/ConfigHeader'}
+    RebaseDraftRequest:
+      type: object
+      properties:
+        namespace: {type: string}
+        draft: {type: string, description: "Empty = \"draft\"."}
+        author: {type: string}
+        keep: {type: array, items: {type: string}, description: "The keys of conflicting items whose edits the draft keeps."}
+        drop: {type: array, items: {type: string}, description: "The keys of conflicting items whose edits the draft loses."}
+        others: {$ref: '#/components/schemas/RebaseChoice'}
+        seen: {description: "If set, the call fails with 409 when the current release or the draft is another one by now.", allOf: [{$ref: '#/components/schemas/ConfigSeen'}]}
+        dryRun: {type: boolean, description: "Answer the conflicts, and change nothing."}
+    RebaseDraftResponse:
+      type: object
+      properties:
+        header: {$ref: '#/components/schemas/ConfigHeader'}
+        draft: {$ref: '#/components/schemas/ConfigDraft'}
+        conflicts: {description: "`before` is the release's item, and `after` is the draft's. Secrets are withheld.", allOf: [{$ref: '#/components/schemas/ConfigDiff'}]}
+        warnings: {type: array, items: {type: string}, description: "Sentences for a person."}
     PublishRequest:
       type: object
       properties:
@@ -1025,6 +1083,7 @@ components:
         replace: {type: boolean, description: "Also remove the items with the prefix that the file lacks, except secrets."}
         profiles: {type: array, items: {type: string}, description: "Merge the documents of these Spring profiles."}
         draft: {type: string, description: "Compare with this draft if it exists, and otherwise with the current release."}
+        secretPatterns: {type: array, items: {type: string}, description: "Marks the items whose keys match as secrets. `*` stands for any text, and case is ignored."}
     PlanImportResponse:
       type: object
       properties:
@@ -1032,6 +1091,7 @@ components:
         edit: {$ref: '#/components/schemas/ConfigEdit'}
         base: {type: string, format: uint64, description: "The current release or the draft's base; 0 = there is none."}
         items: {type: integer, minimum: 0, description: "How many items the file has."}
+        blankSecrets: {type: array, items: {type: string}, description: "The secrets for which the file has no value. The edit leaves them alone."}
     ExportConfigRequest:
       type: object
       properties:
@@ -1054,10 +1114,12 @@ components:
       properties:
         namespace: {type: string}
         item: {$ref: '#/components/schemas/ConfigItem'}
+        draft: {type: string, description: "The draft that the item is meant for, if any."}
     CheckItemResponse:
       type: object
       properties:
         problem: {type: string, description: "What is wrong, and in which line. Empty if the value is well formed."}
+        secret: {type: boolean, description: "The item would be stored as a secret."}
     ListConfigsRequest:
       type: object
       properties:
@@ -1067,6 +1129,7 @@ components:
         read: {$ref: '#/components/schemas/ReadOptions'}
         countClients: {type: boolean, description: "Counts the clients of all members."}
         search: {type: string, description: "Only names that contain this text. Case is ignored."}
+        revealReasons: {type: boolean, description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."}
     ConfigRejection:
       type: object
       properties:
@@ -1115,6 +1178,7 @@ components:
         namespace: {type: string}
         read: {$ref: '#/components/schemas/ReadOptions'}
         countClients: {type: boolean, description: "Counts the clients of all members."}
+        revealReasons: {type: boolean, description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."}
     DescribeConfigResponse:
       type: object
       properties:
@@ -1256,6 +1320,7 @@ components:
       properties:
         namespace: {type: string}
         read: {$ref: '#/components/schemas/ReadOptions'}
+        revealReasons: {type: boolean, description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."}
     GetRolloutResponse:
       type: object
       properties:
@@ -1293,6 +1358,7 @@ components:
       properties:
         namespace: {type: string, description: "Empty = all."}
         limit: {type: integer, minimum: 0, description: "0 = 1000, at most 10000."}
+        revealReasons: {type: boolean, description: "Shows clients' reasons that may quote a secret, if the caller may reveal those secrets."}
     ConfigClientInfo:
       type: object
       properties:
@@ -1335,6 +1401,10 @@ components:
       type: string
       description: "How a file with many items is written. The default is YAML."
       enum: [CONFIG_FILE_FORMAT_UNSPECIFIED, CONFIG_FILE_FORMAT_YAML, CONFIG_FILE_FORMAT_JSON, CONFIG_FILE_FORMAT_PROPERTIES, CONFIG_FILE_FORMAT_ENV]
+    RebaseChoice:
+      type: string
+      description: "Decides the conflicts that `keep` and `drop` do not name, including those of the schema and the parents."
+      enum: [REBASE_CHOICE_UNSPECIFIED, REBASE_CHOICE_KEEP, REBASE_CHOICE_DROP]
     ReleaseState:
       type: string
       enum: [RELEASE_STATE_UNSPECIFIED, RELEASE_STATE_CURRENT, RELEASE_STATE_PAST, RELEASE_STATE_ROLLING_OUT, RELEASE_STATE_ABORTED]

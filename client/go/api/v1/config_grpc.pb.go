@@ -46,6 +46,7 @@ const (
 	Config_EditDraft_FullMethodName         = "/cairn.v1.Config/EditDraft"
 	Config_GetDraft_FullMethodName          = "/cairn.v1.Config/GetDraft"
 	Config_DiscardDraft_FullMethodName      = "/cairn.v1.Config/DiscardDraft"
+	Config_RebaseDraft_FullMethodName       = "/cairn.v1.Config/RebaseDraft"
 	Config_Publish_FullMethodName           = "/cairn.v1.Config/Publish"
 	Config_Rollback_FullMethodName          = "/cairn.v1.Config/Rollback"
 	Config_PlanImport_FullMethodName        = "/cairn.v1.Config/PlanImport"
@@ -79,6 +80,9 @@ type ConfigClient interface {
 	GetDraft(ctx context.Context, in *GetDraftRequest, opts ...grpc.CallOption) (*GetDraftResponse, error)
 	// Ends a draft; nothing of it is published.
 	DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error)
+	// Moves a draft's edits onto the current release. ABORTED: that release has changed the same items, and the request does
+	// not choose between the two. The draft then stays as it is.
+	RebaseDraft(ctx context.Context, in *RebaseDraftRequest, opts ...grpc.CallOption) (*RebaseDraftResponse, error)
 	// Makes the next release of a draft or of edits: for everybody at once, or by a rollout in steps.
 	Publish(ctx context.Context, in *PublishRequest, opts ...grpc.CallOption) (*PublishResponse, error)
 	// Makes the next release with all that an earlier one had: items, formats, schema, parents.
@@ -185,6 +189,15 @@ func (c *configClient) GetDraft(ctx context.Context, in *GetDraftRequest, opts .
 func (c *configClient) DiscardDraft(ctx context.Context, in *DiscardDraftRequest, opts ...grpc.CallOption) (*DiscardDraftResponse, error) {
 	out := new(DiscardDraftResponse)
 	err := c.cc.Invoke(ctx, Config_DiscardDraft_FullMethodName, in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *configClient) RebaseDraft(ctx context.Context, in *RebaseDraftRequest, opts ...grpc.CallOption) (*RebaseDraftResponse, error) {
+	out := new(RebaseDraftResponse)
+	err := c.cc.Invoke(ctx, Config_RebaseDraft_FullMethodName, in, out, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -358,6 +371,9 @@ type ConfigServer interface {
 	GetDraft(context.Context, *GetDraftRequest) (*GetDraftResponse, error)
 	// Ends a draft; nothing of it is published.
 	DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error)
+	// Moves a draft's edits onto the current release. ABORTED: that release has changed the same items, and the request does
+	// not choose between the two. The draft then stays as it is.
+	RebaseDraft(context.Context, *RebaseDraftRequest) (*RebaseDraftResponse, error)
 	// Makes the next release of a draft or of edits: for everybody at once, or by a rollout in steps.
 	Publish(context.Context, *PublishRequest) (*PublishResponse, error)
 	// Makes the next release with all that an earlier one had: items, formats, schema, parents.
@@ -413,6 +429,9 @@ func (UnimplementedConfigServer) GetDraft(context.Context, *GetDraftRequest) (*G
 }
 func (UnimplementedConfigServer) DiscardDraft(context.Context, *DiscardDraftRequest) (*DiscardDraftResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method DiscardDraft not implemented")
+}
+func (UnimplementedConfigServer) RebaseDraft(context.Context, *RebaseDraftRequest) (*RebaseDraftResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method RebaseDraft not implemented")
 }
 func (UnimplementedConfigServer) Publish(context.Context, *PublishRequest) (*PublishResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Publish not implemented")
@@ -567,6 +586,24 @@ func _Config_DiscardDraft_Handler(srv interface{}, ctx context.Context, dec func
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ConfigServer).DiscardDraft(ctx, req.(*DiscardDraftRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Config_RebaseDraft_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RebaseDraftRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ConfigServer).RebaseDraft(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Config_RebaseDraft_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ConfigServer).RebaseDraft(ctx, req.(*RebaseDraftRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -899,6 +936,10 @@ var Config_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DiscardDraft",
 			Handler:    _Config_DiscardDraft_Handler,
+		},
+		{
+			MethodName: "RebaseDraft",
+			Handler:    _Config_RebaseDraft_Handler,
 		},
 		{
 			MethodName: "Publish",
