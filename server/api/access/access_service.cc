@@ -36,13 +36,14 @@ void AnswerCheckAccess(Accounts& accounts, const rpc::CallPtr& call, const v1::C
                 });
 }
 
-void AnswerWhoAmI(const rpc::CallPtr& call, const storage::AuthTable& table) {
+void AnswerWhoAmI(const rpc::CallPtr& call, const storage::AuthTable& table, bool with_rights) {
   const Caller caller = call->caller();
   v1::WhoAmIResponse response;
   response.set_user(std::string(caller.user()));
   response.set_by_certificate(caller.login_kind() == LoginKind::kCertificate);
   response.set_enabled(table.enabled());
   if (const auto* user = table.FindUser(caller.user())) *response.mutable_roles() = user->record().roles();
+  if (with_rights) AddOwnRights(table, &response);
   call->Respond(response);
 }
 
@@ -90,8 +91,13 @@ void RegisterAccessService(rpc::Server& server, Kernel& kernel, Accounts& accoun
                            AuditLists& audits) {
   using enum storage::Need::Kind;
   server.AddUnary<v1::WhoAmIRequest>(
-      "/cairn.v1.Access/WhoAmI", Rule::kLogin,
-      [&accounts](const rpc::CallPtr& call, auto&) { ReadAccess(accounts, call, kLogin, AnswerWhoAmI); });
+      "/cairn.v1.Access/WhoAmI", Rule::kLogin, [&accounts](const rpc::CallPtr& call, auto& request) {
+        ReadAccess(accounts, call, kLogin,
+                   [with_rights = request.with_rights()](const rpc::CallPtr& asked,
+                                                         const storage::AuthTable& table) {
+                     AnswerWhoAmI(asked, table, with_rights);
+                   });
+      });
   server.AddUnary<v1::DescribeAccessRequest>(
       "/cairn.v1.Access/DescribeAccess", kRootCall, [&kernel, &accounts](const rpc::CallPtr& call, auto&) {
         ReadAccess(accounts, call, kRoot,

@@ -132,6 +132,15 @@ absl::StatusOr<internal::GrantRecord> RecordOfGrant(const Grant& grant) {
   return record;
 }
 
+void AddOwnRights(const storage::AuthTable& table, v1::WhoAmIResponse* caller) {
+  std::set<std::string> roles(caller->roles().begin(), caller->roles().end());
+  roles.emplace(storage::kAnonymousRole);
+  for (const std::string& name : roles) {
+    if (const internal::RoleRecord* record = table.FindRole(name))
+      DescribeRole(name, *record, caller->add_rights());
+  }
+}
+
 absl::StatusOr<v1::ListRolesResponse> ListRoles(const storage::AuthTable& table,
                                                 const v1::ListRolesRequest& request) {
   v1::ListRolesResponse response;

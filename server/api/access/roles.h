@@ -13,6 +13,8 @@ namespace cairn::server {
 // The error says what does not fit. KIND_EVERYTHING has no record.
 absl::StatusOr<internal::GrantRecord> RecordOfGrant(const v1::Grant& grant);
 
+// Fills in `rights` for the response's roles.
+void AddOwnRights(const storage::AuthTable& table, v1::WhoAmIResponse* caller);
 absl::StatusOr<v1::ListRolesResponse> ListRoles(const storage::AuthTable& table,
                                                 const v1::ListRolesRequest& request);
 absl::StatusOr<v1::CheckAccessResponse> CheckAccess(const storage::AuthTable& table,
