@@ -13,6 +13,7 @@
 #include "client/offline/folder_commands.h"
 #include "client/offline/operator_input.h"
 #include "client/offline/plan.h"
+#include "client/offline/secret_keys_note.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
@@ -62,6 +63,7 @@ int Status(Session& session, const StatusArguments& arguments) {
         [&](uint64_t done, uint64_t total) { progress.Bytes("reading", done, total); });
   }
   if (!contents.ok()) return session.Fail(contents.status());
+  const std::vector<std::string> secret_keys = NoteSecretKeys(session, contents->secret_keys);
   if (!write_out.empty()) return ShowAsEtcdutl(session, *contents, write_out);
   const storage::SnapshotManifest& manifest = contents->info.manifest;
   if (session.json()) {
@@ -80,6 +82,7 @@ int Status(Session& session, const StatusArguments& arguments) {
                        {"state_hash", FormatId(manifest.state_hash)},
                        {"keys", contents->keys},
                        {"feature_level", storage::NumberOf(manifest.level)},
+                       {"secret_keys", secret_keys},
                        {"members", std::move(members)}});
     return kExitOk;
   }

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/offline/secret_keys_note.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
@@ -76,8 +77,8 @@ int PrintEtcdutlStatus(Session& session, const EtcdutlStatus& status, const std:
   return kExitOk;
 }
 
-void PrintEtcdContents(Session& session, const storage::BoltFile& file,
-                       const storage::EtcdContents& contents) {
+void PrintEtcdContents(Session& session, const storage::BoltFile& file, const storage::EtcdContents& contents,
+                       const std::vector<std::string>& secret_keys) {
   const std::string sum = absl::BytesToHexString(file.sha256());
   const std::string version = Printable(contents.storage_version);
   if (session.json()) {
@@ -94,7 +95,8 @@ void PrintEtcdContents(Session& session, const storage::BoltFile& file,
                               {"leases", contents.leases},
                               {"users", contents.users},
                               {"roles", contents.roles},
-                              {"auth_enabled", contents.auth_enabled}});
+                              {"auth_enabled", contents.auth_enabled},
+                              {"secret_keys", secret_keys}});
   }
   session.out() << file.path() << (file.ends_with_sha256() ? " is whole: " : " is readable: ")
                 << FormatBytes(static_cast<int64_t>(file.bytes())) << ", sha256 " << sum << '\n';
@@ -136,8 +138,9 @@ int ShowEtcdSnapshot(Session& session, const std::string& path, const std::strin
   if (const absl::Status limits = checked->CheckLimits(/*keep_auth=*/true); !limits.ok()) {
     session.Note(std::string(limits.message()));
   }
+  const std::vector<std::string> secret_keys = NoteSecretKeys(session, contents.secret_keys);
   if (write_out.empty()) {
-    PrintEtcdContents(session, **file, contents);
+    PrintEtcdContents(session, **file, contents, secret_keys);
     return kExitOk;
   }
   return PrintEtcdutlStatus(

@@ -56,6 +56,7 @@ void PrintFolder(Session& session, const std::string& folder, const storage::Fol
     session.out() << "Nothing can be restored: the folder has no sound base with its log.\n";
   } else {
     table.Print(session.out());
+    session.out() << "\nSecrets also need the members' --secret-key-file. A restore names its keys.\n";
   }
   if (!contents.problems.empty()) session.out() << '\n';
   for (const std::string& problem : contents.problems) session.out() << Printable(problem) << '\n';

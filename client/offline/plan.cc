@@ -11,6 +11,7 @@
 #include "absl/time/time.h"
 #include "client/endpoint.h"
 #include "client/offline/operator_input.h"
+#include "client/offline/secret_keys_note.h"
 #include "client/terminal/text.h"
 
 namespace cairn::client {
@@ -117,12 +118,14 @@ void PrintRestored(Session& session, const PlanArguments& arguments, const std::
   const std::string cluster = FormatId(restored.identity.cluster_id);
   const std::string member = FormatId(restored.identity.member_id.value());
   for (const std::string& warning : restored.warnings) session.Note(warning);
+  const std::vector<std::string> secret_keys = NoteSecretKeys(session, restored.secret_keys);
   if (session.json()) {
     return session.PrintJson({{"data_dir", arguments.data_dir},
                               {"cluster_id", cluster},
                               {"member_id", member},
                               {"revision", restored.revision.value()},
-                              {"keys", restored.keys}});
+                              {"keys", restored.keys},
+                              {"secret_keys", secret_keys}});
   }
   session.out() << "made " << arguments.data_dir << " for member " << arguments.name << " (" << member
                 << ") of the new cluster " << cluster << ": " << restored.keys << " keys at revision "

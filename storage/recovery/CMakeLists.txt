@@ -1,7 +1,7 @@
 # Backup files, restore and verification.
 # The server needs only the two forms of backups.
 cairn_library(cairn_etcd_files
-  SOURCES bolt_reader.cc bolt_writer.cc etcd_export.cc etcd_import.cc etcd_schema.cc
+  SOURCES bolt_reader.cc bolt_writer.cc etcd_export.cc etcd_import.cc etcd_schema.cc needed_keys.cc
   LINK cairn_storage Boost::headers OpenSSL::Crypto)
 cairn_library(cairn_backup SOURCES backup_file.cc LINK cairn_etcd_files)
 cairn_library(cairn_recovery SOURCES restore.cc verify.cc LINK cairn_backup)

@@ -26,6 +26,7 @@
 #include "storage/mvcc/wire.h"
 #include "storage/ports/coding.h"
 #include "storage/recovery/etcd_schema.h"
+#include "storage/recovery/needed_keys.h"
 
 namespace cairn::storage {
 namespace {
@@ -405,6 +406,7 @@ absl::Status EtcdImport::AddRole(std::string_view name, std::string_view value) 
 absl::Status EtcdImport::CheckEvents(const Progress& progress) {
   absl::flat_hash_set<etcd::KeyHash> live;
   absl::flat_hash_map<etcd::KeyHash, EventPosition> orphans;
+  NeededKeys needed_keys;
   Events events(*this, progress);
   absl::Status status = events.ForEach([&](const Row& row) {
     const etcd::KeyHash key = etcd::HashKey(row.space, row.key_value.key());
@@ -419,9 +421,11 @@ absl::Status EtcdImport::CheckEvents(const Progress& progress) {
     } else if (row.space == Space::kEtcd) {
       live.insert(key);
     }
+    if (row.space == Space::kSystem) needed_keys.Add(row.key_value.key(), row.key_value.value());
     return absl::OkStatus();
   });
   contents_.keys = live.size();
+  contents_.secret_keys = needed_keys.ids();
   contents_.revision = std::max({Revision(1), contents_.compact_revision, events.revision()});
   for (const auto& [key, position] : orphans) orphans_.insert(position);
   return status;

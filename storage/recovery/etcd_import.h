@@ -36,7 +36,8 @@ struct EtcdContents {
   std::string storage_version;  // empty before etcd 3.6
   // True if cairn wrote the file and etcd has not changed it. Services and configurations then come along.
   bool from_cairn = false;
-  Level level = kNewestLevel;  // of the imported state
+  Level level = kNewestLevel;      // of the imported state
+  std::set<uint64_t> secret_keys;  // NeededKeys::ids()
   std::vector<std::string> warnings;
 };
 

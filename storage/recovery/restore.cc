@@ -33,6 +33,7 @@
 #include "storage/recovery/bolt_reader.h"
 #include "storage/recovery/etcd_import.h"
 #include "storage/recovery/inline_work.h"
+#include "storage/recovery/needed_keys.h"
 
 namespace cairn::storage {
 namespace {
@@ -353,7 +354,10 @@ absl::StatusOr<Restored> FoundCluster(OpenedState state, const NewCluster& clust
                                       ScratchDirectory* building, const std::string& data_dir) {
   Restored restored;
   restored.identity = cluster.identity;
-  if (state.store != nullptr) restored.keys = state.store->key_count();
+  if (state.store != nullptr) {
+    restored.keys = state.store->key_count();
+    restored.secret_keys = NeededKeys::Of(*state.store).ids();
+  }
   state.store.reset();
   absl::Status status = RewriteForRestore(cluster.changes, state.engine.get());
   if (status.ok()) status = FlushNow(state.engine.get());
@@ -449,6 +453,7 @@ absl::StatusOr<Restored> RestoreEtcdSnapshot(const std::string& path, const std:
       FoundCluster(*std::move(state), *cluster, directory->get(), &building, target);
   if (!restored.ok()) return restored;
   restored->keys = checked->contents().keys;
+  restored->secret_keys = checked->contents().secret_keys;
   const std::vector<std::string>& warnings = checked->contents().warnings;
   restored->warnings.insert(restored->warnings.begin(), warnings.begin(), warnings.end());
   return restored;
@@ -531,6 +536,7 @@ absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std:
   contents.info = *std::move(info);
   contents.keys = state->store->key_count();
   contents.members = state->store->Members();
+  contents.secret_keys = NeededKeys::Of(*state->store).ids();
   return contents;
 }
 

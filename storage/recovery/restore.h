@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -47,6 +48,7 @@ struct Restored {
   Revision revision;
   uint64_t keys = 0;
   std::vector<std::string> warnings = {};
+  std::set<uint64_t> secret_keys = {};  // NeededKeys::ids()
 };
 
 // Returns the warning for a state that fills more than 80 % of the default quota, or "".
@@ -61,6 +63,7 @@ struct BackupContents {
   BackupInfo info;
   uint64_t keys = 0;
   std::vector<internal::MemberRecord> members;
+  std::set<uint64_t> secret_keys;  // NeededKeys::ids()
 };
 absl::StatusOr<BackupContents> InspectBackup(const std::string& path, const std::string& scratch,
                                              const Progress& progress);
