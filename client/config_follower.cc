@@ -43,6 +43,15 @@ const std::string* Configuration::Find(const std::string& key) const {
   return found == items.end() || found->second.withheld() ? nullptr : &found->second.value();
 }
 
+std::string Configuration::LoggableReason(std::string_view reason) const {
+  const auto is_known_secret = [](const auto& entry) {
+    return entry.second.secret() && !entry.second.withheld();
+  };
+  if (std::ranges::none_of(items, is_known_secret)) return std::string(reason);
+  return "the reason is withheld, because it may quote a secret: see cairn config clients or describe with "
+         "--reveal";
+}
+
 absl::StatusOr<std::unique_ptr<ConfigFollower>> ConfigFollower::Start(Client& client,
                                                                       ConfigFollowerOptions options) {
   if (options.name_space.empty()) {
@@ -236,7 +245,7 @@ void ConfigFollower::ApplyPending() {
       unsaved_ = true;
     }
     unavailable = absl::IsUnavailable(answer) ? next : nullptr;
-    answer_ = answer;
+    answer_ = absl::Status(answer.code(), next->LoggableReason(std::string(answer.message())));
     report_ = std::move(report);
     ++report_number_;
     if (!options_.client.id().empty()) report_status_ = NotCounted();

@@ -33,6 +33,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "absl/base/thread_annotations.h"
@@ -60,6 +61,8 @@ struct Configuration {
 
   // Null: there is no such item, or its value is withheld.
   const std::string* Find(const std::string& key) const;
+  // Returns a rejection's reason for a log. It is withheld if this configuration has the value of a secret.
+  std::string LoggableReason(std::string_view reason) const;
 };
 
 struct ConfigFollowerOptions {
@@ -140,7 +143,7 @@ class ConfigFollower {
   absl::Status watch_status_ ABSL_GUARDED_BY(mutex_);                     // of the last attempt
   absl::Status snapshot_status_ ABSL_GUARDED_BY(mutex_);
   bool applying_ ABSL_GUARDED_BY(mutex_) = false;               // `apply` is at work
-  std::optional<absl::Status> answer_ ABSL_GUARDED_BY(mutex_);  // what `apply` said last
+  std::optional<absl::Status> answer_ ABSL_GUARDED_BY(mutex_);  // what `apply` said last, for a log
   std::optional<v1::ReportConfigRequest> report_ ABSL_GUARDED_BY(mutex_);
   uint64_t report_number_ ABSL_GUARDED_BY(mutex_) = 0;   // counts what there is to send
   uint64_t report_counted_ ABSL_GUARDED_BY(mutex_) = 0;  // the last of them that a member has counted

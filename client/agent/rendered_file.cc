@@ -12,8 +12,7 @@
 #include <system_error>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
@@ -30,6 +29,15 @@ constexpr std::chrono::seconds kUntilKilled{1};
 
 // What the file system or a missing program refuses may work later: a full disk, a directory not mounted yet.
 constexpr absl::Duration kRetry = absl::Seconds(30);
+
+// A status with this payload may quote a secret. The cluster gets its message, and the agent shows the
+// payload.
+constexpr char kLoggable[] = "cairn/loggable";
+
+absl::Status Loggable(const absl::Status& status) {
+  const auto text = status.GetPayload(kLoggable);
+  return text.has_value() ? absl::Status(status.code(), std::string(*text)) : status;
+}
 
 // Empty: it cannot be read; then it is written anew.
 std::optional<std::string> TextOf(const std::string& path) {
@@ -271,11 +279,11 @@ absl::Status RenderedFile::Update(const client::Configuration& configuration) {
     log_.Error("file not changed", {{"file", config_.target},
                                     {"config", config_.name_space},
                                     {"release", configuration.release},
-                                    {"error", std::string(status.message())}});
+                                    {"error", std::string(Loggable(status).message())}});
   }
   std::lock_guard lock(mutex_);
   release_ = configuration.release;
-  status_ = status;
+  status_ = Loggable(status);
   since_ = absl::Now();
   return status;
 }
@@ -319,13 +327,11 @@ absl::Status RenderedFile::RunCheck(const std::string& new_path, const client::C
   for (std::string& word : words) absl::StrReplaceAll({{"{}", new_path}}, &word);
   const CommandResult result =
       RunToEnd(std::move(words), config_.check_timeout, Command::Output::kKept, stop_.get_token());
-  for (const auto& [key, item] : configuration.items) {
-    const absl::string_view value = absl::StripAsciiWhitespace(item.value());
-    if (item.secret() && !value.empty() && absl::StrContains(result.output, value))
-      return StatusOf("check", result,
-                      "its output is withheld, because it quotes the secret " + client::Printable(key));
-  }
-  return StatusOf("check", result, FirstLine(result.output));
+  const std::string reason = FirstLine(result.output);
+  absl::Status status = StatusOf("check", result, reason);
+  status.SetPayload(kLoggable,
+                    absl::Cord(StatusOf("check", result, configuration.LoggableReason(reason)).message()));
+  return status;
 }
 
 // It may start the service, which goes on writing to where the command wrote.

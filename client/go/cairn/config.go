@@ -165,9 +165,8 @@ func (s *configSource) judge(whole *api.GetConfigResponse) error {
 	}
 	config := configOf(whole)
 	if err := s.apply(config); err != nil {
-		text := config.withoutSecrets(err.Error())
-		s.verdict.Rejected, s.verdict.Reason = true, plainText(text, maxNoteBytes)
-		return rejectedError{whole.Release, err, text}
+		s.verdict.Rejected, s.verdict.Reason = true, plainText(config.withoutSecrets(err.Error()), maxNoteBytes)
+		return rejectedError{whole.Release, err, config.loggable(err)}
 	}
 	s.copy.save(whole)
 	s.watch.set(config)
@@ -217,7 +216,7 @@ func (s *configSource) useLocalCopy() {
 	config := configOf(&saved)
 	config.Cached = true
 	if err := s.apply(config); err != nil {
-		rejection := rejectedError{config.Release, err, config.withoutSecrets(err.Error())}
+		rejection := rejectedError{config.Release, err, config.loggable(err)}
 		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, rejection))
 		return
 	}

@@ -4,7 +4,7 @@ import type { Cluster } from "./cluster.js";
 import { CairnError, isTransient, messageOf, refusesLogin, toCairnError } from "./errors.js";
 import { Follower } from "./follower.js";
 import type { Member } from "./member.js";
-import { type ConfigData, dataOf, type TypedConfig, typed, withoutSecrets } from "./values.js";
+import { type ConfigData, dataOf, loggable, type TypedConfig, typed, withoutSecrets } from "./values.js";
 import { backoffMs, pause, waitAtMost } from "./waiting.js";
 import { api, plainLine, type WatchConfigResponse } from "./wire.js";
 
@@ -125,7 +125,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
       report.rejected = true;
       const reason = withoutSecrets(messageOf(error), config);
       report.reason = plainLine(reason);
-      throw new Error(reason);
+      throw new Error(loggable(reason, config));
     } finally {
       if (fromCluster) {
         this.#report = report;
