@@ -615,3 +615,31 @@ def test_a_git_url_runs_the_asyncio_program(python, repository, cluster, operato
         wait_for("workers: 8")
         assert [each["id"] for each in operator("service", "discover", "worker")["instances"]] == ["worker-1"]
     assert "worker" not in [each["service"] for each in operator("service", "list")["services"]]
+
+
+FORKING_PROGRAM = """
+import os, sys, cairn
+with cairn.Client(sys.argv[1]) as client:
+    config, registration = client.follow_config("acme/prod/forked"), client.register(cairn.Instance("forked", "a", "h"))
+    if os.fork() == 0:
+        print(config.current["level"], config.stale, type(config.error).__name__)
+        try:
+            list(config)
+        except cairn.ForkedError:
+            print("raised")
+        registration.close()
+        client.close()
+        sys.stdout.flush()
+        os._exit(0)
+    os.wait()
+    print(config.current["level"], isinstance(config.error, cairn.ForkedError), len(client.discover("forked")))
+"""
+
+
+def test_a_forked_child_notices_that_its_follower_is_dead_and_leaves_the_parent_alone(cluster, cli):
+    run(cli, "--endpoints", cluster.endpoints[0], "config", "set", "acme/prod/forked", "level", "old")
+    command = [sys.executable, "-c", FORKING_PROGRAM, ",".join(cluster.endpoints)]
+    variables = os.environ | {"PYTHONPATH": str(PACKAGE / "src")}
+    done = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=WAIT, check=True)
+    assert done.stdout == "old True ForkedError\nraised\nold False 1\n"
+    assert done.stderr.count("create the client after the fork") == 1

@@ -2,7 +2,7 @@
 
 from ._client import AsyncClient, Client
 from ._config import ConfigFollower
-from ._errors import ClosedError, Error, NoInstanceError, RefusedError, RejectedError, UnavailableError
+from ._errors import ClosedError, Error, ForkedError, NoInstanceError, RefusedError, RejectedError, UnavailableError
 from ._instance import Check, Instance, Port, Selector, State
 from ._registration import Registration
 from ._service import Service
@@ -16,6 +16,7 @@ __all__ = [
     "Config",
     "ConfigFollower",
     "Error",
+    "ForkedError",
     "Instance",
     "NoInstanceError",
     "Port",

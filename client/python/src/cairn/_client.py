@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import inspect
 import math
+import os
 import threading
 import weakref
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
@@ -51,6 +52,7 @@ class _BaseClient:
         self._tasks: weakref.WeakSet[Task] = weakref.WeakSet()
         self._lock = threading.Lock()
         self._closed = False
+        self._pid = os.getpid()
 
     def _start(self, task: Task) -> None:
         with self._lock:
@@ -64,6 +66,8 @@ class _BaseClient:
         return [instance_of(message) for message in self._connection.call(DISCOVER, request).instances]
 
     def _close(self) -> None:
+        if self._pid != os.getpid():
+            return  # The parent of this forked process still uses the connection.
         with self._lock:
             self._closed = True
         with contextlib.ExitStack() as stack:

@@ -9,7 +9,7 @@ from ._errors import ClosedError, Error, RefusedError, RejectedError, Unavailabl
 from ._local_copy import LocalCopy
 from ._settings import Path
 from ._task import PAUSE_AFTER_ERROR_S, Follower
-from ._values import Config, without_secrets
+from ._values import Config, loggable, without_secrets
 from ._wire import GET_CONFIG, REPORT_CONFIG, WATCH_CONFIG, plain_text
 
 _FIRST_REPORT_PAUSE_S = 0.1
@@ -47,12 +47,13 @@ class ConfigFollower(Follower[Config]):
 
     @property
     def current(self) -> Config:
+        self._note_fork()
         assert self._state is not None, "the client returns only followers that have a configuration"
         return self._state
 
     def close(self) -> None:
         """Ends the watch. A pending report is sent first, because a program often exits right after a rejection."""
-        if self._thread is not threading.current_thread():
+        if self._thread is not threading.current_thread() and not self._is_forked():
             with self._changed:
                 self._changed.wait_for(lambda: self._report is None and not self._is_judging, self._connection.timeout)
         super().close()
@@ -74,7 +75,10 @@ class ConfigFollower(Follower[Config]):
             saved = self._copy.load(GET_CONFIG.response) if self._copy else None
             if saved and self._offer(_config_of(saved.items, saved, from_cache=True)) is None:
                 return
-        raise failure or RejectedError(f"{self._name} was rejected: {self._rejection}")
+        if failure:
+            raise failure
+        assert self._received is not None, "a watch without a failure has received a configuration"
+        raise RejectedError(f"{self._name} was rejected: {loggable(str(self._rejection), self._received)}")
 
     def _step(self) -> None:
         parts: list[Any] = []
@@ -135,7 +139,7 @@ class ConfigFollower(Follower[Config]):
             raise
         except Exception as error:
             reason = plain_text(without_secrets(str(error), config) or type(error).__name__)
-            log.warning("rejected release %d: %s (%s)", config.release, reason, self._name)
+            log.warning("rejected release %d: %s (%s)", config.release, loggable(reason, config), self._name)
             return reason
         self._publish(config)
         return None

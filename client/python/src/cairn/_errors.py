@@ -25,5 +25,9 @@ class NoInstanceError(Error):
     """The service has no healthy instance."""
 
 
+class ForkedError(Error):
+    """The process has forked. The threads of registrations and watches run only in the parent."""
+
+
 class ClosedError(Error):
     """The client, the registration or the watch is closed."""

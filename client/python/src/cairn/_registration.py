@@ -44,6 +44,7 @@ class Registration(Task):
 
         The call waits up to the client's timeout. If it raises, the drain is still sent as soon as possible.
         """
+        self._raise_after_fork()
         with self._changed:
             self._drain_note = plain_text(note)
             self._notify()
@@ -58,12 +59,15 @@ class Registration(Task):
         """Changes the health that the instance reports. This call does not wait for the cluster."""
         if state not in (State.STARTING, State.PASSING, State.WARNING, State.CRITICAL):
             raise ValueError("an instance can report STARTING, PASSING, WARNING or CRITICAL")
+        self._note_fork()
         with self._changed:
             self._health = (state, plain_text(note))
             self._notify()
 
     def close(self) -> None:
         """Deregisters the instance. If the cluster is away, the instance expires with its TTL."""
+        if self._is_forked():
+            return  # The instance belongs to the parent.
         super().close()
         with self._changed:
             generation, self._generation = self._generation, 0

@@ -41,6 +41,7 @@ class Service(Follower[list[Instance]]):
     @property
     def instances(self) -> list[Instance]:
         """The selected instances, ordered by id."""
+        self._note_fork()
         return list(self._state or ())
 
     def pick(self, avoid: Collection[str] = (), *, from_zone: str = "") -> Instance:
@@ -49,6 +50,7 @@ class Service(Follower[list[Instance]]):
         The instances of the lowest priority take turns by weight. Weight 0 serves only if no other instance can.
         Picks stay in `from_zone` until less than 5/7 of its weight is usable.
         """
+        self._note_fork()
         with self._changed:
             usable = [each for each in self._state or () if each.healthy and each.id not in avoid]
             if not usable:

@@ -3,12 +3,13 @@
 import abc
 import asyncio
 import contextlib
+import os
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any, Generic, Self, TypeVar
 
 from ._connection import Connection, Stop, log
-from ._errors import ClosedError, Error, RefusedError, UnavailableError
+from ._errors import ClosedError, Error, ForkedError, RefusedError, UnavailableError
 from ._wire import Method
 
 _T = TypeVar("_T")
@@ -25,15 +26,19 @@ class Task(abc.ABC):
         self._changed = threading.Condition()
         self._error: Error | None = None
         self._answered = False
+        self._pid = os.getpid()
         self._thread = threading.Thread(target=self._run, name=f"cairn: {name}", daemon=True)
 
     @property
     def error(self) -> Error | None:
         """The reason why the background work fails at present, or None. The work continues after every error."""
+        self._note_fork()
         return self._error
 
     def close(self) -> None:
-        """Ends the background work. A second call does nothing."""
+        """Ends the background work. A second call does nothing, and neither does a call in a forked child."""
+        if self._is_forked():
+            return
         self._end()
         if self._thread is not threading.current_thread():
             self._thread.join()
@@ -46,6 +51,21 @@ class Task(abc.ABC):
 
     @abc.abstractmethod
     def _step(self) -> None: ...
+
+    def _is_forked(self) -> bool:
+        return self._pid != os.getpid()
+
+    def _note_fork(self) -> None:
+        """Logs once that this copy of the task is dead. gRPC cannot go on in a child, so neither can the task."""
+        if not self._is_forked() or isinstance(self._error, ForkedError):
+            return
+        self._changed = threading.Condition()  # A thread of the parent may have held the old one.
+        self._error = ForkedError(f"{self._name} is not updated in a forked process: create the client after the fork")
+        log.error("%s", self._error)
+
+    def _raise_after_fork(self) -> None:
+        if isinstance(error := self.error, ForkedError):
+            raise ForkedError(str(error))
 
     def _end(self) -> None:
         with self._changed:
@@ -94,7 +114,7 @@ class Follower(Task, Generic[_T]):
     """A task that keeps the newest state of something.
 
     `for` and `async for` yield the present state, then each new one until the follower is closed. A slow reader skips
-    to the newest state. They raise RefusedError while the cluster refuses the watch.
+    to the newest state. They raise RefusedError while the cluster refuses the watch, and ForkedError after a fork.
     """
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -106,7 +126,8 @@ class Follower(Task, Generic[_T]):
     @property
     def stale(self) -> bool:
         """True while no member with a leader keeps the state up to date."""
-        return not self._is_live
+        self._note_fork()
+        return not self._is_live or self._is_forked()
 
     def __iter__(self) -> Iterator[_T]:
         seen, woken = None, threading.Event()
@@ -132,6 +153,7 @@ class Follower(Task, Generic[_T]):
                 woken.clear()
 
     def _state_unless_refused(self) -> _T | None:
+        self._raise_after_fork()
         if isinstance(error := self._error, RefusedError):
             raise RefusedError(str(error), error.code)
         return self._state
