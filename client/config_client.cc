@@ -50,6 +50,10 @@ absl::StatusOr<v1::GetDraftResponse> ConfigClient::GetDraft(const v1::GetDraftRe
   return Call(CallKind::kRead, &v1::Config::Stub::GetDraft, request);
 }
 
+absl::StatusOr<v1::CheckItemResponse> ConfigClient::CheckItem(const v1::CheckItemRequest& request) {
+  return Call(CallKind::kRead, &v1::Config::Stub::CheckItem, request);
+}
+
 absl::StatusOr<v1::GetRolloutResponse> ConfigClient::GetRollout(const v1::GetRolloutRequest& request) {
   return Call(CallKind::kRead, &v1::Config::Stub::GetRollout, request);
 }
@@ -65,6 +69,10 @@ absl::StatusOr<v1::EditDraftResponse> ConfigClient::EditDraft(const v1::EditDraf
 
 absl::StatusOr<v1::DiscardDraftResponse> ConfigClient::DiscardDraft(const v1::DiscardDraftRequest& request) {
   return Call(CallKind::kWrite, &v1::Config::Stub::DiscardDraft, request);
+}
+
+absl::StatusOr<v1::RebaseDraftResponse> ConfigClient::RebaseDraft(const v1::RebaseDraftRequest& request) {
+  return Call(KindOf(request), &v1::Config::Stub::RebaseDraft, request);
 }
 
 absl::StatusOr<v1::PublishResponse> ConfigClient::Publish(const v1::PublishRequest& request) {

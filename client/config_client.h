@@ -35,12 +35,14 @@ class ConfigClient {
   absl::StatusOr<v1::GetReleaseResponse> GetRelease(const v1::GetReleaseRequest& request);
   absl::StatusOr<v1::DiffReleasesResponse> Diff(const v1::DiffReleasesRequest& request);
   absl::StatusOr<v1::GetDraftResponse> GetDraft(const v1::GetDraftRequest& request);
+  absl::StatusOr<v1::CheckItemResponse> CheckItem(const v1::CheckItemRequest& request);
   absl::StatusOr<v1::GetRolloutResponse> GetRollout(const v1::GetRolloutRequest& request);
   absl::StatusOr<v1::ListConfigClientsResponse> Clients(const v1::ListConfigClientsRequest& request);
 
   // --- Changing ---
   absl::StatusOr<v1::EditDraftResponse> EditDraft(const v1::EditDraftRequest& request);
   absl::StatusOr<v1::DiscardDraftResponse> DiscardDraft(const v1::DiscardDraftRequest& request);
+  absl::StatusOr<v1::RebaseDraftResponse> RebaseDraft(const v1::RebaseDraftRequest& request);
   absl::StatusOr<v1::PublishResponse> Publish(const v1::PublishRequest& request);
   absl::StatusOr<v1::PublishResponse> Rollback(const v1::RollbackRequest& request);
   absl::StatusOr<v1::SetRetentionResponse> SetRetention(const v1::SetRetentionRequest& request);

@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "common/formats/line_files.h"
 #include "common/formats/problem.h"
 
@@ -52,15 +54,66 @@ ConfigItems ItemsByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>&
   return by_key;
 }
 
-v1::ConfigEdit ImportEdit(const ConfigItems& stored, const ConfigItems& read, const ImportOptions& options) {
+bool MatchesSecretPattern(const std::vector<std::string>& patterns, const std::string& key) {
+  const std::string lower_key = absl::AsciiStrToLower(key);
+  return std::ranges::any_of(patterns, [&lower_key](const std::string& pattern) {
+    const std::vector<std::string> pieces = absl::StrSplit(absl::AsciiStrToLower(pattern), '*');
+    if (pieces.size() == 1 || !lower_key.starts_with(pieces.front())) return lower_key == pieces.front();
+    size_t matched = pieces.front().size();
+    for (size_t piece = 1; piece + 1 < pieces.size(); ++piece) {
+      const size_t at = lower_key.find(pieces[piece], matched);
+      if (at == std::string::npos) return false;
+      matched = at + pieces[piece].size();
+    }
+    return std::string_view(lower_key).substr(matched).ends_with(pieces.back());
+  });
+}
+
+absl::Status CheckSecretPatterns(const std::vector<std::string>& patterns,
+                                 const std::vector<std::string>& keys) {
+  for (const std::string& pattern : patterns) {
+    const std::vector<std::string> only = {pattern};
+    if (std::ranges::any_of(keys,
+                            [&only](const std::string& key) { return MatchesSecretPattern(only, key); }))
+      continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the pattern ", formats::Shown(pattern),
+        " for secrets matches no imported key: it must match a whole key, as *password* or db.* do"));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ImportPlan> PlanImportOf(const ConfigItems& read, const ConfigItems& stored,
+                                        const ConfigItems& effective, const ImportOptions& options) {
   const std::string& prefix = options.prefix;
-  v1::ConfigEdit edit;
-  for (auto& [key, item] : ChangedItems(WithoutPrefix(stored, prefix), read, options.format)) {
+  std::vector<std::string> keys;
+  for (const auto& [key, item] : read) keys.push_back(prefix + key);
+  if (absl::Status status = CheckSecretPatterns(options.secret_patterns, keys); !status.ok()) return status;
+  const ConfigItems own = WithoutPrefix(stored, prefix);
+  ConfigItems changed = ChangedItems(own, read, options.format);
+  ImportPlan plan;
+  for (const auto& [key, wanted] : read) {
+    const auto had = own.find(key);
+    const auto inherited = effective.find(prefix + key);
+    const bool was_secret =
+        had != own.end() ? had->second.secret() : inherited != effective.end() && inherited->second.secret();
+    const bool is_marked = MatchesSecretPattern(options.secret_patterns, prefix + key);
+    // A file from a repository often has the key of a password without its value. Null reads as no value.
+    if (absl::StripAsciiWhitespace(wanted.value()).empty() && (was_secret || is_marked)) {
+      changed.erase(key);
+      plan.blank_secrets.push_back(prefix + key);
+    } else if (is_marked) {
+      // A value that the file leaves as it is becomes a secret too.
+      changed.try_emplace(key, had == own.end() ? wanted : had->second).first->second.set_secret(true);
+    }
+  }
+  v1::ConfigEdit& edit = plan.edit;
+  for (auto& [key, item] : changed) {
     item.set_key(prefix + key);
     for (uint32_t& dot : *item.mutable_literal_dots()) dot += static_cast<uint32_t>(prefix.size());
     *edit.add_set() = std::move(item);
   }
-  if (!options.replace) return edit;
+  if (!options.replace) return plan;
   for (const auto& [key, item] : stored) {
     // An export leaves out secrets, so their absence from a file says nothing.
     const bool can_be_said = (HasTypes(options.format) || !item.hidden()) && !item.secret();
@@ -68,7 +121,7 @@ v1::ConfigEdit ImportEdit(const ConfigItems& stored, const ConfigItems& read, co
       edit.add_remove(key);
     }
   }
-  return edit;
+  return plan;
 }
 
 absl::StatusOr<ExportedFile> ExportItems(const ConfigItems& stored, const ExportOptions& options) {

@@ -18,12 +18,27 @@ ConfigItems ItemsByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>&
 
 struct ImportOptions {
   FileFormat format = FileFormat::kYaml;
-  std::string prefix;    // is put before each key of the file
-  bool replace = false;  // also remove the items with the prefix that the file lacks
+  std::string prefix;                             // is put before each key of the file
+  bool replace = false;                           // also remove the items with the prefix that the file lacks
+  std::vector<std::string> secret_patterns = {};  // as in MatchesSecretPattern()
 };
 
-// Returns the edit that leads from the stored items to those that were read from a file.
-v1::ConfigEdit ImportEdit(const ConfigItems& stored, const ConfigItems& read, const ImportOptions& options);
+// True if one of the patterns matches the whole key. `*` stands for any text, and case is ignored.
+bool MatchesSecretPattern(const std::vector<std::string>& patterns, const std::string& key);
+// INVALID_ARGUMENT: a pattern matches none of the keys, so a typing error would store a password in clear.
+absl::Status CheckSecretPatterns(const std::vector<std::string>& patterns,
+                                 const std::vector<std::string>& keys);
+
+struct ImportPlan {
+  v1::ConfigEdit edit;
+  std::vector<std::string>
+      blank_secrets;  // The file has no value for these keys, and the edit leaves them alone.
+};
+
+// Returns the edit that leads from the stored items to those that were read from a file. `effective` has the
+// items of the parents too. Fails as CheckSecretPatterns() does.
+absl::StatusOr<ImportPlan> PlanImportOf(const ConfigItems& read, const ConfigItems& stored,
+                                        const ConfigItems& effective, const ImportOptions& options);
 
 struct ExportOptions {
   FileFormat format = FileFormat::kYaml;

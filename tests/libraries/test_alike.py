@@ -332,14 +332,15 @@ def test_secrets_are_read_and_stay_out_of_logs_reports_and_printed_objects(serve
         drivers = start(cluster, **login)
         drivers("follow", namespace=name)
         drivers.expect("config", values=values)
-        # The program quotes this value with escapes, so a member would not recognize it.
         publish(root, name, {"reject": "planted\n2"}, secret=True)
 
-        def reasons():
-            return [each.reason for each in root.Config.ListConfigClients(namespace=name).clients]
+        def reasons(**fields):
+            return str([each.reason for each in root.Config.ListConfigClients(namespace=name, **fields).clients])
 
-        wait_until(lambda: sum("bad value" in reason for reason in reasons()) == 3, PATIENCE, "the rejections", 0.1)
-        assert "planted" not in str(reasons())
+        wait_until(lambda: reasons(reveal_reasons=True).count("bad value") == 3, PATIENCE, "the rejections", 0.1)
+        assert "planted" not in reasons(reveal_reasons=True)
+        # No word of the program's reason may appear, because each could be a part of a secret.
+        assert "bad value" not in reasons() + str(drivers.logs())
         check(drivers)
         drivers.close()
 
@@ -347,6 +348,7 @@ def test_secrets_are_read_and_stay_out_of_logs_reports_and_printed_objects(serve
         drivers = start(cluster, **login)
         drivers("follow", namespace=name)
         check(drivers)
+        assert "bad value" not in str(drivers.logs())
 
 
 # --- Installation ---

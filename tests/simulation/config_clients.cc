@@ -189,6 +189,7 @@ void ConfigClients::Edit(const std::string& comment, ConfigAsked* asked, cairn::
     item->set_key(key);
     item->set_value(value);
     item->set_hidden(hidden);
+    item->set_secret(false);  // A member that is behind then tries the edit without catching up first.
     if (value.starts_with('"')) item->set_format(cairn::v1::CONFIG_FORMAT_JSON);
     asked->edit[key] = ConfigItemState{std::move(value), hidden};
   };
@@ -342,6 +343,7 @@ void ConfigClients::PublishLast() {
   cairn::v1::ConfigItem* item = request.mutable_edit()->add_set();
   item->set_key(std::string(ConfigWatcher::kVerdict));
   item->set_value(comment);
+  item->set_secret(false);
   Describe(comment, std::move(asked), &request);
   auto done = Answer(comment, [this](bool ok) {
     if (!ok) scheduler_.After(absl::Milliseconds(300), [this] { PublishLast(); });

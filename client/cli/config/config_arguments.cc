@@ -43,6 +43,11 @@ void AddReveal(CLI::App& command, bool* reveal) {
   command.add_flag("--reveal", *reveal, "Show the values of secrets; needs the right config reveal");
 }
 
+void AddRevealReasons(CLI::App& command, bool* reveal) {
+  command.add_flag("--reveal", *reveal,
+                   "Show clients' reasons that may quote a secret; needs the right config reveal");
+}
+
 void ConfigClientArguments::AddTo(CLI::App& command) {
   command.add_option("--id", id,
                      "What the client with this id gets; without an id: what those outside of a rollout get");
@@ -94,11 +99,23 @@ absl::Status ConfirmForce(Session& session, const PublicationArguments& argument
                          arguments.yes);
 }
 
+absl::Status CheckKnowsSecrets(Session& session, const std::string& name_space) {
+  v1::ListConfigsRequest request;
+  request.set_prefix(name_space);
+  request.set_limit(1);
+  const auto response = ConfigClient(session.client()).List(request);
+  if (!response.ok() || response->knows_secrets()) return response.status();
+  return absl::FailedPreconditionError(
+      "secrets need feature level 10: upgrade all members, then run cairn upgrade finish");
+}
+
+void PrintWarnings(Session& session, const google::protobuf::RepeatedPtrField<std::string>& warnings) {
+  for (const std::string& warning : warnings) session.Note("warning: " + MessageText(warning));
+}
+
 int PrintPublished(Session& session, const v1::PublishResponse& response, bool dry_run) {
   const v1::ConfigRelease& release = response.release();
-  for (const std::string& warning : response.warnings()) {
-    session.Note("warning: " + MessageText(warning));
-  }
+  PrintWarnings(session, response.warnings());
   if (session.json()) {
     Json json = {{"header", ToJson(response.header())},
                  {"unchanged", response.unchanged()},
@@ -157,6 +174,7 @@ int FailPublication(Session& session, const PublicationArguments& arguments, con
 
 int PrintDraft(Session& session, const v1::EditDraftResponse& response) {
   const v1::ConfigDraft& draft = response.draft();
+  PrintWarnings(session, response.warnings());
   if (session.json()) {
     session.PrintJson({{"header", ToJson(response.header())}, {"draft", ToJson(draft)}});
   } else {

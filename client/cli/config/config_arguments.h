@@ -23,6 +23,7 @@ void AddAuthor(CLI::App& command, std::string* author);
 void AddYes(CLI::App& command, bool* yes);
 // Without --reveal, a command asks the member to withhold all secrets.
 void AddReveal(CLI::App& command, bool* reveal);
+void AddRevealReasons(CLI::App& command, bool* reveal);
 
 // Of which client the effective configuration is meant.
 struct ConfigClientArguments {
@@ -64,6 +65,10 @@ void FillIn(const PublicationArguments& arguments, Request* request) {
   if (arguments.base.has_value()) request->set_base(*arguments.base);
 }
 
+// Fails if the members would ignore the mark of a secret, as those of older builds do.
+absl::Status CheckKnowsSecrets(Session& session, const std::string& name_space);
+
+void PrintWarnings(Session& session, const google::protobuf::RepeatedPtrField<std::string>& warnings);
 // The answer to a publication: the exit code.
 int PrintPublished(Session& session, const v1::PublishResponse& response, bool dry_run);
 // … that was refused. If another release is current than the one it is based on, what differs is shown too.
@@ -81,6 +86,7 @@ void AddConfigChanges(CLI::App& config, Action* action);   // set, remove, paren
 void AddConfigReleases(CLI::App& config, Action* action);  // draft, publish, rollback, retention, delete
 void AddConfigRollout(CLI::App& config, Action* action);   // rollout start, status, promote, abort, watch
 void AddConfigFiles(CLI::App& config, Action* action);     // import, export
+void AddDraftRebase(CLI::App& draft, Action* action);
 void AddConfigReencrypt(CLI::App& config, Action* action);
 
 }  // namespace cairn::client

@@ -64,19 +64,19 @@ absl::StatusOr<v1::ConfigItem> ItemNow(Session& session, const SetArguments& arg
   return is_there ? response->items(0) : v1::ConfigItem();
 }
 
-v1::ConfigFormat FormatToSet(const SetArguments& arguments) {
-  return arguments.format.empty() ? FormatOfFile(arguments.file) : ParseFormat(arguments.format);
+absl::StatusOr<bool> WillBeSecret(Session& session, const SetArguments& arguments) {
+  v1::CheckItemRequest request;
+  request.set_namespace_(arguments.edit.publication.name_space);
+  request.set_draft(arguments.edit.draft);
+  request.mutable_item()->set_key(arguments.key);
+  const auto response = ConfigClient(session.client()).CheckItem(request);
+  if (response.ok()) return response->secret();
+  if (absl::IsUnimplemented(response.status())) return false;  // Such a member has no secrets.
+  return response.status();
 }
 
-// A member of an older build ignores the mark, and would store the value in clear.
-absl::Status CheckKnowsSecrets(Session& session, const std::string& name_space) {
-  v1::ListConfigsRequest request;
-  request.set_prefix(name_space);
-  request.set_limit(1);
-  const auto response = ConfigClient(session.client()).List(request);
-  if (!response.ok() || response->knows_secrets()) return response.status();
-  return absl::FailedPreconditionError(
-      "secrets need feature level 10: upgrade all members, then run cairn upgrade finish");
+v1::ConfigFormat FormatToSet(const SetArguments& arguments) {
+  return arguments.format.empty() ? FormatOfFile(arguments.file) : ParseFormat(arguments.format);
 }
 
 // echo and editors add a line's end, and some add a byte order mark. Neither belongs to a password.
@@ -131,8 +131,9 @@ int Set(Session& session, const SetArguments& arguments) {
   if (!value.ok()) return session.FailUsage(value.status());
   item->set_value(*std::move(value));
   if (!IsUtf8(item->value())) {
-    return session.FailUsage(
-        absl::InvalidArgumentError("the value is no UTF-8: convert it first, as in iconv -f latin1 -t utf8"));
+    return session.FailUsage(absl::InvalidArgumentError(
+        "the value is no UTF-8: encode a binary file such as a keystore with base64 -w0, "
+        "or convert a text, as in iconv -f latin1 -t utf8"));
   }
   item->set_format(FormatToSet(arguments));
   if (!arguments.hide && item->format() == v1::CONFIG_FORMAT_UNSPECIFIED) {
@@ -142,9 +143,16 @@ int Set(Session& session, const SetArguments& arguments) {
     *item->mutable_literal_dots() = now->literal_dots();
     if (now->secret() && now->from().empty() && !item->has_secret()) item->set_secret(true);
   }
-  if (item->secret() && item->format() == v1::CONFIG_FORMAT_TEXT) item->set_value(AsPassword(item->value()));
+  const std::string password =
+      item->format() == v1::CONFIG_FORMAT_TEXT ? AsPassword(item->value()) : item->value();
+  absl::StatusOr<bool> is_secret = item->secret();
+  // The member keeps the mark by itself. It is asked only if the mark changes what is sent.
+  if (!item->has_secret() && !arguments.hide && (password != item->value() || password.empty()))
+    is_secret = WillBeSecret(session, arguments);
+  if (!is_secret.ok()) return session.Fail(is_secret.status());
+  if (*is_secret) item->set_value(password);
   // As when the command that should have written it has failed.
-  if (item->secret() && item->value().empty())
+  if (*is_secret && item->value().empty())
     return session.FailUsage(absl::InvalidArgumentError("the secret is empty: give it a value"));
   return CarryOut(session, arguments.edit, std::move(edit));
 }
@@ -154,7 +162,7 @@ void AddSet(CLI::App& config, Action* action) {
   CLI::App* command = config.add_subcommand("set", "Set an item: a release of its own, or into a draft");
   command->footer(
       "The format is that of --format, or what the file's name ends with (.json, .yaml, .yml, .toml,\n"
-      ".properties), or what the item had, or text. An item that was a secret stays one.\n\n"
+      ".properties), or what the item had, or text. A key that is a secret stays one.\n\n"
       "Examples:\n"
       "  cairn config set acme/prod/shop port 8080\n"
       "  cairn config set acme/prod/shop limits --file limits.json -m 'more for the sale'\n"
@@ -178,7 +186,7 @@ void AddSet(CLI::App& config, Action* action) {
                             ->excludes(hide);
   command
       ->add_flag("--no-secret", arguments->no_secret,
-                 "Store the value in clear, although the item was a secret")
+                 "Store the value in clear, although the key is a secret")
       ->excludes(secret);
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, Set);

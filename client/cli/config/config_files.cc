@@ -49,7 +49,7 @@ struct ImportArguments {
   EditArguments edit;
   std::string file, format, prefix;
   std::optional<std::string> profile;
-  std::vector<std::string> search_paths;
+  std::vector<std::string> search_paths, secret_patterns;
   bool replace = false;
 };
 
@@ -63,10 +63,15 @@ int ImportFolder(Session& session, const ImportArguments& arguments) {
   SpringFolderOptions options{.search_paths = arguments.search_paths};
   if (arguments.profile.has_value())
     options.profiles = std::vector<std::string>(absl::StrSplit(*arguments.profile, ',', absl::SkipEmpty()));
-  return ImportSpringFolder(session, edit.publication, arguments.file, options, arguments.replace);
+  return ImportSpringFolder(session, edit.publication, arguments.file, options, arguments.replace,
+                            arguments.secret_patterns);
 }
 
 int Import(Session& session, const ImportArguments& arguments) {
+  if (!arguments.secret_patterns.empty()) {
+    const absl::Status known = CheckKnowsSecrets(session, arguments.edit.publication.name_space);
+    if (!known.ok()) return session.Fail(known);
+  }
   std::error_code error;
   if (arguments.file != "-" && std::filesystem::is_directory(arguments.file, error))
     return ImportFolder(session, arguments);
@@ -91,7 +96,18 @@ int Import(Session& session, const ImportArguments& arguments) {
   const std::string& draft = arguments.edit.draft;
   const absl::StatusOr<StoredItems> known = ReadEditTarget(config, arguments.edit);
   if (!known.ok()) return session.Fail(known.status());
-  v1::ConfigEdit edit = ImportEdit(known->items, wanted, {*format, arguments.prefix, arguments.replace});
+  const absl::StatusOr<StoredItems> effective =
+      ReadEffective(config, publication.name_space, {}, /*reveal=*/false);
+  if (!effective.ok()) return session.Fail(effective.status());
+  const absl::StatusOr<ImportPlan> plan =
+      PlanImportOf(wanted, known->items, effective->items,
+                   {*format, arguments.prefix, arguments.replace, arguments.secret_patterns});
+  if (!plan.ok()) return session.FailUsage(plan.status());
+  if (!plan->blank_secrets.empty()) {
+    session.Note(absl::StrCat("these secrets are left alone, because the file has no value for them: ",
+                              Printable(absl::StrJoin(plan->blank_secrets, " "))));
+  }
+  const v1::ConfigEdit& edit = plan->edit;
   // A draft is made all the same, as by `set`: who publishes it next names it.
   if (draft.empty() && edit.set().empty() && edit.remove().empty()) {
     return PrintUnchanged(session, *known,
@@ -124,6 +140,7 @@ void AddImport(CLI::App& config, Action* action) {
       "  cairn config import acme/prod/shop db.properties --prefix db. --replace\n"
       "  cairn config import acme/prod/shop application.yml --profile prod\n"
       "  cairn config import acme/prod/shop shop.json --draft next\n"
+      "  cairn config import acme/prod/shop shop.env --secret '*password*' --secret '*_token'\n"
       "  ssh old cat .env | cairn config import acme/prod/shop - --format env");
   AddConfigNamespace(*command, &arguments->edit.publication.name_space);
   command->add_option("file", arguments->file, "The file or folder; - is standard input")->required();
@@ -139,6 +156,12 @@ void AddImport(CLI::App& config, Action* action) {
       ->allow_extra_args(false);
   command->add_flag("--replace", arguments->replace,
                     "Also remove the items (with the prefix) that are not in the file, except secrets");
+  command
+      ->add_option(
+          "--secret", arguments->secret_patterns,
+          "Store the items whose keys match as secrets; * is any text, and case is ignored. May be repeated")
+      ->type_name("PATTERN")
+      ->allow_extra_args(false);
   AddEdit(*command, &arguments->edit);
   Runs(command, action, arguments, Import);
 }

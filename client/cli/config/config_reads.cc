@@ -33,7 +33,7 @@ struct ConfigGetArguments {
   std::string prefix, max_age;
   ConfigClientArguments client;
   uint64_t release = 0;
-  bool own = false, value_only = false, stale = false, reveal = false;
+  bool own = false, value_only = false, raw = false, stale = false, reveal = false;
 };
 
 bool IsAsked(const ConfigGetArguments& arguments, const v1::ConfigItem& item) {
@@ -47,13 +47,13 @@ int PrintGot(Session& session, const ConfigGetArguments& arguments, Json json,
   if (session.json()) {
     json["items"] = ConfigListToJson(items);
     session.PrintJson(json);
-  } else if (arguments.value_only) {
+  } else if (arguments.value_only || arguments.raw) {
     // A script must not take a mask for the password.
     if (const auto secret = std::ranges::find_if(items, &v1::ConfigItem::withheld); secret != items.end()) {
       return session.Fail(absl::FailedPreconditionError(
           absl::StrCat(Printable(secret->key()), " is a secret: add --reveal to print its value")));
     }
-    for (const v1::ConfigItem& item : items) session.out() << item.value() << '\n';
+    for (const v1::ConfigItem& item : items) session.out() << item.value() << (arguments.raw ? "" : "\n");
   } else if (!items.empty()) {
     PrintItems(session.out(), items);
   }
@@ -84,6 +84,9 @@ int GetOwn(Session& session, const ConfigGetArguments& arguments, const v1::Read
 }
 
 int GetConfig(Session& session, const ConfigGetArguments& arguments) {
+  if (arguments.raw && (arguments.keys.size() != 1 || session.json()))
+    return session.FailUsage(
+        absl::InvalidArgumentError("--raw prints one value: name one key, and leave out -o json"));
   v1::ReadOptions read;
   read.set_stale(arguments.stale || !arguments.max_age.empty());
   if (!arguments.max_age.empty()) {
@@ -129,6 +132,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
       "  cairn config get acme/prod/shop port --value-only\n"
       "  cairn config get acme/prod/shop --prefix db.\n"
       "  cairn config get acme/prod/shop db.password --reveal --value-only\n"
+      "  cairn config get acme/prod/shop tls.key --reveal --raw > tls.key\n"
       "  cairn config get acme/prod/shop --id web-1 --label canary=yes      what a rollout gives that "
       "client\n"
       "  cairn config get acme/prod/shop --release 3                        one release, with what it hides");
@@ -147,6 +151,8 @@ void AddConfigGet(CLI::App& config, Action* action) {
     command->get_option(option)->excludes(release)->excludes(own);
   }
   command->add_flag("--value-only", arguments->value_only, "Print values, nothing else");
+  command->add_flag("--raw", arguments->raw, "Print one value byte for byte, without adding a line end")
+      ->excludes("--value-only");
   AddReveal(*command, &arguments->reveal);
   command->add_flag("--stale", arguments->stale, "Also answer without a quorum: it may be old");
   command->add_option("--max-age", arguments->max_age, "Stale, but by no more than this, as in 10s");
@@ -157,6 +163,7 @@ void AddConfigGet(CLI::App& config, Action* action) {
 
 struct ConfigListArguments {
   std::string prefix, search;
+  bool reveal = false;
 };
 
 std::string ClientsCell(const v1::ConfigClientCounts& clients) {
@@ -178,6 +185,7 @@ int ListConfigs(Session& session, const ConfigListArguments& arguments) {
   request.set_prefix(arguments.prefix);
   request.set_search(arguments.search);
   request.set_count_clients(true);
+  request.set_reveal_reasons(arguments.reveal);
   Table table({"NAMESPACE", ">RELEASE", ">ITEMS", ">SIZE", "ROLLOUT", ">DRAFTS", "CLIENTS"});
   uint32_t unanswered = 0;
   Json configs = Json::array();
@@ -218,6 +226,7 @@ void AddConfigList(CLI::App& config, Action* action) {
       "  cairn config list --search shop");
   command->add_option("prefix", arguments->prefix, "Only namespaces with this prefix");
   command->add_option("--search", arguments->search, "Only namespaces that contain this text, in any case");
+  AddRevealReasons(*command, &arguments->reveal);
   Runs(command, action, arguments, ListConfigs);
 }
 
@@ -225,6 +234,7 @@ void AddConfigList(CLI::App& config, Action* action) {
 
 struct NamespaceArguments {
   std::string name_space;
+  bool reveal = false;
 };
 
 std::string RetentionText(const v1::ConfigRetention& retention) {
@@ -239,6 +249,7 @@ int Describe(Session& session, const NamespaceArguments& arguments) {
   v1::DescribeConfigRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_count_clients(true);
+  request.set_reveal_reasons(arguments.reveal);
   const auto response = ConfigClient(session.client()).Describe(request);
   if (!response.ok()) return session.FailOrNo(response.status());
   if (session.json()) {
@@ -292,6 +303,7 @@ void AddDescribe(CLI::App& config, Action* action) {
       "describe", "Show what is known of a namespace: release, clients, drafts, rollout, retention");
   command->footer("Example:\n  cairn config describe acme/prod/shop");
   AddConfigNamespace(*command, &arguments->name_space);
+  AddRevealReasons(*command, &arguments->reveal);
   Runs(command, action, arguments, Describe);
 }
 
@@ -429,12 +441,14 @@ void AddDiff(CLI::App& config, Action* action) {
 struct ClientsArguments {
   std::string name_space;
   uint32_t limit = 0;
+  bool reveal = false;
 };
 
 int Clients(Session& session, const ClientsArguments& arguments) {
   v1::ListConfigClientsRequest request;
   request.set_namespace_(arguments.name_space);
   request.set_limit(arguments.limit);
+  request.set_reveal_reasons(arguments.reveal);
   const auto response = ConfigClient(session.client()).Clients(request);
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
@@ -482,6 +496,7 @@ void AddClients(CLI::App& config, Action* action) {
                       "TENANT/ENVIRONMENT/APPLICATION; all when left out");
   command->add_option("--limit", arguments->limit, "Show at most this many; 1000 when left out")
       ->check(CLI::Range(1, 10'000));
+  AddRevealReasons(*command, &arguments->reveal);
   Runs(command, action, arguments, Clients);
 }
 

@@ -68,6 +68,27 @@ absl::Status ReencryptOne(Session& session, const std::string& author, Reencrypt
   return absl::OkStatus();
 }
 
+// A pinned release keeps the key that it was published with.
+void NotePinsOf(Session& session, const std::string& name_space) {
+  ConfigClient config(session.client());
+  const auto describe = [&config](const std::string& name) {
+    v1::DescribeConfigRequest request;
+    request.set_namespace_(name);
+    return config.Describe(request).value_or(v1::DescribeConfigResponse());
+  };
+  const v1::DescribeConfigResponse parent = describe(name_space);
+  for (const std::string& child : parent.children()) {
+    const v1::ConfigRelease release = describe(child).current();
+    for (const v1::ConfigParent& pin : release.parents()) {
+      if (pin.namespace_() != name_space || pin.release() == 0 || pin.release() == parent.current().number())
+        continue;
+      session.Note(absl::StrCat(Printable(child), " pins release ", pin.release(), " of ",
+                                Printable(name_space),
+                                ", which may need an old key: move the pin with cairn config parents"));
+    }
+  }
+}
+
 void PrintReencrypted(Session& session, const std::vector<Reencrypted>& results) {
   Table table({"NAMESPACE", ">RELEASE", "STATE"});
   Json list = Json::array();
@@ -99,6 +120,7 @@ int Reencrypt(Session& session, const ReencryptArguments& arguments) {
     }
   }
   PrintReencrypted(session, results);
+  for (const Reencrypted& result : results) NotePinsOf(session, result.name_space);
   const auto has_failed = [](const Reencrypted& result) { return !result.status.ok(); };
   return std::ranges::any_of(results, has_failed) ? kExitFailed : kExitOk;
 }
@@ -111,7 +133,8 @@ void AddConfigReencrypt(CLI::App& config, Action* action) {
       config.add_subcommand("reencrypt", "Encrypt the current secrets with the members' first key");
   command->footer(
       "Publishes a release of each configuration whose secrets have another key. Needs the rights config\n"
-      "publish and config reveal. Earlier releases and drafts keep their keys. Running it again is safe.\n\n"
+      "publish and config reveal. Earlier releases keep their keys, and drafts keep theirs until they "
+      "are\nrebased. Running it again is safe.\n\n"
       "Examples:\n"
       "  cairn config reencrypt\n"
       "  cairn config reencrypt acme/test/");

@@ -159,6 +159,7 @@ void AddDraft(CLI::App& config, Action* action) {
                                          "Begin a draft anew, on top of the current release", RestartDraft);
   AddAuthor(*draft->get_subcommand("restart"), &restarted->author);
   AddYes(*draft->get_subcommand("restart"), &restarted->yes);
+  AddDraftRebase(*draft, action);
 }
 
 // --- publish, rollback ---
@@ -185,6 +186,7 @@ void AddPublish(CLI::App& config, Action* action) {
   CLI::App* command = config.add_subcommand("publish", "Make a release of a draft, which ends the draft");
   command->footer(
       "Refused when another release than the draft's base is current by then, with what differs.\n"
+      "cairn config draft rebase then moves the draft onto that release.\n"
       "To publish in steps: cairn config rollout start.\n\n"
       "Examples:\n"
       "  cairn config publish acme/prod/shop next -m 'another port'\n"

@@ -39,6 +39,7 @@ absl::Status NoRollout(const std::string& name_space) {
 struct RolloutWatchArguments {
   std::string name_space;
   bool until_applied = false;
+  bool reveal = false;
 };
 
 // Shows how far it is, on a terminal in one line, else a line for each change.
@@ -85,6 +86,7 @@ int WatchRollout(Session& session, const RolloutWatchArguments& arguments) {
   ConfigClient config(session.client());
   v1::GetRolloutRequest request;
   request.set_namespace_(arguments.name_space);
+  request.set_reveal_reasons(arguments.reveal);
   RolloutScreen screen(session);
   int64_t id = 0;
   std::optional<uint32_t> step;
@@ -135,6 +137,7 @@ void AddRolloutWatch(CLI::App& rollout, Action* action) {
   command->add_flag(
       "--until-applied", arguments->until_applied,
       "End also when all clients that are selected so far have applied it (and there are some)");
+  AddRevealReasons(*command, &arguments->reveal);
   Runs(command, action, arguments, WatchRollout);
 }
 
@@ -262,11 +265,13 @@ int PrintRolloutAnswer(Session& session, const absl::StatusOr<v1::GetRolloutResp
 
 struct RolloutStatusArguments {
   std::string name_space;
+  bool reveal = false;
 };
 
 int RolloutStatus(Session& session, const RolloutStatusArguments& arguments) {
   v1::GetRolloutRequest request;
   request.set_namespace_(arguments.name_space);
+  request.set_reveal_reasons(arguments.reveal);
   const auto response = ConfigClient(session.client()).GetRollout(request);
   if (response.ok() && !response->has_rollout()) {
     if (session.json()) {
@@ -312,6 +317,7 @@ void AddMoves(CLI::App& rollout, Action* action) {
       "Example:\n"
       "  cairn config rollout status acme/prod/shop");
   AddConfigNamespace(*status, &shown->name_space);
+  AddRevealReasons(*status, &shown->reveal);
   Runs(status, action, shown, RolloutStatus);
 
   const auto add_move = [](CLI::App* command, MoveArguments* arguments) {

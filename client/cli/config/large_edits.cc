@@ -11,9 +11,11 @@ namespace cairn::client {
 absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
                                                   const v1::ConfigEdit& edit) {
   absl::StatusOr<v1::EditDraftResponse> response;
+  google::protobuf::RepeatedPtrField<std::string> warnings;
   size_t bytes = 0;
   const auto send = [&] {
     response = config.EditDraft(request);
+    if (response.ok()) warnings.MergeFrom(response->warnings());
     request.clear_edit();
     request.set_restart(false);
     bytes = 0;
@@ -29,6 +31,7 @@ absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::Edit
     bytes += more;
   }
   send();
+  if (response.ok()) *response->mutable_warnings() = warnings;
   return response;
 }
 
@@ -46,8 +49,9 @@ absl::StatusOr<v1::PublishResponse> PublishEdit(Session& session, const Publicat
   first.set_namespace_(publication.name_space);
   first.set_draft(request.draft());
   first.set_author(publication.author);
-  const absl::Status drafted = EditInParts(config, first, edit).status();
-  absl::StatusOr<v1::PublishResponse> published = drafted.ok() ? config.Publish(request) : drafted;
+  const absl::StatusOr<v1::EditDraftResponse> drafted = EditInParts(config, first, edit);
+  absl::StatusOr<v1::PublishResponse> published = drafted.ok() ? config.Publish(request) : drafted.status();
+  if (published.ok()) published->mutable_warnings()->MergeFrom(drafted->warnings());
   if (published.ok() && !publication.dry_run && !published->unchanged()) return published;
   v1::DiscardDraftRequest discard;
   discard.set_namespace_(publication.name_space);

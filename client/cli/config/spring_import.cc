@@ -16,6 +16,7 @@
 #include "client/terminal/progress.h"
 #include "client/terminal/table.h"
 #include "client/terminal/text.h"
+#include "common/config_files/import_export.h"
 #include "common/formats/properties_reader.h"
 #include "common/formats/spring_profiles.h"
 #include "common/formats/text.h"
@@ -111,6 +112,17 @@ absl::StatusOr<FolderImport> ReadFolder(Session& session, const std::string& ten
   return folder_import;
 }
 
+absl::Status MarkSecretFiles(const std::vector<std::string>& patterns, FolderImport* folder_import) {
+  std::vector<std::string> keys;
+  for (auto& [name, target] : folder_import->namespaces) {
+    for (v1::ConfigItem& item : *target.edit.mutable_set()) {
+      keys.push_back(item.key());
+      if (MatchesSecretPattern(patterns, item.key())) item.set_secret(true);
+    }
+  }
+  return CheckSecretPatterns(patterns, keys);
+}
+
 absl::Status RemoveOtherItems(Session& session, const std::string& name, ImportedNamespace* target) {
   ConfigClient config(session.client());
   const absl::StatusOr<StoredItems> current = ReadRelease(config, name, 0, /*reveal=*/false);
@@ -176,7 +188,8 @@ void PrintFolderImport(Session& session, const FolderImport& folder_import, bool
 }  // namespace
 
 int ImportSpringFolder(Session& session, const PublicationArguments& publication, const std::string& folder,
-                       const SpringFolderOptions& options, bool replace) {
+                       const SpringFolderOptions& options, bool replace,
+                       const std::vector<std::string>& secret_patterns) {
   const std::string& tenant = publication.name_space;
   if (tenant.find('/') != std::string::npos) {
     return session.FailUsage(absl::InvalidArgumentError(absl::StrCat(
@@ -185,6 +198,8 @@ int ImportSpringFolder(Session& session, const PublicationArguments& publication
   }
   absl::StatusOr<FolderImport> read = ReadFolder(session, tenant, folder, options);
   if (!read.ok()) return session.FailUsage(read.status());
+  if (absl::Status marked = MarkSecretFiles(secret_patterns, &*read); !marked.ok())
+    return session.FailUsage(marked);
   for (const std::string& warning : read->warnings) session.Note("warning: " + Printable(warning));
   absl::Status status = ConfirmForce(session, publication);
   for (auto& [name, target] : read->namespaces) {

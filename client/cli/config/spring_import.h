@@ -5,6 +5,7 @@
 #define CAIRN_CLIENT_CLI_CONFIG_SPRING_IMPORT_H_
 
 #include <string>
+#include <vector>
 
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/spring_folder.h"
@@ -14,7 +15,8 @@ namespace cairn::client {
 // `publication.name_space` is the tenant. The members check every namespace before the first is published.
 // With `replace`, these namespaces lose their other items. Returns the exit code.
 int ImportSpringFolder(Session& session, const PublicationArguments& publication, const std::string& folder,
-                       const SpringFolderOptions& options, bool replace);
+                       const SpringFolderOptions& options, bool replace,
+                       const std::vector<std::string>& secret_patterns);
 
 }  // namespace cairn::client
 

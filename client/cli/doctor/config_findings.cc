@@ -19,7 +19,8 @@ v1::Finding FindingOfRejected(const v1::ConfigSummary& summary) {
       absl::StrCat("clients reject release ", summary.release(), " of ", name, " (", CountsText(clients), ")",
                    clients.rejections().empty() ? "" : "; " + RejectionText(name, clients.rejections(0))));
   finding.set_next_step(absl::StrCat("publish a correction, or go back: cairn config history ", name,
-                                     ", then cairn config rollback"));
+                                     ", then cairn config rollback; cairn config describe ", name,
+                                     " --reveal shows all reasons"));
   return finding;
 }
 

@@ -9,6 +9,8 @@
 namespace cairn::server {
 namespace {
 
+constexpr char kMovePins[] = "move the pins, which cairn config reencrypt lists";
+
 std::string Configurations(size_t count) {
   return absl::StrCat(count, count == 1 ? " configuration" : " configurations");
 }
@@ -37,6 +39,12 @@ std::vector<v1::Finding> JudgeSecretKeys(uint64_t member, const ConfigHealth& he
           absl::StrCat("the key ", FormatId(id), " is missing, so reads of the secrets in ",
                        Configurations(use.current), " are refused"),
           "add that key to the member's --secret-key-file; if it is lost, set those secrets again");
+    } else if (use.pinned > 0) {
+      add(v1::Finding::CRITICAL, member,
+          absl::StrCat("the key ", FormatId(id),
+                       " is missing, so children cannot read the secrets in pinned releases of ",
+                       Configurations(use.pinned)),
+          absl::StrCat("add that key to the member's --secret-key-file, or ", kMovePins));
     } else {
       add(v1::Finding::NOTE, member,
           absl::StrCat("the key ", FormatId(id), " is missing, which earlier releases of ",
@@ -52,10 +60,15 @@ std::vector<v1::Finding> JudgeSecretKeys(uint64_t member, const ConfigHealth& he
       add(v1::Finding::NOTE, 0,
           absl::StrCat(key, " is not the first, but still protects secrets of ", Configurations(use.current)),
           "finish the rotation: cairn config reencrypt");
+    } else if (use.pinned > 0) {
+      add(v1::Finding::NOTE, 0,
+          absl::StrCat(key, " is not the first, but still protects pinned releases of ",
+                       Configurations(use.pinned)),
+          absl::StrCat("keep the key, or ", kMovePins));
     } else if (use.earlier > 0) {
       add(v1::Finding::NOTE, 0,
           absl::StrCat(key, " is needed only by earlier releases of ", Configurations(use.earlier)),
-          "remove it from --secret-key-file once no child pins those releases, and you will not roll back");
+          "remove it from --secret-key-file once you will neither roll back to those releases nor pin them");
     } else {
       add(v1::Finding::NOTE, 0, key + " protects no release",
           "move a new key to the first line once all members have it; remove an old key");

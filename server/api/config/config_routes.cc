@@ -63,6 +63,7 @@ void RegisterConfigRoutes(HttpRouter& router, Config& config, size_t max_request
   routes.LargeChange("check-item", Rule::kConfigRead, &Config::CheckItem, max_body_bytes);
   routes.LargeChange("edit-draft", Rule::kConfigDraft, &Config::EditDraft, max_body_bytes);
   routes.Change("discard-draft", Rule::kConfigDraft, &Config::DiscardDraft);
+  routes.Change("rebase-draft", Rule::kConfigDraft, &Config::RebaseDraft);
   routes.LargeChange("publish", Rule::kConfigPublish, &Config::Publish, max_body_bytes);
   routes.Change("rollback", Rule::kConfigPublish, &Config::Rollback);
   routes.Change("set-retention", Rule::kConfigApprove, &Config::SetRetention);

@@ -26,6 +26,7 @@ std::unique_ptr<Api> StartConfig(const ApiContext& context, Listeners& listeners
   AddQueuedMethod(server, config, "/cairn.v1.Config/EditDraft", Rule::kConfigDraft, &Config::EditDraft);
   AddMethod(server, config, "/cairn.v1.Config/GetDraft", Rule::kConfigDraft, &Config::GetDraft);
   AddMethod(server, config, "/cairn.v1.Config/DiscardDraft", Rule::kConfigDraft, &Config::DiscardDraft);
+  AddMethod(server, config, "/cairn.v1.Config/RebaseDraft", Rule::kConfigDraft, &Config::RebaseDraft);
   AddQueuedMethod(server, config, "/cairn.v1.Config/Publish", Rule::kConfigPublish, &Config::Publish);
   AddQueuedMethod(server, config, "/cairn.v1.Config/Rollback", Rule::kConfigPublish, &Config::Rollback);
   AddQueuedMethod(server, config, "/cairn.v1.Config/PlanImport", Rule::kConfigRead, &Config::PlanImport);

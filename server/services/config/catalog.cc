@@ -132,6 +132,28 @@ std::set<std::string> ConfigCatalog::AncestryOf(const std::string& name) const {
   return names;
 }
 
+std::map<std::pair<std::string, uint64_t>, Releases::RecordPtr> ConfigCatalog::PinnedReleases() const {
+  std::vector<ReleaseName> next;
+  const auto follow_pins = [&next](const auto& parents) {
+    for (const cairn::v1::ConfigParent& parent : parents) {
+      if (parent.release() != 0) next.push_back({parent.namespace_(), parent.release()});
+    }
+  };
+  for (const auto& [name, name_space] : namespaces_) {
+    follow_pins(name_space.head.parents());
+    follow_pins(name_space.head.target_parents());
+  }
+  std::map<std::pair<std::string, uint64_t>, Releases::RecordPtr> pinned;
+  while (!next.empty()) {
+    const ReleaseName pin = std::move(next.back());
+    next.pop_back();
+    const Releases::RecordPtr record = releases_.Record(pin);
+    if (record != nullptr && pinned.try_emplace({pin.name_space, pin.number}, record).second)
+      follow_pins(record->parents());
+  }
+  return pinned;
+}
+
 // --- Records ---
 
 void ConfigCatalog::BeginAt(Revision revision) {

@@ -12,6 +12,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "proto/internal/config.pb.h"
@@ -90,6 +91,8 @@ class ConfigCatalog {
   ConfigChain ChainFor(const std::string& name, const ConfigIdentity& client) const;
   // All namespaces that can have a part in it, for whatever client.
   std::set<std::string> AncestryOf(const std::string& name) const;
+  // The releases that clients get through a pin, by namespace and number.
+  std::map<std::pair<std::string, uint64_t>, Releases::RecordPtr> PinnedReleases() const;
 
  private:
   const ConfigNamespace* FindHead(std::string_view name) const;

@@ -10,11 +10,13 @@
 #include "server/services/config/config_service.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
+#include "server/services/config/secret_reasons.h"
 
 namespace cairn::server {
 namespace {
 
-void AddAnswers(const MemberAnswers& answers, const Visible& visible, v1::ListConfigsResponse* list) {
+void AddAnswers(const MemberAnswers& answers, const Visible& visible,
+                absl::FunctionRef<void(std::string*)> show_reason, v1::ListConfigsResponse* list) {
   std::map<std::string, v1::ConfigClientCounts*> by_name;
   for (v1::ConfigSummary& summary : *list->mutable_configs()) {
     if (summary.release() != 0) by_name.emplace(summary.namespace_(), summary.mutable_clients());
@@ -30,6 +32,7 @@ void AddAnswers(const MemberAnswers& answers, const Visible& visible, v1::ListCo
       auto& rejections = *summary.mutable_clients()->mutable_rejections();
       const auto is_hidden = [&visible](const auto& one) { return !visible.Config(one.namespace_()); };
       rejections.erase(std::remove_if(rejections.begin(), rejections.end(), is_hidden), rejections.end());
+      for (v1::ConfigRejection& rejection : rejections) show_reason(rejection.mutable_reason());
       if (const auto sum = by_name.find(summary.namespace_()); sum != by_name.end())
         AddClientCounts(summary.clients(), sum->second);
     }
@@ -48,36 +51,40 @@ void ConfigService::Clients(const Caller& caller, v1::ListConfigClientsRequest r
   if (request.limit() == 0) request.set_limit(config_limits::kListDefault);
   const std::string only = request.namespace_();
   ReadableConfigs(caller, only,
-                  [this, request = std::move(request),
+                  [this, caller, request = std::move(request),
                    done = std::move(done)](const absl::StatusOr<Visible>& visible) mutable {
                     if (!visible.ok()) return done(visible.status());
-                    CollectClients(std::move(request), *visible, std::move(done));
+                    CollectClients(caller, std::move(request), *visible, std::move(done));
                   });
 }
 
-void ConfigService::CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
-                                   Done<v1::ListConfigClientsResponse> done) {
+void ConfigService::CollectClients(const Caller& caller, v1::ListConfigClientsRequest request,
+                                   const Visible& visible, Done<v1::ListConfigClientsResponse> done) {
   const auto limit = static_cast<int>(request.limit());
   // The other members do not know the caller, so hidden clients count against their limit.
   if (request.namespace_().empty() && !visible.everything()) request.set_limit(config_limits::kList);
   const std::string question = request.SerializeAsString();
-  AskMembers(kernel_, queries_, QueryKind::kConfigClients, question, AnswerClients(question),
-             config_limits::kMemberTimeLimit,
-             [limit, visible, header = Header(catalog_.revision()),
-              done = std::move(done)](const MemberAnswers& answers) mutable {
-               cairn::v1::ListConfigClientsResponse response;
-               *response.mutable_header() = std::move(header);
-               PutTogether(
-                   answers, &cairn::v1::ListConfigClientsResponse::mutable_clients, limit,
-                   [](const cairn::v1::ConfigClientInfo& client) {
-                     return std::tie(client.namespace_(), client.client_id());
-                   },
-                   [&visible](const cairn::v1::ConfigClientInfo& client) {
-                     return visible.Config(client.namespace_());
-                   },
-                   &response);
-               done(std::move(response));
-             });
+  AskMembers(
+      kernel_, queries_, QueryKind::kConfigClients, question, AnswerClients(question),
+      config_limits::kMemberTimeLimit,
+      [this, alive = alive_, caller, reveal = request.reveal_reasons(), limit, visible,
+       header = Header(catalog_.revision()), done = std::move(done)](const MemberAnswers& answers) mutable {
+        if (!*alive) return done(TableFeed::Stopping());
+        cairn::v1::ListConfigClientsResponse response;
+        *response.mutable_header() = std::move(header);
+        PutTogether(
+            answers, &cairn::v1::ListConfigClientsResponse::mutable_clients, limit,
+            [](const cairn::v1::ConfigClientInfo& client) {
+              return std::tie(client.namespace_(), client.client_id());
+            },
+            [&visible](const cairn::v1::ConfigClientInfo& client) {
+              return visible.Config(client.namespace_());
+            },
+            &response);
+        for (v1::ConfigClientInfo& client : *response.mutable_clients())
+          ShowReason(secrets_, caller, reveal, client.mutable_reason());
+        done(std::move(response));
+      });
 }
 
 std::string ConfigService::AnswerClients(std::string_view question) const {
@@ -89,7 +96,7 @@ std::string ConfigService::AnswerClients(std::string_view question) const {
   return response.SerializeAsString();
 }
 
-void ConfigService::CountClients(const Caller& caller, v1::ListConfigsResponse list,
+void ConfigService::CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
                                  Done<v1::ListConfigsResponse> done) {
   v1::ListConfigsResponse names;
   for (const v1::ConfigSummary& summary : list.configs()) {
@@ -102,9 +109,14 @@ void ConfigService::CountClients(const Caller& caller, v1::ListConfigsResponse l
   const std::string question = names.SerializeAsString();
   AskMembers(kernel_, queries_, QueryKind::kConfigClientCounts, question, AnswerClientCounts(question),
              config_limits::kMemberTimeLimit,
-             [visible = kernel_.VisibleTo(caller, internal::CONFIG_READ).Untracked(), list = std::move(list),
+             [this, alive = alive_, caller, reveal_reasons,
+              visible = kernel_.VisibleTo(caller, internal::CONFIG_READ).Untracked(), list = std::move(list),
               done = std::move(done)](const MemberAnswers& answers) mutable {
-               AddAnswers(answers, visible, &list);
+               if (!*alive) return done(TableFeed::Stopping());
+               const auto show = [&](std::string* reason) {
+                 ShowReason(secrets_, caller, reveal_reasons, reason);
+               };
+               AddAnswers(answers, visible, show, &list);
                done(std::move(list));
              });
 }

@@ -29,6 +29,7 @@ struct ConfigHealth {
   // The numbers of namespaces that need one key for their secrets.
   struct KeyUse {
     size_t current = 0;  // for the current release, or for the target of a rollout
+    size_t pinned = 0;   // only for a release that a child has pinned
     size_t earlier = 0;  // only for other releases in the history
   };
   std::vector<uint64_t> secret_keys;    // the ids of this member's keys; the first key encrypts
@@ -67,6 +68,8 @@ class Config {
                         Done<v1::GetDraftResponse> done) = 0;
   virtual void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
                             Done<v1::DiscardDraftResponse> done) = 0;
+  virtual void RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
+                           Done<v1::RebaseDraftResponse> done) = 0;
   virtual void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done) = 0;
   virtual void Rollback(const Caller& caller, v1::RollbackRequest request,
                         Done<v1::PublishResponse> done) = 0;

@@ -9,6 +9,9 @@ void AddConfigMetrics(const ConfigStats& stats, MetricFamilies* out) {
              stats.ready ? 1 : 0);
   out->Gauge("cairn_config_namespaces", "Namespaces of dynamic configuration.", stats.namespaces);
   out->Gauge("cairn_config_rollouts", "Rollouts that are under way.", stats.rollouts);
+  out->Gauge("cairn_config_secret_keys_missing",
+             "Keys that this member lacks, and that secrets of current, pinned or rolling releases need.",
+             stats.missing_secret_keys);
   out->Counter("cairn_config_gets_total", "Configurations asked of this member.", stats.gets);
   out->Counter("cairn_config_publications_total",
                "Releases published, or found unchanged, by way of this member.", stats.publications);

@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "server/services/config/key_uses.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/report_questions.h"
 #include "storage/tables/config/config_keys.h"
@@ -16,6 +17,7 @@ ConfigService::ConfigService(MemberKernel& kernel, MemberQueries& queries, Confi
       secrets_(kernel, options_.secret_keys),
       releases_(kernel),
       catalog_(releases_),
+      marks_(kernel, catalog_, releases_),
       views_(releases_),
       watches_(TableWatches::PortsOf(kernel), catalog_, views_, secrets_,
                [this](storage::Revision revision, uint64_t age_ms) { return Header(revision, age_ms); }),
@@ -135,6 +137,9 @@ ConfigStats ConfigService::stats() const {
     stats.namespaces += name_space.exists() ? 1 : 0;
     stats.rollouts += name_space.rolling_out() ? 1 : 0;
   }
+  for (const auto& [id, use] : CountKeyUses(catalog_)) {
+    if (use.current + use.pinned > 0 && !secrets_.keys().Has(id)) ++stats.missing_secret_keys;
+  }
   stats.ready = feed_.ready();
   stats.watches = watches_.stats();
   stats.clients = watches_.CountAllClients().clients;
@@ -145,14 +150,7 @@ ConfigHealth ConfigService::health() const {
   ConfigHealth health;
   health.secret_keys = secrets_.keys().ids();
   health.key_file_problem = secrets_.in_use().file_problem;
-  for (const auto& [name, name_space] : catalog_.namespaces()) {
-    for (const internal::ConfigHead::SecretKey& key : name_space.head.secret_keys()) {
-      const bool in_target =
-          name_space.rolling_out() && key.newest_release() == name_space.head.rollout().target();
-      ConfigHealth::KeyUse& use = health.key_uses[key.id()];
-      ++(key.in_current() || in_target ? use.current : use.earlier);
-    }
-  }
+  health.key_uses = CountKeyUses(catalog_);
   health.rejecting_clients = watches_.CountAllClients().rejecting;
   return health;
 }

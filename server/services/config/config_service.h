@@ -2,7 +2,8 @@
 //
 //   Publish, Rollback ─▶ checked on the release that it is based on (CheckQueue), then a command that fails
 //                        if another is current by then                                       (publishing.cc)
-//   drafts, retention, deletion, rollouts ─▶ a command each                                  (writes.cc)
+//   drafts ─▶ checked against what others have changed, then a command each                  (drafts.cc)
+//   retention, deletion, rollouts ─▶ a command each                                          (writes.cc)
 //   everything that is read ─▶ the catalog and releases, as fresh as was asked for           (reads.cc)
 //   who watches, and what they report ─▶ a question to all members                           (clients.cc)
 //   every call ─▶ the caller's rights first                                                  (rights.cc)
@@ -30,6 +31,7 @@
 #include "server/services/config/config.h"
 #include "server/services/config/releases.h"
 #include "server/services/config/rollout_desk.h"
+#include "server/services/config/secret_marks.h"
 #include "server/services/config/secrets.h"
 #include "server/services/config/sweeper.h"
 #include "server/services/config/system_reads.h"
@@ -61,7 +63,8 @@ struct ConfigStats {
   uint64_t refused_publications = 0;  // a conflict, a document, a schema
   uint64_t guard_aborts = 0;          // proposed by this member
   size_t namespaces = 0;
-  size_t rollouts = 0;  // that run
+  size_t rollouts = 0;             // that run
+  size_t missing_secret_keys = 0;  // that releases in use need
   bool ready = false;
   ConfigWatchStats watches;
   v1::ConfigClientCounts clients;  // of all namespaces, without reasons
@@ -90,6 +93,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void GetDraft(const Caller& caller, v1::GetDraftRequest request, Done<v1::GetDraftResponse> done) override;
   void DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
                     Done<v1::DiscardDraftResponse> done) override;
+  void RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
+                   Done<v1::RebaseDraftResponse> done) override;
   void Publish(const Caller& caller, v1::PublishRequest request, Done<v1::PublishResponse> done) override;
   void Rollback(const Caller& caller, v1::RollbackRequest request, Done<v1::PublishResponse> done) override;
   void PlanImport(const Caller& caller, v1::PlanImportRequest request,
@@ -191,8 +196,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   cairn::v1::ConfigRelease Shown(const std::string& name, const internal::ConfigHead& head,
                                  const internal::ConfigReleaseRecord& record);
   // Leaves out the rejections of clients whose configuration is not visible.
-  cairn::v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head,
-                           const Visible& visible) const;
+  cairn::v1::Rollout Shown(const std::string& name, const internal::ConfigHead& head, const Caller& caller,
+                           bool reveal_reasons = false) const;
   static cairn::v1::ConfigDraft Shown(const std::string& name, const std::string& draft,
                                       const internal::ConfigDraftRecord& record, storage::Revision revision);
   static cairn::v1::ConfigRetention ShownRetention(const internal::ConfigHead& head);
@@ -207,6 +212,27 @@ class ConfigService final : public Config, private TableFeed::Owner {
   void StartNext(const std::string& name);
   void FailWaitingPublications(const absl::Status& why);
 
+  // --- Drafts (drafts.cc) ---
+  // An edit on its way to the log.
+  struct DraftChange {
+    v1::EditDraftRequest request;
+    std::vector<std::string> warnings = {};
+    // What the checks have read. The command cannot insist on it, so ProposeEdit() compares it afterwards.
+    uint64_t checked_release = 0;
+    int64_t checked_version = 0;
+  };
+  void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
+  // Refuses or warns if the edit replaces a change that somebody else may have made.
+  absl::Status CheckOtherChanges(DraftChange* change);
+  // The edit's secrets must be encrypted.
+  void ProposeEdit(const Caller& caller, DraftChange change, Done<v1::EditDraftResponse> done);
+  // GetDraft for a caller who needs `right`. The secrets keep their stored form.
+  void ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
+                 Done<v1::GetDraftResponse> done);
+  // Fills in the conflicts, and returns the edit that starts the draft again.
+  absl::StatusOr<DraftChange> PlanRebase(const Caller& caller, const v1::RebaseDraftRequest& request,
+                                         const v1::GetDraftResponse& found, v1::ConfigDiff* conflicts);
+
   // --- Writes (writes.cc) ---
   void Propose(const Caller& caller, internal::ConfigCommand command,
                absl::AnyInvocable<void(absl::StatusOr<internal::ConfigResult>, storage::Revision)> done);
@@ -214,24 +240,18 @@ class ConfigService final : public Config, private TableFeed::Owner {
   static absl::Status StatusFor(const std::string& name, ClientError error);
   // Of what is said again if it is lost.
   void ProposeUnwaited(internal::ConfigCommand command);
-  void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
-  // MarkSecrets() against the draft and its base.
-  absl::Status MarkSecretsOfDraft(v1::EditDraftRequest* request);
-  // GetDraft for a caller who needs `right`. The secrets keep their stored form.
-  void ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
-                 Done<v1::GetDraftResponse> done);
-  void ProposeEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
   void MoveRollout(const Caller& caller, const std::string& name, internal::ConfigRolloutMove move,
                    Done<v1::GetRolloutResponse> done);
 
   void CountReport(const ClientReport& report, Done<v1::ReportConfigResponse> done);
 
   // --- Clients (clients.cc) ---
-  void CollectClients(v1::ListConfigClientsRequest request, const Visible& visible,
+  void CollectClients(const Caller& caller, v1::ListConfigClientsRequest request, const Visible& visible,
                       Done<v1::ListConfigClientsResponse> done);
   std::string AnswerClients(std::string_view question) const;
   // Asks all members, and fills in `clients` of each summary that has a release.
-  void CountClients(const Caller& caller, v1::ListConfigsResponse list, Done<v1::ListConfigsResponse> done);
+  void CountClients(const Caller& caller, bool reveal_reasons, v1::ListConfigsResponse list,
+                    Done<v1::ListConfigsResponse> done);
   std::string AnswerClientCounts(std::string_view question) const;
 
   MemberKernel& kernel_;
@@ -240,6 +260,7 @@ class ConfigService final : public Config, private TableFeed::Owner {
   Secrets secrets_;
   Releases releases_;
   ConfigCatalog catalog_;
+  SecretMarks marks_;
   ConfigViews views_;
   ConfigWatches watches_;
   SystemReads reads_;

@@ -15,14 +15,14 @@ namespace {
 
 constexpr size_t kNamedInSummary = 20;
 
+}  // namespace
+
 bool SameParents(const std::vector<cairn::v1::ConfigParent>& a,
                  const std::vector<cairn::v1::ConfigParent>& b) {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(), [](const auto& x, const auto& y) {
     return x.namespace_() == y.namespace_() && x.release() == y.release();
   });
 }
-
-}  // namespace
 
 std::vector<const ConfigItem*> Candidate::Items() const {
   std::vector<const ConfigItem*> all;
@@ -39,11 +39,6 @@ size_t Candidate::bytes() const {
 const ConfigItem* Candidate::Find(std::string_view key) const {
   const auto found = items.find(key);
   return found == items.end() ? nullptr : found->second;
-}
-
-bool Candidate::HasSecret(std::string_view key) const {
-  const ConfigItem* item = Find(key);
-  return item != nullptr && item->secret();
 }
 
 Candidate CandidateOf(const ReleaseContent* content) {

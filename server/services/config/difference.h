@@ -25,13 +25,15 @@ struct Candidate {
   size_t bytes() const;
   // Null if there is no such item.
   const cairn::v1::ConfigItem* Find(std::string_view key) const;
-  bool HasSecret(std::string_view key) const;
 };
 
 // With its schema. Null: nothing.
 Candidate CandidateOf(const ReleaseContent* content);
 // A schema that the edit sets is flat until the caller changes `nested_schema`.
 Candidate Edited(const Candidate& before, const cairn::v1::ConfigEdit& edit);
+
+bool SameParents(const std::vector<cairn::v1::ConfigParent>& a,
+                 const std::vector<cairn::v1::ConfigParent>& b);
 
 // Fills in what differs, up to config_limits::kDiffBytes of items.
 void AddDifference(const Candidate& before, const Candidate& after, cairn::v1::ConfigDiff* diff);

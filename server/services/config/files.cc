@@ -19,6 +19,7 @@ namespace {
 
 constexpr size_t kFilePrefixBytes = 1024;
 constexpr int kImportProfiles = 64;
+constexpr int kImportPatterns = 64;
 
 absl::StatusOr<FileFormat> RequestedFormat(v1::ConfigFileFormat format) {
   switch (format) {
@@ -72,6 +73,7 @@ struct ImportTarget {
   v1::ConfigHeader header;
   uint64_t base = 0;
   google::protobuf::RepeatedPtrField<v1::ConfigItem> items;
+  google::protobuf::RepeatedPtrField<v1::ConfigItem> effective = {};  // with the items of the parents
 };
 
 // Reads the draft if it is named and exists, and otherwise the current release.
@@ -103,6 +105,20 @@ void ReadImportTarget(Config& config, const Caller& caller, const std::string& n
       });
 }
 
+void AddEffectiveItems(Config& config, const Caller& caller, const std::string& name, ImportTarget target,
+                       Config::Done<ImportTarget> done) {
+  v1::GetConfigRequest read;
+  read.set_namespace_(name);
+  read.set_withhold_secrets(true);
+  config.Get(caller, std::move(read), /*peer_address=*/"",
+             [target = std::move(target),
+              done = std::move(done)](absl::StatusOr<v1::GetConfigResponse> found) mutable {
+               if (!found.ok()) return done(found.status());
+               target.effective = std::move(*found->mutable_items());
+               done(std::move(target));
+             });
+}
+
 absl::Status FillPlan(const v1::PlanImportRequest& request, FileFormat format, const ImportTarget& target,
                       v1::PlanImportResponse* plan) {
   const std::vector<std::string> profiles(request.profiles().begin(), request.profiles().end());
@@ -115,9 +131,16 @@ absl::Status FillPlan(const v1::PlanImportRequest& request, FileFormat format, c
         "the file has ", read->size(), " items: a release can have ", storage::config_limits::kReleaseItems));
   }
   if (absl::Status status = CheckTreeSize(target.items, /*with_lists=*/false); !status.ok()) return status;
+  absl::StatusOr<ImportPlan> planned =
+      PlanImportOf(*read, ItemsByKey(target.items), ItemsByKey(target.effective),
+                   {format,
+                    request.prefix(),
+                    request.replace(),
+                    {request.secret_patterns().begin(), request.secret_patterns().end()}});
+  if (!planned.ok()) return planned.status();
   *plan->mutable_header() = target.header;
-  *plan->mutable_edit() =
-      ImportEdit(ItemsByKey(target.items), *read, {format, request.prefix(), request.replace()});
+  *plan->mutable_edit() = std::move(planned->edit);
+  plan->mutable_blank_secrets()->Assign(planned->blank_secrets.begin(), planned->blank_secrets.end());
   plan->set_base(target.base);
   plan->set_items(static_cast<uint32_t>(read->size()));
   return CheckConfigEdit(plan->edit());
@@ -152,21 +175,30 @@ void ConfigService::PlanImport(const Caller& caller, v1::PlanImportRequest reque
   if (status.ok()) status = CheckConfigText("prefix", request.prefix(), kFilePrefixBytes);
   if (status.ok() && request.profiles_size() > kImportProfiles)
     status = absl::InvalidArgumentError(absl::StrCat("name at most ", kImportProfiles, " profiles"));
+  if (status.ok() && request.secret_patterns_size() > kImportPatterns)
+    status =
+        absl::InvalidArgumentError(absl::StrCat("name at most ", kImportPatterns, " patterns for secrets"));
+  for (const std::string& pattern : request.secret_patterns())
+    status.Update(CheckConfigText("a pattern for secrets", pattern, kFilePrefixBytes));
   if (!status.ok()) return done(status);
   const std::string name = request.namespace_();
   const std::string draft = request.draft();
+  auto plan = [this, caller, name, format = *format, request = std::move(request),
+               done = std::move(done)](absl::StatusOr<ImportTarget> target) mutable {
+    if (!target.ok()) return done(target.status());
+    AnswerFromQueue<v1::PlanImportResponse>(
+        checks_, caller, name,
+        [format, request = std::move(request), target = *std::move(target)](auto* response) {
+          return FillPlan(request, format, target, response);
+        },
+        std::move(done));
+  };
   ReadImportTarget(*this, caller, name, draft,
-                   [this, caller, name, format = *format, request = std::move(request),
-                    done = std::move(done)](absl::StatusOr<ImportTarget> target) mutable {
+                   [this, caller, name, plan = std::move(plan)](absl::StatusOr<ImportTarget> target) mutable {
                      if (absl::IsNotFound(target.status()))
-                       target = ImportTarget{Header(catalog_.revision()), 0, {}};
-                     if (!target.ok()) return done(target.status());
-                     AnswerFromQueue<v1::PlanImportResponse>(
-                         checks_, caller, name,
-                         [format, request = std::move(request), target = *std::move(target)](auto* plan) {
-                           return FillPlan(request, format, target, plan);
-                         },
-                         std::move(done));
+                       return plan(ImportTarget{Header(catalog_.revision()), 0, {}});
+                     if (!target.ok()) return plan(target.status());
+                     AddEffectiveItems(*this, caller, name, *std::move(target), std::move(plan));
                    });
 }
 
@@ -210,19 +242,23 @@ void ConfigService::CheckItem(const Caller& caller, v1::CheckItemRequest request
   absl::Status status = feed_.CheckServing();
   if (status.ok()) status = CheckConfigNamespace(request.namespace_());
   if (status.ok()) status = CheckConfigEdit(edit);
+  if (status.ok()) status = CheckDraftName(request.draft());
   if (!status.ok()) return done(status);
-  Authorize(caller, internal::CONFIG_READ, request.namespace_(),
-            [this, caller, name = request.namespace_(), edit = std::move(edit),
-             done = std::move(done)](const absl::Status& allowed) mutable {
-              if (!allowed.ok()) return done(allowed);
-              AnswerFromQueue<v1::CheckItemResponse>(
-                  checks_, caller, name,
-                  [edit = std::move(edit), level = kernel_.store().level()](auto* response) {
-                    response->set_problem(std::string(CheckEditedDocuments(edit, level).message()));
-                    return absl::OkStatus();
-                  },
-                  std::move(done));
-            });
+  CheckedBarrier(caller, internal::CONFIG_READ, request.namespace_(), {},
+                 [this, caller, name = request.namespace_(), draft = request.draft(), edit = std::move(edit),
+                  done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   if (const auto marked = marks_.Mark(name, draft, &edit); !marked.ok())
+                     return done(marked.status());
+                   AnswerFromQueue<v1::CheckItemResponse>(
+                       checks_, caller, name,
+                       [edit = std::move(edit), level = kernel_.store().level()](auto* response) {
+                         response->set_problem(std::string(CheckEditedDocuments(edit, level).message()));
+                         response->set_secret(SetsSecrets(edit));
+                         return absl::OkStatus();
+                       },
+                       std::move(done));
+                 });
 }
 
 }  // namespace cairn::server

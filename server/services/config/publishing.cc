@@ -37,6 +37,32 @@ bool HaveSameParts(const internal::ConfigReleaseRecord& a, const internal::Confi
                     [](const auto& x, const auto& y) { return x.id() == y.id(); });
 }
 
+// SecretMarks warns of the secrets that a draft makes plain, and an edit does so only on request.
+std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after,
+                                              bool is_rollback) {
+  std::vector<std::string> encrypted, hidden, restored;
+  for (const auto& [key, item] : after.items) {
+    const v1::ConfigItem* former = before.Find(key);
+    if (former == nullptr || former->secret() == item->secret()) continue;
+    if (item->secret() && !is_rollback && !former->value().empty()) encrypted.emplace_back(key);
+    if (item->hidden()) hidden.emplace_back(key);
+    if (former->secret() && is_rollback && !item->hidden()) restored.emplace_back(key);
+  }
+  std::vector<std::string> warnings;
+  if (!encrypted.empty()) {
+    warnings.push_back(absl::StrCat("earlier releases, logs and backups have the value of ",
+                                    KeysInMessage(encrypted), " in clear: stop using that value"));
+  }
+  if (!hidden.empty())
+    warnings.push_back(
+        absl::StrCat("clients lose these secrets, which are hidden now: ", KeysInMessage(hidden)));
+  if (!restored.empty()) {
+    warnings.push_back(absl::StrCat("these secrets get their old values back, in clear for every reader: ",
+                                    KeysInMessage(restored), ". A new value is stored as a secret again"));
+  }
+  return warnings;
+}
+
 }  // namespace
 
 // One call. Lives until it is answered.
@@ -81,10 +107,10 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   void Start() {
     started_ = service_.kernel_.loop().Now();
     if (!draft.empty()) return TakeDraft();
-    // What this member knows is new enough to begin with: if it is not, the command finds out. But an item
-    // that replaces a secret must not reach the log in clear, so a member with keys catches up first.
-    if (!dry_run && restore == 0 && service_.secrets_.keys().empty() && service_.feed_.ready() &&
-        service_.feed_.CheckServing().ok())
+    // What this member knows is new enough to begin with: if it is not, the command finds out. But whether
+    // an item is a secret must be decided before its value reaches the log.
+    if (!dry_run && restore == 0 && !HasUnmarkedItems(*edit) && !SetsSecrets(*edit) &&
+        service_.feed_.ready() && service_.feed_.CheckServing().ok())
       return Attempt();
     Refresh();
   }
@@ -195,6 +221,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     // The items of `after` as the schema sees them. Some point into `opened`.
     std::vector<const cairn::v1::ConfigItem*> for_schema;
     std::deque<cairn::v1::ConfigItem> opened;
+    std::vector<std::string> mark_warnings;
     // Written by Check.
     bool may_be_forced = false;
     std::vector<std::string> warnings;       // about the schema
@@ -234,16 +261,21 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
 
   absl::Status TakeEdit(Trial* trial) const {
     trial->edit = trial->stored_edit = edit;
-    // A draft's secrets are encrypted already.
-    if (!draft.empty()) return absl::OkStatus();
-    const auto has_field = [](const cairn::v1::ConfigItem& item) { return item.has_secret(); };
-    if (trial->head.secret_keys().empty() && std::none_of(edit->set().begin(), edit->set().end(), has_field))
+    // A draft's secrets are marked and encrypted already.
+    if (!draft.empty()) {
+      auto warnings = service_.marks_.WarnOfClearValues(name_, *edit);
+      if (!warnings.ok()) return warnings.status();
+      trial->mark_warnings = *std::move(warnings);
       return absl::OkStatus();
+    }
     const Candidate& before = trial->before;
     const auto marked = std::make_shared<cairn::v1::ConfigEdit>(*edit);
-    MarkSecrets([&before](const std::string& key) { return before.HasSecret(key); }, marked.get());
+    auto warnings = service_.marks_.Mark(name_, "", marked.get());
+    if (!warnings.ok()) return warnings.status();
+    trial->mark_warnings = *std::move(warnings);
+    trial->edit = trial->stored_edit = marked;
+    if (!SetsSecrets(*marked)) return absl::OkStatus();
     const auto encrypted = std::make_shared<cairn::v1::ConfigEdit>(*marked);
-    trial->edit = marked;
     trial->stored_edit = encrypted;
     return service_.secrets_.Encrypt(
         caller_, name_, [&before](const std::string& key) { return before.Find(key); }, encrypted.get());
@@ -258,15 +290,6 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
         return absl::FailedPreconditionError(MissingKeyText(name_, *item));
     }
     return absl::OkStatus();
-  }
-
-  static const cairn::v1::ConfigItem* FirstNewlySecret(const Trial& trial) {
-    if (trial.edit == nullptr) return nullptr;
-    for (const cairn::v1::ConfigItem& item : trial.edit->set()) {
-      const cairn::v1::ConfigItem* former = item.secret() ? trial.before.Find(item.key()) : nullptr;
-      if (former != nullptr && !former->secret() && !former->value().empty()) return &item;
-    }
-    return nullptr;
   }
 
   // The schema sees only the values that the caller has sent or may read. A caller could otherwise learn a
@@ -305,12 +328,12 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     if (!status.ok() && !forced) return Fail(status);
     if (trial->checks_documents) edit_warnings_ = trial->edit_warnings;
     warnings_ = XdsWarnings(name_, trial->after.Items());
-    if (const cairn::v1::ConfigItem* item = FirstNewlySecret(*trial)) {
-      warnings_.push_back(absl::StrCat("earlier releases, logs and backups have the value of ",
-                                       QuotedInMessage(item->key()), " in clear: stop using that value"));
-    }
-    warnings_.insert(warnings_.end(), edit_warnings_.begin(), edit_warnings_.end());
-    warnings_.insert(warnings_.end(), trial->warnings.begin(), trial->warnings.end());
+    const std::vector<std::string> of_changes =
+        SecretChangeWarnings(trial->before, trial->after, restore != 0);
+    const std::vector<std::string> of_values =
+        SecretValueWarnings(trial->edit == nullptr ? *edit : *trial->edit);
+    for (const auto& more : {trial->mark_warnings, of_changes, of_values, edit_warnings_, trial->warnings})
+      warnings_.insert(warnings_.end(), more.begin(), more.end());
     command.set_nested_schema(trial->sets_schema() && trial->after.nested_schema);
     checked_documents_ = true;
     command.set_forced(forced);
@@ -360,8 +383,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       *response.mutable_release() = service_.Shown(name_, result->head(), result->release());
       response.set_unchanged(result->unchanged());
       if (!command.plan().empty() && !result->unchanged()) {
-        *response.mutable_rollout() =
-            service_.Shown(name_, result->head(), service_.kernel_.VisibleTo(caller_, internal::CONFIG_READ));
+        *response.mutable_rollout() = service_.Shown(name_, result->head(), caller_);
       }
       return Answer(std::move(response));
     }
@@ -454,8 +476,10 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
                       " published, last of all: ", SummaryOf(diff), ". ");
     }
     return absl::AbortedError(absl::StrCat(
-        text, draft.empty() ? "Look at the difference, then publish on top of it"
-                            : "Look at the difference, then begin the draft anew (restart) or discard it"));
+        text,
+        draft.empty() || draft_base_ == current
+            ? "Look at the difference, then publish on top of it"
+            : absl::StrCat("Move the draft's edits onto it: cairn config draft rebase ", name_, " ", draft)));
   }
 
   absl::Status RolloutRuns(const internal::ConfigHead& head) const {

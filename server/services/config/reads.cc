@@ -212,19 +212,22 @@ void ConfigService::List(const Caller& caller, v1::ListConfigsRequest request,
               *response.add_configs() = Summary(next->second);
             }
             response.set_knows_secrets(kernel_.store().level() >= storage::Level::kSecrets);
-            if (request.count_clients()) return CountClients(caller, std::move(response), std::move(done));
+            if (request.count_clients())
+              return CountClients(caller, request.reveal_reasons(), std::move(response), std::move(done));
             done(std::move(response));
           });
 }
 
 void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest request,
                              Done<v1::DescribeConfigResponse> done) {
+  const bool reveal = request.reveal_reasons();
   if (request.count_clients()) {
-    done = [this, caller, done = std::move(done)](absl::StatusOr<v1::DescribeConfigResponse> found) mutable {
+    done = [this, caller, reveal,
+            done = std::move(done)](absl::StatusOr<v1::DescribeConfigResponse> found) mutable {
       if (!found.ok()) return done(found.status());
       v1::ListConfigsResponse list;
       *list.add_configs() = found->summary();
-      CountClients(caller, std::move(list),
+      CountClients(caller, reveal, std::move(list),
                    [found = *std::move(found), done = std::move(done)](auto counted) mutable {
                      if (!counted.ok()) return done(counted.status());
                      *found.mutable_summary() = counted->configs(0);
@@ -234,7 +237,7 @@ void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest req
   }
   ReadNamespace<cairn::v1::DescribeConfigResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this, caller](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
+      [this, caller, reveal](const ConfigNamespace& name_space, cairn::v1::DescribeConfigResponse* response) {
         *response->mutable_summary() = Summary(name_space);
         if (name_space.head.current() != 0) {
           const auto record = releases_.FreshRecord({name_space.name, name_space.head.current()});
@@ -252,7 +255,7 @@ void ConfigService::Describe(const Caller& caller, v1::DescribeConfigRequest req
         *response->mutable_retention() = ShownRetention(name_space.head);
         const Visible visible = kernel_.VisibleTo(caller, internal::CONFIG_READ);
         if (name_space.rolling_out()) {
-          *response->mutable_rollout() = Shown(name_space.name, name_space.head, visible);
+          *response->mutable_rollout() = Shown(name_space.name, name_space.head, caller, reveal);
         }
         for (const std::string& child : catalog_.ChildrenOf(name_space.name)) {
           if (visible.Config(child)) response->add_children(child);
@@ -391,10 +394,10 @@ void ConfigService::GetRollout(const Caller& caller, v1::GetRolloutRequest reque
                                Done<v1::GetRolloutResponse> done) {
   ReadNamespace<cairn::v1::GetRolloutResponse>(
       caller, request.namespace_(), request.read(), std::move(done),
-      [this, caller](const ConfigNamespace& name_space, cairn::v1::GetRolloutResponse* response) {
+      [this, caller, reveal = request.reveal_reasons()](const ConfigNamespace& name_space,
+                                                        cairn::v1::GetRolloutResponse* response) {
         if (name_space.head.rollout().id() != 0) {
-          *response->mutable_rollout() =
-              Shown(name_space.name, name_space.head, kernel_.VisibleTo(caller, internal::CONFIG_READ));
+          *response->mutable_rollout() = Shown(name_space.name, name_space.head, caller, reveal);
         }
         return absl::OkStatus();
       });

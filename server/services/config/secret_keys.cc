@@ -5,7 +5,6 @@
 #include <openssl/hmac.h>
 
 #include <algorithm>
-#include <array>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -32,13 +31,18 @@ const unsigned char* CipherInput(std::string_view text) {
 }
 unsigned char* CipherOutput(std::string& text) { return reinterpret_cast<unsigned char*>(text.data()); }
 
+std::string KeyedDigest(std::string_view key, std::string_view text) {
+  std::string digest(EVP_MAX_MD_SIZE, '\0');
+  CAIRN_CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), CipherInput(text), text.size(),
+                   CipherOutput(digest), nullptr) != nullptr);
+  return digest;
+}
+
 uint64_t IdOfKey(const Key256& key) {
-  constexpr std::string_view kPurpose = "cairn secret key id";
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  CAIRN_CHECK(HMAC(EVP_sha256(), key.data(), static_cast<int>(key.size()), CipherInput(kPurpose),
-                   kPurpose.size(), digest.data(), nullptr) != nullptr);
+  const std::string digest =
+      KeyedDigest({reinterpret_cast<const char*>(key.data()), key.size()}, "cairn secret key id");
   uint64_t id = 0;
-  for (size_t i = 0; i < storage::kSecretKeyIdBytes; ++i) id = id << 8 | digest[i];
+  for (size_t i = 0; i < storage::kSecretKeyIdBytes; ++i) id = id << 8 | CipherInput(digest)[i];
   return id;
 }
 
@@ -89,12 +93,30 @@ const SecretKeys::Key* SecretKeys::Find(uint64_t id) const {
 }
 
 void SecretKeys::Encrypt(std::string_view name_space, v1::ConfigItem* item) const {
+  EncryptWith(Secret::RandomBytes(kNonceBytes).Reveal(), name_space, item);
+}
+
+// The nonce depends on all that GCM reads, so it repeats only for the same ciphertext.
+void SecretKeys::EncryptComparably(std::string_view name_space, v1::ConfigItem* item) const {
+  CAIRN_CHECK(!empty());
+  std::string input = "cairn secret nonce";
+  input.append(1, '\0')
+      .append(name_space)
+      .append(1, '\0')
+      .append(item->key())
+      .append(1, '\0')
+      .append(item->value());
+  EncryptWith(KeyedDigest(keys_.front().bytes.Reveal(), input).substr(0, kNonceBytes), name_space, item);
+}
+
+void SecretKeys::EncryptWith(std::string_view nonce, std::string_view name_space,
+                             v1::ConfigItem* item) const {
   CAIRN_CHECK(!empty());
   const Key& key = keys_.front();
   std::string prefix;
   for (size_t byte = storage::kSecretKeyIdBytes; byte-- > 0;)
     prefix.push_back(static_cast<char>(key.id >> (8 * byte)));
-  prefix.append(Secret::RandomBytes(kNonceBytes).Reveal());
+  prefix.append(nonce);
 
   std::string text = item->value() + kPaddingMark;
   text.resize((text.size() + kPaddedToBytes - 1) / kPaddedToBytes * kPaddedToBytes);

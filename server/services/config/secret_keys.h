@@ -30,6 +30,8 @@ class SecretKeys {
 
   // Replaces the item's value by its ciphertext. There must be a key.
   void Encrypt(std::string_view name_space, v1::ConfigItem* item) const;
+  // The same, but equal values get equal ciphertexts.
+  void EncryptComparably(std::string_view name_space, v1::ConfigItem* item) const;
   // Returns the value. UNAVAILABLE: the key is missing. DATA_LOSS: the ciphertext does not open.
   absl::StatusOr<std::string> Decrypt(const std::string& name_space, const v1::ConfigItem& item) const;
 
@@ -40,6 +42,7 @@ class SecretKeys {
   };
 
   const Key* Find(uint64_t id) const;
+  void EncryptWith(std::string_view nonce, std::string_view name_space, v1::ConfigItem* item) const;
 
   std::vector<Key> keys_;
 };

@@ -8,13 +8,15 @@
 #include "storage/tables/config/content.h"
 
 namespace cairn::server {
+namespace {
 
-void MarkSecrets(absl::FunctionRef<bool(const std::string& key)> was_secret, v1::ConfigEdit* edit) {
-  for (v1::ConfigItem& item : *edit->mutable_set()) {
-    if (!item.has_secret() && !item.hidden()) item.set_secret(was_secret(item.key()));
-    if (!item.secret()) item.clear_secret();
-  }
+absl::Status NoKeyForSecrets() {
+  return absl::FailedPreconditionError(
+      "this member has no key for secrets: write one with openssl rand -base64 32 > FILE, and start all "
+      "members with --secret-key-file FILE");
 }
+
+}  // namespace
 
 bool SetsSecrets(const v1::ConfigEdit& edit) {
   return std::any_of(edit.set().begin(), edit.set().end(),
@@ -33,11 +35,7 @@ bool Secrets::MayReveal(const Caller& caller, const std::string& name_space) con
 absl::Status Secrets::Encrypt(const Caller& caller, const std::string& name_space, FindFormer find_former,
                               v1::ConfigEdit* edit) const {
   if (!SetsSecrets(*edit)) return absl::OkStatus();
-  if (keys().empty()) {
-    return absl::FailedPreconditionError(
-        "this member has no key for secrets: write one with openssl rand -base64 32 > FILE, and start all "
-        "members with --secret-key-file FILE");
-  }
+  if (keys().empty()) return NoKeyForSecrets();
   // A value that is set again keeps its ciphertext, so that it makes no release. Other callers could test
   // guesses that way.
   const bool may_compare = MayReveal(caller, name_space);
@@ -53,6 +51,20 @@ absl::Status Secrets::Encrypt(const Caller& caller, const std::string& name_spac
         continue;
       }
     }
+    keys().Encrypt(name_space, &item);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Secrets::Reencrypt(const std::string& name_space, v1::ConfigEdit* edit) const {
+  for (v1::ConfigItem& item : *edit->mutable_set()) {
+    if (!item.secret()) continue;
+    if (item.has_ciphertext()) {
+      absl::StatusOr<std::string> value = keys().Decrypt(name_space, item);
+      if (!value.ok()) continue;
+      item.set_value(*std::move(value));
+    }
+    if (keys().empty()) return NoKeyForSecrets();
     keys().Encrypt(name_space, &item);
   }
   return absl::OkStatus();

@@ -37,8 +37,6 @@ SecretMode SecretModeOf(const Request& request) {
 // The namespaces whose secrets an answer withholds.
 using Withheld = std::vector<std::string>;
 
-// Sets `secret` on each item that has no such field and replaces a secret. Removes the field if it is false.
-void MarkSecrets(absl::FunctionRef<bool(const std::string& key)> was_secret, v1::ConfigEdit* edit);
 bool SetsSecrets(const v1::ConfigEdit& edit);
 // FAILED_PRECONDITION: the edit has a secret, and the level does not allow that.
 absl::Status CheckSecretsAtLevel(const v1::ConfigEdit& edit, storage::Level level);
@@ -63,6 +61,9 @@ class Secrets {
   // Gives the secrets of a marked edit their stored form. FAILED_PRECONDITION: this member has no key.
   absl::Status Encrypt(const Caller& caller, const std::string& name_space, FindFormer find_former,
                        v1::ConfigEdit* edit) const;
+  // The same for an edit whose secrets may be stored already. Those move to the first key if they can be
+  // opened.
+  absl::Status Reencrypt(const std::string& name_space, v1::ConfigEdit* edit) const;
 
   // --- Reading ---
 

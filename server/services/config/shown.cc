@@ -6,6 +6,7 @@
 
 #include "server/services/config/config_service.h"
 #include "server/services/config/names.h"
+#include "server/services/config/secret_reasons.h"
 #include "storage/tables/config/limits.h"
 #include "storage/tables/config/rollout_sum.h"
 
@@ -73,8 +74,8 @@ cairn::v1::ConfigRelease ConfigService::Shown(const std::string& name, const Con
   return shown;
 }
 
-cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHead& head,
-                                        const Visible& visible) const {
+cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHead& head, const Caller& caller,
+                                        bool reveal_reasons) const {
   const internal::ConfigRolloutRecord& record = head.rollout();
   cairn::v1::Rollout shown;
   shown.set_id(record.id());
@@ -102,7 +103,9 @@ cairn::v1::Rollout ConfigService::Shown(const std::string& name, const ConfigHea
     }
     sum.FillIn(&shown);
   }
-  HideRejections(visible, &shown);
+  HideRejections(kernel_.VisibleTo(caller, internal::CONFIG_READ), &shown);
+  for (std::string& rejection : *shown.mutable_rejections())
+    ShowReason(secrets_, caller, reveal_reasons, &rejection);
   return shown;
 }
 

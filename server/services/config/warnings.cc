@@ -81,6 +81,38 @@ std::vector<Node> DocumentsToSearch(const v1::ConfigItem& item, formats::AliasBu
 
 }  // namespace
 
+std::string KeysInMessage(const std::vector<std::string>& keys) {
+  constexpr size_t kQuotedKeys = 5;
+  std::string text;
+  for (size_t at = 0; at < std::min(keys.size(), kQuotedKeys); ++at)
+    absl::StrAppend(&text, at == 0 ? "" : ", ", QuotedInMessage(keys[at]));
+  if (keys.size() > kQuotedKeys) absl::StrAppend(&text, " and ", keys.size() - kQuotedKeys, " more");
+  return text;
+}
+
+std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit) {
+  std::vector<std::string> with_placeholder, with_line_end;
+  for (const v1::ConfigItem& item : edit.set()) {
+    const std::string& value = item.value();
+    if (!item.secret() || value.empty()) continue;
+    if (value.find("${") != std::string::npos) with_placeholder.push_back(item.key());
+    if (item.format() == v1::CONFIG_FORMAT_TEXT && value.find('\n') == value.size() - 1)
+      with_line_end.push_back(item.key());
+  }
+  std::vector<std::string> warnings;
+  if (!with_placeholder.empty()) {
+    warnings.push_back(
+        absl::StrCat("Spring applications and Spring's merged documents take ${ for a placeholder, "
+                     "and may change these secrets: ",
+                     KeysInMessage(with_placeholder)));
+  }
+  if (!with_line_end.empty()) {
+    warnings.push_back(absl::StrCat("these secrets end with a line end, which services get too: ",
+                                    KeysInMessage(with_line_end)));
+  }
+  return warnings;
+}
+
 std::vector<std::string> SpringWarnings(const v1::ConfigEdit& edit) {
   ItemsByWarning found;
   formats::AliasBudget aliases;

@@ -12,6 +12,13 @@
 
 namespace cairn::server {
 
+// Quotes the first few keys, and counts the others.
+std::string KeysInMessage(const std::vector<std::string>& keys);
+
+// Returns warnings about secrets that will not reach a service as their author expects. The edit must have
+// their values.
+std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit);
+
 // Returns one warning for each feature of Spring's Config Server that the edit uses and that cairn lacks. It
 // parses the edit's documents.
 std::vector<std::string> SpringWarnings(const v1::ConfigEdit& edit);

@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/message_text.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/config/limits.h"
+#include "server/services/config/secret_reasons.h"
 
 namespace cairn::server {
 
@@ -280,22 +278,6 @@ void ConfigWatches::Refuse(Client& watcher, const ConfigView& to, const absl::St
 
 // --- What clients report ---
 
-// An application's error can quote a value, and reasons reach the log and all readers of the configuration.
-// Only the values that this client may read are searched, because the result would confirm a guess.
-std::string ConfigWatches::ReasonToShow(const Client& watcher, const std::string& reason) const {
-  const ConfigView& has = *watcher.has;
-  if (reason.empty() || has.secret_sources().empty()) return reason;
-  for (const ConfigView::Item& item : has.items()) {
-    if (!item.item->secret() || !secrets_.MayReveal(watcher.caller, has.SourceOf(item))) continue;
-    const std::string value = secrets_.keys().Decrypt(has.SourceOf(item), *item.item).value_or("");
-    const absl::string_view trimmed = absl::StripAsciiWhitespace(value);
-    if (!trimmed.empty() && absl::StrContains(reason, trimmed))
-      return absl::StrCat("the reason is withheld, because it quotes the secret ",
-                          QuotedInMessage(item.item->key()));
-  }
-  return reason;
-}
-
 bool ConfigWatches::Report(const ClientReport& report) {
   const cairn::v1::ReportConfigRequest& request = report.request;
   const auto [first, last] =
@@ -309,7 +291,9 @@ bool ConfigWatches::Report(const ClientReport& report) {
     watcher.state =
         request.rejected() ? cairn::v1::CONFIG_CLIENT_STATE_REJECTED : cairn::v1::CONFIG_CLIENT_STATE_APPLIED;
     cairn::v1::ReportConfigRequest shown = request;
-    shown.set_reason(request.rejected() ? ReasonToShow(watcher, request.reason()) : "");
+    shown.set_reason(request.rejected() ? SealReason(secrets_, watcher.caller, watcher.has->secret_sources(),
+                                                     request.reason())
+                                        : "");
     watcher.reason = shown.reason();
     watcher.has_reported = true;
     if (!request.rejected()) watcher.applied = watcher.has;

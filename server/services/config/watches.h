@@ -104,8 +104,6 @@ class ConfigWatches final : public TableWatches {
   bool BeginStep(Client& watcher);
   // Ends a watch that cannot get the secrets of `to`.
   void Refuse(Client& watcher, const ConfigView& to, const absl::Status& why);
-  // Returns the reason that others may read.
-  std::string ReasonToShow(const Client& watcher, const std::string& reason) const;
   static void CountGroup(const Namespace& group, ClientCounter* counter);
   bool IsSelected(const Client& watcher, const ConfigNamespace& rolling_out) const;
 

@@ -1,4 +1,4 @@
-// Drafts, retention, deletion, rollouts, reports: checked, then a command each.
+// Retention, deletion, rollouts, reports: checked, then a command each.
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -6,13 +6,9 @@
 #include "server/core/kernel/ask_members.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/config/config_service.h"
-#include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
-#include "server/services/config/release_check.h"
 #include "server/services/config/report_questions.h"
-#include "server/services/config/validation.h"
-#include "storage/tables/config/config_keys.h"
 
 namespace cairn::server {
 
@@ -80,198 +76,6 @@ void ConfigService::ProposeUnwaited(ConfigCommand command) {
   internal::Command proposed;
   *proposed.mutable_config() = std::move(command);
   kernel_.Propose(kernel_.own(), std::move(proposed), [](storage::Result&&) {});
-}
-
-// --- Drafts ---
-
-void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request,
-                              Done<v1::EditDraftResponse> done) {
-  absl::Status status = feed_.CheckServing();
-  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
-  if (status.ok()) status = CheckDraftName(request.draft());
-  if (status.ok()) status = CheckConfigEdit(request.edit());
-  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
-  if (!status.ok()) return done(status);
-  // An item that replaces a secret must not reach the log in clear, so a member with keys catches up first.
-  if (!IsAuthOn() && secrets_.keys().empty()) return CheckEdit(caller, std::move(request), std::move(done));
-  const std::string name = request.namespace_();
-  // Whoever publishes the draft may have more rights than the caller, so its parents are checked here too.
-  CheckedBarrier(caller, internal::CONFIG_DRAFT, name, {},
-                 [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
-                   if (!header.ok()) return done(header.status());
-                   const auto& parents = request.edit().parents().parents();
-                   const absl::Status allowed =
-                       CheckNewParents(caller, request.namespace_(), {parents.begin(), parents.end()});
-                   if (!allowed.ok()) return done(allowed);
-                   CheckEdit(caller, std::move(request), std::move(done));
-                 });
-}
-
-void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request,
-                              Done<v1::EditDraftResponse> done) {
-  const storage::Level level = kernel_.store().level();
-  NormalizeItems(level, request.mutable_edit());
-  absl::Status status = CheckKeysAtLevel(request.edit(), level);
-  if (status.ok()) status = MarkSecretsOfDraft(&request);
-  if (status.ok()) status = CheckSecretsAtLevel(request.edit(), level);
-  const bool has_documents = HasDocuments(request.edit());
-  if (status.ok() && !has_documents) status = CheckDocuments(request.edit());
-  if (!status.ok()) return done(status);
-  if (!has_documents) return ProposeEdit(caller, std::move(request), std::move(done));
-  const auto checked = std::make_shared<cairn::v1::EditDraftRequest>(std::move(request));
-  checks_.Run(
-      caller, checked->namespace_(),
-      [checked, level] { return CheckEditedDocuments(checked->edit(), level); },
-      [caller, this, checked, done = std::move(done)](const absl::Status& status) mutable {
-        if (!status.ok()) return done(status);
-        ProposeEdit(caller, std::move(*checked), std::move(done));
-      });
-}
-
-absl::Status ConfigService::MarkSecretsOfDraft(v1::EditDraftRequest* request) {
-  const std::string& name = request->namespace_();
-  const std::string draft = DraftOrDefault(request->draft());
-  const ConfigNamespace* name_space = catalog_.Find(name);
-  const bool continues = name_space != nullptr && !request->restart() && name_space->drafts.contains(draft);
-  std::shared_ptr<const ReleaseContent> base;
-  if (name_space != nullptr && !name_space->head.secret_keys().empty()) {
-    const uint64_t number =
-        continues ? name_space->drafts.at(draft).record.base() : name_space->head.current();
-    // A draft whose base has left the history cannot be published.
-    base = storage::Keeps(name_space->head, number) ? releases_.Content({name, number}) : nullptr;
-    if (base == nullptr && storage::Keeps(name_space->head, number)) return WhyMissing(name, number);
-  }
-  const Candidate before = CandidateOf(base.get());
-  MarkSecrets(
-      [&](const std::string& key) {
-        if (continues && !secrets_.keys().empty()) {
-          const auto stored = kernel_.store().FindSystem(storage::ConfigDraftItemKey(name, draft, key));
-          internal::ConfigDraftItem edited;
-          if (stored.ok() && stored->has_value() && edited.ParseFromString(*(*stored)->bytes) &&
-              !edited.removed())
-            return edited.item().secret();
-        }
-        return before.HasSecret(key);
-      },
-      request->mutable_edit());
-  return absl::OkStatus();
-}
-
-void ConfigService::ProposeEdit(const Caller& caller, v1::EditDraftRequest request,
-                                Done<v1::EditDraftResponse> done) {
-  ConfigCommand command;
-  command.set_namespace_(request.namespace_());
-  internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
-  edit->set_draft(DraftOrDefault(request.draft()));
-  edit->mutable_edit()->Swap(request.mutable_edit());
-  const absl::Status encrypted = secrets_.Encrypt(
-      caller, request.namespace_(), [](const std::string&) -> const v1::ConfigItem* { return nullptr; },
-      edit->mutable_edit());
-  if (!encrypted.ok()) return done(encrypted);
-  edit->set_author(AuthorOf(caller, request.author()));
-  edit->set_restart(request.restart());
-  Propose(caller, std::move(command),
-          [this, name = request.namespace_(), draft = DraftOrDefault(request.draft()),
-           done = std::move(done)](auto result, Revision revision) mutable {
-            if (!result.ok()) return done(result.status());
-            cairn::v1::EditDraftResponse response;
-            *response.mutable_header() = Header(revision);
-            *response.mutable_draft() = Shown(name, draft, result->draft(), revision);
-            done(std::move(response));
-          });
-}
-
-void ConfigService::DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
-                                 Done<v1::DiscardDraftResponse> done) {
-  absl::Status status = feed_.CheckServing();
-  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
-  if (status.ok()) status = CheckDraftName(request.draft());
-  if (!status.ok()) return done(status);
-  ConfigCommand command;
-  command.set_namespace_(request.namespace_());
-  command.mutable_discard_draft()->set_draft(DraftOrDefault(request.draft()));
-  Propose(caller, std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
-    if (!result.ok()) return done(result.status());
-    cairn::v1::DiscardDraftResponse response;
-    *response.mutable_header() = Header(revision);
-    done(std::move(response));
-  });
-}
-
-void ConfigService::GetDraft(const Caller& caller, v1::GetDraftRequest request,
-                             Done<v1::GetDraftResponse> done) {
-  const SecretMode mode = SecretModeOf(request);
-  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(request),
-            [this, caller, mode, done = std::move(done)](absl::StatusOr<v1::GetDraftResponse> found) mutable {
-              if (!found.ok()) return done(found.status());
-              const std::string& name = found->draft().namespace_();
-              absl::Status status = secrets_.Show(caller, mode, name, found->mutable_edit()->mutable_set());
-              if (status.ok()) status = secrets_.Show(caller, mode, name, found->mutable_items());
-              if (!status.ok()) return done(status);
-              done(std::move(found));
-            });
-}
-
-void ConfigService::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
-                              Done<v1::GetDraftResponse> done) {
-  absl::Status status = CheckConfigNamespace(request.namespace_());
-  if (status.ok()) status = CheckDraftName(request.draft());
-  if (!status.ok()) return done(status);
-  const cairn::v1::ReadOptions read = request.read();
-  const std::string name = request.namespace_();
-  CheckedBarrier(
-      caller, right, name, read,
-      [caller, right, this, request = std::move(request), done = std::move(done)](auto header) mutable {
-        if (!header.ok()) return done(header.status());
-        const std::string draft = DraftOrDefault(request.draft());
-        const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
-        const auto found =
-            name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
-        if (name_space == nullptr || found == name_space->drafts.end()) {
-          return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
-        }
-        cairn::v1::GetDraftResponse response;
-        *response.mutable_header() = *std::move(header);
-        *response.mutable_draft() =
-            Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
-        const internal::ConfigDraftRecord& record = found->second.record;
-        response.mutable_edit()->set_clear(record.clear());
-        if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
-        const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
-        const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
-        reads_.Read(caller, {scope},
-                    [this, caller, right, at = prefix.size(), with_items = request.items(),
-                     response = std::move(response), done = std::move(done)](auto records) mutable {
-                      if (!records.ok()) return done(records.status());
-                      const absl::Status allowed = CheckRight(caller, right, response.draft().namespace_());
-                      if (!allowed.ok()) return done(allowed);
-                      cairn::v1::ConfigEdit* edit = response.mutable_edit();
-                      for (const auto& [key, value] : *records) {
-                        internal::ConfigDraftItem item;
-                        item.ParseFromString(*value);
-                        if (key.size() == at) {
-                          edit->set_schema(item.item().value());
-                        } else if (item.removed()) {
-                          edit->add_remove(item.item().key());
-                        } else {
-                          *edit->add_set() = std::move(*item.mutable_item());
-                        }
-                      }
-                      if (with_items) {
-                        const cairn::v1::ConfigDraft& draft = response.draft();
-                        const auto base = draft.base() == 0
-                                              ? nullptr
-                                              : releases_.WithSchema({draft.namespace_(), draft.base()});
-                        if (draft.base() != 0 && base == nullptr) {
-                          return done(WhyMissing(draft.namespace_(), draft.base()));
-                        }
-                        const Candidate before = CandidateOf(base.get());
-                        for (const auto& [key, item] : Edited(before, response.edit()).items)
-                          *response.add_items() = *item;
-                      }
-                      done(std::move(response));
-                    });
-      });
 }
 
 // --- Retention ---
@@ -384,8 +188,7 @@ void ConfigService::MoveRollout(const Caller& caller, const std::string& name,
                          if (!result.ok()) return done(result.status());
                          cairn::v1::GetRolloutResponse response;
                          *response.mutable_header() = Header(revision);
-                         *response.mutable_rollout() =
-                             Shown(name, result->head(), kernel_.VisibleTo(caller, internal::CONFIG_READ));
+                         *response.mutable_rollout() = Shown(name, result->head(), caller);
                          done(std::move(response));
                        });
                  });

@@ -64,6 +64,7 @@ CALLS = {
     "ListConfigs": ("config/list", None, {}),
     "EditDraft": ("config/edit-draft", "config draft", {"edit": setting("b")}),
     "GetDraft": ("config/draft", "config draft", {}),
+    "RebaseDraft": ("config/rebase-draft", "config draft", {}),
     "DiscardDraft": ("config/discard-draft", "config draft", {}),
     "Publish": ("config/publish", "config publish", {"draft": "draft"}),
     "Rollback": ("config/rollback", "config publish", {}),

@@ -13,7 +13,7 @@ import pytest
 from harness import Cluster, wait_until
 from harness.agent import Agent
 from harness.api import SOURCE_ROOT
-from harness.auth import ask_http, basic, grant, outcome, revoke, secured
+from harness.auth import AuthCluster, ask_http, basic, grant, metric_total, outcome, revoke, secured
 from harness.logins import SECONDS, Cairn, client_of, own_settings
 from harness.pages import contains, read_steps
 from harness.secret_keys import new_key, write_keys
@@ -38,7 +38,7 @@ def key_flag(tmp_path):
 
 @pytest.fixture
 def single(server, key_flag):
-    with Cluster(server, members=1, flags=[key_flag]) as running:
+    with AuthCluster(server, members=1, flags=[key_flag]) as running:
         yield running
 
 
@@ -136,11 +136,15 @@ def write_and_read_without_the_right(cluster, root, ann):
     ]
     watch = cluster.root.Config.WatchConfig.stream(namespace=SHOP, client={"id": "web-1"})
     report = {"client_id": "web-1", "version": next(watch).version, "rejected": True}
-    assert cluster.root.Config.ReportConfig(namespace=SHOP, reason=f"bad token '{PLANTED}6'", **report).counted
+    assert cluster.root.Config.ReportConfig(namespace=SHOP, reason=f"bad token '{PLANTED}'", **report).counted
     wait_until(
-        lambda: "quotes the secret" in ann("config", "rollout", "status", SHOP), SECONDS, "the reason", every=0.2
+        lambda: "may quote a secret" in ann("config", "rollout", "status", SHOP), SECONDS, "the reason", every=0.2
     )
+    for command in (["clients", SHOP], ["rollout", "status", SHOP]):
+        answers += [root("config", *command), ann("config", *command, "--reveal")]
+        assert "you lack the right config reveal" in answers[-1]
     answers += [ann("config", "clients"), ann("config", "rollout", "abort", SHOP), ann("doctor")]
+    assert f"web-1: bad token '{PLANTED}'" in root("config", "rollout", "status", SHOP, "--reveal")
     for read in ("get", "get --own", "diff", "history", "describe", "export", "export --effective"):
         verb, *options = read.split()
         answers += [ann("-o", form, "config", verb, SHOP, *options) for form in ("table", "json")]
@@ -264,6 +268,10 @@ def findings(cairn):
     return "\n".join(f"{each['severity']}: {each['text']}" for each in found if each["check"] == "secrets")
 
 
+def missing_keys(member):
+    return metric_total(member, "cairn_config_secret_keys_missing")
+
+
 def test_keys_rotate_without_a_stop_and_a_member_without_the_key_refuses(server, cli, tmp_path):
     old, new = new_key(), new_key()
     with Cluster(server, start=False) as cluster:
@@ -290,6 +298,7 @@ def test_keys_rotate_without_a_stop_and_a_member_without_the_key_refuses(server,
         assert revealed(Cairn(cli, "--endpoints", ",".join(reversed(cluster.endpoints))), SHOP, "password") == PLANTED
         assert "differ: none on m2" in findings(cairn)
         assert "critical: m2: the key" in findings(cairn)
+        assert [missing_keys(member) for member in cluster.members] == [0, 0, 1]
 
         cluster.members[2].kill()
         cluster.members[2].set_flags(secret_key_file=files[2])
@@ -311,6 +320,62 @@ def test_keys_rotate_without_a_stop_and_a_member_without_the_key_refuses(server,
         wait_until(lambda: findings(cairn).count("is missing, which earlier") == 3, SECONDS, "the reload", every=0.5)
         assert revealed(keyless, SHOP, "password") == PLANTED
         assert "lacks the key" in cairn("config", "rollback", SHOP, "1", code=1)
+
+
+def test_a_pinned_release_and_a_draft_outlast_a_rotation(server, cli, tmp_path):
+    old, new = new_key(), new_key()
+    path = write_keys(tmp_path / "keys", old)
+    with Cluster(server, members=1, flags=[f"--secret-key-file={path}"]) as cluster:
+        cairn, (member,) = client_of(cli, cluster), cluster.members
+
+        def use(wanted, *keys):
+            write_keys(path, *keys)
+            member.process.send_signal(signal.SIGHUP)
+            wait_until(lambda: wanted in findings(cairn), SECONDS, wanted, every=0.1)
+
+        set_secret(cairn, DB, "password", PLANTED)
+        cairn("config", "parents", SHOP, f"{DB}@1")
+        set_secret(cairn, DB, "password", "next", "--draft", "next")
+        use("still protects secrets", new, old)
+        assert f"{SHOP} pins release 1 of {DB}" in cairn("config", "reencrypt")
+        assert "still protects pinned releases of 1 configuration" in findings(cairn)
+        cairn("config", "draft", "rebase", DB, "next")
+        use("children cannot read", new)
+        assert (findings(cairn).startswith("critical"), missing_keys(member)) == (True, 1)
+
+        cairn("config", "publish", DB, "next")
+        cairn("config", "parents", SHOP, DB)
+        assert (revealed(cairn, SHOP, "password"), missing_keys(member)) == ("next", 0)
+        assert "critical" not in findings(cairn)
+
+
+def test_a_backup_names_the_keys_that_it_needs(cli, single, tmp_path):
+    cairn = client_of(cli, single)
+    cairn("snapshot", "save", tmp_path / "before")
+    set_secret(cairn, SHOP, "password", PLANTED)
+    cairn("snapshot", "save", tmp_path / "after")
+    (key,) = (f"{each:016x}" for each in single.caller(0).Admin.Diagnose().secret_keys)
+    assert "--secret-key-file" not in cairn("snapshot", "status", tmp_path / "before")
+    restore = ["restore", "--data-dir", tmp_path / "new", "--name", "m", "--initial-cluster", "m=http://127.0.0.1:1"]
+    for verb, *options in (["status"], restore):
+        printed = cairn("snapshot", verb, tmp_path / "after", *options)
+        assert f"the secrets need the key {key}, which no backup holds" in printed
+
+
+def test_clients_with_the_same_withheld_reason_are_counted_together(cli, single):
+    cairn, config = client_of(cli, single), single.caller(0).Config
+    set_secret(cairn, SHOP, "url", f"postgres://shop:{PLANTED}@db")
+    watches = {name: config.WatchConfig.stream(namespace=SHOP, client={"id": name}) for name in "abc"}
+    for name, watch in watches.items():
+        reason = f"{PLANTED} is no port" if name < "c" else "no host"
+        config.ReportConfig(namespace=SHOP, client_id=name, version=next(watch).version, rejected=True, reason=reason)
+
+    def counts(*options):
+        (summary,) = cairn.json("config", "list", *options)["configs"]
+        return [(each["clients"], each["reason"]) for each in summary["clients"]["rejections"]]
+
+    assert counts("--reveal") == [(2, f"{PLANTED} is no port"), (1, "no host")]
+    assert counts() == [(3, "withheld, because it may quote a secret (--reveal shows it)")]
 
 
 def test_a_bad_key_file_stops_the_start_without_being_quoted(server, tmp_path):
@@ -352,6 +417,13 @@ def test_the_command_line_never_passes_a_mask_or_nothing_for_a_value(cli, single
     ):
         set_secret(cairn, SHOP, "password", saved)
         assert revealed(cairn, SHOP, "password") == value
+        assert cairn("config", "get", SHOP, "password", "--reveal", "--raw") == value
+    assert "add --reveal" in cairn("config", "get", SHOP, "password", "--raw", code=1)
+    assert "name one key" in cairn("config", "get", SHOP, "--raw", code=2)
+    (tmp_path / "keystore").write_bytes(b"\x30\x82\x03\xff")
+    assert "base64" in cairn("config", "set", SHOP, "keystore", "--secret", "--file", tmp_path / "keystore", code=2)
+    for options in (["--dry-run"], ["--draft", "next"]):
+        assert "placeholder" in set_secret(cairn, SHOP, "password", "a${b:c}d", *options)
     assert "add --reveal" in cairn("config", "get", SHOP, "password", "--value-only", code=1)
     assert "value" not in cairn.json("config", "get", SHOP)["items"][0]
     assert PLANTED in cairn("config", "diff", SHOP, "--reveal")
@@ -381,7 +453,7 @@ def test_the_agent_keeps_files_with_a_secret_private(cli, single):
         "plain": ("{{port}}", ""),
         "escaped": ("{{password:json_escape}}", ""),
         "group": ("{{password}}", ', mode: "0644"'),
-        "checked": ("{{password}}", ", check: [sh, -c, 'cat $0; exit 1', '{}']"),
+        "checked": ("{{password}}", ", check: [sh, -c, 'head -c 12 $0; exit 1', '{}']"),
     }
     text = "files:\n"
     for name, (template, options) in files.items():
@@ -393,7 +465,8 @@ def test_the_agent_keeps_files_with_a_secret_private(cli, single):
         agent.write(text)
         agent.start()
         agent.wait_for_log("file in place", 3)
-        agent.wait_for_log("quotes the secret password")
+        agent.wait_for_log("check ended with 1: the reason is withheld")
+        wait_until(lambda: PLANTED[:12] in cairn("config", "describe", SHOP, "--reveal"), SECONDS, "the reason")
         assert [mode_of(agent.path / name) for name in ("plain", "escaped", "group")] == [0o640, 0o600, 0o640]
         assert PLANTED in (agent.path / "escaped").read_text()
         assert agent.stop() == 0
@@ -403,7 +476,7 @@ def test_the_agent_keeps_files_with_a_secret_private(cli, single):
             if path.is_file() and PLANTED.encode() in path.read_bytes()
         ]
         assert {mode_of(path) for path in copies} == {0o600}
-        assert PLANTED not in agent.log()
+        assert PLANTED[:12] not in agent.log() + cairn("config", "describe", SHOP)
     finally:
         agent.close()
 

@@ -1,0 +1,359 @@
+// Edits, reads, rebases and discards drafts.
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "server/services/config/config_service.h"
+#include "server/services/config/difference.h"
+#include "server/services/config/limits.h"
+#include "server/services/config/names.h"
+#include "server/services/config/rebase.h"
+#include "server/services/config/release_check.h"
+#include "server/services/config/stored_drafts.h"
+#include "server/services/config/validation.h"
+#include "server/services/config/warnings.h"
+#include "storage/tables/config/config_keys.h"
+#include "storage/tables/config/content.h"
+
+namespace cairn::server {
+
+using internal::ConfigCommand;
+using storage::Revision;
+
+namespace {
+
+// Null is a missing item.
+bool SameOrBothMissing(const v1::ConfigItem* a, const v1::ConfigItem* b) {
+  return a == nullptr || b == nullptr ? a == b : storage::SameItem(*a, *b);
+}
+
+// By key. Null is a removal.
+std::map<std::string, const v1::ConfigItem*> ItemsOfEdit(const v1::ConfigEdit& edit) {
+  std::map<std::string, const v1::ConfigItem*> items;
+  for (const std::string& key : edit.remove()) items[key] = nullptr;
+  for (const v1::ConfigItem& item : edit.set()) items[item.key()] = &item;
+  return items;
+}
+
+// Returns the keys that the edit would set back, because releases after `seen` have changed them.
+std::vector<std::string> ChangedSince(const Candidate& seen, const Candidate& current,
+                                      const v1::ConfigEdit& edit) {
+  std::vector<std::string> keys;
+  for (const auto& [key, item] : ItemsOfEdit(edit)) {
+    const v1::ConfigItem* now = current.Find(key);
+    if (!SameOrBothMissing(seen.Find(key), now) && !SameOrBothMissing(item, now)) keys.push_back(key);
+  }
+  return keys;
+}
+
+}  // namespace
+
+// --- Editing ---
+
+void ConfigService::EditDraft(const Caller& caller, v1::EditDraftRequest request,
+                              Done<v1::EditDraftResponse> done) {
+  absl::Status status = feed_.CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (status.ok()) status = CheckConfigEdit(request.edit());
+  if (status.ok()) status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+  if (!status.ok()) return done(status);
+  // Whether an item is a secret must be decided before its value reaches the log, so the member catches up.
+  const bool reads_state =
+      HasUnmarkedItems(request.edit()) || SetsSecrets(request.edit()) || request.has_seen();
+  if (!IsAuthOn() && !reads_state) return CheckEdit(caller, std::move(request), std::move(done));
+  const std::string name = request.namespace_();
+  // Whoever publishes the draft may have more rights than the caller, so its parents are checked here too.
+  CheckedBarrier(caller, internal::CONFIG_DRAFT, name, {},
+                 [this, caller, request = std::move(request), done = std::move(done)](auto header) mutable {
+                   if (!header.ok()) return done(header.status());
+                   const auto& parents = request.edit().parents().parents();
+                   const absl::Status allowed =
+                       CheckNewParents(caller, request.namespace_(), {parents.begin(), parents.end()});
+                   if (!allowed.ok()) return done(allowed);
+                   CheckEdit(caller, std::move(request), std::move(done));
+                 });
+}
+
+void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request,
+                              Done<v1::EditDraftResponse> done) {
+  const storage::Level level = kernel_.store().level();
+  request.set_draft(DraftOrDefault(request.draft()));
+  NormalizeItems(level, request.mutable_edit());
+  absl::Status status = CheckKeysAtLevel(request.edit(), level);
+  if (!status.ok()) return done(status);
+  auto warnings =
+      marks_.Mark(request.namespace_(), request.restart() ? "" : request.draft(), request.mutable_edit());
+  if (!warnings.ok()) return done(warnings.status());
+  const auto change = std::make_shared<DraftChange>(DraftChange{std::move(request), *std::move(warnings)});
+  const v1::ConfigEdit& edit = change->request.edit();
+  for (std::string& warning : SecretValueWarnings(edit)) change->warnings.push_back(std::move(warning));
+  if (status = CheckSecretsAtLevel(edit, level); !status.ok()) return done(status);
+
+  auto propose = [this, caller, change, done = std::move(done)](absl::Status checked) mutable {
+    if (!checked.ok()) return done(checked);
+    const auto no_former = [](const std::string&) -> const v1::ConfigItem* { return nullptr; };
+    checked =
+        secrets_.Encrypt(caller, change->request.namespace_(), no_former, change->request.mutable_edit());
+    if (checked.ok()) checked = CheckOtherChanges(change.get());
+    if (!checked.ok()) return done(checked);
+    ProposeEdit(caller, std::move(*change), std::move(done));
+  };
+  if (!HasDocuments(edit)) return propose(CheckDocuments(edit));
+  checks_.Run(
+      caller, change->request.namespace_(),
+      [change, level] { return CheckEditedDocuments(change->request.edit(), level); }, std::move(propose));
+}
+
+absl::Status ConfigService::CheckOtherChanges(DraftChange* change) {
+  const v1::EditDraftRequest& request = change->request;
+  const std::string& name = request.namespace_();
+  const internal::ConfigHead head = catalog_.HeadOf(name);
+  change->checked_release = head.current();
+  if (request.has_seen() && request.seen().release() != head.current()) {
+    const auto content = [&](uint64_t number) {
+      return storage::Keeps(head, number) ? releases_.Content({name, number}) : nullptr;
+    };
+    // If the seen release has left the history, each item of the current one counts as changed.
+    const auto seen = content(request.seen().release());
+    const auto current = content(head.current());
+    if (head.current() != 0 && current == nullptr) return WhyMissing(name, head.current());
+    const auto keys = ChangedSince(CandidateOf(seen.get()), CandidateOf(current.get()), request.edit());
+    if (!keys.empty()) {
+      return absl::AbortedError(absl::StrCat(name, ": release ", head.current(), " has another ",
+                                             KeysInMessage(keys),
+                                             " than your edit began with. Nothing is saved"));
+    }
+  }
+  const ConfigNamespace* name_space = catalog_.Find(name);
+  if (name_space == nullptr || !name_space->drafts.contains(request.draft())) return absl::OkStatus();
+  change->checked_version = VersionOfDraft(kernel_, name, request.draft()).commands;
+  if (request.restart()) return absl::OkStatus();
+  std::vector<std::string> replaced;
+  for (const auto& [key, item] : ItemsOfEdit(request.edit())) {
+    const auto earlier = FindDraftItem(kernel_, name, request.draft(), key);
+    if (!earlier.ok()) return earlier.status();
+    if (!earlier->has_value() || (*earlier)->revision <= request.seen().draft_revision()) continue;
+    if (!SameOrBothMissing((*earlier)->removed ? nullptr : &(*earlier)->item, item)) replaced.push_back(key);
+  }
+  if (replaced.empty()) return absl::OkStatus();
+  if (request.has_seen()) {
+    return absl::AbortedError(absl::StrCat(name, ": the draft ", request.draft(), " has another edit of ",
+                                           KeysInMessage(replaced), ". Nothing is saved"));
+  }
+  change->warnings.push_back(
+      absl::StrCat("this replaces the draft's earlier edit of ", KeysInMessage(replaced)));
+  return absl::OkStatus();
+}
+
+void ConfigService::ProposeEdit(const Caller& caller, DraftChange change, Done<v1::EditDraftResponse> done) {
+  ConfigCommand command;
+  command.set_namespace_(change.request.namespace_());
+  internal::ConfigDraftEdit* edit = command.mutable_edit_draft();
+  edit->set_draft(change.request.draft());
+  edit->mutable_edit()->Swap(change.request.mutable_edit());
+  edit->set_author(AuthorOf(caller, change.request.author()));
+  edit->set_restart(change.request.restart());
+  Propose(caller, std::move(command),
+          [this, change = std::move(change), done = std::move(done)](auto result, Revision revision) mutable {
+            if (!result.ok()) return done(result.status());
+            const std::string& name = change.request.namespace_();
+            const std::string& draft = change.request.draft();
+            cairn::v1::EditDraftResponse response;
+            *response.mutable_header() = Header(revision);
+            *response.mutable_draft() = Shown(name, draft, result->draft(), revision);
+            response.mutable_warnings()->Assign(change.warnings.begin(), change.warnings.end());
+            if (change.request.has_seen() &&
+                (result->head().current() != change.checked_release ||
+                 VersionOfDraft(kernel_, name, draft).commands != change.checked_version + 1)) {
+              response.add_warnings(
+                  "another change arrived at the same moment, and this one may have replaced it: "
+                  "review the draft");
+            }
+            done(std::move(response));
+          });
+}
+
+// --- Rebasing ---
+
+void ConfigService::RebaseDraft(const Caller& caller, v1::RebaseDraftRequest request,
+                                Done<v1::RebaseDraftResponse> done) {
+  if (absl::Status status = CheckConfigText("author", request.author(), config_limits::kAuthorBytes);
+      !status.ok())
+    return done(status);
+  v1::GetDraftRequest read;
+  read.set_namespace_(request.namespace_());
+  read.set_draft(request.draft());
+  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(read),
+            [this, caller, request = std::move(request),
+             done = std::move(done)](const absl::StatusOr<v1::GetDraftResponse>& found) mutable {
+              if (!found.ok()) return done(found.status());
+              v1::RebaseDraftResponse response;
+              *response.mutable_header() = found->header();
+              *response.mutable_draft() = found->draft();
+              absl::StatusOr<DraftChange> change =
+                  PlanRebase(caller, request, *found, response.mutable_conflicts());
+              if (!change.ok()) return done(change.status());
+              if (request.dry_run() || change->checked_release == found->draft().base())
+                return done(std::move(response));
+              ProposeEdit(
+                  caller, *std::move(change),
+                  [response = std::move(response), done = std::move(done)](auto edited) mutable {
+                    if (edited.status() == StatusFor("", ClientError::kRequestTooLarge)) {
+                      return done(absl::FailedPreconditionError(
+                          "the draft's edits exceed --max-request-bytes, so it cannot be moved in one step: "
+                          "restart the draft, and import its files again"));
+                    }
+                    if (!edited.ok()) return done(edited.status());
+                    *response.mutable_header() = edited->header();
+                    *response.mutable_draft() = edited->draft();
+                    *response.mutable_warnings() = edited->warnings();
+                    done(std::move(response));
+                  });
+            });
+}
+
+absl::StatusOr<ConfigService::DraftChange> ConfigService::PlanRebase(const Caller& caller,
+                                                                     const v1::RebaseDraftRequest& request,
+                                                                     const v1::GetDraftResponse& found,
+                                                                     v1::ConfigDiff* conflicts) {
+  const v1::ConfigDraft& draft = found.draft();
+  const std::string& name = draft.namespace_();
+  const internal::ConfigHead head = catalog_.HeadOf(name);
+  const DraftVersion version = VersionOfDraft(kernel_, name, draft.draft());
+  const v1::ConfigSeen& seen = request.seen();
+  if (version.revision != draft.revision() ||
+      (request.has_seen() &&
+       (seen.release() != head.current() || seen.draft_revision() != draft.revision()))) {
+    return absl::AbortedError(
+        absl::StrCat(name, ": the draft or the current release has just changed: look again"));
+  }
+  const auto base = storage::Keeps(head, draft.base()) ? releases_.WithSchema({name, draft.base()}) : nullptr;
+  const auto current = head.current() == 0 ? nullptr : releases_.WithSchema({name, head.current()});
+  if (head.current() != 0 && current == nullptr) return WhyMissing(name, head.current());
+
+  // A caller without the right could test guesses by comparing secrets.
+  const bool may_compare = secrets_.MayReveal(caller, name);
+  const auto value_of = [&](const v1::ConfigItem& secret) {
+    return may_compare ? secrets_.keys().Decrypt(name, secret) : absl::PermissionDeniedError("");
+  };
+  std::optional<Candidate> known_base;
+  if (base != nullptr || draft.base() == 0) known_base = CandidateOf(base.get());
+  absl::StatusOr<v1::ConfigEdit> edit =
+      RebaseEdit(found.edit(), known_base, CandidateOf(current.get()), request, value_of, conflicts);
+  if (!edit.ok()) return edit.status();
+  conflicts->set_from(head.current());
+  absl::Status status = secrets_.Show(caller, SecretMode::kWithheld, name, conflicts);
+  const auto& parents = edit->parents().parents();
+  if (status.ok()) status = CheckNewParents(caller, name, {parents.begin(), parents.end()});
+  if (status.ok() && !request.dry_run()) status = secrets_.Reencrypt(name, &*edit);
+  if (!status.ok()) return status;
+
+  DraftChange change{.request = {}, .checked_release = head.current(), .checked_version = version.commands};
+  change.request.set_namespace_(name);
+  change.request.set_draft(draft.draft());
+  change.request.set_author(request.author());
+  change.request.set_restart(true);
+  change.request.mutable_seen();
+  *change.request.mutable_edit() = *std::move(edit);
+  return change;
+}
+
+// --- Discarding and reading ---
+
+void ConfigService::DiscardDraft(const Caller& caller, v1::DiscardDraftRequest request,
+                                 Done<v1::DiscardDraftResponse> done) {
+  absl::Status status = feed_.CheckServing();
+  if (status.ok()) status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (!status.ok()) return done(status);
+  ConfigCommand command;
+  command.set_namespace_(request.namespace_());
+  command.mutable_discard_draft()->set_draft(DraftOrDefault(request.draft()));
+  Propose(caller, std::move(command), [this, done = std::move(done)](auto result, Revision revision) mutable {
+    if (!result.ok()) return done(result.status());
+    cairn::v1::DiscardDraftResponse response;
+    *response.mutable_header() = Header(revision);
+    done(std::move(response));
+  });
+}
+
+void ConfigService::GetDraft(const Caller& caller, v1::GetDraftRequest request,
+                             Done<v1::GetDraftResponse> done) {
+  const SecretMode mode = SecretModeOf(request);
+  ReadDraft(caller, internal::CONFIG_DRAFT, std::move(request),
+            [this, caller, mode, done = std::move(done)](absl::StatusOr<v1::GetDraftResponse> found) mutable {
+              if (!found.ok()) return done(found.status());
+              const std::string& name = found->draft().namespace_();
+              absl::Status status = secrets_.Show(caller, mode, name, found->mutable_edit()->mutable_set());
+              if (status.ok()) status = secrets_.Show(caller, mode, name, found->mutable_items());
+              if (!status.ok()) return done(status);
+              done(std::move(found));
+            });
+}
+
+void ConfigService::ReadDraft(const Caller& caller, internal::Right right, v1::GetDraftRequest request,
+                              Done<v1::GetDraftResponse> done) {
+  absl::Status status = CheckConfigNamespace(request.namespace_());
+  if (status.ok()) status = CheckDraftName(request.draft());
+  if (!status.ok()) return done(status);
+  const cairn::v1::ReadOptions read = request.read();
+  const std::string name = request.namespace_();
+  CheckedBarrier(
+      caller, right, name, read,
+      [caller, right, this, request = std::move(request), done = std::move(done)](auto header) mutable {
+        if (!header.ok()) return done(header.status());
+        const std::string draft = DraftOrDefault(request.draft());
+        const ConfigNamespace* name_space = catalog_.Find(request.namespace_());
+        const auto found =
+            name_space == nullptr ? decltype(name_space->drafts.end())() : name_space->drafts.find(draft);
+        if (name_space == nullptr || found == name_space->drafts.end()) {
+          return done(StatusFor(request.namespace_(), ClientError::kConfigDraftNotFound));
+        }
+        cairn::v1::GetDraftResponse response;
+        *response.mutable_header() = *std::move(header);
+        *response.mutable_draft() =
+            Shown(name_space->name, draft, found->second.record, found->second.mod_revision);
+        const internal::ConfigDraftRecord& record = found->second.record;
+        response.mutable_edit()->set_clear(record.clear());
+        if (record.has_parents()) *response.mutable_edit()->mutable_parents() = record.parents();
+        const std::string prefix = storage::ConfigDraftItemKey(name_space->name, draft, {});
+        const storage::ScanScope scope = {.space = storage::Space::kSystem, .prefix = prefix};
+        reads_.Read(caller, {scope},
+                    [this, caller, right, at = prefix.size(), with_items = request.items(),
+                     response = std::move(response), done = std::move(done)](auto records) mutable {
+                      if (!records.ok()) return done(records.status());
+                      const absl::Status allowed = CheckRight(caller, right, response.draft().namespace_());
+                      if (!allowed.ok()) return done(allowed);
+                      cairn::v1::ConfigEdit* edit = response.mutable_edit();
+                      for (const auto& [key, value] : *records) {
+                        internal::ConfigDraftItem item;
+                        item.ParseFromString(*value);
+                        if (key.size() == at) {
+                          edit->set_schema(item.item().value());
+                        } else if (item.removed()) {
+                          edit->add_remove(item.item().key());
+                        } else {
+                          *edit->add_set() = std::move(*item.mutable_item());
+                        }
+                      }
+                      if (with_items) {
+                        const cairn::v1::ConfigDraft& draft = response.draft();
+                        const auto base = draft.base() == 0
+                                              ? nullptr
+                                              : releases_.WithSchema({draft.namespace_(), draft.base()});
+                        if (draft.base() != 0 && base == nullptr) {
+                          return done(WhyMissing(draft.namespace_(), draft.base()));
+                        }
+                        const Candidate before = CandidateOf(base.get());
+                        for (const auto& [key, item] : Edited(before, response.edit()).items)
+                          *response.add_items() = *item;
+                      }
+                      done(std::move(response));
+                    });
+      });
+}
+
+}  // namespace cairn::server
