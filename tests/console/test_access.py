@@ -101,11 +101,16 @@ def test_a_developer_starts_at_their_own_services_configurations_and_keys(consol
 
 
 def test_refusals_are_messages_and_replace_the_data(console, cluster):
-    add_user(cluster.root, "reader", (READ, b"open/", b"open0"))
+    add_user(cluster.root, "reader", (READ, b"open/", b"open0"), (WRITE, b"open/key"))
     cluster.root.KV.Put(key=b"open/key", value=b"readable")
     console.open("keys", prefix="open/", key="open/key")
     console.log_in("reader", password_of("reader"))
     console.fill("Value", "changed")
+    # The page never learns that the right is gone, so it keeps its buttons.
+    console.script(
+        "const send = fetch; fetch = (url, all) => url.endsWith('WhoAmI') ? new Promise(() => {}) : send(url, all)"
+    )
+    cluster.root.Auth.RoleRevokePermission(role="reader", key=b"open/key")
     console.click("Save")
     console.expect("Refused", "permission denied", within=".toast")
     console.submit("Delete", confirm="open/key")
@@ -221,3 +226,39 @@ def test_a_login_without_a_quorum_says_so(console, cluster):
         console.expect("A login by password needs a quorum", within="[role=alert]")
     finally:
         cluster.start()
+
+
+def test_a_user_sees_only_the_buttons_that_the_rights_allow(console, cluster):
+    root, name = cluster.root, "buttons/prod/shop"
+    for value in ("1", "2"):
+        root.Config.Publish(namespace=name, edit={"set": [{"key": "port", "value": value}]})
+    root.Registry.Register(instances=[{"service": "buttons", "id": "a", "address": "10.0.0.1"}])
+    root.KV.Put(key=b"buttons/a", value=b"1")
+    add_user(root, "rita", (READ, b"buttons/", b"buttons0"))
+    grant(root, "rita", "config read", "buttons", prefix=True)
+    grant(root, "rita", "config draft", "buttons/production", prefix=True)
+    grant(root, "rita", "service read", "default", "buttons")
+    changes = {"Edit", "Remove", "Delete", "Import", "Add an item", "Roll back", "Drain", "Register", "Save", "New key"}
+
+    def offered():
+        return changes.intersection(console.texts("main button"))
+
+    console.open("config", namespace=name)
+    console.log_in("rita", password_of("rita"))
+    for page, parameters, text in (
+        ("service", {"service": "buttons", "instance": "a"}, "priority 0"),
+        ("keys", {"prefix": "buttons/", "key": "buttons/a"}, "History"),
+        ("config", {"namespace": name, "item": "port"}, "Origin"),
+        ("config", {"namespace": name}, "Release 2 current"),
+    ):
+        console.open(page, **parameters)
+        console.expect(text)
+        assert offered() == set()
+
+    grant(root, "rita", "config draft", "buttons/prod", prefix=True)
+    console.driver.refresh()
+    console.act("Add an item", {"Key": "host", "Value": "a"})
+    console.expect("Somebody with the right “config publish”")
+    console.open("config", namespace="other/prod/shop")
+    console.expect("Refused", "permission denied")
+    assert "etcdserver" not in console.text()

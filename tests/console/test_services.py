@@ -70,7 +70,7 @@ def test_weight_and_metadata_are_edited(console, calls):
     untouched = {"consul-node-id": "7", "lines": "one\ntwo"}
     calls.register({"service": "edited", "id": "a", "metadata": {"rack": "12", "team": "shop", **untouched}})
     console.open("service", service="edited", instance="a")
-    command = console.act("Edit", {"Weight": "5", "Metadata": "team=shop\ncanary=a=b"})
+    command = console.act("Edit", {"Weight": "5", "Metadata": "team=shop\n canary = a=b "})
     assert command == "cairn service edit edited a --weight 5 --meta canary=a=b --remove-meta rack"
     console.expect("5, priority 0", "a=b", within="aside")
     assert calls.instances("edited")["a"]["metadata"] == {"team": "shop", "canary": "a=b", **untouched}

@@ -1,7 +1,8 @@
 // Starts the console and shows the page that the URL names.
 import { type FunctionComponent, render } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { session, startSession } from "./api/session";
+import { useQuery } from "./api/query";
+import { rightsApply, session, startSession, whoAmI } from "./api/session";
 import { AccessPage } from "./pages/access";
 import { AuditPage } from "./pages/audit";
 import { ComparePage } from "./pages/compare";
@@ -49,12 +50,15 @@ const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["audit", AuditPage],
 ]);
 
+const RIGHTS_EVERY_MS = 10_000;
+
 const UnknownPage = () => <Head title="The console has no such page" command="cairn --help" />;
 
 function Frame({ user }: { user: string }) {
   const { page, params } = useStore(route);
   const [isFinding, setFinding] = useState(false);
   const main = useRef<HTMLElement>(null);
+  useQuery([user], async () => rightsApply() && whoAmI(), RIGHTS_EVERY_MS);
   useLayoutEffect(() => addShortcuts(() => setFinding(true)), []);
   // biome-ignore lint/correctness/useExhaustiveDependencies: each page starts at its top.
   useLayoutEffect(() => {

@@ -40,6 +40,12 @@ export interface Draft {
   edits: number;
 }
 
+/** What a page showed when the user began to edit. */
+export interface Seen {
+  release: string;
+  draftRevision?: string;
+}
+
 export interface ClientCounts {
   running: number;
   lagging: number;

@@ -12,12 +12,13 @@ export class ApiError extends Error {
     readonly status: number,
     message: string,
   ) {
-    super(message);
+    // Members keep etcd's prefix, because etcd's clients compare the text.
+    super(message.replace(/^etcdserver: /, ""));
   }
 
   /** etcd's gateway reports a missing login with status 400. */
   get needsLogin(): boolean {
-    return this.status === 401 || this.message === "etcdserver: user name is empty";
+    return this.status === 401 || this.message === "user name is empty";
   }
 
   /** The user is logged in, but lacks a right. */

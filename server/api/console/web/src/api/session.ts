@@ -2,6 +2,7 @@
 import { hexId } from "../format";
 import { Store } from "../store";
 import { ApiError, call, token } from "./http";
+import { type Identity, identity } from "./rights";
 import { markLogout } from "./stored_login";
 
 export type Session =
@@ -39,7 +40,13 @@ export function openSession(user: string, enabled: boolean): void {
   );
 }
 
-export const whoAmI = () => call<{ user: string; roles: string[]; enabled: boolean }>("/cairn.v1.Access/WhoAmI");
+/** Also updates the rights that the pages follow. */
+export async function whoAmI(): Promise<Identity> {
+  const sent = token.value;
+  const answer = await call<Identity>("/cairn.v1.Access/WhoAmI", { withRights: true });
+  if (sent === token.value) identity.set(answer);
+  return answer;
+}
 
 function showLogin(ended: boolean): void {
   session.set({ state: "login", ended });

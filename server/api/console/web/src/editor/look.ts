@@ -5,7 +5,7 @@ import { tags } from "@lezer/highlight";
 
 const FRAME = EditorView.theme({
   "&": {
-    height: "clamp(160px, 32vh, 480px)",
+    height: "var(--editor-height, clamp(160px, 32vh, 480px))",
     border: "1px solid var(--edge)",
     borderRadius: "var(--r1)",
     background: "var(--page)",

@@ -144,6 +144,7 @@ function AddActions() {
     <>
       <Action
         label="New role"
+        needs={["root"]}
         title="New role"
         fields={{ name: { label: "Name", required: true } }}
         command={({ name }) => cairn("role add", [name])}
@@ -155,6 +156,7 @@ function AddActions() {
       />
       <Action
         label="New user"
+        needs={["root"]}
         look="main"
         title="New user"
         fields={{

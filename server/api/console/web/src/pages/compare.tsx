@@ -5,7 +5,7 @@ import { useQuery } from "../api/query";
 import { cairn } from "../command";
 import { lastWord, plural } from "../format";
 import { href, hrefWith, type Params } from "../route";
-import { Action } from "../ui/action";
+import { Action, type Outcome } from "../ui/action";
 import { ItemDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, Section, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
@@ -37,7 +37,7 @@ function pairUp(source: Items["items"], target: Items["items"]): Difference[] {
 }
 
 /** Each environment usually has its own passwords, so a key that is a secret on either side is left alone. */
-async function copy({ source, target }: Pair, draft: string, replace: boolean, only?: string): Promise<string> {
+async function copy({ source, target }: Pair, draft: string, replace: boolean, only?: string): Promise<Outcome> {
   const [from, to, effective] = await Promise.all([
     ownItems(source),
     draftItems(target, draft),
@@ -58,13 +58,14 @@ async function copy({ source, target }: Pair, draft: string, replace: boolean, o
     return { key, value, format, hidden, literalDots };
   });
   const remove = changed.filter((row) => !row.source).map((row) => row.key);
-  return (await editDraft(target, draft, { set, remove })) + note;
+  return editDraft({ namespace: target, draft, edit: { set, remove }, note });
 }
 
 function CopyAllAction({ source, target }: Pair) {
   return (
     <Action
       label="Copy all"
+      needs={[{ config: "draft", namespace: target }]}
       look="main"
       title={`Copy to ${target}`}
       text={`The own items of ${source} go into a draft of ${target}. Secrets, parents and the schema stay as they are.`}
@@ -94,6 +95,7 @@ function DifferencePanel({ pair, row }: { pair: Pair; row: Difference }) {
         <div class="acts">
           <Action
             label="Copy"
+            needs={[{ config: "draft", namespace: pair.target }]}
             look="main"
             title={`Copy ${key} to ${pair.target}`}
             text="Clients see the change when you publish the draft."

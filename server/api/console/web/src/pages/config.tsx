@@ -1,7 +1,8 @@
 // One configuration: its items with their origins, its drafts and its history.
 import { useState } from "preact/hooks";
-import { AUTHOR, config, type Description, diffOf, type Item, type Release, WITHHOLD } from "../api/config";
+import { AUTHOR, config, type Description, diffOf, type Item, type Release, type Seen, WITHHOLD } from "../api/config";
 import { ONCE, useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { lastWord, plural, time } from "../format";
 import { go, href, hrefWith, type Params } from "../route";
@@ -9,9 +10,9 @@ import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
-import { Clients, clientsVerdict, Rejections } from "./config_clients";
+import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
 import { ExportAction, ImportAction } from "./config_files";
-import { COMMENT, configCrumbs, DRAFT, END_ROLLOUT, editDraft, MASK, SetItemAction, valueLine } from "./config_parts";
+import { COMMENT, configCrumbs, DRAFT, END_ROLLOUT, editItem, MASK, SetItemAction, valueLine } from "./config_parts";
 
 const HISTORY_ROWS = 10;
 
@@ -40,6 +41,8 @@ function RevealedValue({ namespace, item }: { namespace: string; item: Item }) {
 
 function SecretValue({ namespace, item }: { namespace: string; item: Item }) {
   const [isShown, setShown] = useState(false);
+  const may = useMay();
+  if (!may({ config: "reveal", namespace: item.from || namespace })) return <pre class="value">{MASK}</pre>;
   return (
     <>
       {isShown ? <RevealedValue namespace={namespace} item={item} /> : <pre class="value">{MASK}</pre>}
@@ -73,9 +76,11 @@ const COLUMNS: Column<Item>[] = [
   { head: "Origin", class: "two", cell: (item) => <Origin item={item} /> },
 ];
 
-function ItemPanel({ namespace, item }: { namespace: string; item: Item }) {
+function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; seen: Seen }) {
   const { key } = item;
   const fields = { draft: DRAFT };
+  const change = (edit: object, draft: string, replaces?: boolean) =>
+    editItem({ namespace, draft, edit, seen }, key, item, replaces);
   return (
     <Panel title={key} param="item">
       {item.withheld ? (
@@ -90,24 +95,26 @@ function ItemPanel({ namespace, item }: { namespace: string; item: Item }) {
         ]}
       />
       <div class="acts">
-        <SetItemAction label="Edit" look="main" namespace={namespace} item={item} />
+        <SetItemAction label="Edit" look="main" namespace={namespace} item={item} seen={seen} />
         {item.from ? (
           <Action
             label="Hide"
+            needs={[{ config: "draft", namespace }]}
             title={`Hide ${key}`}
             text="Clients lose the inherited item when you publish the draft."
             fields={fields}
             command={({ draft }) => cairn("config set", [namespace, key], { hide: true, draft })}
-            run={({ draft }) => editDraft(namespace, draft, { set: [{ key, hidden: true }] })}
+            run={({ draft }, replaces) => change({ set: [{ key, hidden: true }] }, draft, replaces)}
           />
         ) : (
           <Action
             label="Remove"
+            needs={[{ config: "draft", namespace }]}
             title={`Remove ${key}`}
             text="Clients lose the item when you publish the draft. They get a parent's value if there is one."
             fields={fields}
             command={({ draft }) => cairn("config remove", [namespace, key], { draft })}
-            run={({ draft }) => editDraft(namespace, draft, { remove: [key] })}
+            run={({ draft }, replaces) => change({ remove: [key] }, draft, replaces)}
           />
         )}
       </div>
@@ -124,6 +131,7 @@ function RollbackAction({ namespace, to, base }: { namespace: string; to: string
   return (
     <Action
       label="Roll back"
+      needs={[{ config: "publish", namespace }]}
       look="line"
       title={`Roll back to release ${to}?`}
       text={
@@ -139,8 +147,8 @@ function RollbackAction({ namespace, to, base }: { namespace: string; to: string
       }
       run={async ({ comment, abort }) => {
         const request = { namespace, to, base, comment, abortRollout: Boolean(abort), author: AUTHOR };
-        const { release } = await config<{ release: Release }>("rollback", request);
-        return `Release ${release.number} has the content of release ${to}.`;
+        const { release, warnings } = await config<{ release: Release; warnings: string[] }>("rollback", request);
+        return { message: `Release ${release.number} has the content of release ${to}.`, warnings };
       }}
     />
   );
@@ -185,6 +193,7 @@ function History({ summary, before }: { summary: Description["summary"]; before?
 }
 
 function Drafts({ namespace, drafts }: { namespace: string; drafts: Description["drafts"] }) {
+  const mayOpen = useMay()({ config: "draft", namespace });
   if (!drafts.length) return null;
   return (
     <>
@@ -192,7 +201,7 @@ function Drafts({ namespace, drafts }: { namespace: string; drafts: Description[
       <ul class="list">
         {drafts.map(({ draft, edits, author }) => (
           <li key={draft}>
-            <a class="m cut" href={href("draft", { namespace, draft })}>
+            <a class="m cut" href={mayOpen ? href("draft", { namespace, draft }) : undefined}>
               {draft}
             </a>
             <span class="two cut n">{[plural(edits, "edit"), author].filter(Boolean).join(", ")}</span>
@@ -207,6 +216,7 @@ function DeleteAction({ namespace, base }: { namespace: string; base: string }) 
   return (
     <Action
       label="Delete"
+      needs={[{ config: "approve", namespace }]}
       title={`Delete ${namespace}?`}
       text="All releases and drafts are deleted. Clients lose their items at once."
       fields={{ abort: END_ROLLOUT }}
@@ -223,13 +233,15 @@ function DeleteAction({ namespace, base }: { namespace: string; base: string }) 
 
 export function ConfigPage({ params }: { params: Params }) {
   const { namespace = "", filter = "", show, item: selected, after } = params;
-  const query = useQuery([namespace], async () => {
-    const description = await config<Description>("describe", { namespace, countClients: true });
+  const revealReasons = params.reasons === "shown";
+  const query = useQuery([namespace, revealReasons], async () => {
+    const description = await config<Description>("describe", { namespace, countClients: true, revealReasons });
     return { ...description, items: await loadItems(namespace, description.summary.release) };
   });
   const { summary, current, rollout } = query.data ?? {};
   const isShown = (item: Item) =>
     (!show || (show === "own") === !item.from) && (item.key.includes(filter) || item.value.includes(filter));
+  const seen = { release: summary?.release ?? "0" };
   const verdict = clientsVerdict(summary?.clients);
   const lead = summary && (
     <>
@@ -272,7 +284,7 @@ export function ConfigPage({ params }: { params: Params }) {
         )}
         <ImportAction namespace={namespace} />
         {summary && <DeleteAction namespace={namespace} base={summary.release} />}
-        <SetItemAction label="Add an item" look="main" namespace={namespace} />
+        <SetItemAction label="Add an item" look="main" namespace={namespace} seen={seen} />
       </Head>
       <Loaded query={query}>
         {({ items, drafts, summary }) => {
@@ -281,6 +293,7 @@ export function ConfigPage({ params }: { params: Params }) {
             <div class="split">
               <section class="sec">
                 {summary.clients && <Rejections namespace={namespace} clients={summary.clients} />}
+                <RevealReasons reasons={summary.clients?.rejections.map((each) => each.reason) ?? []} />
                 <div class="filter">
                   <Search param="filter" label="Key or value" />
                   <Choice param="show" choices={{ "": "All", own: "Own", inherited: "Inherited" }} />
@@ -294,7 +307,7 @@ export function ConfigPage({ params }: { params: Params }) {
                 />
               </section>
               {item ? (
-                <ItemPanel key={item.key} namespace={namespace} item={item} />
+                <ItemPanel key={item.key} namespace={namespace} item={item} seen={seen} />
               ) : (
                 <aside class="side">
                   {summary.clients && <Clients clients={summary.clients} />}

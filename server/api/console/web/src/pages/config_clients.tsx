@@ -1,7 +1,8 @@
 // How the clients fare with the current release of a configuration.
 import type { ClientCounts } from "../api/config";
+import { useMay } from "../api/rights";
 import { count, plural } from "../format";
-import { href } from "../route";
+import { href, route, setFilter } from "../route";
 import { Facts, State, type Tone, Warning } from "../ui/parts";
 
 /** Returns the worst news about the clients, or nothing if none has reported. */
@@ -12,6 +13,26 @@ export function clientsVerdict(clients: ClientCounts | undefined): [Tone, string
   return clients.running ? ["passing", `${count(clients.running)} running`] : undefined;
 }
 
+/** Members put this text in place of a reason: server/services/config/secret_reasons.cc. */
+const WITHHELD = "withheld, because it may quote a secret";
+
+/** Leaves out the member's advice for the command line. */
+export const reasonText = (reason: string) => reason.replace(`${WITHHELD} (--reveal shows it)`, WITHHELD);
+
+/** Switches the URL's parameter `reasons`. A reason can quote a parent's secret, so any right to reveal will do. */
+export function RevealReasons({ reasons }: { reasons: string[] }) {
+  const isShown = route.value.params.reasons === "shown";
+  const may = useMay();
+  if (!may({ config: "reveal" }) || !(isShown || reasons.some((reason) => reason.includes(WITHHELD)))) return null;
+  return (
+    <div class="acts">
+      <button type="button" class="btn line" onClick={() => setFilter({ reasons: isShown ? undefined : "shown" })}>
+        {isShown ? "Mask the reasons" : "Reveal the reasons"}
+      </button>
+    </div>
+  );
+}
+
 export function Rejections({ namespace, clients }: { namespace: string; clients: ClientCounts }) {
   if (!clients.rejections.length) return null;
   return (
@@ -19,7 +40,7 @@ export function Rejections({ namespace, clients }: { namespace: string; clients:
       {clients.rejections.map((rejection) => (
         <li key={`${rejection.namespace} ${rejection.reason}`}>
           <State tone={clients.rejected ? "critical" : "lost"}>rejected</State>
-          <p>{rejection.reason || "The client gave no reason."}</p>
+          <p>{reasonText(rejection.reason) || "The client gave no reason."}</p>
           <p class="next">
             {rejection.clientId}
             {rejection.clients > 1 && ` and ${count(rejection.clients - 1)} more`}

@@ -4,7 +4,7 @@ import { ApiError } from "../api/http";
 import { cairn } from "../command";
 import { plural, size } from "../format";
 import { Action, type Field } from "../ui/action";
-import { DRAFT, editDraft, NAMESPACE } from "./config_parts";
+import { checkKnowsSecrets, DRAFT, editDraft, NAMESPACE } from "./config_parts";
 
 const FORMATS = ["yaml", "json", "properties", "env"];
 const MAX_FILE_BYTES = 1 << 20;
@@ -42,6 +42,7 @@ async function readFile(file: File): Promise<Record<string, string>> {
 interface Plan {
   edit?: { set: unknown[]; remove: string[] };
   items: number;
+  blankSecrets: string[];
 }
 
 /** The dialog asks for the configuration unless it is given. */
@@ -52,6 +53,7 @@ export function ImportAction({ namespace }: { namespace?: string }) {
     prefix: values.prefix,
     profiles: (values.profiles ?? "").split(/[\s,]+/).filter(Boolean),
     replace: Boolean(values.replace),
+    secretPatterns: (values.secrets ?? "").split(/[\s,]+/).filter(Boolean),
   });
   const fields: Record<string, Field> = {
     ...(namespace ? {} : { namespace: NAMESPACE }),
@@ -72,23 +74,26 @@ export function ImportAction({ namespace }: { namespace?: string }) {
     },
     prefix: { label: "Prefix for each key" },
     profiles: { label: "Spring profiles" },
+    secrets: { label: "Keys of new secrets", hint: "Patterns such as *password* or db.*" },
     replace: { label: "Remove the items that the file lacks, except secrets", type: "checkbox" },
     draft: DRAFT,
   };
   return (
     <Action
       label="Import"
+      needs={[{ config: "draft", namespace }]}
       title="Import a file"
       text="Each value of the file becomes an item of the draft. Clients see them when you publish it."
       fields={fields}
       command={(values) => {
-        const { namespace, prefix, profiles, replace } = complete(values);
+        const { namespace, prefix, profiles, replace, secretPatterns } = complete(values);
         const { format, draft } = values;
         // The browser does not tell the file's folder, so the command reads standard input.
         return cairn("config import", [namespace, "-"], {
           format,
           prefix,
           profile: profiles.join(","),
+          secret: secretPatterns,
           replace,
           draft,
         });
@@ -97,9 +102,12 @@ export function ImportAction({ namespace }: { namespace?: string }) {
         const { content = "", draft = "" } = values;
         if (!content.trim()) throw new Error("Choose a file, or paste its content.");
         const request = complete(values);
-        const { edit, items } = await config<Plan>("plan-import", { ...request, content, draft });
-        if (!edit?.set.length && !edit?.remove.length) return `Nothing to import: the ${plural(items, "item")} agree.`;
-        return editDraft(request.namespace, draft, edit);
+        if (request.secretPatterns.length) await checkKnowsSecrets();
+        const { edit, items, blankSecrets } = await config<Plan>("plan-import", { ...request, content, draft });
+        const note = blankSecrets.length ? ` The file has no value for these secrets: ${blankSecrets.join(", ")}.` : "";
+        if (!edit?.set.length && !edit?.remove.length)
+          return `Nothing to import: the ${plural(items, "item")} agree.${note}`;
+        return editDraft({ namespace: request.namespace, draft, edit, note });
       }}
     />
   );
@@ -119,6 +127,7 @@ export function ExportAction({ namespace }: { namespace: string }) {
   return (
     <Action
       label="Export"
+      needs={[]}
       title={`Export ${namespace}`}
       text="The file has the items of the current release, without secrets."
       fields={{

@@ -1,9 +1,11 @@
 // What the pages of a configuration share.
-import { AUTHOR, config, type Item, listConfigs } from "../api/config";
+import { AUTHOR, config, draftItems, type Item, listConfigs, ownItems, type Seen } from "../api/config";
+import { ApiError } from "../api/http";
 import { cairn } from "../command";
 import { lastWord, oneLine } from "../format";
 import { go, href } from "../route";
-import { Action, type Field } from "../ui/action";
+import { Action, Conflict, type Field, type Outcome } from "../ui/action";
+import { ItemDiff } from "../ui/diff";
 
 export function configCrumbs(namespace: string): [string, string][] {
   return [
@@ -26,16 +28,50 @@ export function valueLine(item: Item): string {
 
 const formatName = (format: string) => `CONFIG_FORMAT_${format.toUpperCase()}`;
 
-async function checkItem(namespace: string, key: string, format: string, value: string): Promise<string> {
-  const item = { key: key || "value", value, format: formatName(format) };
-  return (await config<{ problem: string }>("check-item", { namespace, item })).problem;
+function checkItem(namespace: string, draft: string, item: object) {
+  return config<{ problem: string; secret: boolean }>("check-item", { namespace, draft, item });
 }
 
-export async function editDraft(namespace: string, draft: string, edit: object): Promise<string> {
-  await config("edit-draft", { namespace, draft, edit, author: AUTHOR });
-  go(href("draft", { namespace, draft }));
-  return `The change is in the draft “${draft}”.`;
+/** A member of an older build would store the value in clear. */
+export async function checkKnowsSecrets(): Promise<void> {
+  if (!(await listConfigs({ limit: 1 })).knowsSecrets)
+    throw new Error("Secrets need feature level 10: upgrade all members, then run cairn upgrade finish.");
 }
+
+interface DraftEdit {
+  namespace: string;
+  draft: string;
+  edit: object;
+  seen?: Seen;
+  /** Follows the message. */
+  note?: string;
+}
+
+export async function editDraft({ note = "", ...request }: DraftEdit): Promise<Outcome> {
+  const { namespace, draft } = request;
+  const { warnings } = await config<{ warnings: string[] }>("edit-draft", { ...request, author: AUTHOR });
+  go(href("draft", { namespace, draft }));
+  return { message: `The change is in the draft “${draft}”.${note}`, warnings };
+}
+
+/** Changes one item, unless somebody else has changed it since the page showed it as `opened`. */
+export async function editItem(request: DraftEdit, key: string, opened: Item | undefined, replaces?: boolean) {
+  try {
+    return await editDraft(replaces ? { ...request, seen: undefined } : request);
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status !== 409) throw error;
+    const [released, drafted] = await Promise.all([
+      ownItems(request.namespace),
+      draftItems(request.namespace, request.draft),
+    ]);
+    const isReleased = released.release !== request.seen?.release && error.message.includes(": release ");
+    const theirs = (isReleased ? released.items : drafted).get(key);
+    throw new Conflict(`${error.message}.`, <ItemDiff before={opened} after={theirs} />);
+  }
+}
+
+/** As in `cairn config set`, a password of one line loses the line end that came with it. */
+const asPassword = (text: string) => text.replace(/^([^\r\n]*)\r?\n$/, "$1");
 
 interface SetItemProps {
   label: string;
@@ -43,10 +79,11 @@ interface SetItemProps {
   namespace?: string;
   draft?: string;
   item?: Item;
+  seen: Seen;
 }
 
 /** Sets an item in a draft. The dialog asks for the configuration, the draft and the key unless they are given. */
-export function SetItemAction({ label, look, namespace, draft, item }: SetItemProps) {
+export function SetItemAction({ label, look, namespace, draft, item, seen }: SetItemProps) {
   const formats = ["text", "json", "yaml", "toml", "properties"];
   const fields: Record<string, Field> = {
     ...(namespace ? {} : { namespace: NAMESPACE }),
@@ -59,7 +96,9 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
       required: item?.withheld,
       document: (values) => {
         const { namespace, key, format } = complete(values);
-        return { format, dependsOn: [namespace, key], check: (text) => checkItem(namespace, key, format, text) };
+        const check = async (value: string) =>
+          (await checkItem(namespace, "", { key: key || "value", value, format: formatName(format) })).problem;
+        return { format, dependsOn: [namespace, key], check };
       },
     },
     secret: { label: "Store it as a secret", type: "checkbox", initial: item?.secret ? "on" : "" },
@@ -82,6 +121,7 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
     <Action
       label={label}
       look={look}
+      needs={[{ config: "draft", namespace }]}
       title={item ? `Edit ${item.key}` : label}
       text="Clients see the change when you publish the draft."
       fields={fields}
@@ -90,16 +130,16 @@ export function SetItemAction({ label, look, namespace, draft, item }: SetItemPr
         if (secret) return cairn("config set", [namespace, key], { secret: true, format, draft });
         return cairn("config set", [namespace, key, value], { "no-secret": item?.secret, format, draft });
       }}
-      run={async (values) => {
-        const { namespace, key, value, format, secret, draft } = complete(values);
-        if (item?.withheld && !value) throw new Error("Type the secret's new value.");
-        // A member of an older build would store the value in clear.
-        if (secret && !(await listConfigs({ limit: 1 })).knowsSecrets)
-          throw new Error("Secrets need feature level 10: upgrade all members, then run cairn upgrade finish.");
-        // Without the field, an item that replaces a secret stays one.
+      run={async (values, replaces) => {
+        const { namespace, key, value: typed, format, secret, draft } = complete(values);
+        if (secret) await checkKnowsSecrets();
+        // Without the field, a key that is a secret stays one.
         const mark = secret || item?.secret ? { secret: Boolean(secret) } : {};
-        const fields = { key, value, format: formatName(format), literalDots: item?.literalDots };
-        return editDraft(namespace, draft, { set: [{ ...fields, ...mark }] });
+        const isSecret = mark.secret ?? (await checkItem(namespace, draft, { key })).secret;
+        const value = isSecret && format === "text" ? asPassword(typed) : typed;
+        if ((isSecret || item?.withheld) && !value) throw new Error("Type the secret's new value.");
+        const set = [{ key, value, format: formatName(format), literalDots: item?.literalDots, ...mark }];
+        return editItem({ namespace, draft, edit: { set }, seen }, key, item, replaces);
       }}
     />
   );

@@ -54,7 +54,7 @@ export function ConfigsPage({ params }: { params: Params }) {
     <>
       <Head title="Configuration" command={cairn("config list", [], { search })}>
         <ImportAction />
-        <SetItemAction label="New configuration" look="main" />
+        <SetItemAction label="New configuration" look="main" seen={{ release: "0" }} />
       </Head>
       <section class="sec">
         <div class="filter">

@@ -1,7 +1,18 @@
 // One draft: its edits, their differences, and the ways to publish them.
-import { AUTHOR, config, type Description, type Diff, type Draft, diffOf, type Release, WITHHOLD } from "../api/config";
+import {
+  AUTHOR,
+  config,
+  type Description,
+  type Diff,
+  type Draft,
+  diffOf,
+  ifFound,
+  type Release,
+  WITHHOLD,
+} from "../api/config";
 import { ApiError } from "../api/http";
 import { ONCE, useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { cairn } from "../command";
 import { time } from "../format";
 import { go, href, type Params } from "../route";
@@ -10,6 +21,7 @@ import { ConfigDiff, changeWord } from "../ui/diff";
 import { Head, Loaded, Section, State, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
 import { COMMENT, configCrumbs, END_ROLLOUT, SetItemAction } from "./config_parts";
+import { Rebase } from "./draft_rebase";
 import { parseStep } from "./rollout_steps";
 
 interface Target {
@@ -41,6 +53,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
     <div class="acts">
       <Action
         label="Publish"
+        needs={[{ config: "publish", namespace }]}
         look="main"
         title={`Publish the draft “${draft}”`}
         text="All clients get the new release at once."
@@ -56,6 +69,10 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
       />
       <Action
         label="Roll out in steps"
+        needs={[
+          { config: "publish", namespace },
+          { config: "rollout", namespace },
+        ]}
         title={`Roll out the draft “${draft}”`}
         fields={{
           steps: {
@@ -97,7 +114,8 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
 
 /** Asks the member for a dry run whenever the draft or the current release changes. */
 function Validation({ version, ...target }: Target & { version: string }) {
-  const request = { ...target, ...WITHHOLD, dryRun: true, abortRollout: true };
+  const abortRollout = useMay()({ config: "rollout", namespace: target.namespace });
+  const request = { ...target, ...WITHHOLD, dryRun: true, abortRollout };
   const { data, error } = useQuery(
     [request, version],
     () =>
@@ -132,6 +150,7 @@ function DraftActions(target: Target) {
     <>
       <Action
         label="Start over"
+        needs={[{ config: "draft", namespace }]}
         title={`Start the draft “${draft}” over?`}
         text="The draft loses its edits and builds on the current release."
         confirm={draft}
@@ -143,6 +162,7 @@ function DraftActions(target: Target) {
       />
       <Action
         label="Discard"
+        needs={[{ config: "draft", namespace }]}
         title={`Discard the draft “${draft}”?`}
         text="The draft and its edits are deleted."
         confirm={draft}
@@ -162,9 +182,16 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
   const query = useQuery([target], async () => {
     // The draft's revision is read first, so the differences are at least as new.
     const info = (await config<{ draft: Draft }>("draft", { ...target, ...WITHHOLD })).draft;
-    const [diff, { summary }] = await Promise.all([diffOf(target), config<Description>("describe", { namespace })]);
+    // The draft's base can leave the history, and the draft can still be rebased.
+    const [diff, { summary }] = await Promise.all([
+      ifFound(diffOf(target)),
+      config<Description>("describe", { namespace }),
+    ]);
     return { info, diff, current: summary.release };
   });
+  const { info, current } = query.data ?? {};
+  const seen = { release: current ?? "0", draftRevision: info?.revision };
+  const mayPublish = useMay()({ config: "publish", namespace });
   const columns: Column<Diff["items"][number]>[] = [
     { head: "Key", class: "m", cell: (change) => change.key },
     { head: "Change", class: "two", width: 90, cell: changeWord },
@@ -172,10 +199,11 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
       head: "Action",
       class: "n tight",
       width: 70,
-      cell: ({ before, after }) => <SetItemAction label="Edit" look="line" {...target} item={after ?? before} />,
+      cell: ({ before, after }) => (
+        <SetItemAction label="Edit" look="line" {...target} item={after ?? before} seen={seen} />
+      ),
     },
   ];
-  const { info, current } = query.data ?? {};
   const lead = info && (
     <>
       <span>{info.base === "0" ? "The first release" : `Builds on release ${info.base}`}</span>
@@ -199,22 +227,33 @@ export function DraftPage({ params: { namespace = "", draft = "draft" } }: { par
         {({ info, diff, current }) => (
           <div class="split half">
             <div class="sections">
-              <Section title="Edited items" aside={<SetItemAction label="Add an item" look="line" {...target} />}>
+              <Section
+                title="Edited items"
+                aside={<SetItemAction label="Add an item" look="line" {...target} seen={seen} />}
+              >
                 <Table
-                  rows={diff.items}
+                  rows={diff?.items ?? []}
                   columns={columns}
                   id={(change) => change.key}
-                  empty="The draft changes no item."
+                  empty={diff ? "The draft changes no item." : "Rebase the draft to see its edits."}
                 />
               </Section>
-              <section class="form well">
-                <h2>Publish</h2>
-                <Validation {...target} version={`${info.revision} ${current}`} />
-                <PublishActions {...target} revision={info.revision} />
-              </section>
+              {info.base === current ? (
+                <section class="form well">
+                  <h2>Publish</h2>
+                  {mayPublish ? (
+                    <Validation {...target} version={`${info.revision} ${current}`} />
+                  ) : (
+                    <p class="hint">Somebody with the right “config publish” can publish this draft.</p>
+                  )}
+                  <PublishActions {...target} revision={info.revision} />
+                </section>
+              ) : (
+                <Rebase key={`${info.revision} ${current}`} {...target} seen={seen} />
+              )}
             </div>
             <Section title="What changes">
-              <ConfigDiff diff={diff} />
+              {diff ? <ConfigDiff diff={diff} /> : <Warning>Release {info.base} has left the history.</Warning>}
             </Section>
           </div>
         )}

@@ -12,9 +12,14 @@ function isEditable([key, value]: [string, string]): boolean {
 /** Returns the changes that lead from `before` to the lines of `text`, and the first line that is no pair. */
 function metadataChanges(before: Map<string, string>, text: string) {
   const lines = text.split("\n").filter((line) => line.trim());
-  const wrong = lines.find((line) => line.indexOf("=") < 1);
-  const pairs = lines.filter((line) => line.indexOf("=") > 0);
-  const after = new Map(pairs.map((line) => [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)]));
+  const isPair = (line: string) => line.trimStart().indexOf("=") > 0;
+  const wrong = lines.find((line) => !isPair(line));
+  const pairOf = (line: string): [string, string] => {
+    const [key, value] = [line.slice(0, line.indexOf("=")), line.slice(line.indexOf("=") + 1)];
+    // A pair that the user has left alone keeps its blanks.
+    return before.get(key) === value ? [key, value] : [key.trim(), value.trim()];
+  };
+  const after = new Map(lines.filter(isPair).map(pairOf));
   return {
     set: [...after].filter(([key, value]) => before.get(key) !== value),
     remove: [...before.keys()].filter((key) => !after.has(key)),
@@ -29,6 +34,7 @@ export function EditInstanceAction({ instance }: { instance: Instance }) {
   return (
     <Action
       label="Edit"
+      needs={[{ service: "write", namespace, name: service }]}
       title={`Edit ${id}`}
       text="The change lasts until the instance is registered again. Its heartbeats and checks go on."
       fields={{

@@ -3,6 +3,7 @@ import { Fragment } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { deleteKey, getKey, type KeyValue, keyHistory, putKey } from "../api/keys";
 import { ONCE, useQuery } from "../api/query";
+import { useMay } from "../api/rights";
 import { type Bytes, escaped, fromText, shown, toText, unescaped } from "../bytes";
 import { cairn, txnWord } from "../command";
 import { hexId, size } from "../format";
@@ -66,24 +67,30 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
   const value = useMemo(() => (isText ? fromText(text) : unescaped(text)), [isText, text]);
   const valueWord = useMemo(() => txnWord(value), [value]);
   const txn = (operation: string) => cairn("txn", [`if mod(${txnWord(key)}) = ${revision}`, `then ${operation}`]);
+  const mayWrite = useMay()({ keys: "write", key });
   const binaryHint = isText ? "" : " The value is not text, so bytes appear as \\xHH and a backslash as \\\\.";
   return (
     <>
-      <Input
-        field={{
-          label: "Value",
-          type: "lines",
-          hint: `The value is saved only if the key is still at revision ${revision}.${binaryHint}`,
-        }}
-        value={text}
-        set={(text) => setEdit({ base, text })}
-      />
+      {mayWrite || edit ? (
+        <Input
+          field={{
+            label: "Value",
+            type: "lines",
+            hint: `The value is saved only if the key is still at revision ${revision}.${binaryHint}`,
+          }}
+          value={text}
+          set={(text) => setEdit({ base, text })}
+        />
+      ) : (
+        <pre class="value">{text}</pre>
+      )}
       {revision !== kv.revision && (
         <Warning>The key has changed while you were editing. The history shows the change.</Warning>
       )}
       <div class="acts">
         <Action
           label="Save"
+          needs={[{ keys: "write", key }]}
           look="main"
           disabled={!edit}
           command={() => txn(`put ${txnWord(key)} ${valueWord} ignore-lease`)}
@@ -100,6 +107,7 @@ function Editor({ kv, edit, setEdit }: { kv: KeyValue; edit?: Edit; setEdit: (ed
         )}
         <Action
           label="Delete"
+          needs={[{ keys: "write", key }]}
           title={`Delete ${escaped(key)}?`}
           confirm={escaped(key)}
           command={() => txn(`del ${txnWord(key)}`)}

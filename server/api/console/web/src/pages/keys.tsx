@@ -133,6 +133,7 @@ function NewKeyAction({ prefix }: { prefix: Bytes }) {
   return (
     <Action
       label="New key"
+      needs={[{ keys: "write" }]}
       look="main"
       title="New key"
       fields={{

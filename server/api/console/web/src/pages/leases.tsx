@@ -47,6 +47,7 @@ function LeasePanel({ id }: { id: string }) {
             <div class="acts">
               <Action
                 label="Revoke"
+                needs={lease.keys.map((key) => ({ keys: "write", key }))}
                 title={`Revoke the lease ${name}?`}
                 text={`The lease ends, which deletes ${plural(lease.keys.length, "key")}.`}
                 confirm={name}

@@ -142,6 +142,7 @@ function Alarms({ members }: { members: Member[] }) {
             </p>
             <Action
               label="Clear the alarm"
+              needs={[{ cluster: "operate" }]}
               title={`Clear ${alarm} of ${nameOf(member)}?`}
               text="Remove the cause first, or the member raises the alarm again."
               confirm={nameOf(member)}

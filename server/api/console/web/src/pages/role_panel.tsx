@@ -82,6 +82,7 @@ function GrantAction({ role, kind }: { role: string; kind: string }) {
   return (
     <Action
       label={`Grant ${kind}`}
+      needs={["root"]}
       title={`Give role ${role} a ${kind} right`}
       fields={fields}
       command={(values) => grantCommand("grant", role, grantOf(values))}
@@ -97,6 +98,7 @@ function GrantKeysAction({ role }: { role: string }) {
   return (
     <Action
       label="Grant keys"
+      needs={["root"]}
       title={`Give role ${role} a right on keys`}
       fields={{
         type: { label: "Action", type: ["read", "write", "readwrite"] },
@@ -141,6 +143,7 @@ export function RolePanel({ role: { name: role, keys, grants } }: { role: Role }
             <div class="m">{text}</div>
             <Action
               label="Revoke"
+              needs={["root"]}
               look="line"
               title={`Take “${text}” from role ${role}?`}
               confirm={role}
@@ -160,6 +163,7 @@ export function RolePanel({ role: { name: role, keys, grants } }: { role: Role }
         ))}
         <Action
           label="Delete"
+          needs={["root"]}
           title={`Delete role ${role}?`}
           text="All users lose the role."
           confirm={role}

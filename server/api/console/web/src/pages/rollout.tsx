@@ -10,6 +10,7 @@ import { Action } from "../ui/action";
 import { ConfigDiff } from "../ui/diff";
 import { Bar, Head, Loaded, MissingMembers, Section, State, type Tone, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { RevealReasons, reasonText } from "./config_clients";
 import { configCrumbs } from "./config_parts";
 import { formatStep } from "./rollout_steps";
 
@@ -38,8 +39,8 @@ const COLUMNS: Column<Client>[] = [
       <>
         <span class="m">{client.clientId || client.clientName || client.peerAddress}</span>
         {client.reason && (
-          <span class="why" title={client.reason}>
-            {client.reason}
+          <span class="why" title={reasonText(client.reason)}>
+            {reasonText(client.reason)}
           </span>
         )}
       </>
@@ -51,9 +52,9 @@ const COLUMNS: Column<Client>[] = [
   { head: "Served by", class: "m l", width: 90, cell: (client) => memberName(client.memberId) },
 ];
 
-function Clients({ namespace }: { namespace: string }) {
-  const query = useQuery([namespace], () =>
-    config<{ clients: Client[]; more: boolean; unanswered: Unanswered[] }>("clients", { namespace }),
+function Clients(request: { namespace: string; revealReasons: boolean }) {
+  const query = useQuery([request], () =>
+    config<{ clients: Client[]; more: boolean; unanswered: Unanswered[] }>("clients", request),
   );
   const worstFirst = (a: Client, b: Client) =>
     Number(b.selected) - Number(a.selected) || stateOf(a).rank - stateOf(b).rank;
@@ -101,10 +102,11 @@ function Counts({ selected, applied, rejected, gone, rejections }: Rollout) {
         {[...new Set(rejections)].map((text) => (
           <li key={text}>
             <State tone="critical">rejected</State>
-            <p>{text}</p>
+            <p>{reasonText(text)}</p>
           </li>
         ))}
       </ul>
+      <RevealReasons reasons={rejections} />
     </Section>
   );
 }
@@ -141,6 +143,7 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
   const promote = (label: string, complete: boolean, look?: string) => (
     <Action
       label={label}
+      needs={[{ config: "rollout", namespace }]}
       look={look}
       title={`${label}?`}
       text={`${complete ? "All" : "More"} clients get release ${target}. So far ${count(rollout.applied)} of ${count(rollout.selected)} applied it and ${count(rollout.rejected)} rejected it.`}
@@ -155,6 +158,7 @@ function RolloutActions({ namespace, rollout }: { namespace: string; rollout: Ro
     <>
       <Action
         label="Abort"
+        needs={[{ config: "rollout", namespace }]}
         title="Abort the rollout?"
         text={`All clients get release ${base} again at once.`}
         fields={{ reason: { label: "Reason" } }}
@@ -190,8 +194,9 @@ function Steps({ plan, step, state }: Rollout) {
   );
 }
 
-export function RolloutPage({ params: { namespace = "" } }: { params: Params }) {
-  const query = useQuery([namespace], () => config<{ rollout?: Rollout }>("rollout", { namespace }), 1000);
+export function RolloutPage({ params: { namespace = "", reasons } }: { params: Params }) {
+  const request = { namespace, revealReasons: reasons === "shown" };
+  const query = useQuery([request], () => config<{ rollout?: Rollout }>("rollout", request), 1000);
   const rollout = query.data?.rollout;
   let title = "Rollout";
   if (rollout) {
@@ -223,9 +228,9 @@ export function RolloutPage({ params: { namespace = "" } }: { params: Params }) 
           rollout ? (
             <>
               <Steps {...rollout} />
-              {isRunning(rollout) && <Counts {...rollout} />}
+              <Counts {...rollout} />
               <div class="split">
-                <Clients namespace={namespace} />
+                <Clients {...request} />
                 <Plan namespace={namespace} rollout={rollout} />
               </div>
             </>

@@ -64,6 +64,7 @@ function InstanceActions({ instance }: { instance: Instance }) {
     <div class="acts">
       <Action
         label={draining ? "End the drain" : "Drain"}
+        needs={[{ service: "write", namespace, name: service }]}
         command={() => command("drain", { cancel: draining })}
         run={async () => {
           await registry("drain", { instance: target, cancel: draining });
@@ -72,6 +73,7 @@ function InstanceActions({ instance }: { instance: Instance }) {
       />
       <Action
         label="Set state"
+        needs={[{ service: "write", namespace, name: service }]}
         title={`Set the state of ${id}`}
         text="A state that you set overrides heartbeats and checks until you choose “automatic”."
         fields={{
@@ -90,6 +92,7 @@ function InstanceActions({ instance }: { instance: Instance }) {
       <EditInstanceAction instance={instance} />
       <Action
         label="Deregister"
+        needs={[{ service: "write", namespace, name: service }]}
         title={`Deregister ${id}?`}
         text="All watchers lose the instance at once. A program that still runs may register it again. To stop only its requests, drain it."
         confirm={id}

@@ -31,6 +31,7 @@ export function RegisterAction({ namespace = "default", service }: Partial<Servi
   return (
     <Action
       label="Register"
+      needs={[{ service: "write", ...(service && { namespace, name: service }) }]}
       look="main"
       title="Register an instance"
       text="The instance stays until it is deregistered."

@@ -30,6 +30,7 @@ function Tokens({ user, tokens }: { user: string; tokens: FixedToken[] }) {
             </div>
             <Action
               label="Remove"
+              needs={["root"]}
               look="line"
               title={`Remove the token ${id}?`}
               text="Programs that use the token are refused at once."
@@ -47,6 +48,7 @@ function Tokens({ user, tokens }: { user: string; tokens: FixedToken[] }) {
       <div class="acts">
         <Action
           label="New token"
+          needs={["root"]}
           title={`New fixed token for ${user}`}
           fields={{
             remark: { label: "Remark" },
@@ -82,6 +84,7 @@ export function UserPanel({ user: { name, roles, hasPassword } }: { user: User }
             </a>
             <Action
               label="Revoke"
+              needs={["root"]}
               look="line"
               title={`Take role ${role} from ${name}?`}
               confirm={role}
@@ -97,6 +100,7 @@ export function UserPanel({ user: { name, roles, hasPassword } }: { user: User }
       <div class="acts">
         <Action
           label="Grant a role"
+          needs={["root"]}
           title={`Grant a role to ${name}`}
           fields={{ role: { label: "Role", required: true } }}
           command={({ role }) => cairn("user grant-role", [name, role])}
@@ -113,6 +117,7 @@ export function UserPanel({ user: { name, roles, hasPassword } }: { user: User }
         {hasPassword && (
           <Action
             label="Change the password"
+            needs={["root"]}
             title={`Change the password of ${name}`}
             text="The user's sessions end."
             fields={{ password: { label: "New password", type: "password", required: true } }}
@@ -125,6 +130,7 @@ export function UserPanel({ user: { name, roles, hasPassword } }: { user: User }
         )}
         <Action
           label="Delete"
+          needs={["root"]}
           title={`Delete user ${name}?`}
           text="The user's sessions and tokens end."
           confirm={name}

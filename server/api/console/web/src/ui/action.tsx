@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError } from "../api/http";
 import { refresh } from "../api/query";
+import { type Need, useMay } from "../api/rights";
 import { Store, useStore } from "../store";
 import { DocumentInput, type DocumentSpec } from "./document_input";
 import { toast } from "./toast";
@@ -22,6 +23,25 @@ export interface Field {
 
 type Values<Name extends string> = Record<Name, string>;
 
+/** The message for the user. Warnings stay until the user closes them. */
+export type Outcome = string | { message: string; warnings: string[] };
+
+/** An action throws it if it would replace somebody's change. The dialog then offers to do that. */
+export class Conflict extends Error {
+  constructor(
+    message: string,
+    readonly change: ComponentChildren,
+  ) {
+    super(message);
+  }
+}
+
+function announce(outcome: Outcome): void {
+  const { message, warnings } = typeof outcome === "string" ? { message: outcome, warnings: [] } : outcome;
+  const sentences = warnings.map((warning) => `${warning.charAt(0).toUpperCase()}${warning.slice(1)}.`);
+  toast([message, ...sentences].join(" "), warnings.length ? "warning" : undefined);
+}
+
 export interface ActionSpec<Name extends string = string> {
   label: string;
   /** The dialog's heading. An action without a title runs at once. */
@@ -31,8 +51,8 @@ export interface ActionSpec<Name extends string = string> {
   /** Makes the action destructive: it waits until the user has typed this name. */
   confirm?: string;
   command: (values: Values<Name>) => string;
-  /** Returns the message for the user. A secret stays in the dialog until the user closes it. */
-  run: (values: Values<Name>) => Promise<string | { message: string; secret: string }>;
+  /** `replaces` is true after the user has seen a Conflict. A secret stays in the dialog until the user closes it. */
+  run: (values: Values<Name>, replaces?: boolean) => Promise<Outcome | { message: string; secret: string }>;
 }
 
 // The dialog is outside the pages, so it keeps its input while a page reloads or fails.
@@ -50,7 +70,16 @@ function failure(error: unknown): string {
   return error.status === 0 || error.status >= 503 ? `${message} The change may or may not have happened.` : message;
 }
 
-export function Action<Name extends string = never>(props: ActionSpec<Name> & { look?: string; disabled?: boolean }) {
+interface ButtonProps {
+  look?: string;
+  disabled?: boolean;
+  /** A user who lacks one of these rights sees no button. */
+  needs: Need[];
+}
+
+export function Action<Name extends string = never>(props: ActionSpec<Name> & ButtonProps) {
+  const may = useMay();
+  if (!may(...props.needs)) return null;
   const spec = props as ActionSpec;
   const values = initialValues(spec);
   // The bar shows the name of each required field in place of its value.
@@ -61,9 +90,9 @@ export function Action<Name extends string = never>(props: ActionSpec<Name> & { 
   async function start() {
     if (spec.title) return openAction.set(spec);
     try {
-      toast(String(await spec.run(values)));
+      announce((await spec.run(values)) as Outcome);
     } catch (error) {
-      toast(failure(error), true);
+      toast(failure(error), "critical");
     }
     refresh();
   }
@@ -166,27 +195,62 @@ export function Modal(props: { label: string; id?: string; onClose: () => void; 
 
 const close = () => openAction.set(undefined);
 
-function ActionForm({ spec }: { spec: ActionSpec }) {
-  const [values, setValues] = useState(() => initialValues(spec));
-  const [typed, setTyped] = useState("");
-  const [outcome, setOutcome] = useState<{ running?: true; error?: string; message?: string; secret?: string }>({});
-  const isReady = !outcome.running && typed === (spec.confirm ?? "");
+/** While `isUnsaved`, Escape calls `onEscape` and leaves the dialog open, and the browser asks before it leaves. */
+function useUnsavedGuard(isUnsaved: boolean, onEscape: () => void): void {
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `onEscape` is a new function in each rendering.
+  useLayoutEffect(() => {
+    if (!isUnsaved) return;
+    const listening = new AbortController();
+    const hold = (event: Event) => event.preventDefault();
+    // Browsers let a page cancel the dialog's own event only once, so this stops the key.
+    const holdEscape = (event: KeyboardEvent) => {
+      if (event.key !== "Escape" || event.defaultPrevented) return;
+      hold(event);
+      onEscape();
+    };
+    addEventListener("keydown", holdEscape, { signal: listening.signal });
+    addEventListener("beforeunload", hold, { signal: listening.signal });
+    return () => listening.abort();
+  }, [isUnsaved]);
+}
 
-  async function submit(event: Event) {
+interface FormState {
+  running?: true;
+  error?: string;
+  conflict?: Conflict;
+  message?: string;
+  secret?: string;
+}
+
+function ActionForm({ spec }: { spec: ActionSpec }) {
+  const [initial] = useState(() => initialValues(spec));
+  const [values, setValues] = useState(initial);
+  const [typed, setTyped] = useState("");
+  const [isLarge, setLarge] = useState(false);
+  const [outcome, setOutcome] = useState<FormState>({});
+  const isReady = !outcome.running && typed === (spec.confirm ?? "");
+  const fields = Object.entries(spec.fields ?? {});
+  useUnsavedGuard(
+    !outcome.secret && fields.some(([name, field]) => field.type === "lines" && values[name] !== initial[name]),
+    () => setOutcome((old) => ({ ...old, error: "Your text is not saved. Cancel discards it." })),
+  );
+
+  async function submit(event: Event, replaces = false) {
     event.preventDefault();
     if (!isReady) return;
     setOutcome({ running: true });
     try {
-      const result = await spec.run(values);
-      if (typeof result === "string") {
-        if (openAction.value === spec) close();
-        toast(result);
-      } else {
+      const result = await spec.run(values, replaces);
+      if (typeof result !== "string" && "secret" in result) {
         setOutcome(result);
+      } else {
+        if (openAction.value === spec) close();
+        announce(result);
       }
     } catch (error) {
-      if (openAction.value === spec) setOutcome({ error: failure(error) });
-      else toast(failure(error), true);
+      const conflict = error instanceof Conflict ? error : undefined;
+      if (openAction.value === spec) setOutcome({ error: failure(error), conflict });
+      else toast(failure(error), "critical");
     }
     refresh();
   }
@@ -205,10 +269,10 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
     );
   }
   return (
-    <form onSubmit={submit}>
+    <form onSubmit={submit} class={isLarge ? "large" : undefined}>
       <h2>{spec.title}</h2>
       {spec.text && <div class="two">{spec.text}</div>}
-      {Object.entries(spec.fields ?? {}).map(([name, field]) => (
+      {fields.map(([name, field]) => (
         <FormField
           key={name}
           name={name}
@@ -228,10 +292,21 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
             <span>{outcome.error}</span>
           </p>
         )}
+        {outcome.conflict && <div class="diff">{outcome.conflict.change}</div>}
         <div class="acts">
+          {fields.some(([, field]) => field.document) && (
+            <button type="button" class="btn bare first" onClick={() => setLarge(!isLarge)}>
+              {isLarge ? "Shrink" : "Fill the window"}
+            </button>
+          )}
           <button type="button" class="btn" onClick={close}>
             Cancel
           </button>
+          {outcome.conflict && (
+            <button type="button" class="btn end" onClick={(event) => submit(event, true)}>
+              Replace that change
+            </button>
+          )}
           <button type="submit" class={spec.confirm === undefined ? "btn main" : "btn end"} aria-disabled={!isReady}>
             {spec.label}
           </button>

@@ -25,18 +25,31 @@ export function TextDiff({ before, after }: { before: string | undefined; after:
 
 const visibleValue = (item: Item | undefined) => (item && !item.hidden ? item.value : undefined);
 
+const isPlain = (item: Item | undefined) => visibleValue(item) !== undefined && !item?.secret;
+
 export function ItemDiff({ before, after }: { before?: Item; after?: Item }) {
   if (!before?.withheld && !after?.withheld)
     return <TextDiff before={visibleValue(before)} after={visibleValue(after)} />;
+  if (isPlain(after)) {
+    return (
+      <>
+        <Warning>The item stops being a secret. Every reader can see this value in clear.</Warning>
+        <TextDiff before={undefined} after={after?.value} />
+      </>
+    );
+  }
+  // The last value in clear often is the secret's first value.
+  const state = isPlain(before) ? "becomes" : after?.withheld ? "is" : "was";
   return (
     <pre>
-      <span class="dim">The item is a secret, so its values are not shown.</span>
+      <span class="dim">The item {state} a secret, so its values are not shown.</span>
     </pre>
   );
 }
 
 export function changeWord({ before, after }: Diff["items"][number]): string {
   if (!after) return "removed";
+  if (before?.secret && isPlain(after)) return "in clear";
   return after.hidden ? "hidden" : before ? "changed" : "added";
 }
 

@@ -4,17 +4,19 @@ import { Store, useStore } from "../store";
 
 const SHOWN_MS = 5000;
 
-const message = new Store<{ text: string; failed: boolean } | undefined>(undefined);
+type Trouble = "warning" | "critical";
 
-/** A failure stays until the user closes it. */
-export function toast(text: string, failed = false): void {
-  message.set({ text, failed });
+const message = new Store<{ text: string; trouble?: Trouble } | undefined>(undefined);
+
+/** A message about a trouble stays until the user closes it. */
+export function toast(text: string, trouble?: Trouble): void {
+  message.set({ text, trouble });
 }
 
 export function Toasts() {
   const shown = useStore(message);
   useEffect(() => {
-    if (!shown || shown.failed) return;
+    if (!shown || shown.trouble) return;
     const timer = setTimeout(() => message.set(undefined), SHOWN_MS);
     return () => clearTimeout(timer);
   }, [shown]);
@@ -22,7 +24,7 @@ export function Toasts() {
     <div class="toasts" role="status">
       {shown && (
         <p class="toast">
-          <span class={shown.failed ? "st critical" : undefined}>{shown.text}</span>
+          <span class={shown.trouble && `st ${shown.trouble}`}>{shown.text}</span>
           <button type="button" class="btn bare" aria-label="Close the message" onClick={() => message.set(undefined)}>
             <i class="i i-close" />
           </button>
