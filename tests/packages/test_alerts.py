@@ -49,6 +49,7 @@ CASES = {
     "CairnCertificateUnusable": values("cairn_tls_reload_failed", "0x30", "1x30"),
     "CairnServicesDegraded": values("cairn_registry_degraded_services", "0x30", "1x30"),
     "CairnRolloutAborted": values("cairn_config_guard_aborts_total", "1x30", "0x15 1x15"),
+    "CairnSecretKeyMissing": values("cairn_config_secret_keys_missing", "0x18 1 0x11", "1x30"),
     "CairnReleaseRejected": values('cairn_config_clients{state="rejecting"}', "0x18 3 0x11", "3x30"),
 }
 

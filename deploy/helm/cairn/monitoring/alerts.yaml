@@ -156,6 +156,13 @@ groups:
         annotations:
           summary: "A guard of {{ $labels.job }} has aborted a rollout."
           runbook_url: docs/configuration.md#rollouts
+      - alert: CairnSecretKeyMissing
+        expr: cairn_config_secret_keys_missing{job=~".*cairn.*"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} lacks a key for secrets, and refuses their reads. Run cairn doctor."
+          runbook_url: docs/secrets.md#setting-up
       - alert: CairnReleaseRejected
         expr: sum by (job) (cairn_config_clients{job=~".*cairn.*", state="rejecting"}) > 0
         for: 5m
