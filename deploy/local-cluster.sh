@@ -89,6 +89,8 @@ write_variables() {
 }
 
 [ "$secure" = no ] || make_secrets
+secret_keys=$dir/secret.keys
+[ -s "$secret_keys" ] || (umask 077 && head -c 32 /dev/urandom | base64 >"$secret_keys")
 
 # The first member serves the other APIs, on their usual ports as far as those are free.
 doors=()
@@ -137,7 +139,7 @@ for ((i = 0; i < members; i++)); do
     --listen-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
     --initial-advertise-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
     --initial-cluster "$cluster" --initial-cluster-token local --finish-upgrades-after=0 \
-    --auto-compaction-mode revision --auto-compaction-retention 100000 \
+    --auto-compaction-mode revision --auto-compaction-retention 100000 --secret-key-file "$secret_keys" \
     "${tls[@]}" "${doors[@]}" >>"$dir/$name.log" 2>&1 &
   pids+=($!)
   doors=()
@@ -197,7 +199,7 @@ cat <<TEXT
 A cluster of $members runs. Endpoints: $endpoints
 Console: $scheme://127.0.0.1:${client_ports[0]}/console
 $open_doors
-Data and logs: $dir/, with the last 100,000 revisions.   Ctrl-C stops it.
+Data, logs and the key for secrets: $dir/, with the last 100,000 revisions.   Ctrl-C stops it.
 
 TEXT
 # shellcheck disable=SC2016 # The reader's shell expands these variables.

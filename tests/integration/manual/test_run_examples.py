@@ -64,6 +64,7 @@ def test_every_suggested_command_works(suggestions, tmp_path):
     assert ElementTree.fromstring(output_of(f":{8761 + OFFSET}/")).findtext("instance/ipAddr") == "10.0.0.1"
     (source,) = json.loads(output_of(f":{8888 + OFFSET}/"))["propertySources"]
     assert source["source"] == {"greeting": "hello"}
+    run("echo 'correct horse' | build/cairn config set acme/prod/shop db.password --secret --file -")
     assert "zookeeper" in output_of("zookeeper ls")
     assert "source" in setup or "Mode: standalone" in output_of(f":{2181 + OFFSET} ")
     (xds_server,) = json.loads(output_of("xds bootstrap"))["xds_servers"]
