@@ -1,17 +1,20 @@
 #include "storage/recovery/needed_keys.h"
 
 #include <memory>
+#include <utility>
 
 #include "proto/internal/config.pb.h"
 #include "storage/mvcc/store.h"
 #include "storage/tables/config/config_keys.h"
+#include "storage/tables/config/content.h"
 
 namespace cairn::storage {
 
 NeededKeys NeededKeys::Of(Store& store) {
   NeededKeys needed;
   const std::unique_ptr<ReadRun> scan =
-      store.StartScan({{.space = Space::kSystem, .prefix = ConfigHeadKey("")}},
+      store.StartScan({{.space = Space::kSystem, .prefix = ConfigHeadKey("")},
+                       {.space = Space::kSystem, .prefix = std::string(kConfigDraftItems)}},
                       [&needed](Space /*space*/, std::string_view key, const TableValue& value) {
                         if (value.bytes != nullptr) needed.Add(key, *value.bytes);
                         return true;
@@ -23,18 +26,23 @@ NeededKeys NeededKeys::Of(Store& store) {
 }
 
 void NeededKeys::Add(std::string_view key, std::string_view value) {
-  ConfigKey parsed;
-  if (!ParseConfigKey(key, &parsed) || parsed.kind != ConfigKind::kHead) return;
-  by_head_.erase(std::string(key));
-  internal::ConfigHead head;
-  if (!head.ParseFromArray(value.data(), static_cast<int>(value.size()))) return;
-  for (const internal::ConfigHead::SecretKey& used : head.secret_keys())
-    by_head_[std::string(key)].push_back(used.id());
+  const bool is_draft_item = key.starts_with(kConfigDraftItems);
+  if (!is_draft_item && !key.starts_with(ConfigHeadKey(""))) return;
+  std::vector<uint64_t> used;
+  const int size = static_cast<int>(value.size());
+  if (internal::ConfigDraftItem edit;
+      is_draft_item && edit.ParseFromArray(value.data(), size) && edit.item().secret())
+    used.push_back(SecretKeyIdOf(edit.item()));
+  if (internal::ConfigHead head; !is_draft_item && head.ParseFromArray(value.data(), size)) {
+    for (const internal::ConfigHead::SecretKey& each : head.secret_keys()) used.push_back(each.id());
+  }
+  by_record_.erase(std::string(key));
+  if (!used.empty()) by_record_.emplace(key, std::move(used));
 }
 
 std::set<uint64_t> NeededKeys::ids() const {
   std::set<uint64_t> ids;
-  for (const auto& [head, used] : by_head_) ids.insert(used.begin(), used.end());
+  for (const auto& [record, used] : by_record_) ids.insert(used.begin(), used.end());
   return ids;
 }
 

@@ -23,11 +23,11 @@ class NeededKeys {
   // Takes the changes of the system space in their order. The value of a deletion is empty.
   void Add(std::string_view key, std::string_view value);
 
-  // The ids of the keys of all releases in the history.
+  // The ids of the keys of all releases in the history, and of all drafts.
   std::set<uint64_t> ids() const;
 
  private:
-  std::map<std::string, std::vector<uint64_t>> by_head_;
+  std::map<std::string, std::vector<uint64_t>> by_record_;
 };
 
 }  // namespace cairn::storage

@@ -63,7 +63,7 @@ std::string ConfigPartKey(std::string_view name_space, uint64_t part) {
 }
 
 std::string ConfigDraftItemKey(std::string_view name_space, std::string_view draft, std::string_view key) {
-  std::string whole = BeginInside("cse", name_space);
+  std::string whole = BeginInside(kConfigDraftItems, name_space);
   whole.append(draft).push_back(kConfigSeparator);
   return whole.append(key);
 }

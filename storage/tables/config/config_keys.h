@@ -23,6 +23,8 @@ namespace cairn::storage {
 
 // All that members keep in memory begins with it.
 inline constexpr std::string_view kConfigInMemory = "cm";
+// The edits of all drafts begin with it.
+inline constexpr std::string_view kConfigDraftItems = "cse";
 
 enum class ConfigKind : char {
   kHead = 'h',
