@@ -52,6 +52,8 @@ type configSource struct {
 	copy     localCopy
 	applying sync.Mutex
 	apply    func(*Config) error
+	// hadSecrets is guarded by applying.
+	hadSecrets bool
 
 	request    *api.WatchConfigRequest
 	items      map[string]*api.ConfigItem // as last received, even if rejected
@@ -164,13 +166,26 @@ func (s *configSource) judge(whole *api.GetConfigResponse) error {
 		Namespace: s.request.Namespace, ClientId: s.request.Client.Id, Version: whole.Version,
 	}
 	config := configOf(whole)
-	if err := s.apply(config); err != nil {
+	if err := s.offer(config); err != nil {
 		s.verdict.Rejected, s.verdict.Reason = true, plainText(config.withoutSecrets(err.Error()), maxNoteBytes)
-		return rejectedError{whole.Release, err, config.loggable(err)}
+		return rejectedError{whole.Release, err, s.loggable(err)}
 	}
 	s.copy.save(whole)
 	s.watch.set(config)
 	return nil
+}
+
+func (s *configSource) offer(config *Config) error {
+	s.hadSecrets = s.hadSecrets || len(config.secrets) > 0
+	return s.apply(config)
+}
+
+// loggable withholds a reason that could quote a part of a secret, which no search finds.
+func (s *configSource) loggable(reason error) string {
+	if !s.hadSecrets {
+		return reason.Error()
+	}
+	return "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal"
 }
 
 // startReport repeats the verdict until the member counts it, the stream ends or a newer verdict replaces it.
@@ -215,8 +230,8 @@ func (s *configSource) useLocalCopy() {
 	}
 	config := configOf(&saved)
 	config.Cached = true
-	if err := s.apply(config); err != nil {
-		rejection := rejectedError{config.Release, err, config.loggable(err)}
+	if err := s.offer(config); err != nil {
+		rejection := rejectedError{config.Release, err, s.loggable(err)}
 		s.client.options.OnError(fmt.Errorf("the local copy %s was rejected: %w", s.copy.path, rejection))
 		return
 	}

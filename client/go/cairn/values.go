@@ -117,14 +117,6 @@ func (c Config) Format(state fmt.State, _ rune) { fmt.Fprintf(state, "%+v", c.sh
 // MarshalJSON hides the secrets from structured loggers.
 func (c Config) MarshalJSON() ([]byte, error) { return json.Marshal(c.shown()) }
 
-// loggable withholds a reason that could quote a part of a secret, which no search finds.
-func (c *Config) loggable(reason error) string {
-	if len(c.secrets) == 0 {
-		return reason.Error()
-	}
-	return "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal"
-}
-
 // withoutSecrets replaces each secret in a message of the program, also where %q has escaped it.
 func (c *Config) withoutSecrets(text string) string {
 	var forms []string

@@ -4,7 +4,7 @@ import type { Cluster } from "./cluster.js";
 import { CairnError, isTransient, messageOf, refusesLogin, toCairnError } from "./errors.js";
 import { Follower } from "./follower.js";
 import type { Member } from "./member.js";
-import { type ConfigData, dataOf, loggable, type TypedConfig, typed, withoutSecrets } from "./values.js";
+import { type ConfigData, dataOf, type TypedConfig, typed, withoutSecrets } from "./values.js";
 import { backoffMs, pause, waitAtMost } from "./waiting.js";
 import { api, plainLine, type WatchConfigResponse } from "./wire.js";
 
@@ -22,6 +22,9 @@ export interface ConfigOptions {
   clientName?: string;
 }
 
+const WITHHELD =
+  "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal";
+
 interface Report {
   version: string;
   rejected: boolean;
@@ -38,6 +41,7 @@ export class ConfigFollower extends Follower<TypedConfig> {
   #report: Report | undefined;
   #reporting: Promise<void> = Promise.resolve();
   #reportNumber = 0;
+  #hasHadSecrets = false;
 
   /** @internal */
   constructor(cluster: Cluster, namespace: string, options: ConfigOptions) {
@@ -119,13 +123,15 @@ export class ConfigFollower extends Follower<TypedConfig> {
   /** @internal */
   protected override async accept(config: TypedConfig, fromCluster: boolean): Promise<void> {
     const report = { version: config.version, rejected: false, reason: "" };
+    this.#hasHadSecrets ||= config.secretKeys.length > 0;
     try {
       await this.#options.apply?.(config);
     } catch (error) {
       report.rejected = true;
       const reason = withoutSecrets(messageOf(error), config);
       report.reason = plainLine(reason);
-      throw new Error(loggable(reason, config));
+      // A reason can quote any part of a secret, which no search finds.
+      throw new Error(this.#hasHadSecrets ? WITHHELD : reason);
     } finally {
       if (fromCluster) {
         this.#report = report;

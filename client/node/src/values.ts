@@ -103,12 +103,6 @@ export function dataOf({ items, release, version, secretKeys }: TypedConfig): Co
   return { items: { ...items }, release, version, secretKeys };
 }
 
-/** @internal Withholds a reason that could quote a part of a secret, which no search finds. */
-export function loggable(reason: string, { secretKeys }: TypedConfig): string {
-  if (secretKeys.length === 0) return reason;
-  return "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal";
-}
-
 /** @internal Replaces each secret in a message of the program, also where JSON has escaped it. */
 export function withoutSecrets(text: string, { items, secretKeys }: TypedConfig): string {
   const values = secretKeys.map((key) => items[key]?.trim() ?? "").filter(Boolean);

@@ -9,10 +9,11 @@ from ._errors import ClosedError, Error, RefusedError, RejectedError, Unavailabl
 from ._local_copy import LocalCopy
 from ._settings import Path
 from ._task import PAUSE_AFTER_ERROR_S, Follower
-from ._values import Config, loggable, without_secrets
+from ._values import Config, without_secrets
 from ._wire import GET_CONFIG, REPORT_CONFIG, WATCH_CONFIG, plain_text
 
 _FIRST_REPORT_PAUSE_S = 0.1
+_WITHHELD = "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal"
 
 
 def _config_of(items: Iterable[Any], names: Any, from_cache: bool = False) -> Config:
@@ -42,6 +43,7 @@ class ConfigFollower(Follower[Config]):
         self._received: Config | None = None
         self._rejection: str | None = None  # The reason why the program rejected `_received`.
         self._report: Any = None  # The report that the member of the open stream has not counted yet.
+        self._has_had_secrets = False
         self._is_judging = False  # The program has a configuration, and its report does not exist yet.
         self._reporter = threading.Thread(target=self._send_reports, name=f"cairn: reports of {namespace}", daemon=True)
 
@@ -75,10 +77,7 @@ class ConfigFollower(Follower[Config]):
             saved = self._copy.load(GET_CONFIG.response) if self._copy else None
             if saved and self._offer(_config_of(saved.items, saved, from_cache=True)) is None:
                 return
-        if failure:
-            raise failure
-        assert self._received is not None, "a watch without a failure has received a configuration"
-        raise RejectedError(f"{self._name} was rejected: {loggable(str(self._rejection), self._received)}")
+        raise failure or RejectedError(f"{self._name} was rejected: {self._loggable(str(self._rejection))}")
 
     def _step(self) -> None:
         parts: list[Any] = []
@@ -132,6 +131,7 @@ class ConfigFollower(Follower[Config]):
 
     def _offer(self, config: Config) -> str | None:
         """Passes a configuration to the program. Returns the reason of a rejection, or None."""
+        self._has_had_secrets |= bool(config.secret_keys)
         try:
             if self._apply is not None:
                 self._apply(config)
@@ -139,10 +139,14 @@ class ConfigFollower(Follower[Config]):
             raise
         except Exception as error:
             reason = plain_text(without_secrets(str(error), config) or type(error).__name__)
-            log.warning("rejected release %d: %s (%s)", config.release, loggable(reason, config), self._name)
+            log.warning("rejected release %d: %s (%s)", config.release, self._loggable(reason), self._name)
             return reason
         self._publish(config)
         return None
+
+    def _loggable(self, reason: str) -> str:
+        """A reason can quote any part of a secret, which no search finds."""
+        return _WITHHELD if self._has_had_secrets else reason
 
     def _send_reports(self) -> None:
         while True:

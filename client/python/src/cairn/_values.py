@@ -100,13 +100,6 @@ class Config(Mapping[str, str]):
             raise ValueError(f"the value of {key} is not {what}") from None
 
 
-def loggable(reason: str, config: Config) -> str:
-    """A reason can quote any part of a secret, which no search finds."""
-    if not config.secret_keys:
-        return reason
-    return "the reason is withheld, because it may quote a secret: see cairn config clients or describe with --reveal"
-
-
 def without_secrets(text: str, config: Config) -> str:
     """Replaces each secret of the configuration in a message of the program, also where repr() has escaped it."""
     values = {config[key].strip() for key in config.secret_keys} - {""}
