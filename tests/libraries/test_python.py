@@ -623,10 +623,11 @@ with cairn.Client(sys.argv[1]) as client:
     config, registration = client.follow_config("acme/prod/forked"), client.register(cairn.Instance("forked", "a", "h"))
     if os.fork() == 0:
         print(config.current["level"], config.stale, type(config.error).__name__)
-        try:
-            list(config)
-        except cairn.ForkedError:
-            print("raised")
+        for use in (lambda: list(config), lambda: client.discover("forked")):
+            try:
+                use()
+            except cairn.ForkedError:
+                print("raised")
         registration.close()
         client.close()
         sys.stdout.flush()
@@ -641,5 +642,5 @@ def test_a_forked_child_notices_that_its_follower_is_dead_and_leaves_the_parent_
     command = [sys.executable, "-c", FORKING_PROGRAM, ",".join(cluster.endpoints)]
     variables = os.environ | {"PYTHONPATH": str(PACKAGE / "src")}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=WAIT, check=True)
-    assert done.stdout == "old True ForkedError\nraised\nold False 1\n"
-    assert done.stderr.count("create the client after the fork") == 1
+    assert done.stdout == "old True ForkedError\nraised\nraised\nold False 1\n"
+    assert done.stderr.count("open no client before the fork") == 1

@@ -13,7 +13,7 @@ from typing import Self, TypeVar
 
 from ._config import ConfigFollower
 from ._connection import Connection
-from ._errors import ClosedError
+from ._errors import ClosedError, ForkedError
 from ._instance import Instance, Selector, fields_of, instance_of
 from ._registration import Registration
 from ._service import Service
@@ -54,7 +54,12 @@ class _BaseClient:
         self._closed = False
         self._pid = os.getpid()
 
+    def _raise_after_fork(self) -> None:
+        if self._pid != os.getpid():
+            raise ForkedError("the client belongs to the parent of this process: open no client before the fork")
+
     def _start(self, task: Task) -> None:
+        self._raise_after_fork()
         with self._lock:
             if self._closed:
                 raise ClosedError("the client is closed")
@@ -62,6 +67,7 @@ class _BaseClient:
             self._tasks.add(task)
 
     def _discover(self, service: str, namespace: str, selector: Selector | None) -> list[Instance]:
+        self._raise_after_fork()
         request = DISCOVER.request(namespace=namespace, service=service, selector=fields_of(selector or Selector()))
         return [instance_of(message) for message in self._connection.call(DISCOVER, request).instances]
 

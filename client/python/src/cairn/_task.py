@@ -60,7 +60,7 @@ class Task(abc.ABC):
         if not self._is_forked() or isinstance(self._error, ForkedError):
             return
         self._changed = threading.Condition()  # A thread of the parent may have held the old one.
-        self._error = ForkedError(f"{self._name} is not updated in a forked process: create the client after the fork")
+        self._error = ForkedError(f"{self._name} is not updated in a forked process: open no client before the fork")
         log.error("%s", self._error)
 
     def _raise_after_fork(self) -> None:
