@@ -20,18 +20,48 @@ def test_a_save_shows_a_colleagues_change_before_it_replaces_it(console, calls):
     console.fill("Value", "pool 50\ncart on")
     calls.publish(name, {"settings": "pool 5\ncart off"})
     console.click("Edit")
-    console.expect("Nothing is saved", "cart off", within="dialog footer")
-    assert not calls.post("/v1/config/describe", namespace=name)["drafts"]
-    console.fill("Value", "pool 50\ncart off")
+    console.expect("nothing is saved", "cart off", within="dialog footer")
+    calls.publish(name, {"settings": "pool 5\ncart gone"})
     console.click("Replace that change")
-    console.expect("Builds on release 2")
+    console.expect("Release 3", "cart gone", within="dialog footer")
+    assert not calls.post("/v1/config/describe", namespace=name)["drafts"]
+    console.fill("Value", "pool 50\ncart gone")
+    console.click("Replace that change")
+    console.expect("Builds on release 3")
 
     console.click("Edit")
-    console.fill("Value", "pool 60\ncart off")
-    edit_draft(calls, name, "settings", "pool 50\ncart later")
+    console.fill("Value", "pool 60\ncart gone")
+    calls.publish(name, {"other": "1"})
+    calls.post("/v1/config/rebase-draft", namespace=name)
     console.click("Edit")
-    console.expect("has another edit", "cart later", within="dialog footer")
+    console.expect("Builds on release 4", "pool 60")
+
+    console.click("Edit")
+    edit_draft(calls, name, "settings", "pool 60\ncart later")
+    console.click("Edit")
+    console.expect("an earlier edit", "cart later", within="dialog footer")
     console.click("Cancel")
+
+
+def test_an_override_and_a_copy_notice_a_change_too(console, calls):
+    parent, name = "noticed/prod/base", "noticed/prod/shop"
+    calls.publish(parent, {"port": "1"})
+    calls.publish(name, {}, {"parents": {"parents": [{"namespace": parent}]}})
+    console.open("config", namespace=name, item="port")
+    console.click("Edit")
+    calls.publish(parent, {"port": "2"})
+    console.click("Edit")
+    console.expect(f"{parent} has changed the item", within="dialog footer")
+    console.click("Cancel")
+
+    console.open("compare", namespace=parent, **{"with": name})
+    console.expect_rows(["port"])
+    console.click("Copy all")
+    calls.publish(name, {"port": "hotfix"})
+    console.click("Copy all")
+    console.expect("nothing is saved", within="dialog footer")
+    console.click("Replace that change")
+    console.expect("hotfix", "Builds on release 2")
 
 
 def test_escape_keeps_unsaved_text_and_the_editor_fills_the_window(console, calls):
@@ -87,7 +117,7 @@ def test_a_review_says_that_a_secret_becomes_plain(console, calls):
     set_secret(calls, name, "password", "first")
     edit_draft(calls, name, "password", "second", secret=False)
     console.open("draft", namespace=name)
-    console.expect("password\tin clear", "stops being a secret", "second", "in clear for every reader")
+    console.expect("password\tin clear", "stops being a secret", "second", "although release 1 has a secret there")
 
 
 def test_an_import_marks_new_secrets_and_leaves_a_blank_one_alone(console, calls):
@@ -99,7 +129,7 @@ def test_an_import_marks_new_secrets_and_leaves_a_blank_one_alone(console, calls
     console.fill("Keys of new secrets", "*TOKEN")
     assert "--secret '*TOKEN'" in console.text("dialog code.cmd")
     console.click("Import")
-    console.expect("no value for these secrets: old", within=".toast")
+    console.expect("left alone: old", within=".toast")
     console.act("Publish")
     items = calls.post("/v1/config/get", namespace=name)["items"]
     assert [(each["value"], each["secret"]) for each in items] == [("first", True), ("planted", True)]

@@ -138,8 +138,10 @@ export interface Items {
 
 const byKey = (items: Item[] = []) => new Map(items.map((item) => [item.key, item]));
 
-export async function ownItems(namespace: string): Promise<Items & { details?: Release }> {
-  const found = await ifFound(config<{ release: Release; items: Item[] }>("release", { namespace, ...WITHHOLD }));
+/** Reads the current release, unless a `number` is given. */
+export async function ownItems(namespace: string, number?: string): Promise<Items & { details?: Release }> {
+  const request = { namespace, number, ...WITHHOLD };
+  const found = await ifFound(config<{ release: Release; items: Item[] }>("release", request));
   return { release: found?.release.number ?? "0", items: byKey(found?.items), details: found?.release };
 }
 

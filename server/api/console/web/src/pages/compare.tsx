@@ -1,7 +1,7 @@
 // Compares two configurations, and copies items from the first to the second. The rules are those of
 // client/cli/config/environments.cc.
-import { draftItems, effectiveItems, type Item, type Items, listConfigs, ownItems } from "../api/config";
-import { useQuery } from "../api/query";
+import { draftItems, effectiveItems, type Item, type Items, listConfigs, ownItems, type Seen } from "../api/config";
+import { type Query, useQuery } from "../api/query";
 import { cairn } from "../command";
 import { lastWord, plural } from "../format";
 import { href, hrefWith, type Params } from "../route";
@@ -9,7 +9,8 @@ import { Action, type Outcome } from "../ui/action";
 import { ItemDiff } from "../ui/diff";
 import { Choice, Facts, Head, Loaded, Panel, Search, Section, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
-import { configCrumbs, DRAFT, editDraft, valueLine } from "./config_parts";
+import { configCrumbs, DRAFT, valueLine } from "./config_parts";
+import { editDraft } from "./draft_edits";
 
 const MAX_SUGGESTIONS = 1000;
 
@@ -37,7 +38,13 @@ function pairUp(source: Items["items"], target: Items["items"]): Difference[] {
 }
 
 /** Each environment usually has its own passwords, so a key that is a secret on either side is left alone. */
-async function copy({ source, target }: Pair, draft: string, replace: boolean, only?: string): Promise<Outcome> {
+async function copy(
+  { source, target }: Pair,
+  seen: Seen,
+  draft: string,
+  replace: boolean,
+  only?: string,
+): Promise<Outcome> {
   const [from, to, effective] = await Promise.all([
     ownItems(source),
     draftItems(target, draft),
@@ -58,10 +65,10 @@ async function copy({ source, target }: Pair, draft: string, replace: boolean, o
     return { key, value, format, hidden, literalDots };
   });
   const remove = changed.filter((row) => !row.source).map((row) => row.key);
-  return editDraft({ namespace: target, draft, edit: { set, remove }, note });
+  return editDraft({ namespace: target, draft, edit: { set, remove }, seen, note });
 }
 
-function CopyAllAction({ source, target }: Pair) {
+function CopyAllAction({ source, target, seen }: Pair & { seen: Seen }) {
   return (
     <Action
       label="Copy all"
@@ -71,12 +78,12 @@ function CopyAllAction({ source, target }: Pair) {
       text={`The own items of ${source} go into a draft of ${target}. Secrets, parents and the schema stay as they are.`}
       fields={{ replace: { label: `Remove the items that ${source} lacks`, type: "checkbox" }, draft: DRAFT }}
       command={({ replace, draft }) => cairn("config copy", [source, target], { replace: Boolean(replace), draft })}
-      run={({ replace, draft }) => copy({ source, target }, draft, Boolean(replace))}
+      run={({ replace, draft }, accepted) => copy({ source, target }, accepted ?? seen, draft, Boolean(replace))}
     />
   );
 }
 
-function DifferencePanel({ pair, row }: { pair: Pair; row: Difference }) {
+function DifferencePanel({ pair, row, seen }: { pair: Pair; row: Difference; seen: Seen }) {
   const { key, source, target } = row;
   const describe = (item?: Item) =>
     item ? `${lastWord(item.format)}, ${item.from ? `from ${item.from}` : "own"}` : "missing";
@@ -101,7 +108,7 @@ function DifferencePanel({ pair, row }: { pair: Pair; row: Difference }) {
             text="Clients see the change when you publish the draft."
             fields={{ draft: DRAFT }}
             command={({ draft }) => cairn("config copy", [pair.source, pair.target, key], { draft })}
-            run={({ draft }) => copy(pair, draft, false, key)}
+            run={({ draft }, accepted) => copy(pair, accepted ?? seen, draft, false, key)}
           />
         </div>
       )}
@@ -129,12 +136,22 @@ function columnsOf(pair: Pair): Column<Difference>[] {
   ];
 }
 
-function Differences({ pair, isEffective, selected }: { pair: Pair; isEffective: boolean; selected?: string }) {
-  const read: typeof ownItems = isEffective ? effectiveItems : ownItems;
-  const query = useQuery([pair, isEffective], () => Promise.all([read(pair.source), read(pair.target)]));
+type Side = Awaited<ReturnType<typeof ownItems>>;
+
+function Differences({
+  pair,
+  query,
+  selected,
+}: {
+  pair: Pair;
+  query: Query<[Side, Side] | undefined>;
+  selected?: string;
+}) {
   return (
     <Loaded query={query}>
-      {([source, target]) => {
+      {(sides) => {
+        if (!sides) return null;
+        const [source, target] = sides;
         const all = pairUp(source.items, target.items);
         const rows = all.filter((row) => !lookAlike(row.source, row.target));
         const secrets = all.filter((row) => row.source?.withheld && lookAlike(row.source, row.target));
@@ -162,7 +179,7 @@ function Differences({ pair, isEffective, selected }: { pair: Pair; isEffective:
               {differs("parents") && <Warning>The parents differ.</Warning>}
               {differs("schema") && <Warning>The schemas differ.</Warning>}
             </section>
-            {row && <DifferencePanel key={row.key} pair={pair} row={row} />}
+            {row && <DifferencePanel key={row.key} pair={pair} row={row} seen={{ release: target.release }} />}
           </div>
         );
       }}
@@ -202,6 +219,10 @@ export function ComparePage({ params }: { params: Params }) {
   const command = isChosen
     ? cairn("config diff", [source], { with: target, effective: Boolean(show) })
     : cairn("config list");
+  const read: typeof ownItems = show ? effectiveItems : ownItems;
+  const query = useQuery([source, target, show], async () =>
+    isChosen ? Promise.all([read(source), read(target)]) : undefined,
+  );
   return (
     <>
       <Head title={isChosen ? `Compare with ${target}` : "Compare"} crumbs={configCrumbs(source)} command={command}>
@@ -210,7 +231,7 @@ export function ComparePage({ params }: { params: Params }) {
             <a class="btn" href={href("compare", { namespace: target, with: source, show })}>
               Swap
             </a>
-            <CopyAllAction source={source} target={target} />
+            <CopyAllAction source={source} target={target} seen={{ release: query.data?.[1].release ?? "0" }} />
           </>
         )}
       </Head>
@@ -219,7 +240,7 @@ export function ComparePage({ params }: { params: Params }) {
         <Choice param="show" choices={{ "": "Own items", effective: "With inherited" }} />
       </div>
       {isChosen ? (
-        <Differences pair={{ source, target }} isEffective={Boolean(show)} selected={item} />
+        <Differences pair={{ source, target }} query={query} selected={item} />
       ) : (
         <Suggestions namespace={source} typed={target} />
       )}

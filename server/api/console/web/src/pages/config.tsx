@@ -12,7 +12,8 @@ import { Choice, Facts, Head, Loaded, Panel, Search, State } from "../ui/parts";
 import { type Column, Pager, Table } from "../ui/table";
 import { Clients, clientsVerdict, Rejections, RevealReasons } from "./config_clients";
 import { ExportAction, ImportAction } from "./config_files";
-import { COMMENT, configCrumbs, DRAFT, END_ROLLOUT, editItem, MASK, SetItemAction, valueLine } from "./config_parts";
+import { COMMENT, configCrumbs, DRAFT, endRollout, MASK, SetItemAction, valueLine } from "./config_parts";
+import { editItem } from "./draft_edits";
 
 const HISTORY_ROWS = 10;
 
@@ -79,8 +80,8 @@ const COLUMNS: Column<Item>[] = [
 function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; seen: Seen }) {
   const { key } = item;
   const fields = { draft: DRAFT };
-  const change = (edit: object, draft: string, replaces?: boolean) =>
-    editItem({ namespace, draft, edit, seen }, key, item, replaces);
+  const change = (edit: object, draft: string, accepted?: Seen) =>
+    editItem({ namespace, draft, edit, seen }, key, item, accepted);
   return (
     <Panel title={key} param="item">
       {item.withheld ? (
@@ -104,7 +105,7 @@ function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; s
             text="Clients lose the inherited item when you publish the draft."
             fields={fields}
             command={({ draft }) => cairn("config set", [namespace, key], { hide: true, draft })}
-            run={({ draft }, replaces) => change({ set: [{ key, hidden: true }] }, draft, replaces)}
+            run={({ draft }, accepted) => change({ set: [{ key, hidden: true }] }, draft, accepted)}
           />
         ) : (
           <Action
@@ -114,7 +115,7 @@ function ItemPanel({ namespace, item, seen }: { namespace: string; item: Item; s
             text="Clients lose the item when you publish the draft. They get a parent's value if there is one."
             fields={fields}
             command={({ draft }) => cairn("config remove", [namespace, key], { draft })}
-            run={({ draft }, replaces) => change({ remove: [key] }, draft, replaces)}
+            run={({ draft }, accepted) => change({ remove: [key] }, draft, accepted)}
           />
         )}
       </div>
@@ -140,7 +141,7 @@ function RollbackAction({ namespace, to, base }: { namespace: string; to: string
           <Changes namespace={namespace} from={base} to={to} />
         </>
       }
-      fields={{ comment: COMMENT, abort: END_ROLLOUT }}
+      fields={{ comment: COMMENT, abort: endRollout(namespace) }}
       confirm={namespace}
       command={({ comment, abort }) =>
         cairn("config rollback", [namespace, to], { base, comment, "abort-rollout": Boolean(abort) })
@@ -219,7 +220,7 @@ function DeleteAction({ namespace, base }: { namespace: string; base: string }) 
       needs={[{ config: "approve", namespace }]}
       title={`Delete ${namespace}?`}
       text="All releases and drafts are deleted. Clients lose their items at once."
-      fields={{ abort: END_ROLLOUT }}
+      fields={{ abort: endRollout(namespace) }}
       confirm={namespace}
       command={({ abort }) => cairn("config delete", [namespace], { base, "abort-rollout": Boolean(abort) })}
       run={async ({ abort }) => {

@@ -4,7 +4,8 @@ import { ApiError } from "../api/http";
 import { cairn } from "../command";
 import { plural, size } from "../format";
 import { Action, type Field } from "../ui/action";
-import { checkKnowsSecrets, DRAFT, editDraft, NAMESPACE } from "./config_parts";
+import { checkKnowsSecrets, DRAFT, NAMESPACE } from "./config_parts";
+import { editDraft } from "./draft_edits";
 
 const FORMATS = ["yaml", "json", "properties", "env"];
 const MAX_FILE_BYTES = 1 << 20;
@@ -41,6 +42,7 @@ async function readFile(file: File): Promise<Record<string, string>> {
 
 interface Plan {
   edit?: { set: unknown[]; remove: string[] };
+  base: string;
   items: number;
   blankSecrets: string[];
 }
@@ -98,16 +100,18 @@ export function ImportAction({ namespace }: { namespace?: string }) {
           draft,
         });
       }}
-      run={async (values) => {
+      run={async (values, accepted) => {
         const { content = "", draft = "" } = values;
         if (!content.trim()) throw new Error("Choose a file, or paste its content.");
         const request = complete(values);
         if (request.secretPatterns.length) await checkKnowsSecrets();
-        const { edit, items, blankSecrets } = await config<Plan>("plan-import", { ...request, content, draft });
-        const note = blankSecrets.length ? ` The file has no value for these secrets: ${blankSecrets.join(", ")}.` : "";
+        const { edit, base, items, blankSecrets } = await config<Plan>("plan-import", { ...request, content, draft });
+        const note = blankSecrets.length
+          ? ` A secret needs a value, so these keys are left alone: ${blankSecrets.join(", ")}.`
+          : "";
         if (!edit?.set.length && !edit?.remove.length)
           return `Nothing to import: the ${plural(items, "item")} agree.${note}`;
-        return editDraft({ namespace: request.namespace, draft, edit, note });
+        return editDraft({ namespace: request.namespace, draft, edit, seen: { release: base }, note }, accepted);
       }}
     />
   );

@@ -1,11 +1,10 @@
 // What the pages of a configuration share.
-import { AUTHOR, config, draftItems, type Item, listConfigs, ownItems, type Seen } from "../api/config";
-import { ApiError } from "../api/http";
+import { config, type Item, listConfigs, type Seen } from "../api/config";
 import { cairn } from "../command";
 import { lastWord, oneLine } from "../format";
-import { go, href } from "../route";
-import { Action, Conflict, type Field, type Outcome } from "../ui/action";
-import { ItemDiff } from "../ui/diff";
+import { href } from "../route";
+import { Action, type Field } from "../ui/action";
+import { editItem } from "./draft_edits";
 
 export function configCrumbs(namespace: string): [string, string][] {
   return [
@@ -17,7 +16,11 @@ export function configCrumbs(namespace: string): [string, string][] {
 export const COMMENT: Field = { label: "Comment", hint: "The history shows it." };
 export const DRAFT: Field = { label: "Draft", initial: "draft", required: true };
 export const NAMESPACE: Field = { label: "Configuration", hint: "TENANT/ENVIRONMENT/APPLICATION", required: true };
-export const END_ROLLOUT: Field = { label: "Abort the running rollout, if there is one", type: "checkbox" };
+export const endRollout = (namespace: string): Field => ({
+  label: "Abort the running rollout, if there is one",
+  type: "checkbox",
+  needs: { config: "rollout", namespace },
+});
 
 export const MASK = "•••••••• (secret)";
 
@@ -36,38 +39,6 @@ function checkItem(namespace: string, draft: string, item: object) {
 export async function checkKnowsSecrets(): Promise<void> {
   if (!(await listConfigs({ limit: 1 })).knowsSecrets)
     throw new Error("Secrets need feature level 10: upgrade all members, then run cairn upgrade finish.");
-}
-
-interface DraftEdit {
-  namespace: string;
-  draft: string;
-  edit: object;
-  seen?: Seen;
-  /** Follows the message. */
-  note?: string;
-}
-
-export async function editDraft({ note = "", ...request }: DraftEdit): Promise<Outcome> {
-  const { namespace, draft } = request;
-  const { warnings } = await config<{ warnings: string[] }>("edit-draft", { ...request, author: AUTHOR });
-  go(href("draft", { namespace, draft }));
-  return { message: `The change is in the draft “${draft}”.${note}`, warnings };
-}
-
-/** Changes one item, unless somebody else has changed it since the page showed it as `opened`. */
-export async function editItem(request: DraftEdit, key: string, opened: Item | undefined, replaces?: boolean) {
-  try {
-    return await editDraft(replaces ? { ...request, seen: undefined } : request);
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 409) throw error;
-    const [released, drafted] = await Promise.all([
-      ownItems(request.namespace),
-      draftItems(request.namespace, request.draft),
-    ]);
-    const isReleased = released.release !== request.seen?.release && error.message.includes(": release ");
-    const theirs = (isReleased ? released.items : drafted).get(key);
-    throw new Conflict(`${error.message}.`, <ItemDiff before={opened} after={theirs} />);
-  }
 }
 
 /** As in `cairn config set`, a password of one line loses the line end that came with it. */
@@ -130,7 +101,7 @@ export function SetItemAction({ label, look, namespace, draft, item, seen }: Set
         if (secret) return cairn("config set", [namespace, key], { secret: true, format, draft });
         return cairn("config set", [namespace, key, value], { "no-secret": item?.secret, format, draft });
       }}
-      run={async (values, replaces) => {
+      run={async (values, accepted) => {
         const { namespace, key, value: typed, format, secret, draft } = complete(values);
         if (secret) await checkKnowsSecrets();
         // Without the field, a key that is a secret stays one.
@@ -139,7 +110,7 @@ export function SetItemAction({ label, look, namespace, draft, item, seen }: Set
         const value = isSecret && format === "text" ? asPassword(typed) : typed;
         if ((isSecret || item?.withheld) && !value) throw new Error("Type the secret's new value.");
         const set = [{ key, value, format: formatName(format), literalDots: item?.literalDots, ...mark }];
-        return editItem({ namespace, draft, edit: { set }, seen }, key, item, replaces);
+        return editItem({ namespace, draft, edit: { set }, seen }, key, item, accepted);
       }}
     />
   );

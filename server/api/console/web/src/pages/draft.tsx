@@ -20,7 +20,7 @@ import { Action } from "../ui/action";
 import { ConfigDiff, changeWord } from "../ui/diff";
 import { Head, Loaded, Section, State, Warning } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
-import { COMMENT, configCrumbs, END_ROLLOUT, SetItemAction } from "./config_parts";
+import { COMMENT, configCrumbs, endRollout, SetItemAction } from "./config_parts";
 import { Rebase } from "./draft_rebase";
 import { parseStep } from "./rollout_steps";
 
@@ -57,7 +57,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
         look="main"
         title={`Publish the draft “${draft}”`}
         text="All clients get the new release at once."
-        fields={{ comment: COMMENT, abort: END_ROLLOUT }}
+        fields={{ comment: COMMENT, abort: endRollout(namespace) }}
         command={({ comment, abort }) =>
           cairn("config publish", [namespace, draft], { comment, "abort-rollout": Boolean(abort) })
         }
@@ -88,7 +88,7 @@ function PublishActions({ revision, ...target }: Target & { revision: string }) 
             hint: "One more aborts the rollout. Empty means no limit.",
           },
           comment: COMMENT,
-          abort: END_ROLLOUT,
+          abort: endRollout(namespace),
         }}
         command={({ steps, rejected, comment, abort }) =>
           cairn("config rollout start", [namespace, draft], {

@@ -1,6 +1,7 @@
 // Every change is an action: a button with its `cairn` command, and usually a dialog.
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Seen } from "../api/config";
 import { ApiError } from "../api/http";
 import { refresh } from "../api/query";
 import { type Need, useMay } from "../api/rights";
@@ -15,6 +16,8 @@ export interface Field {
   initial?: string;
   hint?: string;
   required?: boolean;
+  /** A user who lacks this right does not see the field. */
+  needs?: Need;
   /** Turns a field of the type "lines" into an editor. It gets the values of all fields. */
   document?: (values: Record<string, string>) => DocumentSpec;
   /** Makes the field a choice of a file. It returns new values for the dialog's fields. */
@@ -30,7 +33,9 @@ export type Outcome = string | { message: string; warnings: string[] };
 export class Conflict extends Error {
   constructor(
     message: string,
-    readonly change: ComponentChildren,
+    /** The next attempt gets it, so that it replaces only what the user has been shown. */
+    readonly seen: Seen,
+    readonly change?: ComponentChildren,
   ) {
     super(message);
   }
@@ -51,8 +56,8 @@ export interface ActionSpec<Name extends string = string> {
   /** Makes the action destructive: it waits until the user has typed this name. */
   confirm?: string;
   command: (values: Values<Name>) => string;
-  /** `replaces` is true after the user has seen a Conflict. A secret stays in the dialog until the user closes it. */
-  run: (values: Values<Name>, replaces?: boolean) => Promise<Outcome | { message: string; secret: string }>;
+  /** `accepted` is from the Conflict that the user overrules. A secret stays in the dialog until the user closes it. */
+  run: (values: Values<Name>, accepted?: Seen) => Promise<Outcome | { message: string; secret: string }>;
 }
 
 // The dialog is outside the pages, so it keeps its input while a page reloads or fails.
@@ -229,18 +234,19 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
   const [isLarge, setLarge] = useState(false);
   const [outcome, setOutcome] = useState<FormState>({});
   const isReady = !outcome.running && typed === (spec.confirm ?? "");
-  const fields = Object.entries(spec.fields ?? {});
+  const may = useMay();
+  const fields = Object.entries(spec.fields ?? {}).filter(([, field]) => !field.needs || may(field.needs));
   useUnsavedGuard(
     !outcome.secret && fields.some(([name, field]) => field.type === "lines" && values[name] !== initial[name]),
     () => setOutcome((old) => ({ ...old, error: "Your text is not saved. Cancel discards it." })),
   );
 
-  async function submit(event: Event, replaces = false) {
+  async function submit(event: Event, accepted?: Seen) {
     event.preventDefault();
     if (!isReady) return;
     setOutcome({ running: true });
     try {
-      const result = await spec.run(values, replaces);
+      const result = await spec.run(values, accepted);
       if (typeof result !== "string" && "secret" in result) {
         setOutcome(result);
       } else {
@@ -292,7 +298,7 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
             <span>{outcome.error}</span>
           </p>
         )}
-        {outcome.conflict && <div class="diff">{outcome.conflict.change}</div>}
+        {outcome.conflict?.change && <div class="diff">{outcome.conflict.change}</div>}
         <div class="acts">
           {fields.some(([, field]) => field.document) && (
             <button type="button" class="btn bare first" onClick={() => setLarge(!isLarge)}>
@@ -303,7 +309,7 @@ function ActionForm({ spec }: { spec: ActionSpec }) {
             Cancel
           </button>
           {outcome.conflict && (
-            <button type="button" class="btn end" onClick={(event) => submit(event, true)}>
+            <button type="button" class="btn end" onClick={(event) => submit(event, outcome.conflict?.seen)}>
               Replace that change
             </button>
           )}

@@ -40,11 +40,7 @@ export function ItemDiff({ before, after }: { before?: Item; after?: Item }) {
   }
   // The last value in clear often is the secret's first value.
   const state = isPlain(before) ? "becomes" : after?.withheld ? "is" : "was";
-  return (
-    <pre>
-      <span class="dim">The item {state} a secret, so its values are not shown.</span>
-    </pre>
-  );
+  return <p class="hint">The item {state} a secret, so its values are not shown.</p>;
 }
 
 export function changeWord({ before, after }: Diff["items"][number]): string {
