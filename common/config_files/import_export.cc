@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <set>
 #include <string_view>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "absl/strings/str_split.h"
 #include "common/formats/line_files.h"
 #include "common/formats/problem.h"
+#include "common/formats/several_documents.h"
 
 namespace cairn {
 namespace {
@@ -46,6 +48,25 @@ absl::StatusOr<ConfigItems> WithEnvNames(const ConfigItems& items) {
   return named;
 }
 
+void AddInnerKeys(const formats::Node& node, const std::string& path, std::vector<std::string>* keys) {
+  for (const formats::Node& child : node.children) {
+    const std::string inner = node.IsMap() ? absl::StrCat(path, ".", child.key) : path;
+    if (node.IsMap()) keys->push_back(inner);
+    AddInnerKeys(child, inner, keys);
+  }
+}
+
+// A list is one item, so `users: [{password: …}]` also has the key users.password.
+std::vector<std::string> KeysInItem(const std::string& key, const v1::ConfigItem& item) {
+  std::vector<std::string> keys = {key};
+  if (item.format() == v1::CONFIG_FORMAT_TEXT || !item.value().starts_with('[')) return keys;
+  formats::AliasBudget aliases;
+  const auto documents = formats::ReadYamlDocuments(&aliases, item.value(), formats::Source::kStoredItem);
+  for (const formats::Node& list : documents.value_or(std::vector<formats::Node>()))
+    AddInnerKeys(list, key, &keys);
+  return keys;
+}
+
 }  // namespace
 
 ConfigItems ItemsByKey(const google::protobuf::RepeatedPtrField<v1::ConfigItem>& items) {
@@ -77,8 +98,8 @@ absl::Status CheckSecretPatterns(const std::vector<std::string>& patterns,
                             [&only](const std::string& key) { return MatchesSecretPattern(only, key); }))
       continue;
     return absl::InvalidArgumentError(absl::StrCat(
-        "the pattern ", formats::Shown(pattern),
-        " for secrets matches no imported key: it must match a whole key, as *password* or db.* do"));
+        "the pattern ", formats::Shown(pattern), " for secrets matches no whole key",
+        keys.empty() ? "" : ", such as " + formats::Shown(keys.front()), ": * stands for any text"));
   }
   return absl::OkStatus();
 }
@@ -87,7 +108,14 @@ absl::StatusOr<ImportPlan> PlanImportOf(const ConfigItems& read, const ConfigIte
                                         const ConfigItems& effective, const ImportOptions& options) {
   const std::string& prefix = options.prefix;
   std::vector<std::string> keys;
-  for (const auto& [key, item] : read) keys.push_back(prefix + key);
+  std::set<std::string> marked;
+  for (const auto& [key, item] : read) {
+    if (options.secret_patterns.empty()) break;
+    for (std::string& inner : KeysInItem(prefix + key, item)) {
+      if (MatchesSecretPattern(options.secret_patterns, inner)) marked.insert(key);
+      keys.push_back(std::move(inner));
+    }
+  }
   if (absl::Status status = CheckSecretPatterns(options.secret_patterns, keys); !status.ok()) return status;
   const ConfigItems own = WithoutPrefix(stored, prefix);
   ConfigItems changed = ChangedItems(own, read, options.format);
@@ -97,7 +125,7 @@ absl::StatusOr<ImportPlan> PlanImportOf(const ConfigItems& read, const ConfigIte
     const auto inherited = effective.find(prefix + key);
     const bool was_secret =
         had != own.end() ? had->second.secret() : inherited != effective.end() && inherited->second.secret();
-    const bool is_marked = MatchesSecretPattern(options.secret_patterns, prefix + key);
+    const bool is_marked = marked.contains(key);
     // A file from a repository often has the key of a password without its value. Null reads as no value.
     if (absl::StripAsciiWhitespace(wanted.value()).empty() && (was_secret || is_marked)) {
       changed.erase(key);

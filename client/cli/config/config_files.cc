@@ -104,7 +104,7 @@ int Import(Session& session, const ImportArguments& arguments) {
                    {*format, arguments.prefix, arguments.replace, arguments.secret_patterns});
   if (!plan.ok()) return session.FailUsage(plan.status());
   if (!plan->blank_secrets.empty()) {
-    session.Note(absl::StrCat("these secrets are left alone, because the file has no value for them: ",
+    session.Note(absl::StrCat("a secret needs a value, so the import leaves these keys alone: ",
                               Printable(absl::StrJoin(plan->blank_secrets, " "))));
   }
   const v1::ConfigEdit& edit = plan->edit;
@@ -132,7 +132,7 @@ void AddImport(CLI::App& config, Action* action) {
       "booleans\n"
       "and lists JSON; null hides what parents have. Published only on top of what it was compared with.\n\n"
       "With a tenant and the folder of a Spring Config Server, it publishes each file whole, in the\n"
-      "namespace of its application and profile.\n\n"
+      "namespace of its application and profile. --secret then matches keys such as application.yml.\n\n"
       "Examples:\n"
       "  cairn config import acme config-repo/ --dry-run\n"
       "  cairn config import acme/prod/shop shop.yaml --dry-run\n"

@@ -15,6 +15,7 @@
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/environments.h"
+#include "client/cli/config/stored_items.h"
 #include "client/cli/positional_list.h"
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
@@ -407,6 +408,7 @@ int Diff(Session& session, const DiffArguments& arguments) {
     session.out() << "release " << diff.from() << " → draft " << Printable(arguments.draft) << '\n';
   }
   PrintDiff(session.out(), diff, session.colours());
+  if (!arguments.draft.empty()) WarnOfOverriddenSecrets(session, arguments.name_space, diff);
   return kExitOk;
 }
 

@@ -26,7 +26,7 @@ bool HasConflicts(const v1::ConfigDiff& conflicts) {
 }
 
 void PrintConflicts(std::ostream& out, const v1::ConfigDiff& conflicts, bool colours) {
-  out << "conflicts: release " << conflicts.from() << " → draft\n";
+  out << "conflicts: release " << conflicts.from() << " (-) → the draft's edit (+)\n";
   PrintDiff(out, conflicts, colours);
 }
 

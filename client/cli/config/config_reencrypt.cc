@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/large_edits.h"
 #include "client/config_client.h"
@@ -28,20 +29,17 @@ struct Reencrypted {
   absl::Status status = {};
 };
 
-absl::StatusOr<std::vector<std::string>> ReleasedNamespaces(ConfigClient& config, const std::string& prefix) {
-  std::vector<std::string> names;
+absl::StatusOr<std::vector<v1::ConfigSummary>> AllNamespaces(ConfigClient& config) {
+  std::vector<v1::ConfigSummary> all;
   v1::ListConfigsRequest request;
-  request.set_prefix(prefix);
   for (bool more = true; more;) {
     const auto response = config.List(request);
     if (!response.ok()) return response.status();
-    for (const v1::ConfigSummary& summary : response->configs()) {
-      if (summary.release() != 0) names.push_back(summary.namespace_());
-      request.set_after(summary.namespace_());
-    }
+    all.insert(all.end(), response->configs().begin(), response->configs().end());
     more = response->more() && !response->configs().empty();
+    if (more) request.set_after(all.back().namespace_());
   }
-  return names;
+  return all;
 }
 
 // Leaves `result->release` at 0 if the namespace has no secret. A member makes no release of secrets that
@@ -68,24 +66,38 @@ absl::Status ReencryptOne(Session& session, const std::string& author, Reencrypt
   return absl::OkStatus();
 }
 
-// A pinned release keeps the key that it was published with.
-void NotePinsOf(Session& session, const std::string& name_space) {
+// A pinned release keeps its key. A version names all releases of a configuration as NAMESPACE@NUMBER.
+void NotePins(Session& session, const std::string& child, const std::vector<Reencrypted>& results) {
+  v1::GetConfigRequest request;
+  request.set_namespace_(child);
+  request.add_keys("-");  // Only the version is needed.
+  request.set_withhold_secrets(true);
+  const auto response = ConfigClient(session.client()).Get(request);
+  if (!response.ok()) return;
+  for (const absl::string_view release : absl::StrSplit(response->version(), ',')) {
+    const auto [parent, number] = std::pair<std::string, std::string>(absl::StrSplit(release, '@'));
+    const auto result = std::ranges::find(results, parent, &Reencrypted::name_space);
+    if (result == results.end() || !result->status.ok() || number == absl::StrCat(result->release)) continue;
+    session.Note(absl::StrCat(Printable(child), " gets release ", Printable(number), " of ",
+                              Printable(parent),
+                              ", which may need an old key: move the pin with cairn config parents"));
+  }
+}
+
+void NoteDrafts(Session& session, const std::string& name_space) {
   ConfigClient config(session.client());
-  const auto describe = [&config](const std::string& name) {
-    v1::DescribeConfigRequest request;
-    request.set_namespace_(name);
-    return config.Describe(request).value_or(v1::DescribeConfigResponse());
-  };
-  const v1::DescribeConfigResponse parent = describe(name_space);
-  for (const std::string& child : parent.children()) {
-    const v1::ConfigRelease release = describe(child).current();
-    for (const v1::ConfigParent& pin : release.parents()) {
-      if (pin.namespace_() != name_space || pin.release() == 0 || pin.release() == parent.current().number())
-        continue;
-      session.Note(absl::StrCat(Printable(child), " pins release ", pin.release(), " of ",
-                                Printable(name_space),
-                                ", which may need an old key: move the pin with cairn config parents"));
-    }
+  v1::DescribeConfigRequest about;
+  about.set_namespace_(name_space);
+  const v1::DescribeConfigResponse described = config.Describe(about).value_or(v1::DescribeConfigResponse());
+  for (const v1::ConfigDraft& draft : described.drafts()) {
+    v1::GetDraftRequest request;
+    request.set_namespace_(name_space);
+    request.set_draft(draft.draft());
+    request.set_withhold_secrets(true);
+    const auto found = config.GetDraft(request);
+    if (!found.ok() || std::ranges::none_of(found->edit().set(), &v1::ConfigItem::secret)) continue;
+    session.Note(absl::StrCat("a draft has secrets that may need an old key: run cairn config draft rebase ",
+                              Printable(name_space), " ", Printable(draft.draft())));
   }
 }
 
@@ -107,12 +119,14 @@ void PrintReencrypted(Session& session, const std::vector<Reencrypted>& results)
 
 int Reencrypt(Session& session, const ReencryptArguments& arguments) {
   ConfigClient config(session.client());
-  const absl::StatusOr<std::vector<std::string>> names = ReleasedNamespaces(config, arguments.prefix);
-  if (!names.ok()) return session.Fail(names.status());
+  const absl::StatusOr<std::vector<v1::ConfigSummary>> all = AllNamespaces(config);
+  if (!all.ok()) return session.Fail(all.status());
   std::vector<Reencrypted> results;
   {
     Progress progress(session.progress());
-    for (const std::string& name : *names) {
+    for (const v1::ConfigSummary& summary : *all) {
+      const std::string& name = summary.namespace_();
+      if (summary.release() == 0 || !name.starts_with(arguments.prefix)) continue;
       progress.Text("reading " + Printable(name));
       Reencrypted result{name};
       result.status = ReencryptOne(session, arguments.author, &result);
@@ -120,7 +134,11 @@ int Reencrypt(Session& session, const ReencryptArguments& arguments) {
     }
   }
   PrintReencrypted(session, results);
-  for (const Reencrypted& result : results) NotePinsOf(session, result.name_space);
+  for (const v1::ConfigSummary& summary : *all) {
+    if (!results.empty()) NotePins(session, summary.namespace_(), results);
+    if (summary.drafts() > 0 && summary.namespace_().starts_with(arguments.prefix))
+      NoteDrafts(session, summary.namespace_());
+  }
   const auto has_failed = [](const Reencrypted& result) { return !result.status.ok(); };
   return std::ranges::any_of(results, has_failed) ? kExitFailed : kExitOk;
 }

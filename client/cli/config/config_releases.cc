@@ -12,6 +12,7 @@
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_diff.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/stored_items.h"
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/table.h"
@@ -85,6 +86,7 @@ int ShowDraft(Session& session, const DraftArguments& arguments) {
   const auto compared = config.Diff(compare);
   if (!compared.ok()) return session.FailOrNo(compared.status());
   PrintDiff(session.out(), compared->diff(), session.colours());
+  WarnOfOverriddenSecrets(session, arguments.name_space, compared->diff());
   return kExitOk;
 }
 

@@ -3,6 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/cli/config/config_text.h"
 #include "client/cli/config/large_edits.h"
+#include "client/terminal/text.h"
 #include "common/config_files/import_export.h"
 
 namespace cairn::client {
@@ -46,6 +47,20 @@ absl::StatusOr<StoredItems> ReadEditTarget(ConfigClient& config, const EditArgum
     if (!absl::IsNotFound(response.status())) return response.status();
   }
   return ReadRelease(config, name_space, 0, /*reveal=*/false);
+}
+
+void WarnOfOverriddenSecrets(Session& session, const std::string& name_space, const v1::ConfigDiff& diff) {
+  ConfigClient config(session.client());
+  const StoredItems effective =
+      ReadEffective(config, name_space, {}, /*reveal=*/false).value_or(StoredItems());
+  for (const v1::ConfigItemChange& change : diff.items()) {
+    const auto inherited = effective.items.find(change.key());
+    if (change.has_before() || change.after().secret() || change.after().hidden() ||
+        inherited == effective.items.end() || !inherited->second.secret() || inherited->second.from().empty())
+      continue;
+    session.Note(absl::StrCat("warning: every reader gets ", Printable(change.key()), " in clear, although ",
+                              Printable(inherited->second.from()), " has a secret there"));
+  }
 }
 
 absl::Status NoSuchConfiguration(const std::string& name_space) {

@@ -30,6 +30,10 @@ absl::StatusOr<StoredItems> ReadEffective(ConfigClient& config, const std::strin
 // Returns the items that an edit would change: those of its draft if that exists, or else the current ones.
 absl::StatusOr<StoredItems> ReadEditTarget(ConfigClient& config, const EditArguments& arguments);
 
+// A draft's difference shows a plain value over an inherited secret only as an added item, so this warns of
+// it.
+void WarnOfOverriddenSecrets(Session& session, const std::string& name_space, const v1::ConfigDiff& diff);
+
 // Returns the NOT_FOUND for a namespace without a release.
 absl::Status NoSuchConfiguration(const std::string& name_space);
 

@@ -71,7 +71,8 @@ std::vector<v1::Finding> JudgeSecretKeys(uint64_t member, const ConfigHealth& he
           "remove it from --secret-key-file once you will neither roll back to those releases nor pin them");
     } else {
       add(v1::Finding::NOTE, 0, key + " protects no release",
-          "move a new key to the first line once all members have it; remove an old key");
+          "move a new key to the first line once all members have it; remove an old key after rebasing the "
+          "drafts that cairn config reencrypt lists");
     }
   }
   return findings;

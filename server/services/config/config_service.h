@@ -219,11 +219,12 @@ class ConfigService final : public Config, private TableFeed::Owner {
     std::vector<std::string> warnings = {};
     // What the checks have read. The command cannot insist on it, so ProposeEdit() compares it afterwards.
     uint64_t checked_release = 0;
-    int64_t checked_version = 0;
+    int64_t checked_version = 0;  // DraftVersion::commands
   };
   void CheckEdit(const Caller& caller, v1::EditDraftRequest request, Done<v1::EditDraftResponse> done);
-  // Refuses or warns if the edit replaces a change that somebody else may have made.
-  absl::Status CheckOtherChanges(DraftChange* change);
+  // Both refuse or warn if the edit replaces a change that somebody else may have made.
+  absl::Status CheckReleasedChanges(DraftChange* change);
+  absl::Status CheckDraftedChanges(DraftChange* change);
   // The edit's secrets must be encrypted.
   void ProposeEdit(const Caller& caller, DraftChange change, Done<v1::EditDraftResponse> done);
   // GetDraft for a caller who needs `right`. The secrets keep their stored form.
@@ -232,6 +233,9 @@ class ConfigService final : public Config, private TableFeed::Owner {
   // Fills in the conflicts, and returns the edit that starts the draft again.
   absl::StatusOr<DraftChange> PlanRebase(const Caller& caller, const v1::RebaseDraftRequest& request,
                                          const v1::GetDraftResponse& found, v1::ConfigDiff* conflicts);
+  // Proposes that edit. It then repeats the edits that have reached the draft since `found` was read.
+  void RestartDraft(const Caller& caller, DraftChange change, const v1::GetDraftResponse& found,
+                    Done<v1::EditDraftResponse> done);
 
   // --- Writes (writes.cc) ---
   void Propose(const Caller& caller, internal::ConfigCommand command,

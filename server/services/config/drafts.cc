@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/message_text.h"
 #include "server/services/config/config_service.h"
 #include "server/services/config/difference.h"
 #include "server/services/config/limits.h"
@@ -23,6 +25,9 @@ using internal::ConfigCommand;
 using storage::Revision;
 
 namespace {
+
+constexpr char kSimultaneousChange[] =
+    "another change arrived at the same moment, and this one may have replaced it: review the draft";
 
 // Null is a missing item.
 bool SameOrBothMissing(const v1::ConfigItem* a, const v1::ConfigItem* b) {
@@ -97,7 +102,8 @@ void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request
     const auto no_former = [](const std::string&) -> const v1::ConfigItem* { return nullptr; };
     checked =
         secrets_.Encrypt(caller, change->request.namespace_(), no_former, change->request.mutable_edit());
-    if (checked.ok()) checked = CheckOtherChanges(change.get());
+    if (checked.ok()) checked = CheckReleasedChanges(change.get());
+    if (checked.ok()) checked = CheckDraftedChanges(change.get());
     if (!checked.ok()) return done(checked);
     ProposeEdit(caller, std::move(*change), std::move(done));
   };
@@ -107,44 +113,67 @@ void ConfigService::CheckEdit(const Caller& caller, v1::EditDraftRequest request
       [change, level] { return CheckEditedDocuments(change->request.edit(), level); }, std::move(propose));
 }
 
-absl::Status ConfigService::CheckOtherChanges(DraftChange* change) {
+absl::Status ConfigService::CheckReleasedChanges(DraftChange* change) {
   const v1::EditDraftRequest& request = change->request;
   const std::string& name = request.namespace_();
   const internal::ConfigHead head = catalog_.HeadOf(name);
   change->checked_release = head.current();
-  if (request.has_seen() && request.seen().release() != head.current()) {
-    const auto content = [&](uint64_t number) {
-      return storage::Keeps(head, number) ? releases_.Content({name, number}) : nullptr;
-    };
-    // If the seen release has left the history, each item of the current one counts as changed.
-    const auto seen = content(request.seen().release());
-    const auto current = content(head.current());
-    if (head.current() != 0 && current == nullptr) return WhyMissing(name, head.current());
-    const auto keys = ChangedSince(CandidateOf(seen.get()), CandidateOf(current.get()), request.edit());
-    if (!keys.empty()) {
-      return absl::AbortedError(absl::StrCat(name, ": release ", head.current(), " has another ",
-                                             KeysInMessage(keys),
-                                             " than your edit began with. Nothing is saved"));
-    }
-  }
+  if (!request.has_seen() || request.seen().release() == head.current()) return absl::OkStatus();
+  const auto content = [&](uint64_t number) {
+    return storage::Keeps(head, number) ? releases_.Content({name, number}) : nullptr;
+  };
+  // If the seen release has left the history, each item of the current one counts as changed.
+  const auto seen = content(request.seen().release());
+  const auto current = content(head.current());
+  if (head.current() != 0 && current == nullptr) return WhyMissing(name, head.current());
+  const auto keys = ChangedSince(CandidateOf(seen.get()), CandidateOf(current.get()), request.edit());
+  if (keys.empty()) return absl::OkStatus();
+  return absl::AbortedError(absl::StrCat(name, ": you have not seen ", KeysInMessage(keys), " as release ",
+                                         head.current(), " has it, so nothing is saved"));
+}
+
+absl::Status ConfigService::CheckDraftedChanges(DraftChange* change) {
+  const v1::EditDraftRequest& request = change->request;
+  const std::string& name = request.namespace_();
   const ConfigNamespace* name_space = catalog_.Find(name);
   if (name_space == nullptr || !name_space->drafts.contains(request.draft())) return absl::OkStatus();
   change->checked_version = VersionOfDraft(kernel_, name, request.draft()).commands;
   if (request.restart()) return absl::OkStatus();
-  std::vector<std::string> replaced;
-  for (const auto& [key, item] : ItemsOfEdit(request.edit())) {
-    const auto earlier = FindDraftItem(kernel_, name, request.draft(), key);
-    if (!earlier.ok()) return earlier.status();
-    if (!earlier->has_value() || (*earlier)->revision <= request.seen().draft_revision()) continue;
-    if (!SameOrBothMissing((*earlier)->removed ? nullptr : &(*earlier)->item, item)) replaced.push_back(key);
+
+  const v1::ConfigEdit& edit = request.edit();
+  std::map<std::string, const v1::ConfigItem*> items = ItemsOfEdit(edit);
+  v1::ConfigItem schema;  // A draft stores it under the empty key.
+  schema.set_value(edit.schema());
+  if (edit.has_schema()) items[""] = &schema;
+  std::vector<std::string> replaced_keys, replaced, were_in_clear;
+  for (const auto& [key, item] : items) {
+    const auto found = FindDraftItem(kernel_, name, request.draft(), key);
+    if (!found.ok()) return found.status();
+    if (!found->has_value()) continue;
+    const StoredDraftItem& earlier = **found;
+    if (item != nullptr && item->secret() && !earlier.item.value().empty()) were_in_clear.push_back(key);
+    if (earlier.revision <= request.seen().draft_revision() ||
+        SameOrBothMissing(earlier.removed ? nullptr : &earlier.item, item))
+      continue;
+    key.empty() ? replaced.push_back("the schema") : replaced_keys.push_back(key);
   }
-  if (replaced.empty()) return absl::OkStatus();
-  if (request.has_seen()) {
-    return absl::AbortedError(absl::StrCat(name, ": the draft ", request.draft(), " has another edit of ",
-                                           KeysInMessage(replaced), ". Nothing is saved"));
+  const ConfigNamespace::Draft& draft = name_space->drafts.at(request.draft());
+  if (edit.has_parents() && draft.record.has_parents() &&
+      draft.mod_revision.value() > request.seen().draft_revision() &&
+      edit.parents().SerializeAsString() != draft.record.parents().SerializeAsString())
+    replaced.emplace_back("the parents");
+  if (!replaced_keys.empty()) replaced.push_back(KeysInMessage(replaced_keys));
+
+  const std::string what = absl::StrCat("an earlier edit of ", absl::StrJoin(replaced, " and "),
+                                        " in the draft ", QuotedInMessage(request.draft()));
+  if (!replaced.empty() && request.has_seen())
+    return absl::AbortedError(absl::StrCat(name, ": you have not seen ", what, ", so nothing is saved"));
+  if (!replaced.empty()) change->warnings.push_back("this replaces " + what);
+  if (!were_in_clear.empty()) change->warnings.push_back(WasInClearWarning(were_in_clear));
+  if (draft.record.base() != name_space->head.current()) {
+    change->warnings.push_back(absl::StrCat("the draft lacks release ", name_space->head.current(),
+                                            ": run cairn config draft rebase ", name, " ", request.draft()));
   }
-  change->warnings.push_back(
-      absl::StrCat("this replaces the draft's earlier edit of ", KeysInMessage(replaced)));
   return absl::OkStatus();
 }
 
@@ -168,9 +197,7 @@ void ConfigService::ProposeEdit(const Caller& caller, DraftChange change, Done<v
             if (change.request.has_seen() &&
                 (result->head().current() != change.checked_release ||
                  VersionOfDraft(kernel_, name, draft).commands != change.checked_version + 1)) {
-              response.add_warnings(
-                  "another change arrived at the same moment, and this one may have replaced it: "
-                  "review the draft");
+              response.add_warnings(kSimultaneousChange);
             }
             done(std::move(response));
           });
@@ -196,10 +223,12 @@ void ConfigService::RebaseDraft(const Caller& caller, v1::RebaseDraftRequest req
               absl::StatusOr<DraftChange> change =
                   PlanRebase(caller, request, *found, response.mutable_conflicts());
               if (!change.ok()) return done(change.status());
-              if (request.dry_run() || change->checked_release == found->draft().base())
-                return done(std::move(response));
-              ProposeEdit(
-                  caller, *std::move(change),
+              // A draft on the current release is written again only to give its secrets the first key.
+              const bool is_needed =
+                  change->checked_release != found->draft().base() || SetsSecrets(found->edit());
+              if (request.dry_run() || !is_needed) return done(std::move(response));
+              RestartDraft(
+                  caller, *std::move(change), *found,
                   [response = std::move(response), done = std::move(done)](auto edited) mutable {
                     if (edited.status() == StatusFor("", ClientError::kRequestTooLarge)) {
                       return done(absl::FailedPreconditionError(
@@ -215,6 +244,32 @@ void ConfigService::RebaseDraft(const Caller& caller, v1::RebaseDraftRequest req
             });
 }
 
+// The command cannot insist on a revision of the draft, and it deletes all earlier edits.
+void ConfigService::RestartDraft(const Caller& caller, DraftChange change, const v1::GetDraftResponse& found,
+                                 Done<v1::EditDraftResponse> done) {
+  DraftChange again{.request = {}, .checked_release = change.checked_release};
+  again.request.set_namespace_(change.request.namespace_());
+  again.request.set_draft(change.request.draft());
+  again.request.set_author(change.request.author());
+  ProposeEdit(caller, std::move(change),
+              [this, caller, again = std::move(again), read = kernel_.store().revision(),
+               read_parents = found.edit().parents().SerializeAsString(),
+               done = std::move(done)](absl::StatusOr<v1::EditDraftResponse> restarted) mutable {
+                if (!restarted.ok()) return done(restarted.status());
+                const v1::ConfigDraft& draft = restarted->draft();
+                std::optional<v1::ConfigEdit> missed = DraftEditsBetween(
+                    kernel_, draft.namespace_(), draft.draft(), read, Revision(draft.revision()));
+                if (!missed.has_value() || draft.base() != again.checked_release)
+                  restarted->add_warnings(kSimultaneousChange);
+                if (missed.has_value() && missed->parents().SerializeAsString() == read_parents)
+                  missed->clear_parents();
+                if (!missed.has_value() || missed->ByteSizeLong() == 0) return done(std::move(restarted));
+                again.warnings.assign(restarted->warnings().begin(), restarted->warnings().end());
+                *again.request.mutable_edit() = *std::move(missed);
+                ProposeEdit(caller, std::move(again), std::move(done));
+              });
+}
+
 absl::StatusOr<ConfigService::DraftChange> ConfigService::PlanRebase(const Caller& caller,
                                                                      const v1::RebaseDraftRequest& request,
                                                                      const v1::GetDraftResponse& found,
@@ -222,9 +277,8 @@ absl::StatusOr<ConfigService::DraftChange> ConfigService::PlanRebase(const Calle
   const v1::ConfigDraft& draft = found.draft();
   const std::string& name = draft.namespace_();
   const internal::ConfigHead head = catalog_.HeadOf(name);
-  const DraftVersion version = VersionOfDraft(kernel_, name, draft.draft());
   const v1::ConfigSeen& seen = request.seen();
-  if (version.revision != draft.revision() ||
+  if (VersionOfDraft(kernel_, name, draft.draft()).revision != draft.revision() ||
       (request.has_seen() &&
        (seen.release() != head.current() || seen.draft_revision() != draft.revision()))) {
     return absl::AbortedError(
@@ -245,18 +299,22 @@ absl::StatusOr<ConfigService::DraftChange> ConfigService::PlanRebase(const Calle
       RebaseEdit(found.edit(), known_base, CandidateOf(current.get()), request, value_of, conflicts);
   if (!edit.ok()) return edit.status();
   conflicts->set_from(head.current());
+  std::vector<std::string> were_in_clear;
+  for (const v1::ConfigItem& item : edit->set()) {
+    if (item.secret() && !item.has_ciphertext()) were_in_clear.push_back(item.key());
+  }
   absl::Status status = secrets_.Show(caller, SecretMode::kWithheld, name, conflicts);
   const auto& parents = edit->parents().parents();
   if (status.ok()) status = CheckNewParents(caller, name, {parents.begin(), parents.end()});
   if (status.ok() && !request.dry_run()) status = secrets_.Reencrypt(name, &*edit);
   if (!status.ok()) return status;
 
-  DraftChange change{.request = {}, .checked_release = head.current(), .checked_version = version.commands};
+  DraftChange change{.request = {}, .checked_release = head.current()};
+  if (!were_in_clear.empty()) change.warnings.push_back(WasInClearWarning(were_in_clear));
   change.request.set_namespace_(name);
   change.request.set_draft(draft.draft());
   change.request.set_author(request.author());
   change.request.set_restart(true);
-  change.request.mutable_seen();
   *change.request.mutable_edit() = *std::move(edit);
   return change;
 }

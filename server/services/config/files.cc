@@ -248,8 +248,12 @@ void ConfigService::CheckItem(const Caller& caller, v1::CheckItemRequest request
                  [this, caller, name = request.namespace_(), draft = request.draft(), edit = std::move(edit),
                   done = std::move(done)](auto header) mutable {
                    if (!header.ok()) return done(header.status());
-                   if (const auto marked = marks_.Mark(name, draft, &edit); !marked.ok())
-                     return done(marked.status());
+                   v1::ConfigItem& item = *edit.mutable_set(0);
+                   if (!item.has_secret()) {
+                     const absl::StatusOr<bool> is_secret = marks_.IsSecret(name, draft, item.key());
+                     if (!is_secret.ok()) return done(is_secret.status());
+                     item.set_secret(*is_secret);
+                   }
                    AnswerFromQueue<v1::CheckItemResponse>(
                        checks_, caller, name,
                        [edit = std::move(edit), level = kernel_.store().level()](auto* response) {

@@ -37,29 +37,20 @@ bool HaveSameParts(const internal::ConfigReleaseRecord& a, const internal::Confi
                     [](const auto& x, const auto& y) { return x.id() == y.id(); });
 }
 
-// SecretMarks warns of the secrets that a draft makes plain, and an edit does so only on request.
-std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after,
-                                              bool is_rollback) {
-  std::vector<std::string> encrypted, hidden, restored;
+// Warns of plain items that become secrets, and of secrets that become hidden items.
+std::vector<std::string> SecretChangeWarnings(const Candidate& before, const Candidate& after) {
+  std::vector<std::string> encrypted, hidden;
   for (const auto& [key, item] : after.items) {
     const v1::ConfigItem* former = before.Find(key);
-    if (former == nullptr || former->secret() == item->secret()) continue;
-    if (item->secret() && !is_rollback && !former->value().empty()) encrypted.emplace_back(key);
-    if (item->hidden()) hidden.emplace_back(key);
-    if (former->secret() && is_rollback && !item->hidden()) restored.emplace_back(key);
+    if (former == nullptr) continue;
+    if (item->secret() && !former->value().empty()) encrypted.emplace_back(key);
+    if (former->secret() && item->hidden()) hidden.emplace_back(key);
   }
   std::vector<std::string> warnings;
-  if (!encrypted.empty()) {
-    warnings.push_back(absl::StrCat("earlier releases, logs and backups have the value of ",
-                                    KeysInMessage(encrypted), " in clear: stop using that value"));
-  }
+  if (!encrypted.empty()) warnings.push_back(WasInClearWarning(encrypted));
   if (!hidden.empty())
     warnings.push_back(
         absl::StrCat("clients lose these secrets, which are hidden now: ", KeysInMessage(hidden)));
-  if (!restored.empty()) {
-    warnings.push_back(absl::StrCat("these secrets get their old values back, in clear for every reader: ",
-                                    KeysInMessage(restored), ". A new value is stored as a secret again"));
-  }
   return warnings;
 }
 
@@ -201,6 +192,11 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
       return Refresh();
     if (absl::Status status = service_.CheckNewParents(caller_, name_, trial->after.parents); !status.ok())
       return Fail(status);
+    if (restore != 0 || !draft.empty()) {
+      auto warnings = service_.marks_.WarnOfClearValues(name_, trial->before, trial->after);
+      if (!warnings.ok()) return Fail(warnings.status());
+      trial->mark_warnings = *std::move(warnings);
+    }
     if (!trial->with_schema().schema.empty()) OpenSecretsForSchema(trial.get());
     Check(trial);
   }
@@ -262,12 +258,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   absl::Status TakeEdit(Trial* trial) const {
     trial->edit = trial->stored_edit = edit;
     // A draft's secrets are marked and encrypted already.
-    if (!draft.empty()) {
-      auto warnings = service_.marks_.WarnOfClearValues(name_, *edit);
-      if (!warnings.ok()) return warnings.status();
-      trial->mark_warnings = *std::move(warnings);
-      return absl::OkStatus();
-    }
+    if (!draft.empty()) return absl::OkStatus();
     const Candidate& before = trial->before;
     const auto marked = std::make_shared<cairn::v1::ConfigEdit>(*edit);
     auto warnings = service_.marks_.Mark(name_, "", marked.get());
@@ -328,8 +319,7 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
     if (!status.ok() && !forced) return Fail(status);
     if (trial->checks_documents) edit_warnings_ = trial->edit_warnings;
     warnings_ = XdsWarnings(name_, trial->after.Items());
-    const std::vector<std::string> of_changes =
-        SecretChangeWarnings(trial->before, trial->after, restore != 0);
+    const std::vector<std::string> of_changes = SecretChangeWarnings(trial->before, trial->after);
     const std::vector<std::string> of_values =
         SecretValueWarnings(trial->edit == nullptr ? *edit : *trial->edit);
     for (const auto& more : {trial->mark_warnings, of_changes, of_values, edit_warnings_, trial->warnings})

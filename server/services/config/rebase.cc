@@ -36,6 +36,11 @@ class Rebaser {
     }
     for (const std::string_view key : EditedKeys()) MoveItem(key);
     AddDifference(theirs_, ours_, conflicts);
+    for (v1::ConfigItemChange& conflict : *conflicts->mutable_items()) {
+      if (!conflict.has_after() || !HasBecomeSecret(conflict.after())) continue;
+      conflict.mutable_after()->set_secret(true);
+      conflict.mutable_after()->clear_value();
+    }
     if (drafted_.has_schema() &&
         Stays(&Candidate::schema, std::equal_to<>(), "the schema", &schema_conflicts_))
       edit_.set_schema(drafted_.schema());
@@ -80,7 +85,8 @@ class Rebaser {
     const v1::ConfigItem* was = base_.Find(key);
     const v1::ConfigItem* ours = draft_.Find(key);
     const v1::ConfigItem* theirs = current_.Find(key);
-    if (IsSame(ours, theirs) || (knows_base_ && IsSame(ours, was))) return;
+    // An edit that equals the base counts too, because its author may want to revert a later release.
+    if (IsSame(ours, theirs)) return;
     if (!IsSame(was, theirs)) {
       if (ours != nullptr) ours_.items.emplace(key, ours);
       if (theirs != nullptr) theirs_.items.emplace(key, theirs);
@@ -91,16 +97,19 @@ class Rebaser {
     }
     if (ours == nullptr) return edit_.add_remove(std::string(key));
     v1::ConfigItem& item = *edit_.add_set() = *ours;
-    const bool has_become_secret =
-        theirs != nullptr && theirs->secret() && (was == nullptr || !was->secret());
-    if (has_become_secret && !item.hidden()) item.set_secret(true);
+    if (HasBecomeSecret(item)) item.set_secret(true);
+  }
+
+  bool HasBecomeSecret(const v1::ConfigItem& ours) const {
+    const v1::ConfigItem* was = base_.Find(ours.key());
+    const v1::ConfigItem* theirs = current_.Find(ours.key());
+    return !ours.hidden() && theirs != nullptr && theirs->secret() && (was == nullptr || !was->secret());
   }
 
   // Returns true if the draft keeps its change of the schema or of the parents.
   template <typename Part, typename Equal>
   bool Stays(Part Candidate::* part, Equal equal, const char* what, bool* conflicts) {
-    if (equal(draft_.*part, current_.*part) || (knows_base_ && equal(draft_.*part, base_.*part)))
-      return false;
+    if (equal(draft_.*part, current_.*part)) return false;
     *conflicts = !equal(base_.*part, current_.*part);
     if (!*conflicts || request_.others() == v1::REBASE_CHOICE_KEEP) return true;
     if (request_.others() != v1::REBASE_CHOICE_DROP) open_parts_.emplace_back(what);

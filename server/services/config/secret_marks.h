@@ -12,6 +12,7 @@
 
 #include "absl/status/statusor.h"
 #include "server/services/config/catalog.h"
+#include "server/services/config/difference.h"
 
 namespace cairn::server {
 
@@ -23,15 +24,20 @@ class SecretMarks {
   SecretMarks(MemberKernel& kernel, const ConfigCatalog& catalog, Releases& releases)
       : kernel_(kernel), catalog_(catalog), releases_(releases) {}
 
+  // `draft` is the draft that an edit of the key would continue. It may be empty, here and in Mark().
+  absl::StatusOr<bool> IsSecret(const std::string& name, const std::string& draft,
+                                const std::string& key) const;
+
   // Sets `secret` on each unmarked item whose key is a secret, and removes the field where it is false.
-  // `draft` is the draft that the edit continues, and may be empty. Returns warnings about marks that may
-  // surprise.
+  // Returns warnings about marks that may surprise. FAILED_PRECONDITION: a blank value would replace a
+  // secret.
   absl::StatusOr<std::vector<std::string>> Mark(const std::string& name, const std::string& draft,
                                                 v1::ConfigEdit* edit) const;
 
-  // Returns warnings about the values that a draft has in clear, although their keys are secrets.
-  absl::StatusOr<std::vector<std::string>> WarnOfClearValues(const std::string& name,
-                                                             const v1::ConfigEdit& drafted) const;
+  // Returns warnings about the values that a draft or a rollback brings in clear, although their keys are
+  // secrets.
+  absl::StatusOr<std::vector<std::string>> WarnOfClearValues(const std::string& name, const Candidate& before,
+                                                             const Candidate& after) const;
 
  private:
   class Search;

@@ -33,6 +33,12 @@ struct DraftVersion {
 };
 DraftVersion VersionOfDraft(MemberKernel& kernel, const std::string& name, const std::string& draft);
 
+// Returns what the revisions between `after` and `before` have put into the draft. Returns nullopt if they
+// have deleted something of it, or if their events cannot be read at once.
+std::optional<v1::ConfigEdit> DraftEditsBetween(MemberKernel& kernel, const std::string& name,
+                                                const std::string& draft, storage::Revision after,
+                                                storage::Revision before);
+
 }  // namespace cairn::server
 
 #endif  // CAIRN_SERVER_SERVICES_CONFIG_STORED_DRAFTS_H_

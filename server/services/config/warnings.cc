@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/formats/json_reader.h"
 #include "common/formats/several_documents.h"
@@ -90,13 +91,19 @@ std::string KeysInMessage(const std::vector<std::string>& keys) {
   return text;
 }
 
+std::string WasInClearWarning(const std::vector<std::string>& keys) {
+  return absl::StrCat("logs and backups have the earlier value of ", KeysInMessage(keys),
+                      " in clear: stop using that value");
+}
+
 std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit) {
   std::vector<std::string> with_placeholder, with_line_end;
   for (const v1::ConfigItem& item : edit.set()) {
     const std::string& value = item.value();
     if (!item.secret() || value.empty()) continue;
     if (value.find("${") != std::string::npos) with_placeholder.push_back(item.key());
-    if (item.format() == v1::CONFIG_FORMAT_TEXT && value.find('\n') == value.size() - 1)
+    if (item.format() == v1::CONFIG_FORMAT_TEXT && value.ends_with('\n') &&
+        absl::StripTrailingAsciiWhitespace(value).find('\n') == absl::string_view::npos)
       with_line_end.push_back(item.key());
   }
   std::vector<std::string> warnings;

@@ -15,6 +15,9 @@ namespace cairn::server {
 // Quotes the first few keys, and counts the others.
 std::string KeysInMessage(const std::vector<std::string>& keys);
 
+// Returns the warning for keys that become secrets after they have had a plain value.
+std::string WasInClearWarning(const std::vector<std::string>& keys);
+
 // Returns warnings about secrets that will not reach a service as their author expects. The edit must have
 // their values.
 std::vector<std::string> SecretValueWarnings(const v1::ConfigEdit& edit);

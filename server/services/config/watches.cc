@@ -50,6 +50,8 @@ struct ConfigWatches::Client : Watcher {
   std::string reason;
   ConfigViewPtr applied;  // the last one that it has reported as applied; may be null
   bool has_reported = false;
+  // Of all views that it has been sent. A client that rejects a release still runs an earlier one.
+  std::vector<std::string> secret_sources;
 };
 
 struct ConfigWatches::Namespace : Group {
@@ -189,6 +191,7 @@ void ConfigWatches::Begin(Client& watcher) {
     }
     watcher.reset = watcher.has == nullptr;
     if (watcher.has != nullptr && !watcher.has->secret_sources().empty()) {
+      watcher.secret_sources = watcher.has->secret_sources();
       if (watcher.secret_mode == SecretMode::kWithheld) watcher.withheld = watcher.has->secret_sources();
       watcher.withheld_is_unknown = watcher.secret_mode == SecretMode::kValuesOrWithheld;
     }
@@ -244,6 +247,9 @@ bool ConfigWatches::BeginStep(Client& watcher) {
     Refuse(watcher, *view, withheld.status());
     return false;
   }
+  for (const std::string& source : view->secret_sources()) {
+    if (std::ranges::count(watcher.secret_sources, source) == 0) watcher.secret_sources.push_back(source);
+  }
   const ClientView from{watcher.has, watcher.withheld, watcher.withheld_is_unknown};
   ClientView to{view, *std::move(withheld)};
   if (from == to) return false;
@@ -291,9 +297,9 @@ bool ConfigWatches::Report(const ClientReport& report) {
     watcher.state =
         request.rejected() ? cairn::v1::CONFIG_CLIENT_STATE_REJECTED : cairn::v1::CONFIG_CLIENT_STATE_APPLIED;
     cairn::v1::ReportConfigRequest shown = request;
-    shown.set_reason(request.rejected() ? SealReason(secrets_, watcher.caller, watcher.has->secret_sources(),
-                                                     request.reason())
-                                        : "");
+    shown.set_reason(request.rejected()
+                         ? SealReason(secrets_, watcher.caller, watcher.secret_sources, request.reason())
+                         : "");
     watcher.reason = shown.reason();
     watcher.has_reported = true;
     if (!request.rejected()) watcher.applied = watcher.has;

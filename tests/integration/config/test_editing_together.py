@@ -43,16 +43,21 @@ def test_a_save_is_refused_only_if_its_item_has_changed(config, name):
     config.Publish(namespace=name, edit=edit_of({"a": "2", "c": None, "d": "2"}))
     for items in ({"a": "3"}, {"a": None}, {"c": "3"}, {"d": "3"}):
         code, text = save(items, release=1)
-        assert (code, "release 2 has another" in text) == ("ABORTED", True)
+        assert (code, "as release 2 has it" in text) == ("ABORTED", True)
     assert save({"a": "2", "b": "3"}, release=1) == OK
 
     revision = config.GetDraft(namespace=name).draft.revision
-    assert "the draft draft has another edit" in save({"b": "4"}, release=2)[1]
+    assert 'an earlier edit of "b"' in save({"b": "4"}, release=2)[1]
     config.EditDraft(namespace=name, edit=edit_of({"e": "1"}))
     assert save({"b": "4"}, release=2, draft_revision=revision) == OK
     assert save({"e": None}, release=2, draft_revision=revision)[0] == "ABORTED"
     (warning,) = config.EditDraft(namespace=name, edit=edit_of({"e": "2"})).warnings
-    assert "replaces the draft's earlier edit" in warning
+    assert 'replaces an earlier edit of "e"' in warning
+    for schema, parents in (("{}", []), ("", [{"namespace": "a/b/c"}])):
+        warnings = config.EditDraft(namespace=name, edit={"schema": schema, "parents": {"parents": parents}}).warnings
+    assert "the schema and the parents" in warnings[0]
+    config.Publish(namespace=name, edit=edit_of({"a": "4"}))
+    assert "draft rebase" in config.EditDraft(namespace=name, edit=edit_of({"f": "1"})).warnings[0]
 
 
 def test_of_simultaneous_saves_at_most_one_succeeds_without_a_warning(config, name):
@@ -67,6 +72,17 @@ def test_of_simultaneous_saves_at_most_one_succeeds_without_a_warning(config, na
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         for key in "abcdefghij":
             assert sum(pool.map(save, key * 8, "12345678")) <= 1
+
+
+def test_a_rebase_keeps_the_edits_that_arrive_at_the_same_moment(config, name):
+    config.EditDraft(namespace=name, edit=edit_of({"first": "1"}))
+    for number in range(40):
+        config.Publish(namespace=name, edit=edit_of({"other": str(number)}))
+        edit = config.EditDraft.future(namespace=name, edit=edit_of({f"key{number}": "1"}))
+        result = outcome(config.RebaseDraft, namespace=name)
+        assert result == OK or "has just changed" in result[1]
+        edit.result()
+        assert config.GetDraft(namespace=name).draft.edits == number + 2
 
 
 def test_the_command_line_names_conflicts_and_takes_choices(cli, cluster, config, name):
@@ -131,7 +147,7 @@ def test_random_rebases_keep_the_changes_of_both_sides(config, name):
         config.EditDraft(namespace=name, edit=edit_of(mine, clear=clears))
         config.Publish(namespace=name, edit=edit_of(changes()))
         drafted, released = mine if clears else base | mine, values_of(config, name)
-        changed = {key for key in "abcdef" if drafted.get(key) != base.get(key)}
+        changed = set(mine).union(base if clears else ())
         conflicts = sorted(key for key in changed if released.get(key) not in (base.get(key), drafted.get(key)))
         drop = [key for key in conflicts if dice.random() < 0.5]
         answer = config.RebaseDraft(namespace=name, drop=drop, others="REBASE_CHOICE_KEEP")

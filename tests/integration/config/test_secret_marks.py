@@ -76,7 +76,7 @@ def rolling_out_in_a_parent(shop):
 def rolled_back_to_a_plain_value(shop):
     shop.put("plain")
     shop.put("old", secret=True)
-    assert "in clear for every reader" in shop.config.Rollback(namespace=shop.name, to=1).warnings[0]
+    assert "in clear, although release 2" in shop.config.Rollback(namespace=shop.name, to=1).warnings[0]
     shop.put("80", key="port")
 
 
@@ -85,6 +85,19 @@ def removed_and_rolled_back(shop):
     shop.put("old", secret=True)
     shop.config.Publish(namespace=shop.name, edit={"remove": [KEY]})
     shop.config.Rollback(namespace=shop.name, to=1)
+
+
+def rolled_back_in_a_parent(shop):
+    shop.put("80", f"{shop.name}-base", key="port")
+    inherited(shop)
+    shop.config.Rollback(namespace=f"{shop.name}-base", to=1)
+
+
+def restored_and_removed(shop):
+    shop.put("old", secret=True)
+    shop.put("public", secret=False)
+    shop.config.Rollback(namespace=shop.name, to=1)
+    shop.config.Publish(namespace=shop.name, edit={"remove": [KEY]})
 
 
 def hidden(shop):
@@ -152,6 +165,8 @@ STATES = [
     rolling_out_in_a_parent,
     rolled_back_to_a_plain_value,
     removed_and_rolled_back,
+    rolled_back_in_a_parent,
+    restored_and_removed,
     hidden,
     cleared,
     hidden_in_the_draft,
@@ -198,7 +213,7 @@ def test_a_new_parent_counts_in_the_same_edit(shop):
     shop.put("old", f"{shop.name}-base", secret=True)
     edit = {"set": [{"key": KEY, "value": PLANTED}], "parents": {"parents": [{"namespace": f"{shop.name}-base"}]}}
     (warning,) = shop.config.Publish(namespace=shop.name, edit=edit).warnings
-    assert f"stored as a secret, as in the parent {shop.name}-base" in warning
+    assert f"the mark of a secret in release 1 of {shop.name}-base is kept" in warning
 
 
 def test_a_copy_of_a_plain_value_keeps_the_inherited_mark(shop):
@@ -213,7 +228,30 @@ def test_the_review_of_a_draft_says_that_a_secret_becomes_plain(shop, state):
     state(shop)
     shop("set", KEY, "public", "--no-secret", "--draft", "next")
     shop("set", KEY, "still public", "--draft", "next")
-    assert "stored in clear for every reader" in shop("publish", "next", "--dry-run")
+    assert "in clear, although release 1" in shop("publish", "next", "--dry-run")
+    assert ("secret text → text" if state is own else "in clear, although") in shop("draft show", "next")
+
+
+def test_a_rollback_warns_of_a_plain_value_over_an_inherited_secret(shop):
+    shop.put("plain")
+    shop("remove", KEY)
+    inherited(shop)
+    assert f"in clear, although release 1 of {shop.name}-base" in shop("rollback", "1")
+
+
+def test_a_parent_counts_that_only_the_draft_has(shop):
+    shop.put("old", f"{shop.name}-base", secret=True)
+    shop("parents", f"{shop.name}-base", "--draft", "next")
+    assert "is empty" in outcome(shop.put, "", draft="next")[1]
+    in_a_draft(set_from_a_pipe)(shop)
+    assert shop.item() == (PLANTED, True)
+
+
+def test_a_history_that_is_too_large_to_search_gives_a_warning(shop):
+    removed_and_rolled_back(shop)
+    for number in range(11):
+        shop.put(str(number) + "x" * 1_000_000, key="large")
+    assert "too large to search" in shop.put("new").warnings[0]
 
 
 def test_a_plain_edit_in_a_draft_follows_a_release_that_makes_its_key_a_secret(shop):
@@ -222,7 +260,8 @@ def test_a_plain_edit_in_a_draft_follows_a_release_that_makes_its_key_a_secret(s
         shop.put("drafted", draft=draft)
     shop.put("old", secret=True)
     shop.put(PLANTED, draft="edited")
-    shop("draft rebase", "rebased", "--keep", KEY)
+    printed = shop("draft rebase", "rebased", "--keep", KEY)
+    assert ("stop using that value" in printed, "drafted" in printed) == (True, False)
     shop("publish", "rebased")
     assert shop.item() == ("drafted", True)
 
@@ -233,7 +272,7 @@ def test_an_import_leaves_a_secret_alone_if_the_file_has_no_value(shop, state, b
     state(shop)
     content = f"db:\n  host: db.example\n  password: {blank}\n"
     assert shop.config.PlanImport(namespace=shop.name, content=content).blank_secrets == [KEY]
-    assert "left alone" in shop("import", "-", "--format", "yaml", "--replace", stdin=content)
+    assert "leaves these keys alone" in shop("import", "-", "--format", "yaml", "--replace", stdin=content)
     assert (shop.item(), shop.item("db.host")) == (("old", True), ("db.example", False))
 
 
@@ -245,7 +284,7 @@ def test_an_import_marks_the_keys_that_match_a_pattern(shop):
         options = [word for pattern in patterns for word in ("--secret", pattern)]
         return shop("import", "-", "--format", "env", "--prefix", "app.", *options, stdin=content, code=code)
 
-    assert "matches no imported key" in run("*pasword*", "*_token", code=2)
+    assert "matches no whole key" in run("*pasword*", "*_token", code=2)
     assert "app.api_token" in run("*password*", "app.*_token")
     items = shop.config.GetConfig(namespace=shop.name).items
     assert {item.key: (item.value, item.secret) for item in items} == {
@@ -256,12 +295,20 @@ def test_an_import_marks_the_keys_that_match_a_pattern(shop):
     assert "nothing to publish" in run("*password*", "app.*_token")
 
 
+def test_an_import_marks_a_list_that_holds_a_matching_key(shop):
+    content = f"users: [{{name: ann, password: {PLANTED}}}]\nhosts: [{{name: a}}]\n"
+    shop("import", "-", "--format", "yaml", "--secret", "*.password", stdin=content)
+    assert (shop.item("users")[1], shop.item("hosts")[1]) == (True, False)
+
+
 def test_an_import_of_a_folder_marks_files_and_keeps_marks(shop, tmp_path):
     tenant = shop.name.split("/")[0]
     for options in (["--secret", "*.yml"], []):
         (tmp_path / "shop-prod.yml").write_text(f"password: {PLANTED}{len(options)}\n")
         shop.cairn("config", "import", tenant, tmp_path, *options)
         assert [item.secret for item in shop.config.GetConfig(namespace=shop.name).items] == [True]
+    (tmp_path / "shop-prod.yml").write_text("")
+    assert "is empty" in shop.cairn("config", "import", tenant, tmp_path, code=1)
 
 
 def test_a_member_that_is_behind_and_has_no_key_stores_no_value_in_clear(server, tmp_path):

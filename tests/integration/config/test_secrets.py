@@ -336,14 +336,18 @@ def test_a_pinned_release_and_a_draft_outlast_a_rotation(server, cli, tmp_path):
         set_secret(cairn, DB, "password", PLANTED)
         cairn("config", "parents", SHOP, f"{DB}@1")
         set_secret(cairn, DB, "password", "next", "--draft", "next")
+        set_secret(cairn, SHOP, "token", "own", "--draft", "own")
         use("still protects secrets", new, old)
-        assert f"{SHOP} pins release 1 of {DB}" in cairn("config", "reencrypt")
+        printed = cairn("config", "reencrypt")
+        assert (f"{SHOP} gets release 1 of {DB}" in printed, f"rebase {SHOP} own" in printed) == (True, True)
         assert "still protects pinned releases of 1 configuration" in findings(cairn)
         cairn("config", "draft", "rebase", DB, "next")
+        cairn("config", "draft", "rebase", SHOP, "own")
         use("children cannot read", new)
         assert (findings(cairn).startswith("critical"), missing_keys(member)) == (True, 1)
 
         cairn("config", "publish", DB, "next")
+        cairn("config", "publish", SHOP, "own")
         cairn("config", "parents", SHOP, DB)
         assert (revealed(cairn, SHOP, "password"), missing_keys(member)) == ("next", 0)
         assert "critical" not in findings(cairn)
@@ -352,10 +356,13 @@ def test_a_pinned_release_and_a_draft_outlast_a_rotation(server, cli, tmp_path):
 def test_a_backup_names_the_keys_that_it_needs(cli, single, tmp_path):
     cairn = client_of(cli, single)
     cairn("snapshot", "save", tmp_path / "before")
-    set_secret(cairn, SHOP, "password", PLANTED)
+    set_secret(cairn, SHOP, "password", PLANTED, "--draft", "next")
+    cairn("snapshot", "save", tmp_path / "drafted")
+    cairn("config", "publish", SHOP, "next")
     cairn("snapshot", "save", tmp_path / "after")
     (key,) = (f"{each:016x}" for each in single.caller(0).Admin.Diagnose().secret_keys)
     assert "--secret-key-file" not in cairn("snapshot", "status", tmp_path / "before")
+    assert cairn.json("snapshot", "status", tmp_path / "drafted")["secret_keys"] == [key]
     restore = ["restore", "--data-dir", tmp_path / "new", "--name", "m", "--initial-cluster", "m=http://127.0.0.1:1"]
     for verb, *options in (["status"], restore):
         printed = cairn("snapshot", verb, tmp_path / "after", *options)
@@ -376,6 +383,12 @@ def test_clients_with_the_same_withheld_reason_are_counted_together(cli, single)
 
     assert counts("--reveal") == [(2, f"{PLANTED} is no port"), (1, "no host")]
     assert counts() == [(3, "withheld, because it may quote a secret (--reveal shows it)")]
+
+    # The clients still run on the secret after a release has removed it.
+    cairn("config", "remove", SHOP, "url")
+    version = next(watches["a"]).version
+    config.ReportConfig(namespace=SHOP, client_id="a", version=version, rejected=True, reason=PLANTED)
+    assert [PLANTED in cairn("config", "clients", *options) for options in ([], ["--reveal"])] == [False, True]
 
 
 def test_a_bad_key_file_stops_the_start_without_being_quoted(server, tmp_path):
