@@ -13,6 +13,8 @@ namespace {
 
 // One change costs the rendering of one page. Larger pages compress better.
 constexpr size_t kPageEntries = 64;
+// A page is rendered in one step of the loop, and JSON can write six bytes for one byte of metadata.
+constexpr size_t kPageMetadataBytes = 128 << 10;
 // Changes leave the delta in steps, so that a page is not rendered again for each of them.
 constexpr int kExpirySteps = 36;
 
@@ -20,18 +22,33 @@ RegistryScope ScopeOf(std::string service = "") {
   return {std::string(kDefaultNamespace), std::move(service)};
 }
 
+size_t MetadataBytesOf(const v1::Instance& instance) {
+  size_t bytes = 0;
+  for (const auto& [key, value] : instance.metadata()) bytes += key.size() + value.size();
+  return bytes;
+}
+
+// Keeps the entry in its page if it still fits there.
 void MoveToPageOf(const std::string& service, Application& application, Entry& entry) {
-  if (entry.page != nullptr) {
-    if (entry.page->service == service) return;
-    std::erase(entry.page->entries, &entry);
-    entry.page->is_changed = true;
+  if (entry.page != nullptr) entry.page->metadata_bytes -= entry.metadata_bytes;
+  entry.metadata_bytes = MetadataBytesOf(entry.instance->shown);
+  const auto fits = [&](const Page& page) {
+    return (page.metadata_bytes == 0 || page.metadata_bytes + entry.metadata_bytes <= kPageMetadataBytes) &&
+           page.service == service;
+  };
+  if (entry.page == nullptr || !fits(*entry.page)) {
+    if (entry.page != nullptr) {
+      std::erase(entry.page->entries, &entry);
+      entry.page->is_changed = true;
+    }
+    const auto with_room =
+        std::find_if(application.pages.rbegin(), application.pages.rend(),
+                     [&](const Page& page) { return page.entries.size() < kPageEntries && fits(page); });
+    entry.page = with_room == application.pages.rend() ? &application.pages.emplace_back() : &*with_room;
+    entry.page->service = service;
+    entry.page->entries.push_back(&entry);
   }
-  const auto with_room = std::find_if(
-      application.pages.rbegin(), application.pages.rend(),
-      [&](const Page& page) { return page.entries.size() < kPageEntries && page.service == service; });
-  entry.page = with_room == application.pages.rend() ? &application.pages.emplace_back() : &*with_room;
-  entry.page->service = service;
-  entry.page->entries.push_back(&entry);
+  entry.page->metadata_bytes += entry.metadata_bytes;
 }
 
 void MarkChanged(Entry& entry, Action action, absl::Duration recent_until) {
@@ -63,6 +80,7 @@ void ExpirePage(Application& application, Page& page, absl::Duration now) {
     if (entry->is_recent || entry->action != Action::kDeleted) {
       page.entries.push_back(entry);
     } else {
+      page.metadata_bytes -= entry->metadata_bytes;
       application.entries.erase(application.entries.find(entry->instance->shown.id()));
     }
   }

@@ -38,6 +38,7 @@ struct Entry {
 
   CatalogInstancePtr instance;  // the last form of a removed instance
   Page* page = nullptr;
+  size_t metadata_bytes = 0;
   absl::Duration recent_until;  // by the loop's clock
   uint64_t seen_in = 0;         // the number of an update
   Action action = Action::kAdded;
@@ -58,8 +59,9 @@ struct Page {
 
   std::string service;
   std::vector<Entry*> entries;
-  bool is_changed = false;  // The fields below are out of date until the update ends.
-  StatusCounts counts;      // without removed instances
+  size_t metadata_bytes = 0;  // of the entries
+  bool is_changed = false;    // The fields below are out of date until the update ends.
+  StatusCounts counts;        // without removed instances
   std::array<size_t, 2> sizes = {};
   absl::Duration first_expiry = absl::InfiniteDuration();
   std::array<std::array<std::optional<GzipPart>, 2>, 2> parts;

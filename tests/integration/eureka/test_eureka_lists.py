@@ -151,6 +151,22 @@ def test_one_change_renders_one_page_whatever_the_callers_rights(cluster, eureka
     assert 0 < rendered_by(eureka, reader) <= 64
 
 
+def test_instances_that_grow_large_are_rendered_a_few_at_a_time(cluster, eureka):
+    def rendered():
+        before = metric_total(cluster.members[0], "cairn_eureka_rendered_instances_total")
+        assert len(eureka.json("apps/LONG")["application"]["instance"]) == 12
+        return metric_total(cluster.members[0], "cairn_eureka_rendered_instances_total") - before
+
+    metadata = {f"k{key}": "x" * 1000 for key in range(60)}
+    register_many(cluster, "long", 12)
+    assert rendered() == 12
+    register_many(cluster, "long", 12, metadata=metadata)
+    assert rendered() == 12
+    register_many(cluster, "long", 1, metadata=metadata | {"k0": "new"})
+    assert 1 <= rendered() <= 2
+    cluster.root.Registry.Deregister(instances=[{"service": "long", "id": f"i{n}"} for n in range(12)])
+
+
 def test_a_vip_of_some_instances_is_not_rendered_again_after_another_change(cluster, eureka):
     for n, vip in enumerate(["blue", "green"] * 2):
         eureka.register("COLOURS", f"i{n}", vipAddress=vip)
