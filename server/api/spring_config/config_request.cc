@@ -16,6 +16,7 @@ namespace cairn::server::spring {
 namespace {
 
 constexpr char kSharedApplication[] = "application";
+constexpr int kMaxEarlierSplits = 8;
 
 // Removes the ending of a merged document from `name`.
 ConfigRequest::Form TakeEnding(std::string* name) {
@@ -89,6 +90,7 @@ absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path, bool uses_d
     if (dash == std::string::npos) return not_found();
     request.applications = SplitNames(parts.back().substr(0, dash));
     request.profiles = SplitNames(parts.back().substr(dash + 1));
+    request.merged_name = parts.back();
     if (parts.size() == 3) request.label = parts[1];
   }
   if (request.label.has_value()) request.label = WithSlashes(*request.label);
@@ -98,6 +100,39 @@ absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path, bool uses_d
   status.Update(CheckNameCount(request.profiles, kMaxProfiles, "profiles"));
   if (!status.ok()) return status;
   return request;
+}
+
+void ChooseSplit(absl::FunctionRef<bool(const std::string& name_space)> exists, ConfigRequest* request) {
+  const std::string& name = request->merged_name;
+  if (std::ranges::count(name, '-') < 2) return;
+  const auto has_any = [&](const std::vector<std::string>& applications,
+                           const std::vector<std::string>& profiles) {
+    for (const std::string& profile : profiles) {
+      for (const std::string& application : applications) {
+        if (exists(absl::StrCat(request->tenant, "/", profile, "/", application))) return true;
+      }
+    }
+    return false;
+  };
+  if (has_any(request->applications, StrongestFirst(request->profiles, formats::kDefaultProfile))) return;
+  size_t dash = name.rfind('-');
+  for (int tries = 0; tries < kMaxEarlierSplits && dash > 0; ++tries) {
+    dash = name.rfind('-', dash - 1);
+    if (dash == std::string::npos) return;
+    std::vector<std::string> applications = SplitNames(name.substr(0, dash));
+    std::vector<std::string> profiles = SplitNames(name.substr(dash + 1));
+    if (applications.empty() || applications.size() > kMaxApplications || profiles.empty() ||
+        profiles.size() > kMaxProfiles)
+      continue;
+    // Only a profile with a dash shows that this split is meant.
+    std::vector<std::string> with_dash = profiles;
+    std::erase_if(with_dash,
+                  [](const std::string& profile) { return profile.find('-') == std::string::npos; });
+    if (!has_any(StrongestFirst(applications, kSharedApplication), with_dash)) continue;
+    request->applications = std::move(applications);
+    request->profiles = std::move(profiles);
+    return;
+  }
 }
 
 std::vector<SourceName> SourcesOf(const ConfigRequest& request) {

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 
 namespace cairn::server::spring {
@@ -27,7 +28,8 @@ struct ConfigRequest {
   std::vector<std::string> applications;  // A later one is stronger.
   std::vector<std::string> profiles;      // A later one is stronger.
   std::optional<std::string> label;
-  std::string file;  // the path of a plain file
+  std::string merged_name;  // APP-PROFILES of a merged document
+  std::string file;         // the path of a plain file
   bool resolves_placeholders = true;
 };
 
@@ -36,6 +38,10 @@ struct ConfigRequest {
 // NOT_FOUND: the API has no such path. INVALID_ARGUMENT: the tenant's name is
 // invalid, or the path has too many names or is not UTF-8.
 absl::StatusOr<ConfigRequest> ParseConfigPath(std::string_view path, bool uses_default_label);
+
+// The name of a merged document is split at its last dash. If those applications have no namespace, this call
+// moves the split to the last dash whose profiles have one, as for the profile "eu-test" in "shop-eu-test".
+void ChooseSplit(absl::FunctionRef<bool(const std::string& name_space)> exists, ConfigRequest* request);
 
 struct SourceName {
   std::string name_space;

@@ -22,6 +22,7 @@
 #include "server/services/config/config.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/rpc/request_worker.h"
+#include "storage/tables/config/config_keys.h"
 
 namespace cairn::server {
 namespace {
@@ -48,6 +49,7 @@ class SpringConfigApi final : public Api {
   SpringConfigApi(const ApiContext& context, Listeners& listeners)
       : kernel_(context.kernel),
         config_(context.config),
+        member_(context.member),
         leader_is_lost_(context.LeaderIsLostCheck()),
         worker_(listeners.loop().io()) {}
 
@@ -66,7 +68,7 @@ class SpringConfigApi final : public Api {
     const Caller caller = call->reply.caller();
     kernel_.LinearizableBarrier(caller,
                                 lifetime_.Guard([this, call = std::move(call)](ClientError error) mutable {
-                                  if (error == ClientError::kOk) return FetchNext(std::move(call));
+                                  if (error == ClientError::kOk) return FetchSources(std::move(call));
                                   // A member that knows a leader is only behind, so the client should ask
                                   // another member.
                                   if (kernel_.leader()) return call->reply(JsonError(StatusOf(error)));
@@ -85,10 +87,7 @@ class SpringConfigApi final : public Api {
  private:
   struct Call {
     Call(spring::ConfigRequest asked, std::string from, HttpReply to)
-        : request(std::move(asked)),
-          names(spring::SourcesOf(request)),
-          peer(std::move(from)),
-          reply(std::move(to)) {}
+        : request(std::move(asked)), peer(std::move(from)), reply(std::move(to)) {}
 
     spring::ConfigRequest request;
     std::vector<spring::SourceName> names;
@@ -102,6 +101,17 @@ class SpringConfigApi final : public Api {
 
   void ReadLocally(std::unique_ptr<Call> call) {
     call->stale_ms = StateAgeMs(kernel_);
+    FetchSources(std::move(call));
+  }
+
+  // The split does not depend on the caller, so a narrow role needs no right on the names that are not meant.
+  void FetchSources(std::unique_ptr<Call> call) {
+    const auto exists = [this](const std::string& name_space) {
+      const auto head = kernel_.FindSystem(member_, storage::ConfigHeadKey(name_space));
+      return head.ok() && head->has_value();
+    };
+    spring::ChooseSplit(exists, &call->request);
+    call->names = spring::SourcesOf(call->request);
     FetchNext(std::move(call));
   }
 
@@ -158,6 +168,7 @@ class SpringConfigApi final : public Api {
 
   Kernel& kernel_;
   Config& config_;
+  const Caller member_;
   const std::function<bool()> leader_is_lost_;
   uint64_t answers_ = 0;
   uint64_t stale_answers_ = 0;

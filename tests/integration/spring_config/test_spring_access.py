@@ -117,3 +117,11 @@ def test_a_certificate_is_a_login_over_tls(server):
         target = "/acme/shop-prod.properties"
         assert cluster.ask(0, "GET", target, port="spring-config") == (200, b"a: 1\n")
         assert cluster.ask(0, "GET", target, port="spring-config", identity=cluster.ca.issue("ann"))[0] == 403
+
+
+def test_a_profile_with_a_dash_needs_only_the_rights_on_its_own_sources(acme):
+    login = add_reader(acme, "eve")
+    acme.publish("eu-test/shop", {"region": "west"})
+    for source in ("acme/eu-test/shop", "acme/eu-test/application"):
+        grant(acme.cluster.root, "eve", "config read", source)
+    assert acme.json("shop-eu-test.json", headers=login) == {"region": "west"}

@@ -139,3 +139,14 @@ def test_metrics_count_the_answers(tenant):
     assert [tenant.ask(path)[0] for path in ("shop/prod", "shop-prod.yml", "shop")] == [200, 200, 404]
     assert metric_total(member, "cairn_spring_config_answers_total") == before + 2
     assert 'cairn_http_requests_total{port="spring-config"}' in ask_http(member.endpoint, "GET", "/metrics")[2]
+
+
+def test_a_profile_may_have_dashes_if_the_last_dash_leads_to_no_application(tenant):
+    tenant.publish("default/shop", {"a": "shop"})
+    tenant.publish("test/application", {"b": "test"})
+    assert tenant.json("shop-eu-test.json") == {"b": "test"}
+    tenant.publish("eu-test/shop", {"b": "eu-test"})
+    for name in ("shop-eu-test", "main/shop-eu-test", "shop-prod,eu-test", "shop-eu-test,us-west-2"):
+        assert tenant.json(f"{name}.json") == {"a": "shop", "b": "eu-test"}
+    tenant.publish("default/shop-eu", {"a": "shop-eu"})
+    assert tenant.json("shop-eu-test.json") == {"a": "shop-eu", "b": "test"}
