@@ -25,7 +25,7 @@ x-member: &member
     - --peer-trusted-ca-file=/certificates/peer-ca.crt
     - --listen-client-urls=http://0.0.0.0:2379
     - --insecure-listen
-    - --auto-compaction-retention=1h
+    - --auto-compaction-soft-retention=1h
 
 services:
   cairn-0:

@@ -3,4 +3,4 @@
 listen-client-urls: http://0.0.0.0:2379
 advertise-client-urls: http://127.0.0.1:2379
 insecure-listen: true
-auto-compaction-retention: 1h
+auto-compaction-soft-retention: 1h

@@ -139,7 +139,7 @@ for ((i = 0; i < members; i++)); do
     --listen-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
     --initial-advertise-peer-urls "$scheme://127.0.0.1:${peer_ports[i]}" \
     --initial-cluster "$cluster" --initial-cluster-token local --finish-upgrades-after=0 \
-    --auto-compaction-mode revision --auto-compaction-retention 100000 --secret-key-file "$secret_keys" \
+    --auto-compaction-mode revision --auto-compaction-soft-retention 100000 --secret-key-file "$secret_keys" \
     "${tls[@]}" "${doors[@]}" >>"$dir/$name.log" 2>&1 &
   pids+=($!)
   doors=()

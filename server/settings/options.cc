@@ -287,29 +287,35 @@ void ReadLogging(Converter* in, Options* options) {
   }
 }
 
+constexpr std::string_view kRetention = "auto-compaction-retention";
+constexpr std::string_view kSoftRetention = "auto-compaction-soft-retention";
+
 // In etcd's forms: a number of hours or a duration (periodic), a number of revisions; 0 = off.
 void ReadSpace(Converter* in, Options* options) {
   options->snapshot_count =
       static_cast<uint64_t>(in->Integer("snapshot-count", 10, std::numeric_limits<int64_t>::max()));
   options->quota_backend_bytes = in->Integer("quota-backend-bytes", std::numeric_limits<int64_t>::min(),
                                              std::numeric_limits<int64_t>::max());
-  constexpr std::string_view kRetention = "auto-compaction-retention";
   using Mode = AutoCompaction::Mode;
   AutoCompaction& compaction = options->auto_compaction;
   compaction.mode = in->Choice<Mode>("auto-compaction-mode",
                                      {{"periodic", Mode::kPeriodic}, {"revision", Mode::kRevision}});
-  const std::string text = in->Text(kRetention);
+  // An operator's own retention wins over the soft one, which an image or a chart may have set.
+  const bool is_soft = in->IsSet(kSoftRetention) && !in->IsSet(kRetention);
+  const std::string_view setting = is_soft ? kSoftRetention : kRetention;
+  const std::string text = in->Text(setting);
   int64_t number = 0;
   const bool is_number = absl::SimpleAtoi(text, &number);
   if (is_number && number == 0) {
     compaction.mode = Mode::kOff;
   } else if (compaction.mode == Mode::kRevision) {
-    compaction.revisions = in->Integer(kRetention, 1, std::numeric_limits<int64_t>::max());
+    compaction.revisions = in->Integer(setting, 1, std::numeric_limits<int64_t>::max());
   } else if (is_number) {
-    compaction.period = absl::Hours(in->Integer(kRetention, 1, kMaxRetentionHours));
+    compaction.period = absl::Hours(in->Integer(setting, 1, kMaxRetentionHours));
   } else {
-    compaction.period = in->Duration(kRetention, absl::Seconds(1), absl::Hours(kMaxRetentionHours));
+    compaction.period = in->Duration(setting, absl::Seconds(1), absl::Hours(kMaxRetentionHours));
   }
+  compaction.is_soft = is_soft && compaction.mode != Mode::kOff;
 }
 
 // The clients of some ports never compact, so their history would fill the quota.
@@ -323,7 +329,7 @@ void DefaultCompactionByPorts(const Converter& in, StartRequest* request) {
   const std::string flag = absl::StrCat("--", ToAbsl(port->setting.name));
   const int64_t kept = port->setting.kept_revisions;
   const bool is_explicit =
-      in.IsSet("auto-compaction-retention") ||
+      in.IsSet(kRetention) || in.IsSet(kSoftRetention) ||
       (in.IsSet("auto-compaction-mode") && in.Text("auto-compaction-mode") != "revision");
   if (is_explicit) {
     request->notes.push_back(
@@ -336,9 +342,10 @@ void DefaultCompactionByPorts(const Converter& in, StartRequest* request) {
   }
   options.auto_compaction.mode = Mode::kRevision;
   options.auto_compaction.revisions = kept;
+  options.auto_compaction.is_soft = true;
   request->notes.push_back(
       {LogLevel::kInfo, absl::StrCat("automatic compaction keeps ", kept, " revisions, also of etcd's keys"),
-       flag, "this port's clients never compact: set --auto-compaction-retention to keep more or less"});
+       flag, "this port's clients never compact: set --auto-compaction-soft-retention to keep more or less"});
 }
 
 void ReadOptions(Converter* in, StartRequest* request) {

@@ -101,6 +101,9 @@ constexpr Setting kSettings[] = {
     {"auto-compaction-retention", kTiming, "TIME", "0",
      "How much history automatic compaction keeps: hours, or a duration like 30m; with mode revision a "
      "number of revisions; 0 turns it off"},
+    {"auto-compaction-soft-retention", kTiming, "TIME", "0",
+     "Like --auto-compaction-retention, which wins if it is set, but history also goes before it fills the "
+     "quota"},
     {"check-allow-cidr", kHealth, "NETWORKS", "",
      "Networks that health checks may go to although they are loopback or link-local, like 127.0.0.0/8,::1"},
     {"health-floor-percent", kHealth, "PERCENT", "50",

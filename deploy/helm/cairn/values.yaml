@@ -43,7 +43,7 @@ protocols:
 
 # Further settings of cairnd, by the names that `cairnd --help` lists.
 settings:
-  auto-compaction-retention: 1h
+  auto-compaction-soft-retention: 1h
 
 # A continuous backup onto a volume of its own.
 backup:

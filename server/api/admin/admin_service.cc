@@ -207,6 +207,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.sync_median = options.syncs->recent.Median();
   measured.sync_longest = options.syncs->recent.Longest();
   measured.disk = disk;
+  measured.compaction = options.compaction;
   measured.engine_refuses = kernel.GetStats().engine_refuses;
   if (options.registry != nullptr) measured.degraded_services = options.registry->degraded_services();
   if (options.backups) measured.backups = options.backups();

@@ -15,6 +15,7 @@
 #include "proto/cairn/v1/admin.pb.h"
 #include "server/api/admin/security_findings.h"
 #include "server/api/metrics/process_stats.h"
+#include "server/core/guard/auto_compaction.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "server/services/config/config.h"
@@ -37,6 +38,7 @@ struct AdminOptions {
   std::function<std::vector<v1::Finding>()> backups = nullptr;  // may be unset
   std::string leader_settings = {};                             // as in DiagnoseResponse
   const Config* config = nullptr;                               // may be null
+  AutoCompaction compaction = {};
 };
 
 // The message lacks what only the leader knows.

@@ -67,6 +67,7 @@ class Findings {
   void JudgeSyncs();
   void JudgeDiskSpace();
   void JudgeQuota();
+  void JudgeHistory();
   void JudgeAlarms();
   void JudgeIntegrity();
   void JudgeServices();
@@ -257,6 +258,25 @@ void Findings::JudgeQuota() {
   Add(Finding::OK, "quota", measured_.self, text);
 }
 
+// Warns once history has taken half of the room that the current data leaves.
+void Findings::JudgeHistory() {
+  const KernelStatus& status = measured_.status;
+  const uint64_t live = status.live_bytes;
+  if (measured_.compaction.is_soft || status.quota_bytes <= live || status.disk_bytes <= live) return;
+  const uint64_t history = status.disk_bytes - live;
+  // Small keys take more room on the disk than their bytes, also without any history.
+  if (history < live / 2 || history < (status.quota_bytes - live) / 2) return;
+  const bool compacts = measured_.compaction.mode != AutoCompaction::Mode::kOff;
+  Add(Finding::WARNING, "history", measured_.self,
+      absl::StrCat("history takes about ", Mebibytes(history), " of the quota of ",
+                   Mebibytes(status.quota_bytes),
+                   compacts ? ", and the retention keeps it even if the store fills up"
+                            : ", and the members do not compact by themselves"),
+      compacts ? "shorten --auto-compaction-retention, replace it with --auto-compaction-soft-retention, or "
+                 "raise --quota-backend-bytes"
+               : "set --auto-compaction-soft-retention on every member, or compact more often");
+}
+
 void Findings::JudgeAlarms() {
   for (const etcdserverpb::AlarmMember& alarm : measured_.alarms) {
     const raft::NodeId member(alarm.memberid());
@@ -333,6 +353,7 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeSyncs();
   findings.JudgeDiskSpace();
   findings.JudgeQuota();
+  findings.JudgeHistory();
   findings.JudgeAlarms();
   findings.JudgeIntegrity();
   findings.JudgeServices();

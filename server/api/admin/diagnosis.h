@@ -12,6 +12,7 @@
 #include "proto/cairn/v1/admin.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "server/api/metrics/process_stats.h"
+#include "server/core/guard/auto_compaction.h"
 #include "server/core/kernel/kernel.h"
 
 namespace cairn::server {
@@ -30,6 +31,7 @@ struct Measurements {
   absl::Duration sync_longest;
 
   std::optional<DiskSpace> disk;  // of the data directory
+  AutoCompaction compaction;
   bool engine_refuses = false;
   size_t degraded_services = 0;
   std::vector<v1::Finding> security;  // from JudgeSecurity() and JudgeMoveToTls()

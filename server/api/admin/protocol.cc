@@ -21,7 +21,7 @@ std::string LeaderSettingsOf(const Options& options) {
   const auto path = options.of_protocols.texts.find("zookeeper-services-path");
   if (path != options.of_protocols.texts.end() && !path->second.empty())
     absl::StrAppend(&text, " and --zookeeper-services-path ", path->second);
-  return text;
+  return compaction.is_soft ? text + " (with a soft retention)" : text;
 }
 
 class AdminApi final : public Api {
@@ -49,7 +49,8 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .registry = &context.registry,
                            .backups = [&context] { return JudgeBackups(context.kernel, context.member); },
                            .leader_settings = LeaderSettingsOf(context.options),
-                           .config = &context.config};
+                           .config = &context.config,
+                           .compaction = context.options.auto_compaction};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(

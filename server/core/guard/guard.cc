@@ -17,6 +17,7 @@ Guard::Guard(GuardOptions options, MemberKernel& kernel, std::shared_ptr<Volume>
       quota_(EffectiveQuota(options.quota_backend_bytes), kernel, alarm_, log),
       disk_(std::move(volume), kernel.loop(), alarm_, log),
       compactor_(options.auto_compaction, kernel, log),
+      relief_(options.auto_compaction.is_soft, quota_, kernel, log),
       integrity_(std::move(options.integrity), kernel, log) {}
 
 void Guard::Start() {
@@ -31,6 +32,7 @@ void Guard::Start() {
 
 void Guard::Tick() {
   quota_.Tick();
+  relief_.Tick();
   alarm_.Reconcile();
   disk_.Look();
   JudgeVolume();
@@ -52,6 +54,7 @@ ClientError Guard::Admit(const internal::Command& command) {
   // Until the alarm stands everywhere.
   const uint64_t cost = SpaceCost(command);
   if (cost != 0 && !disk_.Admit(cost)) return ClientError::kNoSpace;
+  if (cost != 0) relief_.OnWrite();
   return quota_.Admit(command);
 }
 

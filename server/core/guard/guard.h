@@ -14,6 +14,7 @@
 
 #include "server/core/guard/auto_compactor.h"
 #include "server/core/guard/disk_guard.h"
+#include "server/core/guard/history_relief.h"
 #include "server/core/guard/integrity_scan.h"
 #include "server/core/guard/quota.h"
 #include "server/core/guard/space_alarm.h"
@@ -57,6 +58,7 @@ class Guard final : public Admission {
   Quota quota_;
   DiskGuard disk_;
   AutoCompactor compactor_;
+  HistoryRelief relief_;
   IntegrityScan integrity_;
   bool volume_judged_ = false;
   std::unique_ptr<Timer> timer_;

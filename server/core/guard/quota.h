@@ -43,6 +43,8 @@ class Quota {
   ClientError Admit(const internal::Command& command);
   // Measures; to be called about every second.
   void Tick();
+  // Reads the size on the disk again.
+  void Measure();
 
   uint64_t quota_bytes() const { return quota_; }
   uint64_t used_bytes() const { return std::max(on_disk_ + admitted_, kernel_.store().live_bytes()); }
@@ -52,7 +54,6 @@ class Quota {
 
  private:
   uint64_t Percent(uint64_t percent) const { return quota_ / 100 * percent; }
-  void Measure();
   // Whether `cost` more bytes fit once the store has freed the space of compacted history.
   bool FitsAfterFreeing(uint64_t cost);
   void SetFull(bool full);

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import subprocess
 
 import grpc
 import pytest
@@ -108,6 +109,22 @@ def test_auto_compaction_by_revisions_frees_a_full_store(server):
         # Between two regular compactions up to twice as many are kept: one may have come shortly before the store was full.
         wait_until(lambda: compacted(cluster, client, newest.header.revision - 2 * kept), 20, "what is too old to go")
         assert client.KV.Range(cluster.api.RangeRequest(key=b"k"), timeout=5).kvs[0] == newest.kvs[0]
+
+
+def test_a_retention_stays_binding_and_a_soft_one_ends_the_alarm(server, cli):
+    flags = [f"--quota-backend-bytes={QUOTA}", "--auto-compaction-soft-retention=1h", "--auto-compaction-retention=2h"]
+    with Cluster(server, members=1, flags=flags) as cluster:
+        with cluster.connect(0) as client:
+            fill(cluster, client, lambda _: b"k")
+            doctor = [cli, "--endpoints", cluster.endpoints[0], "doctor"]
+            wait_until(lambda: "history takes" in subprocess.run(doctor, capture_output=True, text=True, check=False).stdout, 60, "the warning")
+            assert not compacted(cluster, client, 2)
+        cluster.members[0].kill()
+        cluster.members[0].set_flags(auto_compaction_retention=None)
+        cluster.start()
+        with cluster.connect(0) as client:
+            wait_until(lambda: compacted(cluster, client, 2), 60, "the early compaction")
+            wait_until_it_clears(cluster, client)
 
 
 def test_auto_compaction_by_time_goes_on_under_the_next_leader(server):

@@ -41,6 +41,22 @@ TEST(OptionsTest, StartsOneMemberOnLoopbackWithoutAnySetting) {
   EXPECT_FALSE(options.ListensBeyondLoopback());
 }
 
+TEST(OptionsTest, ARetentionWinsOverTheSoftOne) {
+  const std::string soft = "--auto-compaction-soft-retention=30m";
+  const AutoCompaction alone = World{{soft}}.MustParse().auto_compaction;
+  EXPECT_EQ(alone.period, absl::Minutes(30));
+  EXPECT_TRUE(alone.is_soft);
+  const AutoCompaction both =
+      World{{soft, "--auto-compaction-mode=revision", "--auto-compaction-retention=5"}}
+          .MustParse()
+          .auto_compaction;
+  EXPECT_EQ(both.revisions, 5);
+  EXPECT_FALSE(both.is_soft);
+  const AutoCompaction off = World{{soft, "--auto-compaction-retention=0"}}.MustParse().auto_compaction;
+  EXPECT_EQ(off.mode, AutoCompaction::Mode::kOff);
+  EXPECT_FALSE(off.is_soft);
+}
+
 TEST(OptionsTest, ZooKeepersPortTurnsCompactionOnUnlessItIsSet) {
   using Mode = AutoCompaction::Mode;
   const std::string port = "--listen-zookeeper-urls=zk://127.0.0.1:2181";
@@ -49,6 +65,7 @@ TEST(OptionsTest, ZooKeepersPortTurnsCompactionOnUnlessItIsSet) {
     const Options options = world.MustParse();
     EXPECT_EQ(options.auto_compaction.mode, Mode::kRevision);
     EXPECT_EQ(options.auto_compaction.revisions, 100'000);
+    EXPECT_TRUE(options.auto_compaction.is_soft);
   }
 
   const Options hourly = World{{port, "--auto-compaction-retention=1"}}.MustParse();

@@ -56,6 +56,19 @@ Finding Worst(const Measurements& measured, const std::string& check) {
   return {};
 }
 
+TEST(DiagnosisTest, WarnsWhenBindingHistoryTakesHalfOfTheRoom) {
+  Measurements measured = Healthy(3);
+  measured.status.live_bytes = 2 * kGiB;
+  measured.status.disk_bytes = 5 * kGiB - 1;
+  EXPECT_EQ(Diagnose(measured).front().severity(), Finding::OK);
+  measured.status.disk_bytes = 5 * kGiB;
+  EXPECT_THAT(Worst(measured, "history").text(), HasSubstr("do not compact"));
+  measured.compaction.mode = AutoCompaction::Mode::kPeriodic;
+  EXPECT_THAT(Worst(measured, "history").next_step(), HasSubstr("shorten"));
+  measured.compaction.is_soft = true;
+  EXPECT_EQ(Diagnose(measured).front().severity(), Finding::OK);
+}
+
 TEST(DiagnosisTest, AHealthyClusterGetsAnOkForEachCheck) {
   std::vector<std::string> checks;
   for (const Finding& finding : Diagnose(Healthy(3))) {

@@ -2,6 +2,7 @@ cairn_test(guard_test
   SOURCES
     auto_compactor_test.cc
     command_kinds_test.cc
+    history_relief_test.cc
     integrity_scan_test.cc
     posix_volume_test.cc
     space_test.cc

@@ -1,0 +1,90 @@
+#include "server/core/guard/history_relief.h"
+
+#include "gtest/gtest.h"
+#include "tests/unit/server/core/guard/guard_kernel.h"
+
+namespace cairn::server {
+namespace {
+
+class HistoryReliefTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kPercent = 1 << 20;
+
+  HistoryReliefTest() { store_.at = storage::Revision(8000); }
+
+  // Lets three seconds pass while the store takes so many percent of the quota.
+  void Use(uint64_t percent) {
+    store_.disk = percent * kPercent;
+    kernel_.fake_loop().Advance(absl::Seconds(3));
+    quota_.Tick();
+    relief_.Tick();
+  }
+  int64_t kept() const { return store_.at.value() - store_.compacted.value(); }
+
+  GuardKernel kernel_;
+  GuardStore& store_ = kernel_.fake_store();
+  LinesLogger log_;
+  SpaceAlarm alarm_{kernel_, log_};
+  Quota quota_{100 * kPercent, kernel_, alarm_, log_};
+  HistoryRelief relief_{/*is_on=*/true, quota_, kernel_, log_};
+};
+
+TEST_F(HistoryReliefTest, TheFullerTheStoreIsTheLessHistoryStays) {
+  Use(69);
+  EXPECT_EQ(kept(), 8000);
+  Use(70);
+  EXPECT_EQ(kept(), 4000);
+  Use(70);
+  Use(85);
+  EXPECT_EQ(kept(), 500);
+  Use(85);
+  Use(93);
+  EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(HistoryReliefTest, AStoreThatStaysLargeKeepsItsHistory) {
+  for (int tick = 0; tick < 10; ++tick) Use(75);
+  EXPECT_EQ(kept(), 4000);
+  Use(30);
+  Use(70);
+  EXPECT_EQ(kept(), 2000);
+}
+
+TEST_F(HistoryReliefTest, WaitsForTheSpaceOfAnEarlierCompaction) {
+  store_.frees_space = true;
+  Use(95);
+  store_.frees_space = false;
+  Use(40);
+  EXPECT_EQ(kept(), 8000);
+}
+
+TEST_F(HistoryReliefTest, TheAlarmOfAnotherMemberEndsAllHistory) {
+  store_.alarms.insert({2, etcdserverpb::NOSPACE});
+  Use(50);
+  EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(HistoryReliefTest, OnlyALeaderWithASoftRetentionProposes) {
+  kernel_.leader_is = raft::NodeId(2);
+  Use(95);
+  kernel_.leader_is = kernel_.self();
+  HistoryRelief binding(/*is_on=*/false, quota_, kernel_, log_);
+  binding.Tick();
+  binding.OnWrite();
+  EXPECT_TRUE(kernel_.proposed.empty());
+  relief_.OnWrite();
+  EXPECT_EQ(kept(), 0);
+}
+
+TEST_F(HistoryReliefTest, AFailedProposalIsRepeatedAfterAPause) {
+  kernel_.failure = ClientError::kNoLeader;
+  Use(75);
+  relief_.OnWrite();
+  EXPECT_EQ(kernel_.proposed.size(), 1u);
+  kernel_.failure = ClientError::kOk;
+  Use(75);
+  EXPECT_EQ(kept(), 4000);
+}
+
+}  // namespace
+}  // namespace cairn::server
