@@ -66,9 +66,11 @@ snapshot-count: 65536
 # Bytes on disk at which writes are refused. 0: 2 GiB; -1: no quota.
 quota-backend-bytes: 0
 # How much history is kept: hours, or a duration like 30m; with mode revision a number of revisions. 0: all, until
-# somebody compacts. Without these two lines, a member with ZooKeeper's port keeps 100000 revisions.
+# somebody compacts. Without these lines, a member with ZooKeeper's port keeps up to 100000 revisions.
 # auto-compaction-mode: periodic
 # auto-compaction-retention: 0
+# The same, but history also goes before it fills the quota. The line above wins.
+# auto-compaction-soft-retention: 0
 
 # --- DNS ---
 # The datacenter's name in DNS and in Consul's API. The same on every member.
@@ -99,6 +101,10 @@ dns-rate-limit: 1000
 # The largest request, and the memory for the watches of all connections.
 # zookeeper-max-frame-bytes: 1048575
 # zookeeper-watch-bytes: 268435456
+# The ephemeral nodes that one session may own. The same on every member.
+# zookeeper-max-ephemeral-nodes: 10000
+# With authentication on, the time that a client has to log in.
+# zookeeper-login-timeout: 5m
 # Instances that clients store below this node, for example /services, appear in the registry. The same on every member.
 # zookeeper-services-path:
 

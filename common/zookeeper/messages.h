@@ -53,9 +53,9 @@ inline void CopyDataAndAcl(Buffer data, std::string_view encoded_acl, v1::ZooKee
   }
 }
 
-inline std::string EncodedAclOf(const v1::ZooKeeperNode& node) {
+inline std::string EncodedAclOf(const google::protobuf::RepeatedPtrField<v1::ZooKeeperAclEntry>& acl) {
   std::vector<AclEntry> entries;
-  for (const v1::ZooKeeperAclEntry& entry : node.acl())
+  for (const v1::ZooKeeperAclEntry& entry : acl)
     entries.push_back({entry.permissions(), entry.scheme(), entry.id()});
   return EncodeAcl(entries);
 }

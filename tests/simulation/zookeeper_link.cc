@@ -58,11 +58,16 @@ void ZooKeeperLink::Stall(absl::Duration time) {
 
 void ZooKeeperLink::Leave() {
   left_ = true;
-  if (!Fails(0.5)) ToMember([this] { connection_->Close(); });
+  if (!Fails(0.5))
+    ToMember([this] {
+      input_has_ended_ = true;
+      Feed();
+    });
 }
 
 void ZooKeeperLink::Feed() {
   if (!unread_.empty() && connection_->wants_input()) connection_->OnInput(std::exchange(unread_, {}));
+  if (unread_.empty() && input_has_ended_) connection_->OnEndOfInput();
 }
 
 void ZooKeeperLink::ResumeInput() {

@@ -78,6 +78,7 @@ class ZooKeeperLink final : public zookeeper::Link, public std::enable_shared_fr
   std::string unread_;
   std::string unsent_;
   absl::Duration unsent_since_;
+  bool input_has_ended_ = false;
   bool closed_ = false;  // by the member
   bool left_ = false;
 };

@@ -9,14 +9,18 @@
 namespace cairn::client {
 
 void AddZooKeeperCommands(CLI::App& app, Action* action) {
-  CLI::App* zookeeper = app.add_subcommand("zookeeper", "Show ZooKeeper's tree, and import an ensemble");
+  CLI::App* zookeeper = app.add_subcommand(
+      "zookeeper", "Show and repair ZooKeeper's tree, list its sessions, and import an ensemble");
   zookeeper->footer(
       "Examples:\n"
       "  cairn zookeeper ls -R /kafka\n"
       "  cairn zookeeper get /kafka/controller\n"
+      "  cairn zookeeper sessions\n"
       "  cairn zookeeper import --from zk1:2181");
   zookeeper->require_subcommand(1);
   AddZooKeeperViews(*zookeeper, action);
+  AddZooKeeperSessions(*zookeeper, action);
+  AddZooKeeperRepairs(*zookeeper, action);
   AddZooKeeperImport(*zookeeper, action);
 }
 

@@ -54,15 +54,9 @@ Json NodeStatToJson(const v1::ZooKeeperStat& stat) {
   return json;
 }
 
-// The letters and their order are zkCli's.
 std::string PermissionLetters(int32_t permissions) {
-  constexpr std::pair<int32_t, char> kLetters[] = {{zookeeper::kMayCreate, 'c'},
-                                                   {zookeeper::kMayDelete, 'd'},
-                                                   {zookeeper::kMayRead, 'r'},
-                                                   {zookeeper::kMayWrite, 'w'},
-                                                   {zookeeper::kMayAdmin, 'a'}};
   std::string letters;
-  for (const auto& [permission, letter] : kLetters) {
+  for (const auto& [permission, letter] : kPermissionLetters) {
     if ((permissions & permission) != 0) letters.push_back(letter);
   }
   return letters;

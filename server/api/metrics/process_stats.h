@@ -1,6 +1,7 @@
 // What the operating system knows of this process and of the disk under its data.
 //
-// Thread safety: free functions, from any thread. They read /proc and the file system: not for the core loop.
+// Thread safety: free functions, from any thread. ReadDiskSpace() can wait for the disk, so it is not for the
+// core loop. ReadProcessStats() takes longer with each open file.
 #ifndef CAIRN_SERVER_API_METRICS_PROCESS_STATS_H_
 #define CAIRN_SERVER_API_METRICS_PROCESS_STATS_H_
 

@@ -14,6 +14,7 @@ namespace {
 // What a request message may have beyond --max-request-bytes before the transport refuses it; etcd's value.
 constexpr size_t kRequestOverheadBytes = 512 << 10;
 constexpr size_t kMaxPortConnections = 10'000;
+constexpr size_t kMaxTcpPortConnections = 2 * kMaxPortConnections;
 // Stands for "never" in timers, which cannot hold an infinite time.
 constexpr absl::Duration kTenYears = absl::Hours(10 * 365 * 24);
 
@@ -98,10 +99,16 @@ void Listeners::AddTcpPort(const Setting& setting, Rule rule,
       tcp_clients_.emplace_back(gate_, Route("TCP " + name, Route::Kind::kStream, rule, *dialect_));
   LogRoute(name, clients.route());
   const auto accept = [this, name, &clients, serve = std::move(serve)](wire::Socket socket) {
-    if (clients.size() >= kMaxPortConnections) {
-      return LogLimit(
-          name,
-          "the port has too many connections, so a new one was closed: spread clients over the members");
+    // An address gets no further connection once it has as many as are still free. One program that leaks
+    // connections therefore takes only half of the port, and several always leave room for the others.
+    const size_t free = kMaxTcpPortConnections - clients.size();
+    if (free <= clients.size()) {
+      const std::string address = socket.MakeOrigin().address;
+      if (const size_t held = clients.CountFrom(address); held >= free) {
+        return LogLimit(name, absl::StrCat("the port has too many connections, and ", address, " has ", held,
+                                           " of them, so its new one was closed: look for a program that "
+                                           "leaks connections, or spread clients over the members"));
+      }
     }
     if (std::shared_ptr<wire::TcpClient> client = clients.Add(std::move(socket))) serve(std::move(client));
   };

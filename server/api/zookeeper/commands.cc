@@ -18,7 +18,7 @@ bool ListsChildren(const Request& read) {
 }  // namespace
 
 std::string_view Connection::NextBatch() {
-  const std::string_view input = Input();
+  const std::string_view input = inbox_.bytes();
   std::string_view rest = input;
   TakeFrame(&rest);
   const auto taken = [&] { return input.size() - rest.size(); };
@@ -34,7 +34,7 @@ std::string_view Connection::NextBatch() {
     if (!request.has_value()) break;
     const Op op = request->operation.op;
     const bool may_join = IsWrite(op) || (IsNodeRead(op) && reads.size() < kMaxBatchReads);
-    if (!may_join || !HasGrants(*request)) break;
+    if (!may_join || !access_.HasGrants(*request)) break;
     // A list can be long, and a command is applied in one step.
     if (ListsChildren(*request) && std::ranges::any_of(reads, ListsChildren)) break;
     if (IsWrite(op)) {
@@ -44,30 +44,29 @@ std::string_view Connection::NextBatch() {
       reads.push_back(*std::move(request));
     }
   }
-  for (size_t i = 0; i < included_reads; ++i) AuditReads(reads[i]);
+  for (size_t i = 0; i < included_reads; ++i) access_.AuditReads(reads[i]);
   return input.substr(0, bytes);
 }
 
 void Connection::ProposeRequests() {
-  if (!peer_.caller.has_value()) return Drop("a write has no caller");  // Admit() rules that out.
   const std::string_view batch = NextBatch();
   internal::Command command;
   internal::ZooKeeperCommand::Requests& requests = *command.mutable_zookeeper()->mutable_requests();
-  requests.set_session(session_);
-  requests.set_epoch(epoch_);
-  *requests.mutable_identities() = identities_;
-  requests.set_passes_acls(asker().passes_acls);
+  requests.set_session(session_.id);
+  requests.set_epoch(session_.epoch);
+  *requests.mutable_identities() = access_.identities();
+  requests.set_passes_acls(access_.asker().passes_acls);
   requests.set_unix_ms(hub_.dependencies().unix_ms());
+  if (hub_.options().max_ephemerals != kDefaultMaxEphemerals &&
+      kernel().store_status().level() >= storage::Level::kTreeRepairs)
+    requests.set_max_ephemerals(hub_.options().max_ephemerals);
   requests.mutable_frames()->assign(batch);
   kernel().Propose(
-      *peer_.caller, std::move(command),
+      access_.caller(), std::move(command),
       Await([this, bytes = batch.size(), began = kernel().loop().Now()](const storage::Result& result) {
         const absl::Duration time = kernel().loop().Now() - began;
-        HubStats& stats = hub_.stats();
-        ++stats.commands;
-        stats.command_time += time;
-        stats.min_command_time = std::min(stats.min_command_time, time);
-        stats.max_command_time = std::max(stats.max_command_time, time);
+        hub_.stats().commands.Add(time);
+        stats_.commands.Add(time);
         OnRequestsDone(result, bytes);
       }));
 }
@@ -75,10 +74,12 @@ void Connection::ProposeRequests() {
 void Connection::OnRequestsDone(const storage::Result& result, size_t batch_bytes) {
   if (result.error == ClientError::kNoSpace) {
     // The command has had no effect. Its deletions succeed once each request has its own command.
-    std::string_view behind_first = Input().substr(0, batch_bytes);
+    std::string_view behind_first = inbox_.bytes().substr(0, batch_bytes);
     TakeFrame(&behind_first);
-    lacks_space_ = behind_first.empty();
-    if (!lacks_space_) single_bytes_ = batch_bytes;
+    first_.lacks_space = behind_first.empty();
+    if (!first_.lacks_space) single_bytes_ = batch_bytes;
+    hub_.LogLimit(access_.peer().address, session_.id,
+                  "the store's quota or a disk is full: run cairn doctor");
     return;
   }
   if (result.error == ClientError::kRequestTooLarge)
@@ -87,11 +88,31 @@ void Connection::OnRequestsDone(const storage::Result& result, size_t batch_byte
   if (!applied.has_value()) return;
   // The client learns at its reconnect whether its session has ended.
   if (applied->status() != internal::ZooKeeperResult::OK) return Close();
+  LogLimit(applied->reached_limit());
   TakeAnswers(applied->answers(), batch_bytes - applied->postponed_bytes());
 }
 
+void Connection::LogLimit(internal::ZooKeeperResult::Limit limit) {
+  const auto log = [this](std::string_view text) {
+    hub_.LogLimit(access_.peer().address, session_.id, text);
+  };
+  switch (limit) {
+    case internal::ZooKeeperResult::EPHEMERALS:
+      return log(
+          "the session has too many ephemeral nodes, or their paths are too long: raise "
+          "--zookeeper-max-ephemeral-nodes, which needs feature level 11");
+    case internal::ZooKeeperResult::MULTI:
+      return log("a multi has over 10,000 operations, or uses too many bytes of nodes: split it");
+    case internal::ZooKeeperResult::OWN_ACL_ENTRIES:
+      return log("the scheme auth adds too many entries to an ACL: name the identities instead");
+    default:
+      return;
+  }
+}
+
 void Connection::TakeAnswers(std::string_view answers, size_t batch_bytes) {
-  for (const size_t left = Input().size() - batch_bytes; !closed_ && Input().size() > left;) {
+  for (const size_t left = inbox_.bytes().size() - batch_bytes;
+       !is_closed() && inbox_.bytes().size() > left;) {
     const std::string_view before = answers;
     const std::optional<std::string_view> answer = TakeFrame(&answers);
     if (!answer.has_value())
@@ -99,9 +120,9 @@ void Connection::TakeAnswers(std::string_view answers, size_t batch_bytes) {
     JuteReader reader(*answer);
     const ReplyHeader header = ReadReplyHeader(reader);
     hub_.Dispatch(header.zxid);
-    if (closed_) return;
+    if (is_closed()) return;
     output_.append(before.substr(0, before.size() - answers.size()));
-    std::string_view input = Input();
+    std::string_view input = inbox_.bytes();
     const std::string_view frame = TakeFrame(&input).value_or("");
     if (IsNodeRead(static_cast<Op>(JuteReader(frame.substr(sizeof(int32_t))).Int()))) {
       if (const std::optional<Request> read = DecodeRequest(frame))

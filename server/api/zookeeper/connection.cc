@@ -1,95 +1,86 @@
 #include "server/api/zookeeper/connection.h"
 
 #include "absl/strings/str_cat.h"
-#include "server/api/zookeeper/identities.h"
 
 namespace cairn::zookeeper {
 namespace {
 
-// Beyond these sizes, the connection takes no more input and makes no more answers.
-constexpr size_t kEnoughInputBytes = 1 << 20;
+// Beyond this size, the connection makes no more answers.
 constexpr size_t kEnoughOutputBytes = 1 << 20;
 constexpr size_t kMaxUnsentEventBytes = 16 << 20;
 constexpr size_t kMaxConnectFrameBytes = 1024;
-// An idle connection keeps buffers up to this size.
-constexpr size_t kIdleBufferBytes = 64 << 10;
 // Other connections get their turn after this many requests.
 constexpr int kRequestsPerTurn = 256;
 
 }  // namespace
 
 Connection::Connection(Hub& hub, Link& link, Peer peer)
-    : hub_(hub), link_(link), peer_(std::move(peer)), id_(hub.Add(this)) {
-  AddAddress(peer_.address, &identities_);
-  if (!peer_.certificate_subject.empty()) AddIdentity(kX509Scheme, peer_.certificate_subject, &identities_);
+    : hub_(hub), link_(link), id_(hub.Add(this)), access_(hub, std::move(peer)) {
+  stats_.opened_at = stats_.sent_at = kernel().loop().Now();
 }
 
 void Connection::OnInput(std::string_view bytes) {
-  if (closed_ || ending_) return;
-  if (consumed_ >= input_.size() / 2) input_.erase(0, std::exchange(consumed_, 0));
-  input_.append(bytes);
-  if (lease_.has_value()) lease_->OnHeard();
+  if (phase_ != Phase::kOpen) return;
+  inbox_.Append(bytes);
+  if (session_.lease.has_value()) session_.lease->OnHeard();
   Resume();
 }
 
-bool Connection::wants_input() const {
-  std::string_view input = Input();
-  return !closed_ && (input.size() < kEnoughInputBytes || !TakeFrame(&input).has_value());
+void Connection::OnEndOfInput() {
+  if (session_.id == 0) return Close();
+  if (phase_ == Phase::kOpen) phase_ = Phase::kInputEnded;
+  Resume();
 }
 
 void Connection::Close() {
-  if (std::exchange(closed_, true)) return;
+  const Phase before = std::exchange(phase_, Phase::kClosed);
+  if (before == Phase::kClosed) return;
   lifetime_.End();
-  if (lease_.has_value()) lease_->Stop();
-  // A stranger's session must not outlive the stranger's place.
-  if (opened_session_ && !peer_.caller.has_value()) hub_.ProposeLater(CloseCommand());
-  // The line names no session, so that the log shows it only once a minute.
-  if (session_ != 0 && !peer_.caller.has_value() && !ending_)
-    hub_.LogDrop(peer_.address, /*session=*/0,
-                 "the client has not logged in: give it a certificate or a fixed token");
-  hub_.Remove(id_, session_);
+  LeaveSession(/*was_ending=*/before == Phase::kEnding);
+  hub_.Remove(id_, session_.id);
   link_.Close();
 }
 
+void Connection::EndAfterOutput() {
+  if (!is_closed()) phase_ = Phase::kEnding;
+}
+
 void Connection::Drop(std::string_view why) {
-  if (closed_) return;
-  hub_.LogDrop(peer_.address, session_, why);
-  ending_ = true;
+  if (is_closed()) return;
+  hub_.LogDrop(access_.peer().address, session_.id, why);
+  EndAfterOutput();
   Close();
 }
 
 void Connection::Wake() {
-  if (!closed_ && !std::exchange(woken_, true)) hub_.Wake(id_);
+  if (!is_closed() && !std::exchange(turn_.is_scheduled, true)) hub_.Wake(id_);
 }
 
 void Connection::Resume() {
-  if (closed_ || std::exchange(resuming_, true)) return;
-  woken_ = false;
+  if (is_closed() || std::exchange(turn_.is_running, true)) return;
+  turn_.is_scheduled = false;
   hub_.Dispatch();
   int steps = 0;
-  while (!closed_ && !ending_ && !waiting_ && Unsent() < kEnoughOutputBytes && Step()) {
-    if (!std::exchange(has_read_much_, false) && ++steps < kRequestsPerTurn) continue;
+  while (takes_requests() && !waiting_ && Unsent() < kEnoughOutputBytes && Step()) {
+    if (!std::exchange(turn_.has_read_much, false) && ++steps < kRequestsPerTurn) continue;
     Wake();
     break;
   }
-  resuming_ = false;
-  if (closed_) return;
-  if (Input().empty() && input_.capacity() > kIdleBufferBytes) {
-    std::string().swap(input_);
-    consumed_ = 0;
-  }
+  turn_.is_running = false;
+  if (is_closed()) return;
+  inbox_.Shrink();
   const bool was_full = Unsent() >= kEnoughOutputBytes;
   Flush();
-  if (!closed_) hub_.CountUnsent(id_, Unsent());
-  if (closed_) return;
+  if (!is_closed()) hub_.CountUnsent(id_, Unsent());
+  if (is_closed()) return;
   if (was_full && Unsent() < kEnoughOutputBytes) Wake();
 }
 
 bool Connection::Step() {
-  std::string_view input = Input();
+  std::string_view input = inbox_.bytes();
   if (input.size() < sizeof(int32_t)) return false;
   const auto size = static_cast<uint32_t>(JuteReader(input).Int());
-  if (session_ == 0 && size > kMaxConnectFrameBytes) {
+  if (session_.id == 0 && size > kMaxConnectFrameBytes) {
     Drop("the first frame is no ZooKeeper handshake: check the client's port, and whether it uses TLS");
     return false;
   }
@@ -99,7 +90,7 @@ bool Connection::Step() {
   }
   const std::optional<std::string_view> frame = TakeFrame(&input);
   if (!frame.has_value()) return false;
-  if (session_ == 0) {
+  if (session_.id == 0) {
     Handshake(*frame);
   } else if (const std::optional<Request> request = DecodeRequest(*frame)) {
     Handle(*request);
@@ -128,12 +119,12 @@ void Connection::Handle(const Request& request) {
       break;
   }
   if (!Admit(request)) return;
-  if (lacks_space_) return Answer(request.xid, Code::kQuotaExceeded);
+  if (first_.lacks_space) return Answer(request.xid, Code::kQuotaExceeded);
   if (IsWrite(op)) return ProposeRequests();
   if (IsNodeRead(op)) return ReadOne(request);
   switch (op) {
     case Op::kMultiRead:
-      has_read_much_ = true;
+      turn_.has_read_much = true;
       return ReadMany(request);
     case Op::kGetEphemerals:
       return ListEphemerals(request);
@@ -141,7 +132,7 @@ void Connection::Handle(const Request& request) {
       return AnswerSync(request);
     case Op::kSetWatches:
     case Op::kSetWatches2:
-      has_read_much_ = true;
+      turn_.has_read_much = true;
       return SetWatches(request);
     case Op::kAddWatch:
       return AddWatch(request);
@@ -149,59 +140,62 @@ void Connection::Handle(const Request& request) {
     case Op::kRemoveWatches:
       return RemoveWatches(request);
     default:
-      hub_.LogDrop(peer_.address, session_, absl::StrCat("opcode ", static_cast<int32_t>(op), " is unknown"));
+      hub_.LogDrop(access_.peer().address, session_.id,
+                   absl::StrCat("opcode ", static_cast<int32_t>(op), " is unknown"));
       Answer(request.xid, Code::kUnimplemented);
-      ending_ = true;
+      EndAfterOutput();
   }
 }
 
-Asker Connection::asker() const {
-  return {identities_, peer_.caller.has_value() && PassesAcls(hub_.dependencies().users(), *peer_.caller)};
-}
-
 void Connection::Consume() {
-  if (closed_) return;
-  const size_t size = sizeof(int32_t) + static_cast<uint32_t>(JuteReader(Input()).Int());
-  const bool wanted_input = wants_input();
-  consumed_ += size;
-  if (!wanted_input && wants_input()) link_.ResumeInput();
-  single_bytes_ -= std::min(single_bytes_, size);
-  synced_ = asked_gate_ = lacks_space_ = false;
-  disk_waits_ = 0;
-  restored_watches_ = 0;
-  ++received_;
-  ++sent_;
+  if (is_closed()) return;
+  const bool was_full = inbox_.IsFull();
+  const std::string_view frame = inbox_.Pop();
+  if (was_full && !inbox_.IsFull()) link_.ResumeInput();
+  single_bytes_ -= std::min(single_bytes_, frame.size());
+  first_ = {};
+  if (stats_.received++ > 0) {  // The first frame is the handshake.
+    JuteReader header(frame.substr(sizeof(int32_t)));
+    if (const int32_t xid = header.Int(); xid >= 0) stats_.last_xid = xid;
+    stats_.last_op = static_cast<Op>(header.Int());
+  }
+  ++stats_.sent;
   ++hub_.stats().received;
   ++hub_.stats().sent;
 }
 
 void Connection::Answer(int32_t xid, Code code) {
-  if (closed_) return;
+  if (is_closed()) return;
   Reply(xid, &output_).Finish(hub_.zxid(), code);
   Consume();
 }
 
 void Connection::Flush() {
   // The answer to closeSession needs no lease.
-  if (!output_.empty() && (!lease_.has_value() || lease_->MaySend())) link_.Send(&output_);
+  if (!output_.empty() && (!session_.lease.has_value() || session_.lease->MaySend())) {
+    link_.Send(&output_);
+    stats_.sent_at = kernel().loop().Now();
+    stats_.last_zxid = hub_.zxid();
+  }
   if (Unsent() > 0) return;
   unsent_event_bytes_ = 0;
   if (output_.capacity() > kIdleBufferBytes) std::string().swap(output_);
-  if (ending_) Close();
+  const bool is_drained = phase_ == Phase::kInputEnded && !waiting_ && !inbox_.HasFrame();
+  if (phase_ == Phase::kEnding || is_drained) Close();
 }
 
 void Connection::Sync() {
   kernel().LinearizableBarrier(hub_.dependencies().member, Await([this](ClientError error) {
-                                 synced_ = true;
+                                 first_.synced = true;
                                  if (error != ClientError::kOk) Drop(InfoOf(error).text);
                                }));
 }
 
-void Connection::Notify(const WatchEvent& event, int64_t zxid, std::string_view stored_acl) {
-  if (closed_ || ending_ || !AclAllows(stored_acl, kMayRead, asker())) return;
+void Connection::Notify(const WatchEvent& event, int64_t zxid) {
+  if (!takes_requests()) return;
   const size_t before = output_.size();
   AppendWatchEvent(event, zxid, &output_);
-  ++sent_;
+  ++stats_.sent;
   ++hub_.stats().sent;
   ++hub_.stats().events;
   unsent_event_bytes_ = std::min(unsent_event_bytes_ + output_.size() - before, Unsent());
@@ -211,7 +205,7 @@ void Connection::Notify(const WatchEvent& event, int64_t zxid, std::string_view 
 }
 
 void Connection::OnSessionChanged(uint64_t epoch) {
-  if (epoch == 0 ? !closing_session_ : epoch > epoch_) Close();
+  if (epoch == 0 ? !session_.is_closing : epoch > session_.epoch) Close();
 }
 
 }  // namespace cairn::zookeeper

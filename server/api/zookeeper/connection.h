@@ -4,10 +4,11 @@
 // the next. The requests that arrive meanwhile form the next command, and so share a sync. An unknown outcome
 // closes the connection.
 //
-// The class is split by concern:
-//   connection.cc  input, output and the order of requests     handshake.cc    sessions and logins
-//   commands.cc    requests that go through the log            local_reads.cc  requests that this member
-//   answers
+// The methods are in four files:
+//   connection.cc   input, output and the order of requests
+//   handshake.cc    sessions and logins
+//   commands.cc     requests that go through the log
+//   local_reads.cc  requests that this member answers
 //
 // Thread safety: the core loop's thread. Deterministic given the hub and the link.
 // Lifetime:      the link owns the connection. A closed connection uses neither the link nor the hub.
@@ -24,10 +25,12 @@
 #include "common/lifetime.h"
 #include "common/zookeeper/requests.h"
 #include "proto/internal/zookeeper_records.pb.h"
+#include "server/api/zookeeper/client_access.h"
 #include "server/api/zookeeper/hub.h"
+#include "server/api/zookeeper/inbox.h"
 #include "server/api/zookeeper/link.h"
 #include "server/api/zookeeper/session_lease.h"
-#include "storage/tables/zookeeper/node_access.h"
+#include "server/api/zookeeper/traffic.h"
 
 namespace cairn::zookeeper {
 
@@ -41,35 +44,70 @@ class Connection {
   // --- For the link ---
   void OnInput(std::string_view bytes);
   // False while enough requests wait. The link should then stop reading until ResumeInput().
-  bool wants_input() const;
+  bool wants_input() const { return !is_closed() && !inbox_.IsFull(); }
+  // The requests that have arrived still take effect, and then the connection closes.
+  void OnEndOfInput();
   void OnSent() { Resume(); }
   // The session stays, so that its client can attach it elsewhere.
   void Close();
-  bool is_closed() const { return closed_; }
+  bool is_closed() const { return phase_ == Phase::kClosed; }
 
   // --- For the hub ---
   // Answers the requests that can be answered now, and sends the output.
   void Resume();
   // Closes the connection with a line in the log.
   void Drop(std::string_view why);
-  // `stored_acl` is that of the event's node.
-  void Notify(const WatchEvent& event, int64_t zxid, std::string_view stored_acl);
+  void Notify(const WatchEvent& event, int64_t zxid);
   // `epoch` is 0 if the session has ended.
   void OnSessionChanged(uint64_t epoch);
 
   // --- For reports ---
-  const Peer& peer() const { return peer_; }
-  int64_t session() const { return session_; }  // 0 before the handshake has ended
-  uint64_t received() const { return received_; }
-  uint64_t sent() const { return sent_; }
+  const ClientAccess& access() const { return access_; }
+  int64_t session() const { return session_.id; }  // 0 before the handshake has ended
+  absl::Duration timeout() const { return session_.timeout; }
+  const ConnectionStats& stats() const { return stats_; }
   bool is_waiting() const { return waiting_; }  // A request waits for the cluster or the disk.
 
  private:
+  enum class Phase : uint8_t {
+    kOpen,
+    kInputEnded,  // The last requests run.
+    kEnding,      // The connection closes once its output is sent.
+    kClosed,
+  };
+
+  struct Session {
+    enum class Origin : uint8_t { kOpenedHere, kResumed };
+
+    int64_t id = 0;
+    uint64_t epoch = 0;
+    absl::Duration timeout;
+    Origin origin = Origin::kResumed;
+    bool is_closing = false;  // The client has asked for the end.
+    uint64_t stranger_place = 0;
+    std::optional<SessionLease> lease;
+  };
+
+  // How far the first request of the inbox has come.
+  struct FirstRequest {
+    bool synced = false;
+    bool asked_gate = false;
+    bool lacks_space = false;
+    int disk_waits = 0;
+    size_t restored_watches = 0;  // of a setWatches
+  };
+
+  // The connection's share of the loop's time.
+  struct Turn {
+    bool is_scheduled = false;
+    bool is_running = false;
+    bool has_read_much = false;  // The last request may have read many nodes, so it ends this turn.
+  };
+
   // --- connection.cc
   server::Kernel& kernel() const { return hub_.kernel(); }
-  std::string_view Input() const { return std::string_view(input_).substr(consumed_); }
+  bool takes_requests() const { return phase_ == Phase::kOpen || phase_ == Phase::kInputEnded; }
   size_t Unsent() const { return output_.size() + link_.unsent(); }
-  Asker asker() const;
   // Returns false if the first frame is incomplete.
   bool Step();
   void Handle(const Request& request);
@@ -77,6 +115,7 @@ class Connection {
   void Consume();
   void Answer(int32_t xid, Code code);
   void Flush();
+  void EndAfterOutput();
   void Wake();
   // Holds back the requests until the returned callback has run `then`. The callback may run inside the
   // kernel, where the store is ahead of the results, so the requests continue in a later iteration.
@@ -89,11 +128,12 @@ class Connection {
       Wake();
     });
   }
-  // Passes a linearizable barrier, after which the first request is handled again with `synced_` set.
+  // Passes a linearizable barrier, after which the first request is handled again with `synced` set.
   void Sync();
 
   // --- handshake.cc
   void Handshake(std::string_view frame);
+  bool TakeStrangersPlace(bool resumes);
   void ProposeSession(const ConnectRequest& request, const std::string& password, internal::Command command);
   void OnSession(const internal::ZooKeeperResult& result, const ConnectResponse& response, bool is_new,
                  absl::Duration proposed);
@@ -102,14 +142,11 @@ class Connection {
   void LogInByToken(int32_t xid, std::string_view user, std::string_view token);
   void FailAuthentication(int32_t xid, std::string_view why);
   void SetCaller(const Caller& caller);
-  void KeepGrants();
   // Returns true if the caller may go on with the request. Otherwise the request waits or has its refusal.
   bool Admit(const Request& request);
-  bool HasGrants(const Request& request);
-  void VisitNeeds(const Request& request, storage::NeedVisitor visit);
-  void AuditReads(const Request& request);
-  bool MayWatch(std::string_view path, WatchKinds kind) const;
   void CloseSession(int32_t xid);
+  // Ends the session of a closed connection, now or later, unless the session's lease does that in time.
+  void LeaveSession(bool was_ending);
   internal::Command CloseCommand() const;
 
   // --- commands.cc
@@ -117,6 +154,7 @@ class Connection {
   std::string_view NextBatch();
   void ProposeRequests();
   void OnRequestsDone(const storage::Result& result, size_t batch_bytes);
+  void LogLimit(internal::ZooKeeperResult::Limit limit);
   void TakeAnswers(std::string_view answers, size_t batch_bytes);
   // Returns nothing after a failure, which closes the connection.
   std::optional<internal::ZooKeeperResult> ResultOf(const storage::Result& result);
@@ -139,39 +177,18 @@ class Connection {
 
   Hub& hub_;
   Link& link_;
-  Peer peer_;
   const ConnectionId id_;
-  Identities identities_;
-  server::Visible readable_;  // valid once the peer has a caller
-  uint64_t stranger_place_ = 0;
-
-  int64_t session_ = 0;
-  uint64_t epoch_ = 0;
-  bool opened_session_ = false;
-  std::optional<SessionLease> lease_;
-
-  std::string input_;
-  size_t consumed_ = 0;
+  Phase phase_ = Phase::kOpen;
+  ClientAccess access_;
+  Session session_;
+  Inbox inbox_;
+  FirstRequest first_;
+  size_t single_bytes_ = 0;  // Each request within this many bytes of the inbox gets a command of its own.
+  bool waiting_ = false;
+  Turn turn_;
   std::string output_;
   size_t unsent_event_bytes_ = 0;  // an upper bound
-  uint64_t received_ = 0;
-  uint64_t sent_ = 0;
-
-  // These describe the first request of the input.
-  bool synced_ = false;
-  bool asked_gate_ = false;
-  bool lacks_space_ = false;
-  int disk_waits_ = 0;
-  size_t restored_watches_ = 0;  // of a setWatches
-  size_t single_bytes_ = 0;      // Each request within this many bytes gets a command of its own.
-
-  bool waiting_ = false;
-  bool woken_ = false;
-  bool resuming_ = false;
-  bool has_read_much_ = false;  // The last request may have read many nodes, so it ends this turn.
-  bool closing_session_ = false;
-  bool ending_ = false;  // The connection closes once its output is sent.
-  bool closed_ = false;
+  ConnectionStats stats_;
   Lifetime lifetime_;
 };
 

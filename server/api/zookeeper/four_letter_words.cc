@@ -11,9 +11,10 @@
 #include "common/absl_view.h"
 #include "common/message_text.h"
 #include "common/version.h"
+#include "server/api/zookeeper/client_reports.h"
 #include "server/api/zookeeper/connection.h"
 #include "server/api/zookeeper/port_metrics.h"
-#include "storage/tables/zookeeper/records.h"
+#include "server/api/zookeeper/session_pages.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -25,6 +26,9 @@ constexpr char kServedVersion[] = "3.9.0-cairn";
 constexpr uint64_t kMaxCountedSessions = 2'000;
 constexpr uint64_t kMaxCountedEphemerals = 20'000;
 constexpr absl::Duration kPauseOfCounting = absl::Minutes(1);
+// Counting 10,000 open files holds the loop for some milliseconds.
+constexpr absl::Duration kPauseOfFileCount = absl::Seconds(5);
+constexpr char kNotServing[] = "This ZooKeeper instance is not currently serving requests\n";
 
 // A build knows the day of its commit, but not the time.
 std::string VersionAndDay() {
@@ -45,11 +49,12 @@ std::string ModeOf(const server::Kernel& kernel) {
 // The time of writes in milliseconds. Reads are not timed.
 struct WriteLatency {
   explicit WriteLatency(const HubStats& stats) {
-    if (stats.commands == 0) return;
-    min = absl::ToInt64Milliseconds(stats.min_command_time);
-    max = absl::ToInt64Milliseconds(absl::Ceil(stats.max_command_time, absl::Milliseconds(1)));
-    average = absl::StrFormat(
-        "%.4f", absl::ToDoubleMilliseconds(stats.command_time) / static_cast<double>(stats.commands));
+    const CommandTimes& times = stats.commands;
+    if (times.count == 0) return;
+    min = absl::ToInt64Milliseconds(times.min);
+    max = absl::ToInt64Milliseconds(absl::Ceil(times.max, absl::Milliseconds(1)));
+    average =
+        absl::StrFormat("%.4f", absl::ToDoubleMilliseconds(times.sum) / static_cast<double>(times.count));
   }
 
   int64_t min = 0;
@@ -87,6 +92,7 @@ FourLetterWords::FourLetterWords(Hub& hub, std::vector<server::Url> urls, std::s
       urls_(std::move(urls)),
       data_dir_(std::move(data_dir)),
       started_(hub.kernel().loop().Now()),
+      next_process_look_(started_),
       next_count_(started_) {}
 
 std::optional<std::string> FourLetterWords::Answer(std::string_view word, const Peer& peer) {
@@ -98,15 +104,19 @@ std::optional<std::string> FourLetterWords::Answer(std::string_view word, const 
   if (word == "ruok") return "imok";
   if (word == "isro") return is_serving ? "rw" : "null";
   if (word == "envi") return Environment(is_trusted);
-  const bool is_allowed =
-      word == "srvr" || word == "mntr" || (is_trusted && (word == "stat" || word == "conf"));
+  const bool needs_trust =
+      word == "stat" || word == "conf" || word == "cons" || word == "dump" || word == "wchs";
+  const bool is_allowed = word == "srvr" || word == "mntr" || (needs_trust && is_trusted);
   if (!is_allowed)
     return absl::StrCat(ToAbsl(word), " is not executed because it is not in the whitelist.\n");
-  if (!is_serving) return "This ZooKeeper instance is not currently serving requests\n";
+  if (!is_serving) return kNotServing;
   if (word == "mntr") return Monitor(is_trusted);
   if (word == "conf") return Configuration();
-  return absl::StrCat("Zookeeper version: ", VersionAndDay(), "\n", word == "stat" ? Clients() : "",
-                      Summary());
+  if (word == "cons") return ReportConnections(hub_, Detail::kFull);
+  if (word == "wchs") return ReportWatches(hub_.watches());
+  if (word == "dump" && peer.caller.has_value()) return Dump(*peer.caller);
+  const std::string clients = word == "stat" ? "Clients:\n" + ReportConnections(hub_, Detail::kBrief) : "";
+  return absl::StrCat("Zookeeper version: ", VersionAndDay(), "\n", clients, Summary());
 }
 
 std::string FourLetterWords::Summary() const {
@@ -119,16 +129,21 @@ std::string FourLetterWords::Summary() const {
       CountWaiting(hub_), hub_.zxid(), ModeOf(hub_.kernel()), CountTree(hub_).nodes);
 }
 
-std::string FourLetterWords::Clients() const {
-  std::string text = "Clients:\n";
-  for (const auto& [id, connection] : hub_.connections()) {
-    const server::Url address{.host = connection->peer().address, .port = connection->peer().port};
-    // The number in brackets is 1 while the server reads from the socket.
-    absl::StrAppendFormat(&text, " /%s[%d](queued=%d,recved=%d,sent=%d)\n", address.HostPort(),
-                          connection->wants_input(), connection->is_waiting(), connection->received(),
-                          connection->sent());
+std::string FourLetterWords::Dump(const Caller& caller) {
+  const absl::StatusOr<SessionPage> page =
+      ReadSessionPage(hub_.kernel(), hub_.dependencies().member, /*after=*/0, kMaxCountedSessions);
+  if (!page.ok()) return kNotServing;
+  return ReportSessions(hub_, *page, hub_.kernel().VisibleTo(caller, internal::ZOOKEEPER_READ));
+}
+
+void FourLetterWords::AddFileLines(std::string* out) {
+  if (const absl::Duration now = hub_.kernel().loop().Now(); now >= next_process_look_) {
+    process_ = server::ReadProcessStats();
+    next_process_look_ = now + kPauseOfFileCount;
   }
-  return text + "\n";
+  if (!process_.has_value()) return;
+  AddMonitorLine("open_file_descriptor_count", process_->open_files, out);
+  AddMonitorLine("max_file_descriptor_count", process_->max_open_files, out);
 }
 
 std::string FourLetterWords::Monitor(bool is_trusted) {
@@ -150,6 +165,10 @@ std::string FourLetterWords::Monitor(bool is_trusted) {
   AddMonitorLine("watch_count", hub_.watches().size(), &text);
   const std::optional<uint64_t> ephemerals = is_trusted ? CountEphemerals(tree.sessions) : std::nullopt;
   if (ephemerals.has_value()) AddMonitorLine("ephemerals_count", *ephemerals, &text);
+  if (is_trusted) {
+    AddMonitorLine("approximate_data_size", kernel.store_status().live_bytes(), &text);
+    AddFileLines(&text);
+  }
   AddMonitorLine("global_sessions", tree.sessions, &text);
   AddMonitorLine("uptime", absl::ToInt64Milliseconds(kernel.loop().Now() - started_), &text);
   if (mode == "standalone") return text;
@@ -162,20 +181,12 @@ std::string FourLetterWords::Monitor(bool is_trusted) {
 std::optional<uint64_t> FourLetterWords::CountEphemerals(uint64_t sessions) {
   const absl::Duration now = hub_.kernel().loop().Now();
   if (sessions > kMaxCountedSessions || now < next_count_) return std::nullopt;
-  // While the engine refuses a batch, the keys of each lease cost a scan of all tables.
-  if (hub_.kernel().GetStats().engine_refuses) return std::nullopt;
+  const absl::StatusOr<SessionPage> page =
+      ReadSessionPage(hub_.kernel(), hub_.dependencies().member, /*after=*/0, kMaxCountedSessions);
+  if (!page.ok()) return std::nullopt;
   uint64_t count = 0;
-  const auto read = [&count](storage::TableReader& tables) {
-    tables.VisitKeys(storage::Space::kSystem, kSessionPrefix, [&](std::string_view key) {
-      const std::optional<StoredSession> session = FindSession(tables, SessionOfKey(key));
-      if (!session.has_value()) return false;
-      const std::vector<std::string> keys = tables.KeysOfLease(session->lease);
-      for (const std::string& held : keys) count += held.starts_with(kNodePrefix) ? 1 : 0;
-      return count <= kMaxCountedEphemerals;
-    });
-  };
-  const absl::Status status = hub_.kernel().ReadTables(hub_.dependencies().member, read, /*wake=*/nullptr);
-  if (status.ok() && count <= kMaxCountedEphemerals) return count;
+  for (const SessionPage::Session& session : page->sessions) count += session.ephemerals.size();
+  if (!page->more && count <= kMaxCountedEphemerals) return count;
   next_count_ = now + kPauseOfCounting;
   return std::nullopt;
 }

@@ -17,6 +17,7 @@
 
 #include "absl/time/time.h"
 #include "common/url.h"
+#include "server/api/metrics/process_stats.h"
 #include "server/api/zookeeper/hub.h"
 #include "server/api/zookeeper/link.h"
 
@@ -31,8 +32,9 @@ class FourLetterWords {
 
  private:
   std::string Summary() const;
-  std::string Clients() const;
+  std::string Dump(const Caller& caller);
   std::string Monitor(bool is_trusted);
+  void AddFileLines(std::string* out);
   std::string Environment(bool is_trusted) const;
   std::string Configuration() const;
   std::optional<uint64_t> CountEphemerals(uint64_t sessions);
@@ -41,6 +43,8 @@ class FourLetterWords {
   const std::vector<server::Url> urls_;
   const std::string data_dir_;
   const absl::Duration started_;
+  std::optional<server::ProcessStats> process_;
+  absl::Duration next_process_look_;
   absl::Duration next_count_;  // CountEphemerals() pauses until then.
 };
 

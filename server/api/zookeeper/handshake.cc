@@ -1,8 +1,7 @@
-// Connection: sessions, logins and grants.
+// Connection: sessions and logins.
 
 #include <algorithm>
 
-#include "common/zookeeper/paths.h"
 #include "server/access/network.h"
 #include "server/api/zookeeper/connection.h"
 #include "server/api/zookeeper/identities.h"
@@ -25,7 +24,7 @@ void Connection::Handshake(std::string_view frame) {
   if (!request.has_value()) return Drop("the first frame is malformed");
   const bool is_behind = request->last_zxid_seen > hub_.zxid();
   if (const std::string_view why = hub_.WhyNotServing(); !why.empty()) return Drop(why);
-  if (!synced_ && (request->session != 0 || is_behind)) return Sync();
+  if (!first_.synced && (request->session != 0 || is_behind)) return Sync();
 
   const uint64_t cluster = kernel().cluster_id();
   internal::Command command;
@@ -49,16 +48,22 @@ void Connection::Handshake(std::string_view frame) {
     open.set_timeout_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(timeout)));
   }
   if (is_behind) return Drop("the client has seen a later zxid than this cluster has: restart the client");
-  if (peer_.caller.has_value()) {
-    SetCaller(*peer_.caller);
-  } else {
-    // Resumed sessions have their own places. Clients without a login at the same address cannot end them.
-    const std::string group = NetworkOf(peer_.address) + (request->session == 0 ? "" : " resumes");
-    stranger_place_ = hub_.strangers().Take(group, kernel().loop().Now());
-    if (stranger_place_ == 0)
-      return Drop("this address has opened too many sessions without a login: its clients must log in");
+  if (access_.has_caller()) {
+    access_.KeepGrants();
+  } else if (!TakeStrangersPlace(/*resumes=*/request->session != 0)) {
+    return Drop("this address has opened too many sessions without a login: its clients must log in");
   }
   ProposeSession(*request, password, std::move(command));
+}
+
+bool Connection::TakeStrangersPlace(bool resumes) {
+  // Resumed sessions have their own places. Clients without a login at the same address cannot end them.
+  const std::string group = NetworkOf(access_.peer().address) + (resumes ? " resumes" : "");
+  const Strangers::Taken taken = hub_.strangers().Take(group, id_, kernel().loop().Now());
+  if (const auto displaced = hub_.connections().find(taken.displaced); displaced != hub_.connections().end())
+    displaced->second->Close();
+  session_.stranger_place = taken.place;
+  return taken.place != 0;
 }
 
 void Connection::ProposeSession(const ConnectRequest& request, const std::string& password,
@@ -78,24 +83,25 @@ void Connection::ProposeSession(const ConnectRequest& request, const std::string
 
 void Connection::OnSession(const internal::ZooKeeperResult& result, const ConnectResponse& response,
                            bool is_new, absl::Duration proposed) {
-  session_ = result.session();
-  epoch_ = result.epoch();
-  opened_session_ = is_new;
-  hub_.Bind(id_, session_);
+  session_.id = result.session();
+  session_.epoch = result.epoch();
+  session_.timeout = absl::Milliseconds(result.timeout_ms());
+  session_.origin = is_new ? Session::Origin::kOpenedHere : Session::Origin::kResumed;
+  hub_.Bind(id_, session_.id);
   // Only a new lease is known to last. An attached one may be about to expire.
-  lease_.emplace(kernel(), hub_.dependencies().member, storage::LeaseId(result.lease()),
-                 absl::Milliseconds(result.timeout_ms()), is_new ? proposed : -absl::InfiniteDuration(),
-                 SessionLease::Callbacks{.on_renewed =
-                                             [this] {
-                                               if (!output_.empty()) Wake();
-                                             },
-                                         .on_lost =
-                                             [this](std::string_view why) {
-                                               if (closing_session_ && why.empty()) return;
-                                               why.empty() ? Close() : Drop(why);
-                                             }});
+  session_.lease.emplace(kernel(), hub_.dependencies().member, storage::LeaseId(result.lease()),
+                         session_.timeout, is_new ? proposed : -absl::InfiniteDuration(),
+                         SessionLease::Callbacks{.on_renewed =
+                                                     [this] {
+                                                       if (!output_.empty()) Wake();
+                                                     },
+                                                 .on_lost =
+                                                     [this](std::string_view why) {
+                                                       if (session_.is_closing && why.empty()) return;
+                                                       why.empty() ? Close() : Drop(why);
+                                                     }});
   // The wait for the answer must not count against the client's timeout.
-  lease_->OnHeard();
+  session_.lease->OnHeard();
   AppendConnectResponse(response, &output_);
   Consume();
 }
@@ -104,27 +110,43 @@ void Connection::RefuseSession(bool has_read_only_flag) {
   const std::string password(kSessionPasswordBytes, '\0');
   AppendConnectResponse({.password = password, .has_read_only_flag = has_read_only_flag}, &output_);
   Consume();
-  ending_ = true;
+  EndAfterOutput();
 }
 
 internal::Command Connection::CloseCommand() const {
   internal::Command command;
-  command.mutable_zookeeper()->mutable_close()->set_session(session_);
-  command.mutable_zookeeper()->mutable_close()->set_epoch(epoch_);
+  command.mutable_zookeeper()->mutable_close()->set_session(session_.id);
+  command.mutable_zookeeper()->mutable_close()->set_epoch(session_.epoch);
   return command;
 }
 
+void Connection::LeaveSession(bool was_ending) {
+  if (!session_.lease.has_value()) return;
+  session_.lease->Stop();
+  if (!access_.has_caller()) {
+    // The line names no session, so that the log shows it only once a minute.
+    if (!was_ending) {
+      hub_.LogDrop(access_.peer().address, /*session=*/0,
+                   "the client has not logged in: give it a certificate or a fixed token");
+    }
+    // A stranger's session must not outlive the stranger's place.
+    if (session_.origin == Session::Origin::kOpenedHere && !session_.is_closing)
+      return hub_.ProposeLater(CloseCommand());
+  }
+  if (const std::optional<SessionLease::End> end = session_.lease->Overstay())
+    hub_.EndSessionAt(end->at, end->term, CloseCommand());
+}
+
 void Connection::CloseSession(int32_t xid) {
-  closing_session_ = true;
-  opened_session_ = false;
+  session_.is_closing = true;
   kernel().Propose(hub_.dependencies().member, CloseCommand(),
                    Await([this, xid](const storage::Result& applied) {
                      const std::optional<internal::ZooKeeperResult> result = ResultOf(applied);
                      if (!result.has_value()) return;
                      if (result->status() != internal::ZooKeeperResult::OK) return Close();
-                     lease_.reset();
+                     session_.lease.reset();
                      // No event follows the last answer, so the answer may name this member's newest zxid.
-                     ending_ = true;
+                     EndAfterOutput();
                      Answer(xid, Code::kOk);
                    }));
 }
@@ -134,12 +156,12 @@ void Connection::CloseSession(int32_t xid) {
 void Connection::Authenticate(const Request& request) {
   const std::string_view scheme = request.operation.path;
   // The connection has had its address and its certificate from the start.
-  if (scheme == kIpScheme || (scheme == kX509Scheme && !peer_.certificate_subject.empty()))
+  if (scheme == kIpScheme || (scheme == kX509Scheme && !access_.peer().certificate_names.empty()))
     return Answer(request.xid, Code::kOk);
   if (scheme != kDigestScheme)
     return FailAuthentication(request.xid, "the scheme of an auth request is unknown: use digest");
   const std::string_view credentials = request.operation.data.value_or("");
-  if (!AddIdentity(kDigestScheme, DigestId(credentials), &identities_))
+  if (!access_.AddDigest(credentials))
     return FailAuthentication(request.xid, "a connection can have 16 identities of 1,024 bytes");
   const size_t colon = credentials.find(':');
   const std::string_view secret = colon == std::string_view::npos ? "" : credentials.substr(colon + 1);
@@ -148,13 +170,13 @@ void Connection::Authenticate(const Request& request) {
 }
 
 void Connection::LogInByToken(int32_t xid, std::string_view user, std::string_view token) {
-  if (peer_.caller.has_value() && !peer_.caller->user().empty()) {
-    if (peer_.caller->user() == user) return Answer(xid, Code::kOk);
+  if (access_.has_caller() && !access_.caller().user().empty()) {
+    if (access_.caller().user() == user) return Answer(xid, Code::kOk);
     return FailAuthentication(xid, "the connection has already logged in as another user");
   }
   auto on_login = [this, xid, user = std::string(user)](const absl::StatusOr<Caller>& caller) {
     if (IsTemporary(caller.status())) return Drop(std::string(caller.status().message()));
-    if (!caller.ok() && !peer_.caller.has_value())
+    if (!caller.ok() && !access_.has_caller())
       return FailAuthentication(xid, std::string(caller.status().message()));
     // For a client that needs no login, a secret of this form can be the ordinary password of an ACL.
     if (caller.ok() && !caller->user().empty() && caller->user() != user)
@@ -168,30 +190,22 @@ void Connection::LogInByToken(int32_t xid, std::string_view user, std::string_vi
 }
 
 void Connection::FailAuthentication(int32_t xid, std::string_view why) {
-  hub_.LogDrop(peer_.address, session_, why);
+  hub_.LogDrop(access_.peer().address, session_.id, why);
   Reply(xid, &output_).Finish(0, Code::kAuthFailed);
   Consume();
-  ending_ = true;
+  EndAfterOutput();
 }
 
 // --- Grants ---
 
 void Connection::SetCaller(const Caller& caller) {
-  peer_.caller = caller;
-  hub_.strangers().Release(std::exchange(stranger_place_, 0));
-  KeepGrants();
-}
-
-// The member closes the connection once it has lost any of these grants.
-void Connection::KeepGrants() {
-  if (!peer_.caller.has_value()) return;
-  readable_ = kernel().VisibleTo(*peer_.caller, internal::ZOOKEEPER_READ);
-  kernel().VisibleTo(*peer_.caller, internal::ZOOKEEPER_WRITE);
+  access_.SetCaller(caller);
+  hub_.strangers().Release(std::exchange(session_.stranger_place, 0));
 }
 
 bool Connection::Admit(const Request& request) {
-  if (!peer_.caller.has_value()) {
-    if (std::exchange(asked_gate_, true)) {
+  if (!access_.has_caller()) {
+    if (std::exchange(first_.asked_gate, true)) {
       Answer(request.xid, Code::kNoAuth);
       return false;
     }
@@ -202,59 +216,20 @@ bool Connection::Admit(const Request& request) {
                 }));
     return false;
   }
-  if (synced_ && !readable_.everything()) KeepGrants();
-  if (HasGrants(request)) {
-    AuditReads(request);
+  if (first_.synced && !access_.readable().everything()) access_.KeepGrants();
+  if (access_.HasGrants(request)) {
+    // A request that has waited for the disk is in the audit log already.
+    if (first_.disk_waits == 0) access_.AuditReads(request);
     return true;
   }
   // This member may not have applied a new grant yet.
-  if (!synced_) {
+  if (!first_.synced) {
     Sync();
     return false;
   }
-  bool is_refused = false;
-  VisitNeeds(request, [&](const storage::Need& need) {
-    if (is_refused || kernel().Allows(*peer_.caller, need)) return;
-    is_refused = !kernel().Check(*peer_.caller, need).ok();  // Check() audits the refusal.
-  });
+  access_.AuditRefusal(request);
   Answer(request.xid, Code::kNoAuth);
   return false;
-}
-
-bool Connection::HasGrants(const Request& request) {
-  if (!hub_.dependencies().users().enabled()) return true;
-  bool has_all = true;
-  VisitNeeds(request, [&](const storage::Need& need) {
-    has_all = has_all && kernel().Allows(*peer_.caller, need);
-    if (has_all && need.kind == storage::Need::Kind::kGrant && !readable_.Node(need.key)) KeepGrants();
-  });
-  return has_all;
-}
-
-void Connection::AuditReads(const Request& request) {
-  // A request that has waited for the disk is in the audit log already.
-  if (IsWrite(request.operation.op) || disk_waits_ > 0) return;
-  VisitNeeds(request, [&](const storage::Need& need) { kernel().Check(*peer_.caller, need).IgnoreError(); });
-}
-
-void Connection::VisitNeeds(const Request& request, storage::NeedVisitor visit) {
-  const Operation& operation = request.operation;
-  if (IsWrite(operation.op)) return NeedsOfWrite(request, visit);
-  const auto read = [&](const Operation& one) {
-    // Every client may read /zookeeper. Curator and kazoo ask whether the ancestors of their nodes exist.
-    if (IsWithin(one.path, kReservedPath)) return;
-    if (one.op == Op::kExists && !readable_.Node(one.path) && readable_.LeadsToNode(one.path)) return;
-    visit(storage::Need::ZooKeeper(internal::ZOOKEEPER_READ, one.path));
-  };
-  if (IsNodeRead(operation.op) || operation.op == Op::kAddWatch || operation.op == Op::kCheck)
-    read(operation);
-  for (const Operation& part : request.parts) read(part);
-}
-
-// The member closes a connection that loses a grant, so the events of its watches need no further check.
-bool Connection::MayWatch(std::string_view path, WatchKinds kind) const {
-  return IsWithin(path, kReservedPath) ||
-         (kind == kDataWatch ? readable_.LeadsToNode(path) : readable_.Node(path));
 }
 
 }  // namespace cairn::zookeeper

@@ -40,7 +40,7 @@ bool IsCreation(const storage::Event& event) {
 }  // namespace
 
 Hub::Hub(const HubOptions& options, Dependencies dependencies)
-    : options_(options), dependencies_(std::move(dependencies)) {
+    : options_(options), dependencies_(std::move(dependencies)), strangers_(options.login_timeout) {
   LoadZxidBase();
   out_of_service_ = kernel().GetIntegrity().quarantine;
   kernel().AddSystemListener(dependencies_.member, this);
@@ -117,6 +117,28 @@ void Hub::ProposeLater(internal::Command command) {
   kernel().loop().Post(lifetime_.Guard([this, command = std::move(command)] {
     kernel().Propose(dependencies_.member, command, [](const storage::Result& /*result*/) {});
   }));
+}
+
+void Hub::EndSessionAt(absl::Duration at, raft::Term term, internal::Command close) {
+  const uint64_t number = ++last_session_end_;
+  auto end = [this, number, at, term, close = std::move(close)] {
+    // A member that was frozen may not know of a new leader yet.
+    const bool is_late = kernel().loop().Now() - at > options_.election_timeout;
+    if (!is_late && kernel().term() == term && kernel().leader() != raft::NodeId()) ProposeLater(close);
+    session_ends_.erase(number);
+  };
+  const absl::Duration left = std::max(at - kernel().loop().Now(), absl::ZeroDuration());
+  session_ends_.emplace(number, kernel().loop().After(left, std::move(end)));
+}
+
+void Hub::LogLimit(std::string_view address, int64_t session, std::string_view limit) {
+  server::LogLimiter& lines = limits_[limit];
+  if (!lines.Allow(kernel().loop().Now(), limit)) return;
+  dependencies_.log.Warn("a limit has refused a ZooKeeper request",
+                         {{"client", address},
+                          {"session", absl::StrCat("0x", absl::Hex(session))},
+                          {"limit", limit},
+                          {"not_logged", lines.TakeSuppressed()}});
 }
 
 void Hub::LogDrop(std::string_view address, int64_t session, std::string_view why) {
@@ -219,7 +241,11 @@ void Hub::Notify(const WatchEvent& event, int64_t zxid, absl::FunctionRef<std::s
   const std::vector<ConnectionId> fired = watches_.Fire(event);
   if (fired.empty()) return;
   const std::string stored_acl = acl();
-  for (const ConnectionId id : fired) connections_.at(id)->Notify(event, zxid, stored_acl);
+  AclChecker readers(stored_acl, kMayRead);
+  for (const ConnectionId id : fired) {
+    Connection& watcher = *connections_.at(id);
+    if (readers.Allows(watcher.access().asker())) watcher.Notify(event, zxid);
+  }
 }
 
 const Hub::Changes::Places& Hub::Changes::places() const {

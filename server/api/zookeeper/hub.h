@@ -16,6 +16,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -25,11 +26,13 @@
 #include "common/lifetime.h"
 #include "common/log.h"
 #include "server/api/zookeeper/strangers.h"
+#include "server/api/zookeeper/traffic.h"
 #include "server/api/zookeeper/watches.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/telemetry/log_limiter.h"
 #include "storage/auth/auth_table.h"
+#include "storage/tables/zookeeper/node_writes.h"
 
 namespace cairn::zookeeper {
 
@@ -39,21 +42,10 @@ struct HubOptions {
   absl::Duration min_session_timeout = absl::Seconds(4);
   absl::Duration max_session_timeout = absl::Seconds(40);
   size_t max_frame_bytes = (1 << 20) - 1;
-  size_t max_watch_bytes = 256 << 20;  // of all connections
+  size_t max_watch_bytes = 256 << 20;               // of all connections
+  uint32_t max_ephemerals = kDefaultMaxEphemerals;  // of one session
+  absl::Duration login_timeout = absl::Minutes(5);
   absl::Duration election_timeout = absl::Seconds(1);
-};
-
-// Counted since the member's start.
-struct HubStats {
-  uint64_t received = 0;  // frames
-  uint64_t sent = 0;      // frames, including events
-  uint64_t events = 0;
-  uint64_t dropped = 0;  // connections that the member has closed with a line in its log
-  // From the proposal of a connection's writes to their result.
-  uint64_t commands = 0;
-  absl::Duration command_time;
-  absl::Duration min_command_time = absl::InfiniteDuration();
-  absl::Duration max_command_time;
 };
 
 class Hub final : private server::SystemListener {
@@ -77,6 +69,7 @@ class Hub final : private server::SystemListener {
   server::Kernel& kernel() const { return dependencies_.kernel; }
   HubStats& stats() { return stats_; }
   const std::map<ConnectionId, Connection*>& connections() const { return connections_; }
+  const std::set<std::pair<int64_t, ConnectionId>>& sessions() const { return sessions_; }
   Watches& watches() { return watches_; }
   Strangers& strangers() { return strangers_; }
 
@@ -100,7 +93,12 @@ class Hub final : private server::SystemListener {
   void Wake(ConnectionId id);
   // Proposes as the member in a later iteration of the loop, because a listener must not propose.
   void ProposeLater(internal::Command command);
+  // Proposes the end of a session at the time `at`, unless the leader has changed since `term`. A new leader
+  // gives each session a whole timeout, so that its client can reconnect.
+  void EndSessionAt(absl::Duration at, raft::Term term, internal::Command close);
   void LogDrop(std::string_view address, int64_t session, std::string_view why);
+  // Logs each limit once a minute. `limit` is a constant text.
+  void LogLimit(std::string_view address, int64_t session, std::string_view limit);
 
  private:
   // The changes of ZooKeeper's table in one revision.
@@ -143,6 +141,9 @@ class Hub final : private server::SystemListener {
   int64_t zxid_base_ = 0;
   std::string out_of_service_;
   server::LogLimiter drops_;
+  std::map<std::string_view, server::LogLimiter> limits_;
+  std::map<uint64_t, std::unique_ptr<server::Timer>> session_ends_;
+  uint64_t last_session_end_ = 0;
   Lifetime lifetime_;
 };
 

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -19,8 +20,8 @@ namespace cairn::zookeeper {
 struct Peer {
   std::string address;  // the IP address
   uint16_t port = 0;
-  std::string certificate_subject = {};
-  std::optional<Caller> caller = std::nullopt;  // none: the client must log in first
+  std::vector<std::string> certificate_names = {};  // the ids of the scheme `x509`
+  std::optional<Caller> caller = std::nullopt;      // none: the client must log in first
 };
 
 class Link {

@@ -134,7 +134,7 @@ std::vector<RestoredWatch> RestoreWatches(storage::TableReader& tables, const Wa
 
 bool Connection::ReadState(absl::FunctionRef<void(storage::TableReader&)> read) {
   std::function<void()> wake;
-  if (disk_waits_ < kMaxReadDiskWaits) {
+  if (first_.disk_waits < kMaxReadDiskWaits) {
     wake = lifetime_.Guard([this] {
       waiting_ = false;
       Wake();
@@ -142,7 +142,7 @@ bool Connection::ReadState(absl::FunctionRef<void(storage::TableReader&)> read) 
   }
   const absl::Status status = kernel().ReadTables(hub_.dependencies().member, read, std::move(wake));
   if (absl::IsUnavailable(status)) {
-    ++disk_waits_;
+    ++first_.disk_waits;
     waiting_ = true;
   } else if (!status.ok()) {
     Drop(std::string(status.message()));
@@ -167,37 +167,42 @@ std::optional<Code> Connection::AnswerByRead(
 void Connection::ReadOne(const Request& request) {
   const std::optional<Code> code =
       AnswerByRead(request.xid, [&](storage::TableReader& tables, JuteWriter& body) {
-        return ReadNode(tables, request.operation, asker(), body);
+        return ReadNode(tables, request.operation, access_.asker(), body);
       });
   if (code.has_value()) WatchAfterRead(request.operation, *code);
 }
 
 // ZooKeeper ignores the watch flags of the parts.
 void Connection::ReadMany(const Request& request) {
-  AnswerByRead(request.xid, [&](storage::TableReader& tables, JuteWriter& body) {
-    if (request.parts.size() > kMaxMultiReadParts) return Code::kBadArguments;
-    const size_t begin = body.size();
-    MeteredReader metered(tables);
-    for (const Operation& part : request.parts) {
-      if (body.size() - begin > kMaxMultiReadBytes || metered.bytes() > kMaxMultiReadNodeBytes)
-        return Code::kBadArguments;
-      const size_t before = body.size();
-      WriteMultiHeader({.op = part.op}, body);
-      const Code code = ReadNode(metered, part, asker(), body);
-      if (code == Code::kOk) continue;
-      body.Truncate(before);
-      WriteMultiError(code, body);
-    }
-    WriteMultiHeader(kEndOfMulti, body);
-    return Code::kOk;
-  });
+  const std::optional<Code> result =
+      AnswerByRead(request.xid, [&](storage::TableReader& tables, JuteWriter& body) {
+        if (request.parts.size() > kMaxMultiReadParts) return Code::kBadArguments;
+        const size_t begin = body.size();
+        MeteredReader metered(tables);
+        for (const Operation& part : request.parts) {
+          if (body.size() - begin > kMaxMultiReadBytes || metered.bytes() > kMaxMultiReadNodeBytes)
+            return Code::kBadArguments;
+          const size_t before = body.size();
+          WriteMultiHeader({.op = part.op}, body);
+          const Code code = ReadNode(metered, part, access_.asker(), body);
+          if (code == Code::kOk) continue;
+          body.Truncate(before);
+          WriteMultiError(code, body);
+        }
+        WriteMultiHeader(kEndOfMulti, body);
+        return Code::kOk;
+      });
+  if (result != Code::kBadArguments) return;
+  hub_.LogLimit(access_.peer().address, session_.id,
+                "a multiRead has over 10,000 operations, or reads too many bytes: split it");
 }
 
 void Connection::ListEphemerals(const Request& request) {
   AnswerByRead(request.xid, [&](storage::TableReader& tables, JuteWriter& body) {
-    std::vector<std::string> paths = EphemeralsOf(tables, lease_.has_value() ? lease_->id().value() : 0);
+    std::vector<std::string> paths =
+        EphemeralsOf(tables, session_.lease.has_value() ? session_.lease->id().value() : 0);
     std::erase_if(paths, [&](const std::string& path) {
-      return !path.starts_with(request.operation.path) || !readable_.Node(path);
+      return !path.starts_with(request.operation.path) || !access_.readable().Node(path);
     });
     body.Strings(paths);
     return Code::kOk;
@@ -205,7 +210,7 @@ void Connection::ListEphemerals(const Request& request) {
 }
 
 void Connection::AnswerSync(const Request& request) {
-  if (!synced_) return Sync();
+  if (!first_.synced) return Sync();
   Reply reply(request.xid, &output_);
   reply.body().String(request.operation.path);
   reply.Finish(hub_.zxid(), Code::kOk);
@@ -214,8 +219,8 @@ void Connection::AnswerSync(const Request& request) {
 
 void Connection::TellIdentities(int32_t xid) {
   Reply reply(xid, &output_);
-  reply.body().Int(identities_.size());
-  for (const Identity& identity : identities_) {
+  reply.body().Int(access_.identities().size());
+  for (const Identity& identity : access_.identities()) {
     const std::string_view id = identity.id();
     reply.body().String(identity.scheme());
     reply.body().String(identity.scheme() == kDigestScheme ? id.substr(0, id.find(':')) : id);
@@ -231,30 +236,32 @@ void Connection::WatchAfterRead(const Operation& read, Code code) {
 }
 
 void Connection::SetWatches(const Request& request) {
-  const std::optional<WatchLists> slice = SliceOfWatches(request.watches, restored_watches_);
+  const std::optional<WatchLists> slice = SliceOfWatches(request.watches, first_.restored_watches);
   if (!slice.has_value()) return Answer(request.xid, Code::kOk);
   const WatchLists& lists = *slice;
   // The client sends all its watches at once, so a path beyond the grants is left out and not refused.
-  const auto may_watch = [this](std::string_view path, WatchKinds kind) { return MayWatch(path, kind); };
+  const auto may_watch = [this](std::string_view path, WatchKinds kind) {
+    return access_.MayWatch(path, kind);
+  };
   std::vector<RestoredWatch> restored;
   if (!ReadState([&](storage::TableReader& tables) {
-        restored = RestoreWatches(tables, lists, asker(), may_watch);
+        restored = RestoreWatches(tables, lists, access_.asker(), may_watch);
       }))
     return;
   for (const RestoredWatch& watch : restored) {
     if (!watch.missed.has_value()) {
       hub_.AddWatch(id_, watch.path, watch.kind);
     } else if (watch.may_read) {
-      Notify({*watch.missed, watch.path}, hub_.zxid(), /*stored_acl=*/{});
+      Notify({*watch.missed, watch.path}, hub_.zxid());
     }
   }
   const auto add = [this](std::string_view path, WatchKinds kind) {
-    if (MayWatch(path, kind)) hub_.AddWatch(id_, path, kind);
+    if (access_.MayWatch(path, kind)) hub_.AddWatch(id_, path, kind);
   };
   for (const std::string_view path : lists.persistent) add(path, kPersistentWatch);
   for (const std::string_view path : lists.recursive) add(path, kRecursiveWatch);
-  restored_watches_ += kWatchesPerSlice;
-  if (!SliceOfWatches(request.watches, restored_watches_).has_value()) Answer(request.xid, Code::kOk);
+  first_.restored_watches += kWatchesPerSlice;
+  if (!SliceOfWatches(request.watches, first_.restored_watches).has_value()) Answer(request.xid, Code::kOk);
 }
 
 void Connection::AddWatch(const Request& request) {

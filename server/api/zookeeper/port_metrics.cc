@@ -36,9 +36,9 @@ void AddPortMetrics(Hub& hub, server::MetricFamilies* out) {
   out->Counter("cairn_zookeeper_dropped_connections_total",
                "ZooKeeper connections that this member has closed. Its log says why.", stats.dropped);
   out->Counter("cairn_zookeeper_commands_total", "Log commands with the pipelined writes of one connection.",
-               stats.commands);
+               stats.commands.count);
   out->Counter("cairn_zookeeper_command_seconds_total", "Time from their proposals to their results.",
-               absl::ToDoubleSeconds(stats.command_time));
+               absl::ToDoubleSeconds(stats.commands.sum));
 }
 
 }  // namespace cairn::zookeeper

@@ -4,6 +4,7 @@
 #include "common/crypto/secret.h"
 #include "server/api/zookeeper/four_letter_words.h"
 #include "server/api/zookeeper/port_metrics.h"
+#include "server/api/zookeeper/session_service.h"
 #include "server/api/zookeeper/socket_link.h"
 #include "server/api/zookeeper/sweeper.h"
 
@@ -52,8 +53,25 @@ constexpr Setting kWatchBytes{
     .default_value = "268435456",
     .description = "Memory for the watches of all connections; beyond it, the largest holder is closed",
     .min = 1024};
+constexpr Setting kMaxEphemeralNodes{
+    .name = "zookeeper-max-ephemeral-nodes",
+    .group = "ZooKeeper",
+    .placeholder = "COUNT",
+    .default_value = "10000",
+    .description =
+        "The ephemeral nodes that one session may own; all requests wait while a session's nodes end",
+    .min = 1,
+    .max = 100'000};
+constexpr Setting kLoginTimeout{.name = "zookeeper-login-timeout",
+                                .group = "ZooKeeper",
+                                .placeholder = "DURATION",
+                                .default_value = "5m",
+                                .description = "The time that a client has to log in, if it needs a login",
+                                .min = 1000,
+                                .max = kLongestSessionMs};
 constexpr Setting kZooKeeperSettings[] = {kZooKeeperPort, kMinSessionTimeout, kMaxSessionTimeout,
-                                          kMaxFrameBytes, kWatchBytes};
+                                          kMaxFrameBytes, kWatchBytes,        kMaxEphemeralNodes,
+                                          kLoginTimeout};
 
 constexpr Dialect kZooKeeperDialect{"zookeeper"};
 
@@ -65,14 +83,18 @@ zookeeper::HubOptions HubOptionsOf(const ApiContext& context) {
           .max_session_timeout = values.Duration(kMaxSessionTimeout),
           .max_frame_bytes = static_cast<size_t>(values.Integer(kMaxFrameBytes)),
           .max_watch_bytes = static_cast<size_t>(values.Integer(kWatchBytes)),
+          .max_ephemerals = static_cast<uint32_t>(values.Integer(kMaxEphemeralNodes)),
+          .login_timeout = values.Duration(kLoginTimeout),
           .election_timeout = context.options.election_timeout};
 }
 
 class ZooKeeperApi final : public Api {
  public:
   ZooKeeperApi(const ApiContext& context, Listeners& listeners)
-      : sweeper_(context.kernel, context.member, WallClockMs) {
-    if (!context.options.UrlsOf(kZooKeeperPort.name).empty()) port_ = std::make_unique<Port>(context);
+      : sweeper_(context.kernel, context.member, WallClockMs),
+        port_(context.options.UrlsOf(kZooKeeperPort.name).empty() ? nullptr
+                                                                  : std::make_unique<Port>(context)),
+        sessions_(context, listeners, port_ == nullptr ? nullptr : &port_->hub) {
     listeners.AddTcpPort(kZooKeeperPort, Rule::kZooKeeperRead,
                          [this](std::shared_ptr<wire::TcpClient> client) {
                            zookeeper::ServeClient(std::move(client), port_->hub, port_->words);
@@ -105,7 +127,8 @@ class ZooKeeperApi final : public Api {
 
   // A leader without the port must also sweep the nodes that clients create through other members.
   zookeeper::Sweeper sweeper_;
-  std::unique_ptr<Port> port_;  // null while the port is off
+  const std::unique_ptr<Port> port_;  // null while the port is off
+  zookeeper::SessionService sessions_;
 };
 
 std::unique_ptr<Api> StartZooKeeper(const ApiContext& context, Listeners& listeners) {

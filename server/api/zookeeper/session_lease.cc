@@ -20,14 +20,13 @@ SessionLease::SessionLease(server::Kernel& kernel, const Caller& member, storage
 
 void SessionLease::OnHeard() {
   heard_ = Now();
+  heard_in_ = kernel_.term();
   wants_renewal_ = true;
   RenewSoon();
 }
 
 bool SessionLease::MaySend() {
   if (Now() - confirmed_ <= timeout_ / 3) return true;
-  // Clients ping after a third of the timeout. Events must not keep the session of a dead client alive.
-  if (Now() - heard_ > timeout_ / 2) return false;
   wants_renewal_ = true;
   RenewSoon();
   if (give_up_timer_ != nullptr) return false;
@@ -35,6 +34,12 @@ bool SessionLease::MaySend() {
     callbacks_.on_lost("this member cannot renew the session: check that it reaches the leader");
   }));
   return false;
+}
+
+std::optional<SessionLease::End> SessionLease::Overstay() const {
+  // The renewal for a packet begins at most half as long after it.
+  if (tried_ - heard_ <= std::min(absl::Seconds(1), timeout_ / 3)) return std::nullopt;
+  return End{heard_ + timeout_, heard_in_};
 }
 
 void SessionLease::RenewSoon() {

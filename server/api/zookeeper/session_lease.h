@@ -4,12 +4,17 @@
 // the last confirmed renewal began. A client of a cut-off member therefore disconnects before its session
 // expires, and before a rival gets its locks.
 //
+// An event can be due while that third has passed. The member then renews the lease although the client has
+// sent nothing, because the event makes the client wait longer. Such a session must still end one timeout
+// after the client's last packet, so the member ends it itself: see Overstay().
+//
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_API_ZOOKEEPER_SESSION_LEASE_H_
 #define CAIRN_SERVER_API_ZOOKEEPER_SESSION_LEASE_H_
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "common/lifetime.h"
@@ -38,6 +43,12 @@ class SessionLease {
   void OnHeard();
   // After false, the lease later calls one of the callbacks.
   bool MaySend();
+  // When the session should end, if the lease would last longer. `term` is that of the client's last packet.
+  struct End {
+    absl::Duration at;
+    raft::Term term;
+  };
+  std::optional<End> Overstay() const;
   // No callback is called from here on. A callback may call this.
   void Stop() { lifetime_.End(); }
 
@@ -56,6 +67,7 @@ class SessionLease {
   absl::Duration confirmed_;  // when the last confirmed renewal began
   absl::Duration tried_;      // when the last renewal began
   absl::Duration heard_;
+  raft::Term heard_in_;
   bool wants_renewal_ = false;
   bool renews_ = false;  // A renewal waits for its time or for its answer.
   std::unique_ptr<server::Timer> renewal_timer_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "boost/asio/post.hpp"
+#include "server/api/zookeeper/certificate_names.h"
 #include "server/api/zookeeper/connection.h"
 
 namespace cairn::zookeeper {
@@ -17,7 +18,8 @@ constexpr size_t kWordBytes = 4;
 constexpr absl::Duration kLinkPatience = absl::Seconds(10);
 
 // The pending waits own the link. The link always waits for input or for an error, so it notices when the
-// member closes its socket.
+// member closes its socket. Once the client has gone, the link owns itself until the last requests
+// have run.
 class SocketLink final : public Link, public std::enable_shared_from_this<SocketLink> {
  public:
   SocketLink(std::shared_ptr<wire::TcpClient> client, Hub& hub, FourLetterWords& words)
@@ -41,6 +43,7 @@ class SocketLink final : public Link, public std::enable_shared_from_this<Socket
   void AwaitInput();
   void AwaitClose();
   void Read();
+  void OnEndOfInput();
   void OnFirstBytes(std::string_view bytes);
   void Write();
 
@@ -54,7 +57,10 @@ class SocketLink final : public Link, public std::enable_shared_from_this<Socket
   bool awaits_close_ = false;
   bool awaits_space_ = false;
   bool has_answered_word_ = false;
+  bool input_has_ended_ = false;
+  bool cannot_write_ = false;
   bool closed_ = false;
+  std::shared_ptr<SocketLink> self_;  // set once the client has gone
   std::unique_ptr<server::Timer> patience_;
   std::optional<Connection> connection_;
 };
@@ -63,6 +69,7 @@ void SocketLink::Start() {
   ErrorCode ignored;
   ignored = socket().tcp().set_option(Tcp::no_delay(true), ignored);
   ignored = socket().tcp().non_blocking(true, ignored);
+  client_->AwaitLoginFor(hub_.options().login_timeout);
   patience_ = hub_.kernel().loop().After(kLinkPatience, [this] {
     if (!connection_.has_value() || connection_->session() == 0) Close();
   });
@@ -70,7 +77,7 @@ void SocketLink::Start() {
 }
 
 void SocketLink::AwaitInput() {
-  if (closed_ || std::exchange(awaits_input_, true)) return;
+  if (closed_ || input_has_ended_ || std::exchange(awaits_input_, true)) return;
   socket().async_wait(Tcp::socket::wait_read, [self = shared_from_this()](const ErrorCode& error) {
     self->awaits_input_ = false;
     error ? self->Close() : self->Read();
@@ -79,8 +86,11 @@ void SocketLink::AwaitInput() {
 
 void SocketLink::AwaitClose() {
   if (std::exchange(awaits_close_, true)) return;
-  socket().tcp().async_wait(Tcp::socket::wait_error,
-                            [self = shared_from_this()](const ErrorCode& /*error*/) { self->Close(); });
+  // After a reset the socket still holds input, so the link lives until it may read again.
+  socket().tcp().async_wait(Tcp::socket::wait_error, [self = shared_from_this()](const ErrorCode& error) {
+    if (error || self->closed_) return self->Close();
+    self->self_ = self;
+  });
 }
 
 void SocketLink::Read() {
@@ -89,7 +99,7 @@ void SocketLink::Read() {
   ErrorCode error;
   const std::string_view bytes(buffer.data(), socket().read_some(boost::asio::buffer(buffer), error));
   if (error == boost::asio::error::would_block) return AwaitInput();
-  if (error) return Close();
+  if (error) return OnEndOfInput();
   if (connection_.has_value()) {
     connection_->OnInput(bytes);
   } else if (!has_answered_word_) {
@@ -99,13 +109,20 @@ void SocketLink::Read() {
   !connection_.has_value() || connection_->wants_input() ? AwaitInput() : AwaitClose();
 }
 
+void SocketLink::OnEndOfInput() {
+  if (closed_ || !socket().is_open() || !connection_.has_value()) return Close();
+  input_has_ended_ = true;
+  self_ = shared_from_this();
+  connection_->OnEndOfInput();
+}
+
 void SocketLink::OnFirstBytes(std::string_view bytes) {
   if (first_bytes_.append(bytes).size() < kWordBytes) return;
   const std::string first = std::exchange(first_bytes_, {});
   ErrorCode ignored;
   Peer peer{.address = client_->origin().address,
             .port = socket().tcp().remote_endpoint(ignored).port(),
-            .certificate_subject = socket().CertificateSubject(),
+            .certificate_names = CertificateNames(socket().certificate()),
             .caller = client_->TryWithoutToken()};
   if (std::optional<std::string> answer =
           words_.Answer(std::string_view(first).substr(0, kWordBytes), peer)) {
@@ -116,6 +133,7 @@ void SocketLink::OnFirstBytes(std::string_view bytes) {
 }
 
 void SocketLink::Send(std::string* bytes) {
+  if (cannot_write_) return bytes->clear();
   if (output_.empty()) {
     output_.swap(*bytes);
   } else {
@@ -138,11 +156,14 @@ void SocketLink::Write() {
     if (has_answered_word_) socket().shutdown_send();
     return;
   }
-  // Send() must not call back into the connection, so a broken socket is closed later, too.
+  // Send() must not call back into the connection, so a broken socket is handled later, too.
   awaits_space_ = true;
   auto go_on = [self = shared_from_this()](const ErrorCode& failure) {
-    if (failure || self->closed_) return self->Close();
+    if (self->closed_ || !self->socket().is_open()) return self->Close();
     self->awaits_space_ = false;
+    // The client has gone, but the socket may still hold its last requests. A read finds their end.
+    self->cannot_write_ = failure.failed();
+    if (self->cannot_write_) self->written_ = self->output_.size();
     self->Write();
     if (self->connection_.has_value()) self->connection_->OnSent();
   };
@@ -155,6 +176,8 @@ void SocketLink::Close() {
   patience_.reset();
   client_->Close();
   if (connection_.has_value()) connection_->Close();
+  // The connection may be the caller, so the link ends later.
+  if (self_ != nullptr) boost::asio::post(socket().get_executor(), [self = std::move(self_)] {});
 }
 
 }  // namespace

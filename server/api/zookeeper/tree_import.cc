@@ -54,7 +54,7 @@ void ProposeStep(const server::ApiContext& context, const rpc::CallPtr& call, St
     copy->set_path(node.path());
     copy->set_data(node.data());
     copy->set_null_data(node.null_data());
-    copy->set_acl(EncodedAclOf(node));
+    copy->set_acl(EncodedAclOf(node.acl()));
     JuteWriter stat(copy->mutable_stat());
     WriteStat(StatOfMessage(node.stat()), stat);
   }

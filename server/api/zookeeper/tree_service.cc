@@ -1,5 +1,5 @@
-// cairn.v1.ZooKeeperTree: the views of the tree for the command line and the console, and the import. Each
-// call holds its own state, so the service costs nothing while it is unused.
+// cairn.v1.ZooKeeperTree: the views of the tree for the command line and the console, repairs and the import.
+// Each call holds its own state, so the service costs nothing while it is unused.
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -15,6 +15,7 @@
 #include "server/api/shared/service_door.h"
 #include "server/api/zookeeper/identities.h"
 #include "server/api/zookeeper/tree_import.h"
+#include "server/api/zookeeper/tree_repair.h"
 #include "server/core/kernel/client_status.h"
 #include "server/wire/rpc/server.h"
 #include "storage/auth/need_text.h"
@@ -200,6 +201,8 @@ std::unique_ptr<server::Api> StartTreeService(const server::ApiContext& context,
   grpc.AddUnary<v1::ImportZooKeeperTreeRequest>("/cairn.v1.ZooKeeperTree/ImportZooKeeperTree",
                                                 Rule::kEverything,
                                                 std::bind_front(RunImportStep, std::cref(context)));
+  grpc.AddUnary<v1::RepairZooKeeperTreeRequest>("/cairn.v1.ZooKeeperTree/RepairZooKeeperTree", Rule::kRoot,
+                                                std::bind_front(RunRepairStep, std::cref(context)));
   return nullptr;
 }
 

@@ -24,7 +24,9 @@ void Watches::Add(ConnectionId connection, std::string_view path, WatchKinds kin
     holder.bytes += kWatchOverheadBytes + path.size();
     bytes_ += kWatchOverheadBytes + path.size();
   }
-  WatchKinds& kinds = by_path_[{*stored, connection}];
+  const auto entry = by_path_.try_emplace({*stored, connection}).first;
+  if (is_new && IsOnlyWatchOfPath(entry)) ++paths_;
+  WatchKinds& kinds = entry->second;
   if ((kind & ~kinds & kRecursiveWatch) != 0) ++recursive_;
   kinds |= kind;
 }
@@ -44,6 +46,18 @@ void Watches::RemoveAll(ConnectionId connection) {
     Remove(connection, *holder->second.paths.begin(), kAllWatchKinds);
 }
 
+const Watches::Paths& Watches::PathsOf(ConnectionId connection) const {
+  static const Paths kNone;
+  const auto holder = holders_.find(connection);
+  return holder == holders_.end() ? kNone : holder->second.paths;
+}
+
+bool Watches::IsOnlyWatchOfPath(Index::const_iterator entry) const {
+  const std::string_view path = entry->first.first;
+  return (entry == by_path_.begin() || std::prev(entry)->first.first != path) &&
+         (std::next(entry) == by_path_.end() || std::next(entry)->first.first != path);
+}
+
 Watches::Index::iterator Watches::RemoveKinds(Index::iterator entry, WatchKinds kinds) {
   if ((entry->second & kinds & kRecursiveWatch) != 0) --recursive_;
   entry->second &= static_cast<WatchKinds>(~kinds);
@@ -52,6 +66,7 @@ Watches::Index::iterator Watches::RemoveKinds(Index::iterator entry, WatchKinds 
   const auto path = holder->second.paths.find(entry->first.first);
   holder->second.bytes -= kWatchOverheadBytes + path->size();
   bytes_ -= kWatchOverheadBytes + path->size();
+  if (IsOnlyWatchOfPath(entry)) --paths_;
   const auto next = by_path_.erase(entry);
   holder->second.paths.erase(path);
   if (holder->second.paths.empty()) holders_.erase(holder);

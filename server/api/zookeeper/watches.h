@@ -29,6 +29,8 @@ inline constexpr WatchKinds kAllWatchKinds = 15;
 
 class Watches {
  public:
+  using Paths = std::set<std::string, std::less<>>;
+
   void Add(ConnectionId connection, std::string_view path, WatchKinds kind);
   bool Has(ConnectionId connection, std::string_view path, WatchKinds kinds) const;
   void Remove(ConnectionId connection, std::string_view path, WatchKinds kinds);
@@ -39,6 +41,10 @@ class Watches {
 
   // The number of pairs of a connection and a path.
   size_t size() const { return by_path_.size(); }
+  size_t paths() const { return paths_; }
+  size_t connections() const { return holders_.size(); }
+  // The paths that one connection watches.
+  const Paths& PathsOf(ConnectionId connection) const;
   // An estimate of the memory that the watches take.
   size_t bytes() const { return bytes_; }
   // The connection whose watches take the most memory. There must be a watch.
@@ -48,16 +54,18 @@ class Watches {
   using Key = std::pair<std::string_view, ConnectionId>;  // The path points into Holder::paths.
   using Index = std::map<Key, WatchKinds>;
   struct Holder {
-    std::set<std::string, std::less<>> paths;
+    Paths paths;
     size_t bytes = 0;
   };
 
+  bool IsOnlyWatchOfPath(Index::const_iterator entry) const;
   // Returns the next entry.
   Index::iterator RemoveKinds(Index::iterator entry, WatchKinds kinds);
   void FireOnPath(std::string_view path, WatchKinds kinds, std::vector<ConnectionId>* fired);
 
   Index by_path_;
   std::map<ConnectionId, Holder> holders_;
+  size_t paths_ = 0;
   size_t recursive_ = 0;
   size_t bytes_ = 0;
 };

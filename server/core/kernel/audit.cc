@@ -92,6 +92,11 @@ std::string TargetOfTreeImport(const internal::ZooKeeperCommand::Import& step) {
                       QuoteName(step.nodes().rbegin()->path()), ", ", step.nodes_size(), " in all");
 }
 
+std::string TargetOfTreeRepair(const internal::ZooKeeperCommand::Repair& repair) {
+  return absl::StrCat(repair.acl().empty() ? "delete" : "set the ACL of", " ZooKeeper's node ",
+                      QuoteName(repair.path()), repair.recursive() ? " and all nodes below it" : "");
+}
+
 // Returns one line for each write, and the audit log makes an event of each line. A target's size is limited,
 // so a single target would hide most of a pipeline's writes.
 std::string TargetsOfTreeWrites(std::string_view frames) {
@@ -112,6 +117,7 @@ std::string Audit::TargetOf(const internal::Command& command) {
   if (command.has_lease_grant()) return absl::StrCat("lease ", absl::Hex(command.lease_grant().id()));
   if (command.has_compact()) return absl::StrCat("compact at revision ", command.compact().revision());
   if (command.zookeeper().has_import()) return TargetOfTreeImport(command.zookeeper().import());
+  if (command.zookeeper().has_repair()) return TargetOfTreeRepair(command.zookeeper().repair());
   if (command.zookeeper().has_requests()) return TargetsOfTreeWrites(command.zookeeper().requests().frames());
   if (command.has_backup()) {
     const internal::BackupCommand& backup = command.backup();

@@ -41,10 +41,7 @@ Origin Socket::MakeOrigin() const {
   return origin;
 }
 
-std::string Socket::CertificateSubject() const {
-  const X509* certificate = tls_ == nullptr ? nullptr : tls_->certificate();
-  return certificate == nullptr ? "" : DescribeName(X509_get_subject_name(certificate));
-}
+const X509* Socket::certificate() const { return tls_ == nullptr ? nullptr : tls_->certificate(); }
 
 bool Socket::CertificateAllowsHost(const std::string& host) const {
   X509* certificate = tls_ == nullptr ? nullptr : tls_->certificate();

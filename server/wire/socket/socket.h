@@ -21,6 +21,8 @@
 #include "boost/asio/ip/tcp.hpp"
 #include "server/access/gate.h"
 
+struct x509_st;  // OpenSSL's X509
+
 namespace cairn::wire {
 
 class TlsSession;
@@ -46,8 +48,8 @@ class Socket {
   // Returns "HOST:PORT" of the other side, or "unknown".
   std::string RemoteName() const;
   Origin MakeOrigin() const;
-  // The subject of the other side's verified certificate, as in RFC 2253. Empty without a certificate.
-  std::string CertificateSubject() const;
+  // The other side's verified certificate, or null.
+  const x509_st* certificate() const;
   // False if the other side has shown a certificate whose alternative names lack the host.
   bool CertificateAllowsHost(const std::string& host) const;
 

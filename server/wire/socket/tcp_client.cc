@@ -1,11 +1,11 @@
 #include "server/wire/socket/tcp_client.h"
 
-#include <chrono>
+#include "server/access/network.h"
 
 namespace cairn::wire {
 namespace {
 
-constexpr std::chrono::seconds kLoginDeadline(10);
+constexpr absl::Duration kLoginDeadline = absl::Seconds(10);
 
 absl::Status StatusOfRefusal(const Route& route, ClientError error) {
   const RefusalText refusal = DescribeRefusal(&route, {error});
@@ -19,7 +19,19 @@ TcpClient::TcpClient(TcpClients& clients, Socket socket)
       place_(clients.open_.insert(clients.open_.end(), this)),
       socket_(std::move(socket)),
       origin_(socket_.MakeOrigin()),
-      login_deadline_(socket_.get_executor(), kLoginDeadline) {}
+      network_(NetworkOf(origin_.address)),
+      login_deadline_(socket_.get_executor()) {
+  ++clients.by_network_[network_];
+}
+
+void TcpClient::AwaitLoginFor(absl::Duration time) {
+  if (clients_ == nullptr) return;
+  login_deadline_.expires_after(absl::ToChronoMilliseconds(time));
+  login_deadline_.async_wait([weak = weak_from_this()](const boost::system::error_code& cancelled) {
+    const std::shared_ptr<TcpClient> late = weak.lock();
+    if (!cancelled && late != nullptr && !late->caller_.has_value()) late->Close();
+  });
+}
 
 void TcpClient::Admit(std::string token, Admitted done) {
   AskGate(std::move(token), /*prepared=*/false, std::move(done));
@@ -53,6 +65,7 @@ std::optional<Caller> TcpClient::TryWithoutToken() {
 
 void TcpClient::Close() {
   if (clients_ == nullptr) return;
+  if (--clients_->by_network_[network_] == 0) clients_->by_network_.erase(network_);
   std::exchange(clients_, nullptr)->open_.erase(place_);
   socket_.close();
   login_deadline_.cancel();
@@ -69,12 +82,13 @@ std::shared_ptr<TcpClient> TcpClients::Add(Socket socket) {
   if ((client->origin_.needs_login || client->origin_.lacks_certificate) && is_shut_out(false) &&
       is_shut_out(true))
     return nullptr;  // The final refusal is audited.
-  client->login_deadline_.async_wait(
-      [weak = std::weak_ptr(client)](const boost::system::error_code& /*cancelled*/) {
-        const std::shared_ptr<TcpClient> late = weak.lock();
-        if (late != nullptr && !late->caller_.has_value()) late->Close();
-      });
+  client->AwaitLoginFor(kLoginDeadline);
   return client;
+}
+
+size_t TcpClients::CountFrom(const std::string& address) const {
+  const auto found = by_network_.find(NetworkOf(address));
+  return found == by_network_.end() ? 0 : found->second;
 }
 
 void TcpClients::Recheck() {

@@ -5,12 +5,14 @@
 #define CAIRN_SERVER_WIRE_SOCKET_TCP_CLIENT_H_
 
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "boost/asio/steady_timer.hpp"
 #include "server/access/gate.h"
 #include "server/wire/socket/socket.h"
@@ -20,7 +22,7 @@ namespace cairn::wire {
 class TcpClients;
 
 // The protocol owns the client, and the connection ends with it. The member closes the socket when it stops,
-// when Admit() has not succeeded within 10 seconds, and when the caller loses the port's right or a right by
+// when Admit() has not succeeded in time, and when the caller loses the port's right or a right by
 // which it has read. Pending operations then fail.
 class TcpClient : public std::enable_shared_from_this<TcpClient> {
  public:
@@ -40,6 +42,8 @@ class TcpClient : public std::enable_shared_from_this<TcpClient> {
   // Admits the connection by its certificate or without a login, if this member's state allows that now. A
   // refusal is not final, so it is not audited.
   std::optional<Caller> TryWithoutToken();
+  // Replaces the time that Admit() has to succeed, which is 10 seconds at first.
+  void AwaitLoginFor(absl::Duration time);
   void Close();
 
  private:
@@ -51,6 +55,7 @@ class TcpClient : public std::enable_shared_from_this<TcpClient> {
   std::list<TcpClient*>::iterator place_;
   Socket socket_;
   Origin origin_;
+  const std::string network_;  // of the client's address
   boost::asio::steady_timer login_deadline_;
   std::optional<Caller> caller_;
 };
@@ -66,6 +71,8 @@ class TcpClients {
   // Returns null, and closes the socket, if no login could admit a client from that address.
   std::shared_ptr<TcpClient> Add(Socket socket);
   size_t size() const { return open_.size(); }
+  // The number of open connections from the network of `address`.
+  size_t CountFrom(const std::string& address) const;
   const Route& route() const { return route_; }
 
   void Recheck();
@@ -77,6 +84,7 @@ class TcpClients {
   Gate& gate_;
   const Route route_;
   std::list<TcpClient*> open_;
+  std::map<std::string, size_t> by_network_;
 };
 
 }  // namespace cairn::wire

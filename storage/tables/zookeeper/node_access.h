@@ -7,6 +7,7 @@
 #define CAIRN_STORAGE_TABLES_ZOOKEEPER_NODE_ACCESS_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,11 +34,30 @@ struct Asker {
 // True if `stored_acl`, as in a node's record, gives any of the permissions.
 bool AclAllows(std::string_view stored_acl, int32_t permissions, const Asker& asker);
 
+// Answers like AclAllows() for many askers, such as the watchers of a node. After the first few askers, the
+// length of the ACL no longer matters.
+class AclChecker {
+ public:
+  // `stored_acl` outlives the object.
+  AclChecker(std::string_view stored_acl, int32_t permissions);
+  ~AclChecker();
+
+  bool Allows(const Asker& asker);
+
+ private:
+  class Index;
+
+  const std::string_view stored_acl_;
+  const int32_t permissions_;
+  int scans_ = 0;
+  std::unique_ptr<Index> index_;
+};
+
 // Returns the ACL of a request as a node's record stores it, or nothing if the ACL is invalid. An entry of
 // the scheme `auth` stands for the asker's digests and certificate. The entries that this adds must fit into
-// `*spare_bytes`, which falls by their size.
+// `*spare_bytes`, which falls by their size. If they do not, `*is_too_long` is set.
 std::optional<std::string> StoredAcl(std::string_view requested, const Identities& identities,
-                                     size_t* spare_bytes);
+                                     size_t* spare_bytes, bool* is_too_long = nullptr);
 
 // The ACL that getACL answers. An asker who may not change the ACL sees no digests.
 std::string ShownAcl(std::string_view stored_acl, const Asker& asker);

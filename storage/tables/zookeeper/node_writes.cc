@@ -1,5 +1,6 @@
 #include "storage/tables/zookeeper/node_writes.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,8 +19,7 @@ constexpr size_t kMaxMultiNodeBytes = 256 << 20;
 constexpr size_t kMaxMultiCopiedBytes = 16 << 20;
 constexpr size_t kMaxMultiParts = 10'000;
 
-// A session's ephemeral nodes end in one step of the core loop.
-constexpr size_t kMaxEphemerals = 10'000;
+// For kDefaultMaxEphemerals nodes or fewer. It rises with a higher limit.
 constexpr size_t kMaxEphemeralKeyBytes = 8 << 20;
 
 bool HasParentPath(std::string_view path) {
@@ -75,6 +75,7 @@ void TreeWriter::WriteMulti(std::span<const Operation> parts, const Author& auth
     const bool is_too_large = parts.size() > kMaxMultiParts ||
                               tables_.held_read_bytes() > kMaxMultiNodeBytes ||
                               copied_bytes_ - copied_before > kMaxMultiCopiedBytes;
+    if (is_too_large) reached_limit_ = internal::ZooKeeperResult::MULTI;
     const Code code = is_too_large ? Code::kBadArguments : WritePart(part, author, body);
     if (code == Code::kOk) continue;
     tables_.Discard();
@@ -96,7 +97,7 @@ Code TreeWriter::WritePart(const Operation& part, const Author& author, JuteWrit
 
 Code TreeWriter::Create(const Operation& create, const Author& author, JuteWriter& body) {
   if (!HasValidMode(create) || !HasParentPath(create.path)) return Code::kBadArguments;
-  std::optional<std::string> acl = StoredAcl(create.acl, author.asker.identities, &spare_acl_bytes_);
+  std::optional<std::string> acl = AclToStore(create.acl, author);
   if (!acl.has_value()) return Code::kInvalidAcl;
   const std::string_view parent_path = ParentOf(create.path);
   const std::optional<NodeRecord> parent = FindNode(tables_, parent_path);
@@ -117,7 +118,7 @@ Code TreeWriter::Create(const Operation& create, const Author& author, JuteWrite
   node.set_czxid(zxid());
   node.set_ctime_ms(author.unix_ms);
   const bool is_ephemeral = node.kind() == NodeRecord::EPHEMERAL;
-  if (is_ephemeral && !AdmitEphemeral(author.lease, NodeKey(path).size())) return Code::kQuotaExceeded;
+  if (is_ephemeral && !AdmitEphemeral(author, NodeKey(path).size())) return Code::kQuotaExceeded;
   if (is_ephemeral) node.set_owner(author.session);
   if (node.kind() == NodeRecord::TTL) node.set_ttl_ms(create.ttl_ms);
   tables_.Put(NodeKey(path), node.SerializeAsString(), is_ephemeral ? author.lease : 0);
@@ -132,12 +133,25 @@ Code TreeWriter::Create(const Operation& create, const Author& author, JuteWrite
   return Code::kOk;
 }
 
-bool TreeWriter::AdmitEphemeral(int64_t lease, size_t key_bytes) {
+std::optional<std::string> TreeWriter::AclToStore(std::string_view requested, const Author& author) {
+  bool is_too_long = false;
+  std::optional<std::string> acl =
+      StoredAcl(requested, author.asker.identities, &spare_acl_bytes_, &is_too_long);
+  if (is_too_long) reached_limit_ = internal::ZooKeeperResult::OWN_ACL_ENTRIES;
+  return acl;
+}
+
+bool TreeWriter::AdmitEphemeral(const Author& author, size_t key_bytes) {
+  const uint64_t max_key_bytes = uint64_t{kMaxEphemeralKeyBytes} *
+                                 std::max(author.max_ephemerals, kDefaultMaxEphemerals) /
+                                 kDefaultMaxEphemerals;
   // The lease also holds the session's own record.
-  const storage::LeaseSize stored = txn_->SizeOfLease(lease);
-  if (stored.keys + held_ephemerals_.keys > kMaxEphemerals ||
-      stored.key_bytes + held_ephemerals_.key_bytes + key_bytes > kMaxEphemeralKeyBytes)
+  const storage::LeaseSize stored = txn_->SizeOfLease(author.lease);
+  if (stored.keys + held_ephemerals_.keys > author.max_ephemerals ||
+      stored.key_bytes + held_ephemerals_.key_bytes + key_bytes > max_key_bytes) {
+    reached_limit_ = internal::ZooKeeperResult::EPHEMERALS;
     return false;
+  }
   if (tables_.holds()) {
     ++held_ephemerals_.keys;
     held_ephemerals_.key_bytes += key_bytes;
@@ -178,7 +192,7 @@ Code TreeWriter::Change(const Operation& change, const Author& author, JuteWrite
   if (!IsValidPath(change.path) || (!only_checks && IsWithin(change.path, kReservedPath)))
     return Code::kBadArguments;
   std::optional<std::string> acl;
-  if (sets_acl) acl = StoredAcl(change.acl, author.asker.identities, &spare_acl_bytes_);
+  if (sets_acl) acl = AclToStore(change.acl, author);
   if (sets_acl && !acl.has_value()) return Code::kInvalidAcl;
   std::optional<NodeRecord> node = FindNode(tables_, change.path);
   if (!node.has_value()) return Code::kNoNode;

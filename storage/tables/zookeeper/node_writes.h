@@ -6,7 +6,9 @@
 #define CAIRN_STORAGE_TABLES_ZOOKEEPER_NODE_WRITES_H_
 
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "common/zookeeper/requests.h"
@@ -16,12 +18,15 @@
 
 namespace cairn::zookeeper {
 
+inline constexpr uint32_t kDefaultMaxEphemerals = 10'000;
+
 // On whose behalf a request writes, and when.
 struct Author {
   Asker asker;
   int64_t session = 0;
   int64_t lease = 0;
   int64_t unix_ms = 0;
+  uint32_t max_ephemerals = kDefaultMaxEphemerals;  // A session's nodes end in one step of the core loop.
 };
 
 class TreeWriter {
@@ -40,13 +45,16 @@ class TreeWriter {
   // A node's data and ACL share a record, so a change of one copies the other. This is the sum of those
   // copies.
   size_t copied_bytes() const { return copied_bytes_; }
+  // The last limit that has refused a request.
+  internal::ZooKeeperResult::Limit reached_limit() const { return reached_limit_; }
 
  private:
   void WriteMulti(std::span<const Operation> parts, const Author& author, JuteWriter& body);
   Code WritePart(const Operation& part, const Author& author, JuteWriter& body);
   Code Create(const Operation& create, const Author& author, JuteWriter& body);
-  // False if the session of this lease may own no further node.
-  bool AdmitEphemeral(int64_t lease, size_t key_bytes);
+  std::optional<std::string> AclToStore(std::string_view requested, const Author& author);
+  // False if the session may own no further node.
+  bool AdmitEphemeral(const Author& author, size_t key_bytes);
   Code Delete(const Operation& deletion, const Author& author);
   Code Change(const Operation& change, const Author& author, JuteWriter& body);
 
@@ -56,6 +64,7 @@ class TreeWriter {
   size_t spare_acl_bytes_ = 16 << 20;  // bounds what the scheme `auth` adds in one command
   size_t copied_bytes_ = 0;
   storage::LeaseSize held_ephemerals_;  // that the running multi creates
+  internal::ZooKeeperResult::Limit reached_limit_ = internal::ZooKeeperResult::NO_LIMIT;
 };
 
 // True for an empty container that has had a child, and for an empty TTL node whose time has passed.

@@ -6,6 +6,7 @@
 #include "storage/tables/zookeeper/import_rules.h"
 #include "storage/tables/zookeeper/node_reads.h"
 #include "storage/tables/zookeeper/node_writes.h"
+#include "storage/tables/zookeeper/repair_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -73,8 +74,9 @@ void RunRequests(const ZooKeeperCommand::Requests& requests, bool is_awaited, st
                  ZooKeeperResult* result) {
   const std::optional<int64_t> lease = LeaseOfCurrent(requests.session(), requests.epoch(), txn, result);
   if (!lease.has_value()) return;
-  const Author author{
+  Author author{
       {requests.identities(), requests.passes_acls()}, requests.session(), *lease, requests.unix_ms()};
+  if (requests.max_ephemerals() != 0) author.max_ephemerals = requests.max_ephemerals();
   TreeWriter tree(txn);
   std::string unused;
   std::string_view frames = requests.frames();
@@ -88,6 +90,7 @@ void RunRequests(const ZooKeeperCommand::Requests& requests, bool is_awaited, st
                              : ReadNode(*txn, request->operation, author.asker, reply.body());
     txn->EndRevision();
     reply.Finish(tree.zxid() - 1, code);
+    result->set_reached_limit(tree.reached_limit());
     if (tree.copied_bytes() >= kEnoughCopiedBytes) return result->set_postponed_bytes(frames.size());
   }
 }
@@ -128,6 +131,8 @@ void ApplyZooKeeperCommand(const internal::ZooKeeperCommand& command, TableTxn* 
       return zookeeper::SweepNodes(command.sweep(), txn);
     case ZooKeeperCommand::kImport:
       return zookeeper::ApplyImport(command.import(), txn, out);
+    case ZooKeeperCommand::kRepair:
+      return zookeeper::ApplyRepair(command.repair(), txn, out);
     case ZooKeeperCommand::CHANGE_NOT_SET:
       break;
   }
@@ -146,6 +151,7 @@ void ExpireZooKeeperSession(std::span<const std::string> keys, TableTxn* txn) {
 
 void NeedsOf(const internal::ZooKeeperCommand& command, NeedVisitor visit) {
   if (command.has_import()) return visit({Need::Kind::kEverything});
+  if (command.has_repair()) return visit({Need::Kind::kRoot});
   if (!command.has_requests()) return visit({Need::Kind::kMember});
   if (command.requests().passes_acls()) visit({Need::Kind::kRoot});
   std::string_view frames = command.requests().frames();
@@ -155,7 +161,8 @@ void NeedsOf(const internal::ZooKeeperCommand& command, NeedVisitor visit) {
 }
 
 uint64_t SpaceCost(const internal::ZooKeeperCommand& command) {
-  uint64_t cost = 0;
+  const std::string& new_acl = command.repair().acl();
+  uint64_t cost = new_acl.empty() ? 0 : kPutOverhead + new_acl.size();
   for (const internal::ZooKeeperCommand::Import::Node& node : command.import().nodes())
     cost += kPutOverhead + node.path().size() + node.data().size() + node.acl().size();
   std::string_view frames = command.requests().frames();

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import time
 import uuid
 
 import pytest
@@ -410,11 +411,24 @@ def test_an_address_has_a_limited_number_of_sessions_without_a_login(secured, co
     wait_until(refusal_is_logged, zk.PATIENCE, "both reasons in the log")
 
 
-def test_a_session_without_a_login_ends_despite_its_pings(secured, connect, client, stack):
-    stranger = connect()
+def test_a_session_without_a_login_ends_despite_its_pings(server, stack):
+    cluster = stack.enter_context(SecuredCluster(server, flags=["--zookeeper-login-timeout=3s"]))
+    client = stack.enter_context(cluster.session())
+    client.do(zk.auth(cluster.root_login))
+    stranger = stack.enter_context(cluster.session())
     wait_until(lambda: is_closed(stranger), zk.PATIENCE, "the stranger's end", every=0.2)
     client.do(zk.ping())
-    assert stack.enter_context(stranger.resume(secured.members[0].zookeeper)).timeout_ms == 0
+    assert stack.enter_context(stranger.resume(cluster.members[0].zookeeper)).timeout_ms == 0
+
+
+def test_a_person_has_time_to_log_in_unless_the_address_needs_the_place(secured, connect):
+    source = "127.0.0.62"
+    oldest, person, *_ = (connect(source=source) for _ in range(STRANGERS_PER_ADDRESS))
+    time.sleep(10.5)  # A place is safe for ten seconds.
+    connect(secured.root_login, source=source)
+    assert is_closed(oldest)
+    person.do(zk.auth(secured.root_login))
+    person.do(zk.children("/"))
 
 
 def test_the_audit_log_names_each_read_write_and_refusal_and_no_secret(secured, connect, client, top):

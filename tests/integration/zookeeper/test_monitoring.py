@@ -63,6 +63,30 @@ def test_metrics_and_words_count_what_a_client_does(alone):
     assert after["dropped_connections_total"] == before["dropped_connections_total"] + 1
 
 
+def test_cons_dump_wchs_and_mntr_describe_the_clients(alone):
+    endpoint = alone.members[0].zookeeper
+    with alone.session(timeout_ms=30000) as client, alone.session() as other:
+        before = int(zk.mntr(endpoint)["zk_approximate_data_size"])
+        client.do(zk.create("/described", bytes(50_000), mode=zk.EPHEMERAL))
+        other.pipeline([zk.get("/described", watch=True), zk.exists("/a", watch=True), zk.exists("/b", watch=True)])
+        other.do(zk.remove_watches("/b"))
+        client.do(zk.get("/described", watch=True))
+
+        start = re.escape(f" /127.0.0.1:{client.socket.getsockname()[1]}[1](queued=0,recved=3,sent=3,")
+        fields = rf"sid={client.session:#x},lop=GETD,est=(\d+),to=30000,lcxid=0x2,lzxid={client.zxid:#x},lresp=(\d+),"
+        latencies = r"llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)\n"
+        established, answered = re.search(start + fields + latencies, zk.four_letters(endpoint, "cons")).groups()
+        assert 0 <= int(answered) - int(established) < zk.PATIENCE * 1000
+        dump = zk.four_letters(endpoint, "dump")
+        assert f"\n{client.session:#x}\t30000ms\n" in dump and f"\n{client.session:#x}:\n\t/described\n" in dump
+        assert zk.four_letters(endpoint, "wchs") == "2 connections watching 2 paths\nTotal watches:3\n"
+        shown = zk.mntr(endpoint)
+        assert 50_000 <= int(shown["zk_approximate_data_size"]) - before < 51_000
+        assert 0 < int(shown["zk_open_file_descriptor_count"]) < int(shown["zk_max_file_descriptor_count"])
+        for one in (client, other):
+            one.do(zk.close_session())
+
+
 def test_the_leader_counts_its_followers(trio):
     def counts():
         shown = zk.mntr(trio.members[trio.leader()].zookeeper)
@@ -83,15 +107,18 @@ def test_a_closed_cluster_shows_addresses_and_settings_only_with_cluster_read(se
 
         def answers(identity):
             context = cluster.context(identity)
-            words = ("ruok", "isro", "srvr", "mntr", "envi", "stat", "conf")
+            words = ("ruok", "isro", "srvr", "mntr", "envi", "stat", "conf", "cons", "dump", "wchs")
             return {word: zk.four_letters(member.zookeeper, word, context) for word in words}
 
         for stranger in (answers(None), answers(cluster.ca.issue("ann"))):
             assert (stranger["ruok"], stranger["isro"]) == ("imok", "rw")
             assert "Mode: standalone" in stranger["srvr"] and "zk_znode_count" in stranger["mntr"]
             assert stranger["envi"] == "Environment:\nzookeeper.version=3.9.0-cairn\n"
-            assert all(stranger[word].startswith(f"{word} is not executed") for word in ("stat", "conf"))
+            for word in ("stat", "conf", "cons", "dump", "wchs"):
+                assert stranger[word].startswith(f"{word} is not executed")
+            assert "file_descriptor" not in stranger["mntr"]
         monitor = answers(cluster.ca.issue("monitor"))
+        assert not any("is not executed" in text for text in monitor.values())
         assert "Clients:" in monitor["stat"] and "host.name=" in monitor["envi"]
         assert f"secureClientPort={member.zookeeper.rpartition(':')[2]}\n" in monitor["conf"]
         assert f"dataDir={member.flag('data-dir')}\n" in monitor["conf"]

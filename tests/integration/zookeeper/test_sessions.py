@@ -1,6 +1,9 @@
 """Sessions: the handshake, moves between members, and expiry."""
 
 import contextlib
+import socket
+import struct
+import time
 
 import pytest
 from harness import wait_until
@@ -100,3 +103,44 @@ class TestExpiry:
     def test_an_expired_session_gets_timeout_0_with_any_last_zxid(self, trio, sessions, zxid):
         with sessions[0].resume(trio.members[2].zookeeper, zxid=zxid) as refused:
             assert refused.timeout_ms == 0
+
+
+def test_an_event_reaches_a_silent_client_and_does_not_extend_its_session(connect, client, top):
+    silent = connect(1, timeout_ms=6000)
+    client.do(zk.add_watch(top, recursive=True))
+    silent.pipeline([zk.sync(), zk.create(f"{top}/lock", mode=zk.EPHEMERAL), zk.get(top, watch=True)])
+    # The witness falls silent later than the client, but before the event.
+    time.sleep(1.8)
+    connect(1, timeout_ms=6000).do(zk.create(f"{top}/witness", mode=zk.EPHEMERAL))
+    time.sleep(1.4)
+    client.do(zk.set_data(top, b"1"))
+    assert silent.next_event() == (zk.CHANGED, top)
+    silent.close()
+    wait_until(lambda: not client.do(zk.children(top)), zk.PATIENCE, "the end of both sessions")
+    deleted = [path for kind, path in client.take_events() if kind == zk.DELETED]
+    assert deleted == [f"{top}/lock", f"{top}/witness"]
+
+
+@pytest.mark.parametrize("end", ["close", "reset", "half"])
+def test_requests_before_the_end_of_a_connection_take_effect(connect, client, top, end):
+    owner = connect(1)
+    owner.pipeline([zk.sync(), zk.create(f"{top}/lock", mode=zk.EPHEMERAL)])
+    # Each sync ends a command, so the member writes answers while further requests wait.
+    writes = [request for number in range(5) for request in (zk.set_data(top, b"%d" % number), zk.sync())]
+    owner.send(*writes, zk.close_session())
+    if end == "half":
+        owner.socket.shutdown(socket.SHUT_WR)
+        assert [reply.code for reply in owner.until_closed()] == [Code.OK] * 11
+    if end == "reset":
+        owner.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    owner.close()
+    wait_until(lambda: not client.do(zk.children(top)), zk.PATIENCE, "the end of the session")
+    assert client.do(zk.get(top))[0] == b"4"
+
+
+def test_a_connection_that_ends_without_close_session_leaves_its_session(trio, connect, top, stack):
+    owner = connect()
+    owner.send(zk.create(f"{top}/mine", mode=zk.EPHEMERAL))
+    owner.socket.shutdown(socket.SHUT_WR)
+    assert [reply.code for reply in owner.until_closed()] == [Code.OK]
+    assert stack.enter_context(owner.resume(trio.members[1].zookeeper)).do(zk.ephemerals()) == [f"{top}/mine"]

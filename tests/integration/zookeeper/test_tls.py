@@ -1,12 +1,13 @@
 """The ZooKeeper port with TLS: logins by certificate, and x509 ACLs."""
 
 import ssl
+import subprocess
 
 import pytest
 from harness import wait_until
 from harness import zookeeper as zk
 from harness.auth import Caller, add_user, change, fixed_token, grant
-from harness.tls import Authority
+from harness.tls import Authority, Identity
 from harness.zookeeper import Code
 
 
@@ -111,3 +112,23 @@ def test_only_a_token_replaces_an_optional_certificate(server):
             client.do(zk.auth(f"ann:{fixed_token(root, 'ann')}"))
             client.do(zk.set_data("/ann", b"1"))
             client.do(zk.children("/"))
+
+
+# The ids are what X500Principal.getName() returns, which ZooKeeper stores, and what release c814ed1 stored.
+@pytest.mark.parametrize(
+    ("subject", "ids"),
+    [
+        ("/CN=a/emailAddress=a@b.org", ["1.2.840.113549.1.9.1=#16076140622e6f7267,CN=a", "emailAddress=a@b.org,CN=a"]),
+        ("/L=Köln/CN=a", ["CN=a,L=Köln", "CN=a,L=K\\C3\\B6ln"]),
+        ("/street= x=#1, y /CN=a", ["CN=a,STREET=\\ x\\=\\#1\\, y\\ ", "CN=a,street=\\ x=#1\\, y\\ "]),
+        ("/DC=org/CN=a+OU=b", ["CN=a+OU=b,DC=org", "OU=b+CN=a,DC=org"]),
+        ("/O=Shop/CN=a", ["CN=a,O=Shop"]),
+    ],
+)
+def test_a_certificate_has_the_names_that_zookeeper_and_earlier_releases_store(secured, tmp_path, subject, ids):
+    identity = Identity(tmp_path / "crt", tmp_path / "key")
+    command = ["openssl", "req", "-x509", "-utf8", "-config", "/dev/null", "-nodes", "-subj", subject]
+    command += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-keyout", identity.key, "-out", identity.cert]
+    subprocess.run([*command, "-CA", secured.ca.cert, "-CAkey", secured.ca.identity.key], check=True)
+    with secured.session(tls=secured.context(identity)) as client:
+        assert [name for scheme, name in client.do(zk.who_am_i()) if scheme == "x509"] == sorted(ids)

@@ -14,6 +14,8 @@ from harness import zookeeper as zk
         ("mntr", "zk_server_state\t"),
         ("envi", "zookeeper.version=3.9.0-cairn"),
         ("conf", "minSessionTimeout=1000"),
+        ("dump", "Sessions with Ephemerals"),
+        ("wchs", "Total watches:"),
     ],
 )
 def test_one_read_gets_the_whole_answer(trio, word, text):
@@ -29,6 +31,6 @@ def test_srvr_names_each_members_role(trio):
         assert f"Mode: {'leader' if number == leader else 'follower'}\n" in zk.four_letters(member.zookeeper, "srvr")
 
 
-@pytest.mark.parametrize("word", ["dump", "wchp", "cons"])
+@pytest.mark.parametrize("word", ["wchc", "wchp", "crst"])
 def test_other_words_are_refused(trio, word):
     assert zk.four_letters(trio.members[0].zookeeper, word).startswith(f"{word} is not executed")

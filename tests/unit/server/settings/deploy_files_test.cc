@@ -79,6 +79,8 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "log-outputs",
                                             "max-concurrent-streams",
                                             "warning-unary-request-duration",
+                                            "zookeeper-login-timeout",
+                                            "zookeeper-max-ephemeral-nodes",
                                             "zookeeper-max-frame-bytes",
                                             "zookeeper-max-session-timeout",
                                             "zookeeper-min-session-timeout",

@@ -1,0 +1,50 @@
+// Who the client of one connection is, and what its grants allow.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_API_ZOOKEEPER_CLIENT_ACCESS_H_
+#define CAIRN_SERVER_API_ZOOKEEPER_CLIENT_ACCESS_H_
+
+#include <string_view>
+
+#include "common/zookeeper/requests.h"
+#include "server/api/zookeeper/hub.h"
+#include "server/api/zookeeper/link.h"
+#include "storage/tables/zookeeper/node_access.h"
+
+namespace cairn::zookeeper {
+
+class ClientAccess {
+ public:
+  ClientAccess(const Hub& hub, Peer peer);
+
+  const Peer& peer() const { return peer_; }
+  bool has_caller() const { return peer_.caller.has_value(); }
+  const Identities& identities() const { return identities_; }
+  Asker asker() const;
+
+  // Returns false if the identity is too long, or one too many.
+  bool AddDigest(std::string_view credentials);
+  void SetCaller(const Caller& caller);
+
+  // --- These calls need a caller ---
+  const Caller& caller() const;
+  const server::Visible& readable() const { return readable_; }
+  // Reads the grants again. The member closes the connection once it has lost any of them.
+  void KeepGrants();
+  bool HasGrants(const Request& request);
+  void AuditReads(const Request& request);
+  void AuditRefusal(const Request& request);
+  bool MayWatch(std::string_view path, WatchKinds kind) const;
+
+ private:
+  void VisitNeeds(const Request& request, storage::NeedVisitor visit);
+
+  const Hub& hub_;
+  Peer peer_;
+  Identities identities_;
+  server::Visible readable_;
+};
+
+}  // namespace cairn::zookeeper
+
+#endif  // CAIRN_SERVER_API_ZOOKEEPER_CLIENT_ACCESS_H_
