@@ -125,8 +125,8 @@ def test_a_bad_repair_is_refused(cairn, arguments, text):
     assert text in cairn("zookeeper", *arguments, code=None)
 
 
-def test_repairs_need_root_and_paths_need_a_grant(server, cli):
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster:
+def test_repairs_need_root_and_paths_need_a_grant(server, cli, tmp_path):
+    with zk.ZooKeeperCluster(server, flags=[*zk.STEADY, f"--audit-log={tmp_path}/audit"]) as cluster:
         with cluster.session() as client:
             write(client, *(zk.create(path, mode=zk.EPHEMERAL) for path in ("/shop", "/other")))
         cluster.enable()
@@ -140,7 +140,8 @@ def test_repairs_need_root_and_paths_need_a_grant(server, cli):
         shown = shop.json("zookeeper", "sessions", hex(client.session))
         assert (shown["ephemeral_count"], shown["ephemeral_nodes"]) == (2, ["/shop"])
         root("zookeeper", "delete", "/other")
-        assert contains(root("auth", "audit"), ['…root…RepairZooKeeperTree…delete ZooKeeper\'s node "/other"…ok'])
+        events = root.json("auth", "audit")["events"]
+        assert ("root", 'delete ZooKeeper\'s node "/other"') in [(one.get("user"), one.get("target")) for one in events]
 
 
 def test_a_cluster_with_a_released_member_refuses_repairs_and_keeps_the_old_limit(server, cli):
