@@ -25,7 +25,8 @@ x-member: &member
     - --peer-trusted-ca-file=/certificates/peer-ca.crt
     - --listen-client-urls=http://0.0.0.0:2379
     - --insecure-listen
-    - --auto-compaction-soft-retention=1h
+  environment:
+    CAIRN_AUTO_COMPACTION_SOFT_RETENTION: 1h  # An older image would refuse this setting as a flag.
 
 services:
   cairn-0:

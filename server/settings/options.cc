@@ -336,7 +336,7 @@ void DefaultCompactionByPorts(const Converter& in, StartRequest* request) {
         {LogLevel::kWarn, "history grows until the quota is full", flag,
          absl::StrCat(
              "this port's clients never compact, and the settings turn automatic compaction off: remove "
-             "auto-compaction-mode and auto-compaction-retention to keep ",
+             "auto-compaction-mode and the retention to keep ",
              kept, " revisions")});
     return;
   }
@@ -345,7 +345,9 @@ void DefaultCompactionByPorts(const Converter& in, StartRequest* request) {
   options.auto_compaction.is_soft = true;
   request->notes.push_back(
       {LogLevel::kInfo, absl::StrCat("automatic compaction keeps ", kept, " revisions, also of etcd's keys"),
-       flag, "this port's clients never compact: set --auto-compaction-soft-retention to keep more or less"});
+       flag,
+       "this port's clients never compact: set --auto-compaction-soft-retention, like 1h, to keep more or "
+       "less"});
 }
 
 void ReadOptions(Converter* in, StartRequest* request) {

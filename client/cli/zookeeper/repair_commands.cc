@@ -36,9 +36,18 @@ absl::Status ParseAclEntry(const std::string& text, v1::ZooKeeperAclEntry* entry
   if (first == last || last + 1 == text.size()) return malformed;
   entry->set_scheme(text.substr(0, first));
   entry->set_id(text.substr(first + 1, last - first - 1));
-  // zkCli joins entries with commas, and a digest's user could hide such a list.
-  if (entry->scheme() != "x509" && text.find(',') != std::string::npos)
-    return absl::InvalidArgumentError("separate the entries of an ACL with spaces, not with commas");
+  // zkCli joins entries with commas, and an id could hide such a list.
+  for (const char* next : {",world:", ",digest:", ",ip:", ",x509:", ",auth:"}) {
+    if (text.find(next) != std::string::npos)
+      return absl::InvalidArgumentError("separate the entries of an ACL with spaces, not with commas");
+  }
+  constexpr size_t kDigestHashBytes = 28;
+  const std::string hash = entry->id().substr(entry->id().find(':') + 1);
+  if (entry->scheme() == "digest" && (hash.size() != kDigestHashBytes || !hash.ends_with('='))) {
+    return absl::InvalidArgumentError(
+        "a digest is USER:HASH, not a password: make the hash with "
+        "printf %s USER:PASSWORD | openssl sha1 -binary | base64");
+  }
   for (const char letter : text.substr(last + 1)) {
     const auto* known = std::ranges::find(kPermissionLetters, letter, &std::pair<int32_t, char>::second);
     if (known == std::end(kPermissionLetters)) return malformed;

@@ -115,23 +115,26 @@ void ChooseSplit(absl::FunctionRef<bool(const std::string& name_space)> exists, 
     return false;
   };
   if (has_any(request->applications, StrongestFirst(request->profiles, formats::kDefaultProfile))) return;
-  size_t dash = name.rfind('-');
-  for (int tries = 0; tries < kMaxEarlierSplits && dash > 0; ++tries) {
-    dash = name.rfind('-', dash - 1);
-    if (dash == std::string::npos) return;
-    std::vector<std::string> applications = SplitNames(name.substr(0, dash));
-    std::vector<std::string> profiles = SplitNames(name.substr(dash + 1));
-    if (applications.empty() || applications.size() > kMaxApplications || profiles.empty() ||
-        profiles.size() > kMaxProfiles)
-      continue;
-    // Only a profile with a dash shows that this split is meant.
-    std::vector<std::string> with_dash = profiles;
-    std::erase_if(with_dash,
-                  [](const std::string& profile) { return profile.find('-') == std::string::npos; });
-    if (!has_any(StrongestFirst(applications, kSharedApplication), with_dash)) continue;
-    request->applications = std::move(applications);
-    request->profiles = std::move(profiles);
-    return;
+  // A namespace of the application itself is a better sign than a shared one.
+  for (const bool by_shared : {false, true}) {
+    size_t dash = name.rfind('-');
+    for (int tries = 0; tries < kMaxEarlierSplits && dash > 0; ++tries) {
+      dash = name.rfind('-', dash - 1);
+      if (dash == std::string::npos) break;
+      std::vector<std::string> applications = SplitNames(name.substr(0, dash));
+      std::vector<std::string> profiles = SplitNames(name.substr(dash + 1));
+      if (applications.empty() || applications.size() > kMaxApplications || profiles.size() > kMaxProfiles)
+        continue;
+      // Only a profile with a dash shows that this split is meant.
+      std::vector<std::string> with_dash = profiles;
+      std::erase_if(with_dash,
+                    [](const std::string& profile) { return profile.find('-') == std::string::npos; });
+      if (!has_any(by_shared ? std::vector<std::string>{kSharedApplication} : applications, with_dash))
+        continue;
+      request->applications = std::move(applications);
+      request->profiles = std::move(profiles);
+      return;
+    }
   }
 }
 

@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "common/lifetime.h"
 #include "common/peer_host.h"
+#include "proto/internal/config.pb.h"
 #include "server/api/shared/spring_probes.h"
 #include "server/api/spring_config/answers.h"
 #include "server/api/spring_config/config_request.h"
@@ -106,9 +107,12 @@ class SpringConfigApi final : public Api {
 
   // The split does not depend on the caller, so a narrow role needs no right on the names that are not meant.
   void FetchSources(std::unique_ptr<Call> call) {
+    // A deleted namespace keeps its head, but has no release.
     const auto exists = [this](const std::string& name_space) {
       const auto head = kernel_.FindSystem(member_, storage::ConfigHeadKey(name_space));
-      return head.ok() && head->has_value();
+      internal::ConfigHead parsed;
+      return head.ok() && head->has_value() && parsed.ParseFromString(*(*head)->bytes) &&
+             parsed.oldest() != 0;
     };
     spring::ChooseSplit(exists, &call->request);
     call->names = spring::SourcesOf(call->request);

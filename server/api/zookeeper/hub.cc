@@ -21,6 +21,7 @@ constexpr std::string_view kAclForNobody("\0\0\0\0", 4);
 // A connection stops answering at 1 MiB, so only a multiRead, a command's reads or events exceed this size.
 constexpr size_t kUsualUnsentBytes = 2 << 20;
 constexpr size_t kMaxBacklogBytes = 256 << 20;
+constexpr absl::Duration kLatestSessionEnd = absl::Milliseconds(250);
 
 // A put's value is parsed as a `Record`. A deletion gives the default record.
 template <typename Record>
@@ -122,8 +123,8 @@ void Hub::ProposeLater(internal::Command command) {
 void Hub::EndSessionAt(absl::Duration at, raft::Term term, internal::Command close) {
   const uint64_t number = ++last_session_end_;
   auto end = [this, number, at, term, close = std::move(close)] {
-    // A member that was frozen may not know of a new leader yet.
-    const bool is_late = kernel().loop().Now() - at > options_.election_timeout;
+    // A member that was paused may have missed the client's packets, or a new leader.
+    const bool is_late = kernel().loop().Now() - at > kLatestSessionEnd;
     if (!is_late && kernel().term() == term && kernel().leader() != raft::NodeId()) ProposeLater(close);
     session_ends_.erase(number);
   };

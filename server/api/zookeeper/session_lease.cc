@@ -21,12 +21,14 @@ SessionLease::SessionLease(server::Kernel& kernel, const Caller& member, storage
 void SessionLease::OnHeard() {
   heard_ = Now();
   heard_in_ = kernel_.term();
+  extension_ = Extension::kNone;
   wants_renewal_ = true;
   RenewSoon();
 }
 
 bool SessionLease::MaySend() {
   if (Now() - confirmed_ <= timeout_ / 3) return true;
+  if (!renews_ && extension_ == Extension::kNone) extension_ = Extension::kWanted;
   wants_renewal_ = true;
   RenewSoon();
   if (give_up_timer_ != nullptr) return false;
@@ -37,8 +39,8 @@ bool SessionLease::MaySend() {
 }
 
 std::optional<SessionLease::End> SessionLease::Overstay() const {
-  // The renewal for a packet begins at most half as long after it.
-  if (tried_ - heard_ <= std::min(absl::Seconds(1), timeout_ / 3)) return std::nullopt;
+  // A member that has just woken from a pause has no confirmation yet, and may have unread packets.
+  if (extension_ != Extension::kConfirmed) return std::nullopt;
   return End{heard_ + timeout_, heard_in_};
 }
 
@@ -62,6 +64,7 @@ void SessionLease::OnRenewal(absl::Duration began, const server::LeaseTime& answ
   const bool has_answer = answer.error == ClientError::kOk;
   if (has_answer && answer.ttl_s <= 0) return callbacks_.on_lost({});
   if (has_answer) confirmed_ = began;
+  if (has_answer && extension_ == Extension::kWanted) extension_ = Extension::kConfirmed;
   // A late confirmation does not end the silence.
   const bool is_fresh = has_answer && Now() - confirmed_ <= timeout_ / 3;
   if (wants_renewal_ || !is_fresh) RenewSoon();

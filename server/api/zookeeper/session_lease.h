@@ -12,6 +12,7 @@
 #ifndef CAIRN_SERVER_API_ZOOKEEPER_SESSION_LEASE_H_
 #define CAIRN_SERVER_API_ZOOKEEPER_SESSION_LEASE_H_
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -53,6 +54,9 @@ class SessionLease {
   void Stop() { lifetime_.End(); }
 
  private:
+  // A renewal that no packet of the client has asked for, since its last packet.
+  enum class Extension : uint8_t { kNone, kWanted, kConfirmed };
+
   absl::Duration Now() const { return kernel_.loop().Now(); }
   void RenewSoon();
   void Renew();
@@ -69,6 +73,7 @@ class SessionLease {
   absl::Duration heard_;
   raft::Term heard_in_;
   bool wants_renewal_ = false;
+  Extension extension_ = Extension::kNone;
   bool renews_ = false;  // A renewal waits for its time or for its answer.
   std::unique_ptr<server::Timer> renewal_timer_;
   std::unique_ptr<server::Timer> silence_timer_;

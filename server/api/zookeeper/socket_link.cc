@@ -13,6 +13,7 @@ namespace cairn::zookeeper {
 namespace {
 
 constexpr size_t kSocketReadBytes = 64 << 10;
+constexpr size_t kTlsReadBytes = 1 << 20;
 constexpr size_t kWordBytes = 4;
 // A client must send its handshake, or take its last bytes, within this time.
 constexpr absl::Duration kLinkPatience = absl::Seconds(10);
@@ -97,14 +98,24 @@ void SocketLink::Read() {
   if (closed_) return;
   std::array<char, kSocketReadBytes> buffer;  // NOLINT(cppcoreguidelines-pro-type-member-init)
   ErrorCode error;
-  const std::string_view bytes(buffer.data(), socket().read_some(boost::asio::buffer(buffer), error));
+  const auto read_some = [&] {
+    return std::string_view(buffer.data(), socket().read_some(boost::asio::buffer(buffer), error));
+  };
+  std::string_view bytes = read_some();
   if (error == boost::asio::error::would_block) return AwaitInput();
   if (error) return OnEndOfInput();
+  // TLS reads nothing after a failed write, so all that has arrived is read before the first answer.
+  std::string joined;
+  if (socket().is_tls() && connection_.has_value() && connection_->session() != 0) {
+    for (joined = bytes; !error && joined.size() < kTlsReadBytes;) joined += read_some();
+    bytes = joined;
+  }
   if (connection_.has_value()) {
     connection_->OnInput(bytes);
   } else if (!has_answered_word_) {
     OnFirstBytes(bytes);
   }
+  if (error && error != boost::asio::error::would_block) return OnEndOfInput();
   if (closed_) return;
   !connection_.has_value() || connection_->wants_input() ? AwaitInput() : AwaitClose();
 }
@@ -113,6 +124,7 @@ void SocketLink::OnEndOfInput() {
   if (closed_ || !socket().is_open() || !connection_.has_value()) return Close();
   input_has_ended_ = true;
   self_ = shared_from_this();
+  patience_ = hub_.kernel().loop().After(connection_->timeout() + kLinkPatience, [this] { Close(); });
   connection_->OnEndOfInput();
 }
 

@@ -8,6 +8,8 @@ namespace cairn::server {
 namespace {
 
 constexpr uint64_t kLowestMarkPercent = 70;
+// Round 0 keeps half of the revisions, round 1 an eighth, and this round none.
+constexpr int kLastRound = 2;
 // The time between two compactions of a store that stays full, and after a failed proposal.
 constexpr absl::Duration kReliefPause = absl::Seconds(2);
 
@@ -32,26 +34,38 @@ void HistoryRelief::Tick() {
   Look(HasSpaceAlarm(kernel_.store()));
 }
 
+// An upper bound, because it includes what the current data takes beside its keys and values.
+uint64_t HistoryRelief::HistoryBytes() const { return quota_.used_bytes() - kernel_.store().live_bytes(); }
+
+// Revisions differ in size, so half of them may have freed almost nothing.
+void HistoryRelief::JudgeCompaction() {
+  state_ = State::kWatching;
+  quota_.Measure();
+  const bool needs_more = quota_.used_bytes() >= Mark() && HistoryBytes() >= Percent(10);
+  if (needs_more && ++rounds_ <= kLastRound) return;
+  rounds_ = 0;
+  least_used_ = quota_.used_bytes();
+}
+
 void HistoryRelief::Look(bool under_alarm) {
   storage::Store& store = kernel_.store();
-  if (state_ == State::kProposing) return;
-  if (state_ == State::kFreeing) {
-    if (store.FreeSpace()) return;
-    state_ = State::kWatching;
-    quota_.Measure();
-    least_used_ = quota_.used_bytes();
-  }
+  if (state_ == State::kProposing || (state_ == State::kFreeing && store.FreeSpace())) return;
+  if (state_ == State::kFreeing) JudgeCompaction();
   const uint64_t used = quota_.used_bytes();
   least_used_ = std::min({least_used_, used, quota_.quota_bytes()});
-  if (kernel_.leader() != kernel_.self() || (used < Mark() && !under_alarm)) return;
+  if (used < Mark()) rounds_ = 0;
+  // The alarm may be an operator's, or that of a disk which another program has filled.
+  const bool is_urgent = under_alarm && (used >= Percent(kLowestMarkPercent) || HistoryBytes() >= Percent(2));
+  if (kernel_.leader() != kernel_.self() || (used < Mark() && !is_urgent)) return;
   const bool pauses = under_alarm || has_failed_ || least_used_ >= Percent(90);
   if (pauses && kernel_.loop().Now() - tried_at_ < kReliefPause) return;
   // An earlier compaction may be returning enough space.
   if (store.FreeSpace()) return;
 
+  if (used >= Percent(80)) rounds_ = std::max(rounds_, 1);
+  if (used >= Percent(90) || is_urgent) rounds_ = kLastRound;
   const int64_t history = store.revision().value() - store.compact_revision().value();
-  int64_t kept = used < Percent(80) ? history / 2 : history / 8;
-  if (under_alarm || used >= Percent(90)) kept = 0;
+  const int64_t kept = rounds_ == kLastRound ? 0 : history / (rounds_ == 0 ? 2 : 8);
   if (kept < history) Compact(storage::Revision(store.revision().value() - kept));
 }
 
@@ -64,10 +78,8 @@ void HistoryRelief::Compact(storage::Revision at) {
     has_failed_ = result.error != ClientError::kOk;
     state_ = has_failed_ ? State::kWatching : State::kFreeing;
     if (has_failed_ || !lines_.Allow(kernel_.loop().Now(), "relief")) return;
-    log_.Info(
-        "compacted early, because the store nears its quota: raise --quota-backend-bytes to keep more "
-        "history",
-        {{"revision", at.value()}, {"used_bytes", used}, {"not_logged", lines_.TakeSuppressed()}});
+    log_.Info("compacted early to make room: a larger quota or disk would keep more history",
+              {{"revision", at.value()}, {"used_bytes", used}, {"not_logged", lines_.TakeSuppressed()}});
   };
   kernel_.Propose(kernel_.own(), std::move(command), lifetime_.Guard(std::move(on_result)));
 }

@@ -1,9 +1,9 @@
 // Gives up history before it fills the quota, if the retention is soft.
 //
-// The leader compacts when the store reaches a mark. The mark is 70 % of the quota, or halfway between the
-// quota and what the last compaction left, if that is more. A store that is large without any history is
-// therefore not compacted over and over. The fuller the store is, the less history stays. Under a NOSPACE
-// alarm none stays, so an alarm that history has caused ends by itself.
+// The leader compacts when the store reaches 70 % of the quota. It keeps half of the revisions, and fewer if
+// the store is fuller or if that has not been enough. A store can also be large without any history. The next
+// compaction then waits until half of the remaining room is used. Under a NOSPACE alarm no history stays,
+// unless it is too small to matter.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_GUARD_HISTORY_RELIEF_H_
@@ -38,6 +38,8 @@ class HistoryRelief {
 
   uint64_t Percent(uint64_t percent) const { return quota_.quota_bytes() / 100 * percent; }
   uint64_t Mark() const;
+  uint64_t HistoryBytes() const;
+  void JudgeCompaction();
   void Look(bool under_alarm);
   void Compact(storage::Revision at);
 
@@ -46,7 +48,8 @@ class HistoryRelief {
   MemberKernel& kernel_;
   Logger& log_;
   State state_ = State::kWatching;
-  uint64_t least_used_ = 0;  // since the last compaction of this class
+  int rounds_ = 0;           // the compactions that have not yet brought the store below the mark
+  uint64_t least_used_ = 0;  // since the last of such rounds
   absl::Duration tried_at_ = -absl::InfiniteDuration();
   bool has_failed_ = false;  // The last proposal has failed.
   LogLimiter lines_;

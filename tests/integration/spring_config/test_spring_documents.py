@@ -148,5 +148,9 @@ def test_a_profile_may_have_dashes_if_the_last_dash_leads_to_no_application(tena
     tenant.publish("eu-test/shop", {"b": "eu-test"})
     for name in ("shop-eu-test", "main/shop-eu-test", "shop-prod,eu-test", "shop-eu-test,us-west-2"):
         assert tenant.json(f"{name}.json") == {"a": "shop", "b": "eu-test"}
+    tenant.publish("us-east/application", {"c": "us"})
+    assert tenant.json("shop-eu-test,us-east.json") == {"a": "shop", "b": "eu-test", "c": "us"}
     tenant.publish("default/shop-eu", {"a": "shop-eu"})
     assert tenant.json("shop-eu-test.json") == {"a": "shop-eu", "b": "test"}
+    tenant.config("delete", "default/shop-eu", "--yes")
+    assert tenant.json("shop-eu-test.json") == {"a": "shop", "b": "eu-test"}

@@ -117,6 +117,8 @@ def test_set_acl_opens_a_node_or_a_subtree(cairn, client, top, locked):
         (["set-acl", "/", "world:anyone"], "SCHEME:ID:PERMISSIONS"),
         (["set-acl", "/", "world:anyone:rx"], "SCHEME:ID:PERMISSIONS"),
         (["set-acl", "/", "world:anyone:r,ip:10.0.0.1:r"], "not with commas"),
+        (["set-acl", "/", "x509:CN=a:r,world:anyone:r"], "not with commas"),
+        (["set-acl", "/", "digest:bob:secret:r"], "not a password"),
         (["set-acl", "/", "auth::cdrwa"], "invalid"),
         (["set-acl", "/", "ip:10.0.0:r"], "invalid"),
     ],

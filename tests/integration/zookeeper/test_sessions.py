@@ -1,6 +1,7 @@
 """Sessions: the handshake, moves between members, and expiry."""
 
 import contextlib
+import signal
 import socket
 import struct
 import time
@@ -144,3 +145,17 @@ def test_a_connection_that_ends_without_close_session_leaves_its_session(trio, c
     owner.socket.shutdown(socket.SHUT_WR)
     assert [reply.code for reply in owner.until_closed()] == [Code.OK]
     assert stack.enter_context(owner.resume(trio.members[1].zookeeper)).do(zk.ephemerals()) == [f"{top}/mine"]
+
+
+def test_a_paused_member_ends_no_session(server, stack):
+    cluster = stack.enter_context(zk.ZooKeeperCluster(server, flags=zk.STEADY))
+    (member,) = cluster.members
+    clients = [stack.enter_context(cluster.session(timeout_ms=4000)) for _ in range(5)]
+    for client in clients:
+        client.pipeline([zk.ping(), zk.ping()])  # The renewal for these pings still waits when the pause begins.
+    member.process.send_signal(signal.SIGSTOP)
+    time.sleep(4.1)
+    member.process.send_signal(signal.SIGCONT)
+    for client in clients:
+        client.until_closed()
+        assert stack.enter_context(client.resume(member.zookeeper)).timeout_ms == 4000

@@ -1,7 +1,12 @@
 """The ZooKeeper port with TLS: logins by certificate, and x509 ACLs."""
 
+import fcntl
+import signal
+import socket
 import ssl
+import struct
 import subprocess
+import termios
 
 import pytest
 from harness import wait_until
@@ -132,3 +137,20 @@ def test_a_certificate_has_the_names_that_zookeeper_and_earlier_releases_store(s
     subprocess.run([*command, "-CA", secured.ca.cert, "-CAkey", secured.ca.identity.key], check=True)
     with secured.session(tls=secured.context(identity)) as client:
         assert [name for scheme, name in client.do(zk.who_am_i()) if scheme == "x509"] == sorted(ids)
+
+
+def test_requests_before_a_reset_take_effect(secured, connect):
+    owner, other, member = connect("ann"), connect("ann"), secured.members[0]
+    owner.do(zk.create("/ann/lock", mode=zk.EPHEMERAL))
+    member.process.send_signal(signal.SIGSTOP)
+    try:
+        for request in (zk.get("/ann"), zk.set_data("/ann", bytes(20_000)), zk.close_session()):
+            owner.send(request)
+        unsent = struct.pack("i", 0)
+        wait_until(lambda: fcntl.ioctl(owner.socket, termios.TIOCOUTQ, unsent) == unsent, zk.PATIENCE, "the delivery")
+        owner.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        owner.close()
+    finally:
+        member.process.send_signal(signal.SIGCONT)
+    wait_until(lambda: other.call(zk.exists("/ann/lock")).code == Code.NO_NODE, zk.PATIENCE, "the session's end")
+    assert other.do(zk.exists("/ann")).version == 1

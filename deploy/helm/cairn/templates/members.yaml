@@ -57,11 +57,15 @@ spec:
             {{- if $plain }}
             - --insecure-listen
             {{- end }}
-            {{- range $key, $value := .Values.settings }}
+            {{- range $key, $value := omit .Values.settings "auto-compaction-soft-retention" }}
             {{- /* Helm reads a large number as a float, and would print it with an exponent. */}}
             - {{ printf "--%s=%v" $key (ternary (int64 $value) $value (kindIs "float64" $value)) | replace "$(" "$$(" | quote }}
             {{- end }}
           env:
+            {{- with index .Values.settings "auto-compaction-soft-retention" }}
+            # An older image would refuse this setting as a flag.
+            - {name: CAIRN_AUTO_COMPACTION_SOFT_RETENTION, value: {{ ternary (int64 .) . (kindIs "float64" .) | quote }}}
+            {{- end }}
             # These are for `kubectl exec … cairn`.
             - {name: CAIRN_ENDPOINTS, value: "https://localhost:2379"}
             - {name: CAIRN_CACERT, value: /tls/server/ca.crt}

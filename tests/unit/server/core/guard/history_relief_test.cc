@@ -34,17 +34,31 @@ TEST_F(HistoryReliefTest, TheFullerTheStoreIsTheLessHistoryStays) {
   EXPECT_EQ(kept(), 8000);
   Use(70);
   EXPECT_EQ(kept(), 4000);
-  Use(70);
+  Use(40);
   Use(85);
   EXPECT_EQ(kept(), 500);
-  Use(85);
+  Use(40);
   Use(93);
   EXPECT_EQ(kept(), 0);
 }
 
-TEST_F(HistoryReliefTest, AStoreThatStaysLargeKeepsItsHistory) {
+TEST_F(HistoryReliefTest, GoesOnWhileACompactionFreesTooLittleAndThenWaitsForGrowth) {
+  for (const int64_t expected : {4000, 500, 0}) {
+    Use(72);
+    EXPECT_EQ(kept(), expected);
+  }
+  store_.at = storage::Revision(8800);
+  for (const uint64_t percent : {72, 72, 85}) Use(percent);
+  EXPECT_EQ(kept(), 800);
+  Use(86);
+  EXPECT_EQ(kept(), 100);
+}
+
+TEST_F(HistoryReliefTest, AStoreWithMuchCurrentDataKeepsItsHistory) {
+  store_.live = 70 * kPercent;
   for (int tick = 0; tick < 10; ++tick) Use(75);
   EXPECT_EQ(kept(), 4000);
+  store_.live = 0;
   Use(30);
   Use(70);
   EXPECT_EQ(kept(), 2000);
@@ -58,8 +72,10 @@ TEST_F(HistoryReliefTest, WaitsForTheSpaceOfAnEarlierCompaction) {
   EXPECT_EQ(kept(), 8000);
 }
 
-TEST_F(HistoryReliefTest, TheAlarmOfAnotherMemberEndsAllHistory) {
+TEST_F(HistoryReliefTest, TheAlarmOfAnotherMemberEndsAllHistoryUnlessItIsSmall) {
   store_.alarms.insert({2, etcdserverpb::NOSPACE});
+  Use(1);
+  EXPECT_EQ(kept(), 8000);
   Use(50);
   EXPECT_EQ(kept(), 0);
 }
