@@ -120,8 +120,8 @@ def test_a_certificate_is_a_login_over_tls(server):
 
 
 def test_a_profile_with_a_dash_needs_only_the_rights_on_its_own_sources(acme):
-    login = add_reader(acme, "eve")
+    login = add_reader(acme, "dora")
     acme.publish("eu-test/shop", {"region": "west"})
     for source in ("acme/eu-test/shop", "acme/eu-test/application"):
-        grant(acme.cluster.root, "eve", "config read", source)
+        grant(acme.cluster.root, "dora", "config read", source)
     assert acme.json("shop-eu-test.json", headers=login) == {"region": "west"}

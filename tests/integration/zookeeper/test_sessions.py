@@ -135,6 +135,7 @@ def test_requests_before_the_end_of_a_connection_take_effect(connect, client, to
     if end == "reset":
         owner.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     owner.close()
+    client.do(zk.sync())
     wait_until(lambda: not client.do(zk.children(top)), zk.PATIENCE, "the end of the session")
     assert client.do(zk.get(top))[0] == b"4"
 
