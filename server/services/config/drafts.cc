@@ -149,8 +149,9 @@ absl::Status ConfigService::CheckDraftedChanges(DraftChange* change) {
   for (const auto& [key, item] : items) {
     const auto found = FindDraftItem(kernel_, name, request.draft(), key);
     if (!found.ok()) return found.status();
-    if (!found->has_value()) continue;
-    const StoredDraftItem& earlier = **found;
+    const std::optional<StoredDraftItem>& stored = *found;
+    if (!stored.has_value()) continue;
+    const StoredDraftItem& earlier = *stored;
     if (item != nullptr && item->secret() && !earlier.item.value().empty()) were_in_clear.push_back(key);
     if (earlier.revision <= request.seen().draft_revision() ||
         SameOrBothMissing(earlier.removed ? nullptr : &earlier.item, item))
@@ -256,17 +257,22 @@ void ConfigService::RestartDraft(const Caller& caller, DraftChange change, const
                read_parents = found.edit().parents().SerializeAsString(),
                done = std::move(done)](absl::StatusOr<v1::EditDraftResponse> restarted) mutable {
                 if (!restarted.ok()) return done(restarted.status());
-                const v1::ConfigDraft& draft = restarted->draft();
-                std::optional<v1::ConfigEdit> missed = DraftEditsBetween(
-                    kernel_, draft.namespace_(), draft.draft(), read, Revision(draft.revision()));
-                if (!missed.has_value() || draft.base() != again.checked_release)
-                  restarted->add_warnings(kSimultaneousChange);
-                if (missed.has_value() && missed->parents().SerializeAsString() == read_parents)
-                  missed->clear_parents();
-                if (!missed.has_value() || missed->ByteSizeLong() == 0) return done(std::move(restarted));
-                again.warnings.assign(restarted->warnings().begin(), restarted->warnings().end());
-                *again.request.mutable_edit() = *std::move(missed);
-                ProposeEdit(caller, std::move(again), std::move(done));
+                const v1::ConfigDraft draft = restarted->draft();
+                auto add_missed = [this, alive = alive_, caller, again = std::move(again),
+                                   read_parents = std::move(read_parents), response = *std::move(restarted),
+                                   done = std::move(done)](std::optional<v1::ConfigEdit> missed) mutable {
+                  if (!*alive) return;
+                  if (!missed.has_value() || response.draft().base() != again.checked_release)
+                    response.add_warnings(kSimultaneousChange);
+                  if (missed.has_value() && missed->parents().SerializeAsString() == read_parents)
+                    missed->clear_parents();
+                  if (!missed.has_value() || missed->ByteSizeLong() == 0) return done(std::move(response));
+                  again.warnings.assign(response.warnings().begin(), response.warnings().end());
+                  *again.request.mutable_edit() = *std::move(missed);
+                  ProposeEdit(caller, std::move(again), std::move(done));
+                };
+                ReadDraftEditsBetween(kernel_, draft.namespace_(), draft.draft(), read,
+                                      Revision(draft.revision()), std::move(add_missed));
               });
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "proto/cairn/v1/config.pb.h"
 #include "server/core/kernel/member_kernel.h"
@@ -33,11 +34,12 @@ struct DraftVersion {
 };
 DraftVersion VersionOfDraft(MemberKernel& kernel, const std::string& name, const std::string& draft);
 
-// Returns what the revisions between `after` and `before` have put into the draft. Returns nullopt if they
-// have deleted something of it, or if their events cannot be read at once.
-std::optional<v1::ConfigEdit> DraftEditsBetween(MemberKernel& kernel, const std::string& name,
-                                                const std::string& draft, storage::Revision after,
-                                                storage::Revision before);
+// Calls `done` with what the revisions between `after` and `before` have put into the draft, without the
+// items that were edited again after `before`. It gives nullopt if those revisions have deleted something of
+// the draft, or if their events cannot be read. It does not call `done` if the store ends meanwhile.
+void ReadDraftEditsBetween(MemberKernel& kernel, const std::string& name, const std::string& draft,
+                           storage::Revision after, storage::Revision before,
+                           absl::AnyInvocable<void(std::optional<v1::ConfigEdit>)> done);
 
 }  // namespace cairn::server
 

@@ -76,7 +76,7 @@ def test_of_simultaneous_saves_at_most_one_succeeds_without_a_warning(config, na
 
 def test_a_rebase_keeps_the_edits_that_arrive_at_the_same_moment(config, name):
     config.EditDraft(namespace=name, edit=edit_of({"first": "1"}))
-    for number in range(40):
+    for number in range(400):  # Few rounds hit the moment.
         config.Publish(namespace=name, edit=edit_of({"other": str(number)}))
         edit = config.EditDraft.future(namespace=name, edit=edit_of({f"key{number}": "1"}))
         result = outcome(config.RebaseDraft, namespace=name)

@@ -70,6 +70,7 @@ TEST_F(ConfigRoutesTest, EveryCallHasAPostWithItsMessage) {
       {"export", "ExportConfigRequest"},
       {"check-item", "CheckItemRequest"},
       {"edit-draft", "EditDraftRequest"},
+      {"rebase-draft", "RebaseDraftRequest"},
       {"discard-draft", "DiscardDraftRequest"},
       {"publish", "PublishRequest"},
       {"rollback", "RollbackRequest"},
