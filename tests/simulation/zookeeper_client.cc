@@ -120,7 +120,7 @@ void ZooKeeperClient::Misbehave() {
 // --- Connections and sessions ---
 
 void ZooKeeperClient::Connect() {
-  link_ = dial_({[this](std::string_view bytes, absl::Duration sent) { OnBytes(bytes, sent); },
+  link_ = dial_({[this](std::string_view bytes, ZkFrameTimes times) { OnBytes(bytes, times); },
                  [this] { Disconnect(); }});
   if (link_ == nullptr) return;
   if (session_ == 0) timeout_ = kShortestTimeout + absl::Milliseconds(500 * dice_.Below(5));
@@ -243,21 +243,21 @@ void ZooKeeperClient::Flush() {
 
 // --- Answers ---
 
-void ZooKeeperClient::OnBytes(std::string_view bytes, absl::Duration sent) {
+void ZooKeeperClient::OnBytes(std::string_view bytes, ZkFrameTimes times) {
   if (GiveUpInSilence()) return;
   heard_ = scheduler_.now();
   const std::string input = std::exchange(input_, {}).append(bytes);
   std::string_view rest = input;
   while (const std::optional<std::string_view> frame = zookeeper::TakeFrame(&rest)) {
     zookeeper::JuteReader in(*frame);
-    connection_.has_value() ? OnFrame(in, sent) : OnHandshake(in, sent);
+    connection_.has_value() ? OnFrame(in, times) : OnHandshake(in, times);
     if (!in.ok()) history_.Violate(absl::StrCat("session ", session_, " gets a frame that is too short"));
     if (link_ == nullptr) return;
   }
   input_ = rest;
 }
 
-void ZooKeeperClient::OnHandshake(zookeeper::JuteReader& in, absl::Duration sent) {
+void ZooKeeperClient::OnHandshake(zookeeper::JuteReader& in, ZkFrameTimes times) {
   const zookeeper::ConnectResponse response = zookeeper::ReadConnectResponse(in);
   if (response.timeout_ms == 0) {
     history_.ToldExpired(session_);
@@ -270,7 +270,7 @@ void ZooKeeperClient::OnHandshake(zookeeper::JuteReader& in, absl::Duration sent
   password_ = response.password;
   timeout_ = absl::Milliseconds(response.timeout_ms);
   connection_ = history_.Connected(session_, timeout_);
-  history_.Heard(*connection_, sent);
+  history_.Heard(*connection_, times);
   if (last_zxid_ != 0) {
     Queue({{.op = Op::kSetWatches2}});
   } else {
@@ -279,12 +279,12 @@ void ZooKeeperClient::OnHandshake(zookeeper::JuteReader& in, absl::Duration sent
   SendBurst();
 }
 
-void ZooKeeperClient::OnFrame(zookeeper::JuteReader& in, absl::Duration sent) {
+void ZooKeeperClient::OnFrame(zookeeper::JuteReader& in, ZkFrameTimes times) {
   if (!connection_.has_value()) return;
   const size_t connection = *connection_;
   const zookeeper::ReplyHeader header = zookeeper::ReadReplyHeader(in);
   const bool is_refused = header.code == Code::kSessionExpired || header.code == Code::kSessionMoved;
-  if (!is_refused) history_.Heard(connection, sent);
+  if (!is_refused) history_.Heard(connection, times);
   if (header.xid == zookeeper::kEventXid) {
     const zookeeper::WatchEvent event = zookeeper::ReadWatchEvent(in);
     history_.Notified(connection, {event.type, std::string(event.path), header.zxid});

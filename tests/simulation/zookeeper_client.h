@@ -60,9 +60,9 @@ class ZooKeeperClient {
   void Queue(std::vector<ZkOperation> operations);
   void Flush();
 
-  void OnBytes(std::string_view bytes, absl::Duration sent);
-  void OnHandshake(zookeeper::JuteReader& in, absl::Duration sent);
-  void OnFrame(zookeeper::JuteReader& in, absl::Duration sent);
+  void OnBytes(std::string_view bytes, ZkFrameTimes times);
+  void OnHandshake(zookeeper::JuteReader& in, ZkFrameTimes times);
+  void OnFrame(zookeeper::JuteReader& in, ZkFrameTimes times);
   void OnAnswer(const zookeeper::ReplyHeader& header, zookeeper::JuteReader& in);
 
   const int number_;

@@ -167,13 +167,14 @@ void ZooKeeperHistory::ToldExpired(int64_t id) {
     Violate(absl::StrCat("the live session ", id, " is called expired"));
 }
 
-void ZooKeeperHistory::Heard(size_t connection, absl::Duration sent) {
+void ZooKeeperHistory::Heard(size_t connection, ZkFrameTimes times) {
   const int64_t id = connections_[connection].session;
   Session& session = sessions_[id];
   // This is two thirds of the timeout, less what a fast leader and a slow member take from it.
   const absl::Duration trust = session.timeout / (1 + terms_.clock_error) -
                                session.timeout / (3 * (1 - terms_.clock_error)) - kZkBusySlack;
-  session.trusted_until = std::max(session.trusted_until, sent + trust);
+  const absl::Duration silence_ends = times.last_input + session.timeout / (1 + terms_.clock_error);
+  session.trusted_until = std::max(session.trusted_until, std::min(times.sent + trust, silence_ends));
   CheckTrust(id);
 }
 

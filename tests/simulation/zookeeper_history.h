@@ -13,7 +13,8 @@
 //   - A connection has no effect once its client has attached the session elsewhere.
 //   - A session's end deletes all its ephemeral nodes in one zxid.
 //   - A client trusts its session for two thirds of the timeout after each frame. The session does not expire
-//     in that time, so a cut-off lock holder disconnects before a rival can win.
+//     in that time, so a cut-off lock holder disconnects before a rival can win. As in ZooKeeper, no frame
+//     promises more than a whole timeout after the client's own last packet.
 //   - A session without a client expires once the faults have stopped.
 //
 // Thread safety: none.
@@ -59,6 +60,11 @@ struct ZkAnswer {
   std::optional<zookeeper::Stat> stat = std::nullopt;  // without times
 };
 
+struct ZkFrameTimes {
+  absl::Duration sent;        // by the member
+  absl::Duration last_input;  // when that member had last got bytes of the client
+};
+
 class ZooKeeperHistory {
  public:
   struct Terms {
@@ -76,8 +82,8 @@ class ZooKeeperHistory {
   // A handshake has succeeded. Returns the number of the connection.
   size_t Connected(int64_t session, absl::Duration timeout);
   void ToldExpired(int64_t session);
-  // The member sent a frame at `sent`, which the client takes as a sign that its session lives.
-  void Heard(size_t connection, absl::Duration sent);
+  // The client takes a frame as a sign that its session lives.
+  void Heard(size_t connection, ZkFrameTimes times);
   void Sent(size_t connection, ZkRequest request);
   void Answered(size_t connection, const ZkAnswer& answer);
   void Notified(size_t connection, const ZkEvent& event);

@@ -72,7 +72,7 @@ TEST_F(ZooKeeperHistoryTest, AcceptsACorrectHistory) {
   Answer({.zxid = 4});
   SendGet();
   Answer({.zxid = 4, .text = "1"});
-  history_.Heard(connection_, absl::Seconds(1));
+  history_.Heard(connection_, {absl::Seconds(1), absl::Seconds(1)});
   Expire(absl::Seconds(3));
   history_.ToldExpired(kSession);
   EXPECT_EQ(history_.violation(), "");
@@ -201,14 +201,22 @@ TEST_F(ZooKeeperHistoryTest, DetectsAnEphemeralNodeThatIsDeletedBeforeItsSession
 }
 
 TEST_F(ZooKeeperHistoryTest, DetectsAnExpiryWhileTheClientIsConnected) {
-  history_.Heard(connection_, absl::Seconds(1));
+  history_.Heard(connection_, {absl::Seconds(1), absl::Seconds(1)});
   Expire(absl::Milliseconds(2900));
+  ExpectViolation("trusts its locks");
+}
+
+TEST_F(ZooKeeperHistoryTest, AFrameForASilentClientPromisesOneTimeoutAfterItsLastPacket) {
+  history_.Heard(connection_, {.sent = absl::Seconds(3), .last_input = absl::Seconds(1)});
+  Expire(absl::Seconds(4));
+  EXPECT_EQ(history_.violation(), "");
+  history_.Heard(connection_, {.sent = absl::Seconds(3), .last_input = absl::Milliseconds(1100)});
   ExpectViolation("trusts its locks");
 }
 
 TEST_F(ZooKeeperHistoryTest, DetectsAFrameAfterTheExpiry) {
   Expire(absl::Seconds(4));
-  history_.Heard(connection_, absl::Seconds(5));
+  history_.Heard(connection_, {absl::Seconds(5), absl::Seconds(5)});
   ExpectViolation("trusts its locks");
 }
 

@@ -66,7 +66,10 @@ void ZooKeeperLink::Leave() {
 }
 
 void ZooKeeperLink::Feed() {
-  if (!unread_.empty() && connection_->wants_input()) connection_->OnInput(std::exchange(unread_, {}));
+  if (!unread_.empty() && connection_->wants_input()) {
+    last_input_ = world_.scheduler.now();
+    connection_->OnInput(std::exchange(unread_, {}));
+  }
   if (unread_.empty() && input_has_ended_) connection_->OnEndOfInput();
 }
 
@@ -91,8 +94,8 @@ void ZooKeeperLink::Send(std::string* bytes) {
 void ZooKeeperLink::Transmit(std::string bytes, absl::Duration sent) {
   const bool breaks = Fails(0.005);
   if (breaks) bytes.resize(world_.dice.Below(bytes.size()));
-  ToClient([this, bytes = std::move(bytes), sent, breaks] {
-    receiver_.on_bytes(bytes, sent);
+  ToClient([this, bytes = std::move(bytes), times = ZkFrameTimes{sent, last_input_}, breaks] {
+    receiver_.on_bytes(bytes, times);
     if (breaks && !left_) receiver_.on_closed();
   });
 }

@@ -19,6 +19,7 @@
 #include "server/api/zookeeper/link.h"
 #include "tests/simulation/scheduler.h"
 #include "tests/simulation/sim_loop.h"
+#include "tests/simulation/zookeeper_history.h"
 
 namespace cairn::sim {
 
@@ -31,7 +32,7 @@ class ZooKeeperLink final : public zookeeper::Link, public std::enable_shared_fr
   };
   // The link calls neither function after Leave().
   struct Receiver {
-    std::function<void(std::string_view bytes, absl::Duration sent)> on_bytes;
+    std::function<void(std::string_view bytes, ZkFrameTimes times)> on_bytes;
     std::function<void()> on_closed;
   };
 
@@ -76,6 +77,7 @@ class ZooKeeperLink final : public zookeeper::Link, public std::enable_shared_fr
   absl::Duration member_arrival_;
   absl::Duration client_arrival_;
   std::string unread_;
+  absl::Duration last_input_;
   std::string unsent_;
   absl::Duration unsent_since_;
   bool input_has_ended_ = false;
