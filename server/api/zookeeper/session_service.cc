@@ -33,7 +33,8 @@ void AddPaths(const Paths& paths, const server::Visible& visible,
   size_t bytes = 0;
   for (const std::string& path : paths) {
     if (!visible.Node(path)) continue;
-    if ((bytes += path.size()) > kMaxListedPathBytes) return;
+    bytes += path.size();
+    if (bytes > kMaxListedPathBytes) return;
     *out->Add() = path;
   }
 }

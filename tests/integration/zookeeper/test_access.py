@@ -424,7 +424,7 @@ def test_a_session_without_a_login_ends_despite_its_pings(server, stack):
 def test_a_person_has_time_to_log_in_unless_the_address_needs_the_place(secured, connect):
     source = "127.0.0.62"
     oldest, person, *_ = (connect(source=source) for _ in range(STRANGERS_PER_ADDRESS))
-    time.sleep(10.5)  # A place is safe for ten seconds.
+    time.sleep(10.5)  # allowed-sleep: a place is safe for ten seconds
     connect(secured.root_login, source=source)
     assert is_closed(oldest)
     person.do(zk.auth(secured.root_login))

@@ -111,9 +111,9 @@ def test_an_event_reaches_a_silent_client_and_does_not_extend_its_session(connec
     client.do(zk.add_watch(top, recursive=True))
     silent.pipeline([zk.sync(), zk.create(f"{top}/lock", mode=zk.EPHEMERAL), zk.get(top, watch=True)])
     # The witness falls silent later than the client, but before the event.
-    time.sleep(1.8)
+    time.sleep(1.8)  # allowed-sleep: the client's silence
     connect(1, timeout_ms=6000).do(zk.create(f"{top}/witness", mode=zk.EPHEMERAL))
-    time.sleep(1.4)
+    time.sleep(1.4)  # allowed-sleep: more than half of its timeout in all
     client.do(zk.set_data(top, b"1"))
     assert silent.next_event() == (zk.CHANGED, top)
     silent.close()
@@ -155,7 +155,7 @@ def test_a_paused_member_ends_no_session(server, stack):
     for client in clients:
         client.pipeline([zk.ping(), zk.ping()])  # The renewal for these pings still waits when the pause begins.
     member.process.send_signal(signal.SIGSTOP)
-    time.sleep(4.1)
+    time.sleep(4.1)  # allowed-sleep: the pause outlasts the timeout
     member.process.send_signal(signal.SIGCONT)
     for client in clients:
         client.until_closed()
