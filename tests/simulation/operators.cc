@@ -327,11 +327,12 @@ void Operators::Ask(Change change, Answered answered) {
       change.kind() == Change::REPLACE ? absl::StrCat(change.replaces(), " by ") : "", change.member_id()));
   ++asking_;
   auto over = std::make_shared<bool>(false);
-  auto finish = [this, over, mending = mending_, answered = std::move(answered),
+  auto finish = [this, over, via, mending = mending_, answered = std::move(answered),
                  name = OperationName(change.kind()),
                  id = change.member_id()](std::optional<ClientError> error) {
     if (std::exchange(*over, true)) return;
     if (mending == mending_) --asking_;
+    if (mending) timed_out_ = error == ClientError::kTimeout ? via : nullptr;
     if (error == ClientError::kOk) ++counts_.changes;
     world_.note(absl::StrCat("the answer to ", name, " ", id, ": ",
                              !error.has_value()           ? "none"
@@ -361,6 +362,7 @@ Member* Operators::AnyVoter() {
       voters.push_back(member.get());
     }
   }
+  if (voters.size() > 1) std::erase(voters, timed_out_);
   return voters.empty() ? nullptr : voters[dice_.Below(voters.size())];
 }
 

@@ -97,6 +97,8 @@ class Operators {
   Dice dice_;
   World world_;
   bool mending_ = false;
+  // A member that has moved cannot hear its leader, so the next request goes to another member.
+  Member* timed_out_ = nullptr;
   bool stopped_ = false;
   bool updating_ = false;                      // until the table and the machines have the same addresses
   std::map<raft::NodeId, std::string> moves_;  // the addresses to which machines are to move
