@@ -30,6 +30,7 @@
 #include "server/api/zookeeper/watches.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/system_listener.h"
+#include "server/loop/ports.h"
 #include "server/telemetry/log_limiter.h"
 #include "storage/auth/auth_table.h"
 #include "storage/tables/zookeeper/node_writes.h"
