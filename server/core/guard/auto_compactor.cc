@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
+
+#include "server/core/guard/space_alarm.h"
 
 namespace cairn::server {
 namespace {
@@ -53,10 +54,7 @@ void AutoCompactor::Turn() {
 
 bool AutoCompactor::IsTime(absl::Duration now) const {
   // A tenth of a turn for timers that come a little early or late.
-  if (now - compacted_at_ >= interval_ - turn_ / 10) return true;
-  const std::vector<etcdserverpb::AlarmMember> alarms = kernel_.store().Alarms();
-  return std::any_of(alarms.begin(), alarms.end(),
-                     [](const auto& each) { return each.alarm() == etcdserverpb::NOSPACE; });
+  return now - compacted_at_ >= interval_ - turn_ / 10 || HasSpaceAlarm(kernel_.store());
 }
 
 storage::Revision AutoCompactor::DueByTime(absl::Duration now) {

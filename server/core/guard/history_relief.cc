@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
+
+#include "server/core/guard/space_alarm.h"
 
 namespace cairn::server {
 namespace {
@@ -12,11 +13,6 @@ constexpr uint64_t kLowestMarkPercent = 70;
 constexpr int kLastRound = 2;
 // The time between two compactions of a store that stays full, and after a failed proposal.
 constexpr absl::Duration kReliefPause = absl::Seconds(2);
-
-bool HasSpaceAlarm(const storage::Store& store) {
-  const std::vector<etcdserverpb::AlarmMember> alarms = store.Alarms();
-  return std::ranges::any_of(alarms, [](const auto& each) { return each.alarm() == etcdserverpb::NOSPACE; });
-}
 
 }  // namespace
 

@@ -5,6 +5,11 @@
 
 namespace cairn::server {
 
+bool HasSpaceAlarm(const storage::Store& store) {
+  return std::ranges::any_of(store.Alarms(),
+                             [](const auto& each) { return each.alarm() == etcdserverpb::NOSPACE; });
+}
+
 void SpaceAlarm::Set(Cause cause, bool stands) { causes_[static_cast<size_t>(cause)] = stands; }
 
 bool SpaceAlarm::standing() const {

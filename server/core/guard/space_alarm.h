@@ -19,6 +19,9 @@
 
 namespace cairn::server {
 
+// True if any member has the alarm.
+bool HasSpaceAlarm(const storage::Store& store);
+
 class SpaceAlarm {
  public:
   enum class Cause : size_t { kQuota, kVolume };
