@@ -106,7 +106,7 @@ def test_refusals_are_messages_and_replace_the_data(console, cluster):
     console.open("keys", prefix="open/", key="open/key")
     console.log_in("reader", password_of("reader"))
     console.fill("Value", "changed")
-    # The page never learns that the right is gone, so it keeps its buttons.
+    # The test holds back WhoAmI, so the page keeps its buttons after the right is revoked.
     console.script(
         "const send = fetch; fetch = (url, all) => url.endsWith('WhoAmI') ? new Promise(() => {}) : send(url, all)"
     )

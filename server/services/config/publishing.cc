@@ -98,8 +98,8 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   void Start() {
     started_ = service_.kernel_.loop().Now();
     if (!draft.empty()) return TakeDraft();
-    // What this member knows is new enough to begin with: if it is not, the command finds out. But whether
-    // an item is a secret must be decided before its value reaches the log.
+    // The member may start from its own state, because the log refuses a command with an outdated base. It
+    // catches up first if an item could be a secret, because the value must be encrypted before the log.
     if (!dry_run && restore == 0 && !HasUnmarkedItems(*edit) && !SetsSecrets(*edit) &&
         service_.feed_.ready() && service_.feed_.CheckServing().ok())
       return Attempt();
