@@ -6,6 +6,7 @@ import re
 import shutil
 import socket
 import subprocess
+import tempfile
 
 import pytest
 
@@ -270,37 +271,41 @@ def test_missing_part_is_refused(alone, part):
     refused(start_again(alone), part)
 
 
-def as_nobody(server, tmp_path):
-    """The command that starts the server as another user than root, who may look into tmp_path."""
-    tmp_path.chmod(0o755)
-    for parent in tmp_path.parents:
-        if parent.stat().st_uid == 0 and parent.name.startswith("pytest-"):
-            parent.chmod(0o755)
-    program = pathlib.Path(tmp_path / "cairnd")
+@pytest.fixture
+def shared_path():
+    """A directory that other users may enter. tmp_path will not do: each start of pytest makes its parent private again."""
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        yield pathlib.Path(directory)
+
+
+def as_nobody(server, directory):
+    """The command that starts a copy of the server in `directory` as another user than root."""
+    program = directory / "cairnd"
     shutil.copy(server, program)
     return ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", str(program)]
 
 
-def test_unwritable_directory_is_refused(server, tmp_path):
-    closed = tmp_path / "closed"
+def test_unwritable_directory_is_refused(server, shared_path):
+    closed = shared_path / "closed"
     closed.mkdir(mode=0o755)
     command = [server]
     if os.geteuid() == 0:  # whom permissions do not stop
-        command = as_nobody(server, tmp_path)
+        command = as_nobody(server, shared_path)
     else:
         closed.chmod(0o555)
     refused(run(*command, *member_flags(closed / "data")), str(closed / "data"), "ermission denied")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root makes a directory another's")
-def test_a_directory_of_another_user_that_may_be_written_to_will_do(server, tmp_path):
+def test_a_directory_of_another_user_that_may_be_written_to_will_do(server, shared_path):
     """As the volumes of containers are. What the member makes in it nobody else reads."""
-    volume = tmp_path / "volume"
+    volume = shared_path / "volume"
     volume.mkdir()
     os.chown(volume, 0, 65534)
     volume.chmod(0o2775)
-    command = [*as_nobody(server, tmp_path), *member_flags(volume)]
-    start_until("ready to serve client requests", command, tmp_path / "log")
+    command = [*as_nobody(server, shared_path), *member_flags(volume)]
+    start_until("ready to serve client requests", command, shared_path / "log")
     made = list(volume.iterdir())
     assert made and all(path.stat().st_mode & 0o077 == 0 for path in made), made
 
@@ -328,11 +333,11 @@ def test_a_member_does_not_start_empty_beside_the_default_directory_of_etcd(serv
     assert [path.name for path in (tmp_path / "m0.etcd").iterdir()] == ["member"]
 
 
-def test_a_member_does_not_start_empty_beside_a_directory_of_etcd_that_it_may_not_read(server, tmp_path):
-    (tmp_path / "m0.etcd").mkdir(mode=0)
-    command = as_nobody(server, tmp_path) if os.geteuid() == 0 else [server]
+def test_a_member_does_not_start_empty_beside_a_directory_of_etcd_that_it_may_not_read(server, shared_path):
+    (shared_path / "m0.etcd").mkdir(mode=0)
+    command = as_nobody(server, shared_path) if os.geteuid() == 0 else [server]
     flags = [flag for flag in member_flags("") if not flag.startswith("--data-dir")]
-    refused(run(*command, *flags, cwd=tmp_path), "m0.etcd may hold the data of an etcd member")
+    refused(run(*command, *flags, cwd=shared_path), "m0.etcd may hold the data of an etcd member")
 
 
 def test_a_member_that_has_moved_says_what_to_tell_the_others(alone):
