@@ -8,9 +8,9 @@
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/signal_set.hpp"
 #include "client/agent/agent.h"
-#include "client/agent/agent_config.h"
-#include "client/agent/agent_log.h"
 #include "client/agent/commands.h"
+#include "client/agent/settings/agent_config.h"
+#include "client/agent/shared/agent_log.h"
 #include "client/terminal/runs.h"
 
 namespace cairn::agent {

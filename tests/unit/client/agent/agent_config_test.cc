@@ -1,4 +1,4 @@
-#include "client/agent/agent_config.h"
+#include "client/agent/settings/agent_config.h"
 
 #include <unistd.h>
 

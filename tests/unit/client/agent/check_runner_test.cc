@@ -1,4 +1,4 @@
-#include "client/agent/check_runner.h"
+#include "client/agent/checks/check_runner.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-#include "client/agent/check_state.h"
+#include "client/agent/checks/check_state.h"
 
 #include "gtest/gtest.h"
 

@@ -1,4 +1,4 @@
-#include "client/agent/command.h"
+#include "client/agent/shared/command.h"
 
 #include <signal.h>
 #include <sys/stat.h>

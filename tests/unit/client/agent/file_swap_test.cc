@@ -1,4 +1,4 @@
-#include "client/agent/file_swap.h"
+#include "client/agent/files/file_swap.h"
 
 #include <sys/stat.h>
 

@@ -1,4 +1,4 @@
-#include "client/agent/gossip_fallback.h"
+#include "client/agent/services/gossip_fallback.h"
 
 #include <string>
 

@@ -1,4 +1,4 @@
-#include "client/agent/local_http.h"
+#include "client/agent/api/local_http.h"
 
 #include <sys/resource.h>
 #include <unistd.h>

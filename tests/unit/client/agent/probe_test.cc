@@ -1,4 +1,4 @@
-#include "client/agent/probe.h"
+#include "client/agent/checks/probe.h"
 
 #include <future>
 #include <memory>

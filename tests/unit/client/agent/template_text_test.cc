@@ -1,10 +1,10 @@
-#include "client/agent/template_text.h"
+#include "client/agent/files/template_text.h"
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "client/agent/template_services.h"
+#include "client/agent/files/template_services.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 

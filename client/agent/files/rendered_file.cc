@@ -1,0 +1,366 @@
+#include "client/agent/files/rendered_file.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <sstream>
+#include <system_error>
+#include <utility>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/str_split.h"
+#include "boost/asio/io_context.hpp"
+#include "client/agent/files/file_swap.h"
+#include "client/agent/shared/command.h"
+#include "client/terminal/text.h"
+
+namespace cairn::agent {
+namespace {
+
+// A command that was killed ends at once, or it hangs in the kernel and may never end.
+constexpr std::chrono::seconds kUntilKilled{1};
+
+// What the file system or a missing program refuses may work later: a full disk, a directory not mounted yet.
+constexpr absl::Duration kRetry = absl::Seconds(30);
+
+// A status with this payload may quote a secret. The cluster gets its message, and the agent shows the
+// payload.
+constexpr char kLoggable[] = "cairn/loggable";
+
+absl::Status Loggable(const absl::Status& status) {
+  const auto text = status.GetPayload(kLoggable);
+  return text.has_value() ? absl::Status(status.code(), std::string(*text)) : status;
+}
+
+// Empty: it cannot be read; then it is written anew.
+std::optional<std::string> TextOf(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::ostringstream text;
+  // An empty file gives nothing, which counts as an error for the one that takes it.
+  if (!file.is_open() || (file.peek() != std::ifstream::traits_type::eof() && !(text << file.rdbuf()))) {
+    return std::nullopt;
+  }
+  return file.bad() ? std::nullopt : std::optional(std::move(text).str());
+}
+
+bool HasMode(const std::string& path, std::optional<mode_t> wanted) {
+  struct stat there{};
+  return !wanted.has_value() || (stat(path.c_str(), &there) == 0 && (there.st_mode & 07777) == *wanted);
+}
+
+absl::StatusOr<client::Configuration> KnownFrom(const std::string& snapshot_file,
+                                                const std::string& name_space) {
+  absl::StatusOr<client::ConfigSnapshot> snapshot = client::ReadConfigSnapshot(snapshot_file, name_space);
+  if (!snapshot.ok()) return snapshot.status();
+  client::Configuration configuration;
+  configuration.source = client::Configuration::Source::kSnapshot;
+  configuration.version = std::move(snapshot->version);
+  configuration.release = snapshot->release;
+  configuration.revision = snapshot->revision;
+  configuration.items = std::move(snapshot->items);
+  return configuration;
+}
+
+CommandResult RunToEnd(std::vector<std::string> words, absl::Duration timeout, Command::Output output,
+                       std::stop_token stop) {
+  boost::asio::io_context io(1);
+  CommandResult result{absl::CancelledError("the agent ends"), -1, ""};
+  {
+    const Command command(
+        io, std::move(words), timeout,
+        [&](CommandResult ended) {
+          result = std::move(ended);
+          io.stop();
+        },
+        output);
+    const std::stop_callback interrupt(std::move(stop), [&io] { io.stop(); });
+    io.run();
+  }
+  io.restart();
+  io.run_for(kUntilKilled);  // what the command has cancelled, and its end
+  return result;
+}
+
+std::string FirstLine(const std::string& output) {
+  const std::vector<std::string> lines = absl::StrSplit(output, '\n', absl::SkipWhitespace());
+  return lines.empty() ? "" : client::Printable(lines.front());
+}
+
+absl::Status StatusOf(const char* what, const CommandResult& result, const std::string& reason) {
+  if (!result.status.ok()) {
+    return absl::Status(result.status.code(), absl::StrCat(what, ": ", result.status.message()));
+  }
+  if (result.exit_code == 0) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(what, " ended with ", result.exit_code, ": ", reason));
+}
+
+}  // namespace
+
+RenderedFile::RenderedFile(AgentLog& log, FileConfig config, TemplateText text)
+    : log_(log), config_(std::move(config)), template_(std::move(text)) {}
+
+absl::StatusOr<std::unique_ptr<RenderedFile>> RenderedFile::Start(client::Client& client, AgentLog& log,
+                                                                  FileConfig config,
+                                                                  std::string snapshot_file) {
+  absl::StatusOr<TemplateText> text = TemplateText::Parse(config.template_text);
+  if (!text.ok()) return text.status();
+  std::unique_ptr<RenderedFile> file(new RenderedFile(log, std::move(config), *std::move(text)));
+  const FileConfig& wanted = file->config_;
+  const absl::StatusOr<bool> interrupted = FileSwap::TakeBackInterrupted(wanted.target);
+  if (!interrupted.ok()) return interrupted.status();
+  if (*interrupted) log.Warn("a replacement was not finished: taken back", {{"file", wanted.target}});
+  std::error_code unknown;  // it cannot be looked at for now: what replaces it says why
+  file->was_missing_ = !std::filesystem::exists(wanted.target, unknown);
+  if (wanted.name_space.empty()) {
+    const std::lock_guard lock(file->install_mutex_);
+    file->configuration_ = std::make_unique<client::Configuration>();
+  }
+  if (!wanted.services.empty())
+    file->from_instances_ = std::thread([raw = file.get()] { raw->FollowInstances(); });
+  if (wanted.name_space.empty()) return file;
+  if (!snapshot_file.empty() && !file->was_missing_) {
+    file->Recognise(snapshot_file);
+  } else if (!snapshot_file.empty()) {
+    // Its commands may take their time: others do not wait for them.
+    file->from_snapshot_ =
+        std::thread([raw = file.get(), snapshot_file] { raw->ApplySnapshot(snapshot_file); });
+  }
+  const auto log_watch = [&log, target = wanted.target](const absl::Status& status) {
+    if (status.ok()) return log.Info("the watch runs again", {{"file", target}});
+    log.Error("the watch was refused; the agent keeps the file and tries again",
+              {{"file", target}, {"error", status}});
+  };
+  auto follower =
+      client::ConfigFollower::Start(client, {.name_space = wanted.name_space,
+                                             .client = wanted.client,
+                                             .client_name = "cairn agent",
+                                             .snapshot_file = std::move(snapshot_file),
+                                             .debounce = wanted.debounce,
+                                             .apply =
+                                                 [raw = file.get()](const client::Configuration& next) {
+                                                   if (raw->from_snapshot_.joinable())
+                                                     raw->from_snapshot_.join();
+                                                   return raw->Apply(next);
+                                                 },
+                                             .retry = kRetry,
+                                             .on_watch_status = log_watch});
+  if (!follower.ok()) return follower.status();
+  file->follower_ = *std::move(follower);
+  if (const absl::Status snapshot = file->follower_->snapshot_status(); !snapshot.ok()) {
+    log.Warn("its snapshot cannot be used, and will be written anew",
+             {{"file", wanted.target}, {"error", snapshot}});
+  }
+  return file;
+}
+
+// A file that is there is as good as what was known then.
+void RenderedFile::ApplySnapshot(const std::string& snapshot_file) {
+  const absl::StatusOr<client::Configuration> known = KnownFrom(snapshot_file, config_.name_space);
+  if (!known.ok()) return;      // the follower says why
+  Apply(*known).IgnoreError();  // logged, and reported once the cluster says the same
+}
+
+void RenderedFile::Recognise(const std::string& snapshot_file) {
+  const absl::StatusOr<client::Configuration> known = KnownFrom(snapshot_file, config_.name_space);
+  if (!known.ok()) return;
+  if (!config_.services.empty()) {
+    // The instances must be followed even if the cluster's newest release is rejected.
+    const std::lock_guard lock(install_mutex_);
+    configuration_ = std::make_unique<client::Configuration>(*known);
+    configuration_applied_ = true;
+    return;
+  }
+  const absl::StatusOr<std::string> text = template_.Render(config_.name_space, *known);
+  if (!text.ok() || !IsInPlace(*text, ModeOf(*text, *known, {}))) return;
+  std::lock_guard lock(mutex_);
+  release_ = known->release;
+  status_ = absl::OkStatus();
+}
+
+// The text has a secret if other values of the secrets change it. This also finds an escaped secret.
+std::optional<mode_t> RenderedFile::ModeOf(const std::string& text,
+                                           const client::Configuration& configuration,
+                                           const ServiceLists& lists) const {
+  const auto is_secret = [](const auto& entry) { return entry.second.secret(); };
+  if (std::ranges::none_of(configuration.items, is_secret)) return config_.mode;
+  client::Configuration without_secrets = configuration;
+  for (auto& [key, item] : without_secrets.items) {
+    if (item.secret()) item.clear_value();
+  }
+  const absl::StatusOr<std::string> other = template_.Render(config_.name_space, without_secrets, lists);
+  if (other.ok() && *other == text) return config_.mode;
+  // A service may read its file through the group, so an explicit mode loses only the bits for others.
+  return config_.mode.value_or(0600) & ~mode_t{S_IRWXO};
+}
+
+bool RenderedFile::IsInPlace(const std::string& text, std::optional<mode_t> mode) const {
+  return HasMode(config_.target, mode) && TextOf(config_.target) == text;
+}
+
+RenderedFile::~RenderedFile() {
+  stop_.request_stop();
+  follower_.reset();
+  if (from_snapshot_.joinable()) from_snapshot_.join();
+  if (from_instances_.joinable()) from_instances_.join();
+}
+
+void RenderedFile::SetInstances(ServiceLists lists) {
+  const std::lock_guard lock(mutex_);
+  if (lists == lists_) return;
+  lists_ = std::move(lists);
+  has_new_lists_ = true;
+  lists_changed_.notify_all();
+}
+
+const WatchConfig* RenderedFile::AwaitedService() const {
+  using Source = client::ServiceState::Source;
+  for (const auto& [name, watch] : config_.services) {
+    const auto found = lists_.find(name);
+    const Source source = found == lists_.end() ? Source::kNone : found->second->source;
+    // An existing file may be newer than a snapshot, so a snapshot only creates a missing file.
+    if (source == Source::kNone || (source == Source::kSnapshot && !was_missing_)) return &watch;
+  }
+  return nullptr;
+}
+
+void RenderedFile::FollowInstances() {
+  const std::stop_token stop = stop_.get_token();
+  for (bool retry = false; !stop.stop_requested();) {
+    {
+      std::unique_lock lock(mutex_);
+      const auto is_due = [this] { return has_new_lists_ && AwaitedService() == nullptr; };
+      if (!lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(kRetry), is_due) && !retry)
+        continue;
+      lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(config_.debounce), [] { return false; });
+      has_new_lists_ = false;
+    }
+    const std::lock_guard lock(install_mutex_);
+    if (stop.stop_requested() || configuration_ == nullptr) continue;
+    retry = absl::IsUnavailable(Update(*configuration_));
+  }
+}
+
+absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
+  {
+    std::unique_lock lock(mutex_);
+    if (!lists_changed_.wait(lock, stop_.get_token(), [this] { return AwaitedService() == nullptr; })) {
+      return absl::CancelledError("the agent ends");
+    }
+  }
+  const std::lock_guard lock(install_mutex_);
+  absl::Status status = Update(configuration);
+  if (!config_.services.empty() && (status.ok() || !configuration_applied_)) {
+    configuration_ = std::make_unique<client::Configuration>(configuration);
+    configuration_applied_ = status.ok();
+  }
+  return status;
+}
+
+absl::Status RenderedFile::Update(const client::Configuration& configuration) {
+  ServiceLists lists;
+  {
+    const std::lock_guard lock(mutex_);
+    if (AwaitedService() != nullptr) return absl::UnavailableError("a list of instances has not arrived");
+    lists = lists_;
+  }
+  absl::Status status = Install(configuration, lists);
+  if (stop_.stop_requested()) return status;  // the next start tries again
+  if (status.ok()) {
+    log_.Info("file in place",
+              {{"file", config_.target}, {"config", config_.name_space}, {"release", configuration.release}});
+  } else {
+    log_.Error("file not changed", {{"file", config_.target},
+                                    {"config", config_.name_space},
+                                    {"release", configuration.release},
+                                    {"error", std::string(Loggable(status).message())}});
+  }
+  std::lock_guard lock(mutex_);
+  release_ = configuration.release;
+  status_ = Loggable(status);
+  since_ = absl::Now();
+  return status;
+}
+
+absl::Status RenderedFile::Install(const client::Configuration& configuration, const ServiceLists& lists) {
+  if (!config_.name_space.empty() && configuration.release == 0 && configuration.items.empty()) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("namespace ", config_.name_space, " has no release: the file stays as it is"));
+  }
+  // Of an attempt that could neither finish nor be taken back.
+  if (absl::Status left = FileSwap::TakeBackInterrupted(config_.target).status(); !left.ok()) return left;
+  const absl::StatusOr<std::string> text = template_.Render(config_.name_space, configuration, lists);
+  if (!text.ok()) return text.status();
+  const std::optional<mode_t> mode = ModeOf(*text, configuration, lists);
+  if (IsInPlace(*text, mode)) return absl::OkStatus();
+  return Replace(*text, mode, configuration);
+}
+
+absl::Status RenderedFile::Replace(const std::string& text, std::optional<mode_t> mode,
+                                   const client::Configuration& configuration) {
+  absl::StatusOr<FileSwap> swap = FileSwap::Prepare(config_.target, text, mode);
+  if (!swap.ok()) return swap.status();
+  if (!config_.check.empty()) {
+    if (absl::Status checked = RunCheck(swap->new_path(), configuration); !checked.ok()) return checked;
+  }
+  if (absl::Status committed = swap->Commit(); !committed.ok()) return committed;
+  if (config_.reload.empty()) return swap->Finish();
+  absl::Status reloaded = RunReload();
+  if (reloaded.ok()) return swap->Finish();
+  if (stop_.stop_requested()) return reloaded;  // whether it works nobody knows: the next start takes it back
+  if (absl::Status restored = swap->Restore(); !restored.ok()) return restored;
+  if (absl::Status again = RunReload(); !again.ok()) {
+    log_.Error("the file is the old one again, and the reload of that failed too",
+               {{"file", config_.target}, {"error", std::string(again.message())}});
+  }
+  return reloaded;
+}
+
+absl::Status RenderedFile::RunCheck(const std::string& new_path, const client::Configuration& configuration) {
+  std::vector<std::string> words = config_.check;
+  for (std::string& word : words) absl::StrReplaceAll({{"{}", new_path}}, &word);
+  const CommandResult result =
+      RunToEnd(std::move(words), config_.check_timeout, Command::Output::kKept, stop_.get_token());
+  const std::string reason = FirstLine(result.output);
+  absl::Status status = StatusOf("check", result, reason);
+  status.SetPayload(kLoggable,
+                    absl::Cord(StatusOf("check", result, configuration.LoggableReason(reason)).message()));
+  return status;
+}
+
+// It may start the service, which goes on writing to where the command wrote.
+absl::Status RenderedFile::RunReload() {
+  const CommandResult result =
+      RunToEnd(config_.reload, config_.reload_timeout, Command::Output::kShared, stop_.get_token());
+  return StatusOf("reload", result, "the agent's log has what it wrote");
+}
+
+client::Json RenderedFile::Report() const {
+  client::Json report = {{"file", config_.target}, {"config", config_.name_space}};
+  {
+    std::lock_guard lock(mutex_);
+    report["release"] = release_;
+    report["in_place"] = status_.ok();
+    if (!status_.ok()) report["error"] = std::string(status_.message());
+    if (const WatchConfig* awaited = AwaitedService()) {
+      report["error"] = absl::StrCat("the instances of ", awaited->service, " have not arrived yet");
+    }
+    if (since_ != absl::InfinitePast()) report["since"] = absl::FormatTime(since_, absl::UTCTimeZone());
+  }
+  if (follower_ == nullptr) return report;
+  if (const absl::Status watch = follower_->watch_status(); !watch.ok()) {
+    report["watch_error"] = std::string(watch.message());
+  }
+  if (const absl::Status counted = follower_->report_status(); !counted.ok()) {
+    report["report_error"] = std::string(counted.message());
+  }
+  return report;
+}
+
+}  // namespace cairn::agent

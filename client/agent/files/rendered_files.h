@@ -1,0 +1,50 @@
+// The files of this machine that are rendered from configurations and instances.
+//
+// Thread safety: the thread that runs the io_context.
+// Lifetime:      borrows the client and the log.
+#ifndef CAIRN_CLIENT_AGENT_FILES_RENDERED_FILES_H_
+#define CAIRN_CLIENT_AGENT_FILES_RENDERED_FILES_H_
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/agent/files/rendered_file.h"
+#include "client/agent/services/watched_services.h"
+#include "client/agent/shared/agent_log.h"
+#include "client/agent/shared/settings.h"
+#include "client/terminal/json.h"
+
+namespace cairn::agent {
+
+class RenderedFiles {
+ public:
+  // Snapshots of configurations are kept in `snapshot_dir`, one for each file; empty: nowhere.
+  RenderedFiles(client::Client& client, AgentLog& log, std::string snapshot_dir);
+
+  // These are all from now on. A file that is no longer among them stays as it is, on its own; one whose
+  // settings or template have changed is followed anew.
+  void Set(const std::vector<FileConfig>& files);
+
+  // Gives each file the current instances of the services that its template lists.
+  void UpdateInstances(const WatchedServices& watched);
+
+  // Nothing is rendered any more; a command that runs is killed.
+  void Stop() { files_.clear(); }
+
+  // For a person.
+  client::Json Report() const;
+
+ private:
+  std::string SnapshotOf(const FileConfig& file) const;
+
+  client::Client& client_;
+  AgentLog& log_;
+  const std::string snapshot_dir_;
+  std::map<std::string, std::unique_ptr<RenderedFile>> files_;  // by target
+};
+
+}  // namespace cairn::agent
+
+#endif  // CAIRN_CLIENT_AGENT_FILES_RENDERED_FILES_H_

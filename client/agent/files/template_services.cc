@@ -1,0 +1,77 @@
+#include "client/agent/files/template_services.h"
+
+#include <algorithm>
+#include <map>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "client/agent/files/template_keys.h"
+#include "client/registry_client.h"
+
+namespace cairn::agent {
+namespace {
+
+std::string FirstPortOf(const v1::Instance& instance) {
+  return instance.ports().empty() ? "" : absl::StrCat(instance.ports(0).number());
+}
+
+// If several keys have this marker, the first in alphabetical order counts.
+std::string MetadataValue(const v1::Instance& instance, std::string_view marker) {
+  std::map<std::string, std::string> matches;
+  for (const auto& [key, value] : instance.metadata()) {
+    if (MarkerOf(key) == marker) matches.emplace(key, value);
+  }
+  return matches.empty() ? "" : matches.begin()->second;
+}
+
+std::optional<std::string> RawInstanceValue(const v1::Instance& instance, const std::string& marker) {
+  constexpr std::string_view kMetadata = "CAIRN_META_";
+  if (marker == "CAIRN_ID") return instance.id();
+  if (marker == "CAIRN_ADDRESS") return instance.address();
+  if (marker == "CAIRN_PORT") return FirstPortOf(instance);
+  if (marker == "CAIRN_HOST_PORT") return client::TargetOf(instance).value_or("");
+  if (marker == "CAIRN_WEIGHT") return absl::StrCat(instance.has_weight() ? instance.weight() : 1);
+  if (marker == "CAIRN_PRIORITY") return absl::StrCat(instance.priority());
+  if (marker == "CAIRN_ZONE") return instance.zone();
+  if (marker == "CAIRN_VERSION") return instance.version();
+  if (marker.starts_with(kMetadata)) return MetadataValue(instance, marker.substr(kMetadata.size()));
+  return std::nullopt;
+}
+
+}  // namespace
+
+absl::StatusOr<WatchConfig> WatchNamed(const std::string& name, const std::vector<WatchConfig>& watches) {
+  std::vector<const WatchConfig*> matches;
+  for (const WatchConfig& watch : watches) {
+    if (MarkerOf(watch.service) == name || MarkerOf(watch.name_space + "_" + watch.service) == name) {
+      matches.push_back(&watch);
+    }
+  }
+  if (matches.size() == 1) return *matches.front();
+  const std::string section = absl::StrCat("{{#CAIRN_SERVICE_", name, "}}");
+  if (matches.empty()) {
+    return absl::NotFoundError(absl::StrCat(section, " names no watched service: add the service to watch:"));
+  }
+  return absl::InvalidArgumentError(absl::StrCat(
+      section, " fits ", matches.size(),
+      " watched services: write {{#CAIRN_SERVICE_NAMESPACE_SERVICE}}, or watch only one of them"));
+}
+
+std::optional<std::string> InstanceValue(const v1::Instance& instance, const std::string& marker) {
+  std::optional<std::string> value = RawInstanceValue(instance, marker);
+  if (value.has_value()) {
+    std::ranges::replace_if(*value, [](unsigned char c) { return absl::ascii_iscntrl(c); }, '_');
+  }
+  return value;
+}
+
+std::optional<bool> InstanceSection(const v1::Instance& instance, const std::string& marker) {
+  constexpr std::string_view kTag = "CAIRN_TAG_";
+  if (!marker.starts_with(kTag)) return std::nullopt;
+  const std::string wanted = marker.substr(kTag.size());
+  return std::ranges::any_of(instance.tags(),
+                             [&](const std::string& tag) { return MarkerOf(tag) == wanted; });
+}
+
+}  // namespace cairn::agent

@@ -1,0 +1,116 @@
+#include "client/agent/settings/network_config.h"
+
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "boost/asio/ip/host_name.hpp"
+#include "client/gossip/wire.h"
+#include "client/terminal/service_text.h"
+#include "common/dns/dns_name.h"
+#include "common/names/names.h"
+#include "common/url.h"
+
+namespace cairn::agent {
+namespace {
+
+constexpr uint16_t kGossipPort = 7380;
+constexpr uint16_t kDnsPort = 8600;
+constexpr size_t kMostKeyFileBytes = 4096;
+constexpr size_t kMostJoinAddresses = 64;
+
+HostPort ReadHostPort(YamlSection& section, const std::string& key, const std::string& text,
+                      uint16_t usual_port) {
+  v1::Instance parsed;
+  if (!client::ParseAddress(text, &parsed).ok() || !server::CheckText(key, parsed.address(), 255).ok()) {
+    section.Fail(key, absl::StrCat("'", text, "': write HOST:PORT, or HOST for port ", usual_port));
+  }
+  return {parsed.address(),
+          parsed.ports().empty() ? usual_port : static_cast<uint16_t>(parsed.ports(0).number())};
+}
+
+HostPort ReadOwnAddress(YamlSection& section, const std::string& key, uint16_t usual_port) {
+  HostPort address = ReadHostPort(section, key, section.RequiredText(key), usual_port);
+  if (!server::Url{.host = address.host}.IsAddress()) {
+    section.Fail(key,
+                 absl::StrCat("'", section.Text(key), "': write an IP address, as in 10.0.0.7:", usual_port));
+  }
+  return address;
+}
+
+std::vector<gossip::Key> ReadGossipKeys(YamlSection& section) {
+  const std::string file = section.Text("key-file");
+  if (file.empty()) {
+    section.Fail("it needs key-file: …, with a key from `cairn gossip keygen` that all agents share");
+    return {};
+  }
+  const absl::StatusOr<std::string> text = ReadBounded(file, kMostKeyFileBytes);
+  const absl::StatusOr<std::vector<gossip::Key>> keys = text.ok() ? gossip::ParseKeys(*text) : text.status();
+  if (keys.ok()) return *keys;
+  section.Fail("key-file", absl::StrCat(text.ok() ? file + ": " : "", keys.status().message()));
+  return {};
+}
+
+GossipConfig ReadGossip(YamlFile& file, const formats::Node& node) {
+  YamlSection section(file, node, "gossip");
+  GossipConfig config;
+  config.listen = ReadOwnAddress(section, "listen", kGossipPort);
+  const HostPort reached =
+      section.Has("advertise") ? ReadOwnAddress(section, "advertise", config.listen.port) : config.listen;
+  config.id = gossip::IdOf({reached.host, reached.port}).value_or("");
+  if (config.id.empty()) {
+    section.Fail(absl::StrCat("other agents cannot send to ", reached.host,
+                              ": write this machine's address as advertise: …"));
+  }
+  config.keys = ReadGossipKeys(section);
+  for (const std::string& text : section.Texts("join")) {
+    config.join.push_back(ReadHostPort(section, "join", text, kGossipPort));
+  }
+  if (config.join.size() > kMostJoinAddresses) {
+    section.Fail(
+        "join", absl::StrCat("it has more than ", kMostJoinAddresses, " addresses: two or three are enough"));
+  }
+  section.RefuseOthers();
+  return config;
+}
+
+}  // namespace
+
+void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
+  config->has_cluster = !section.Has("cluster");
+  if (!config->has_cluster && section.Text("cluster") != "none") {
+    section.Fail("cluster", "write none, or leave it out and name the members by --endpoints");
+  } else if (section.Has("gossip")) {
+    config->gossip = ReadGossip(file, *root.Find("gossip"));
+  } else if (!config->has_cluster) {
+    section.Fail("cluster", "without a cluster, the agent needs gossip: with listen and key-file");
+  }
+}
+
+void ReadDns(YamlSection& section, AgentConfig* config) {
+  const std::string domain = section.Text("dns-domain", "cairn");
+  if (const absl::Status valid = server::ParseDnsDomain(domain).status(); !valid.ok()) {
+    section.Fail("dns-domain", std::string(valid.message()));
+  }
+  const std::string browse = section.Text("dns-browse", "false");
+  if (browse != "true" && browse != "false") section.Fail("dns-browse", "write true or false");
+  if (section.Has("dns")) {
+    config->dns = {ReadOwnAddress(section, "dns", kDnsPort), domain, browse == "true"};
+    return;
+  }
+  for (const char* key : {"dns-domain", "dns-browse"}) {
+    if (section.Has(key)) section.Fail(key, "it only has an effect together with dns: …");
+  }
+}
+
+void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, AgentConfig* config) {
+  if (!section.Has("mdns")) return;
+  YamlSection mdns(file, *root.Find("mdns"), "mdns");
+  boost::system::error_code ignored;
+  config->mdns = {mdns.Text("interface"), config->gossip ? config->gossip->id
+                                                         : absl::StrCat(boost::asio::ip::host_name(ignored),
+                                                                        ":", config->listen_port)};
+  mdns.RefuseOthers();
+}
+
+}  // namespace cairn::agent
