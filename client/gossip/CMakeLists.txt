@@ -3,4 +3,4 @@ unset(cairn_unit) # Its tests run under the sanitizers, without the rest of the 
 cairn_library(cairn_gossip
   SOURCES isolation.cc node.cc outbox.cc prober.cc record_pulls.cc repairs.cc rumours.cc seal.cc suspicions.cc
           table.cc wire.cc
-  LINK cairn_common cairn_gossip_messages OpenSSL::Crypto PkgConfig::XXHASH)
+  LINK cairn_common cairn_gcm cairn_gossip_messages OpenSSL::Crypto PkgConfig::XXHASH)

@@ -6,11 +6,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/escaping.h"
 #include "client/gossip/limits.h"
 #include "common/check.h"
+#include "common/crypto/gcm.h"
 #include "common/key_lines.h"
 
 namespace cairn::gossip {
@@ -20,8 +22,7 @@ constexpr char kSealVersion = 1;
 constexpr size_t kSaltBytes = 12;
 constexpr size_t kCounterBytes = 6;
 constexpr size_t kPrefixBytes = 1 + kSaltBytes + kCounterBytes;
-constexpr size_t kTagBytes = 16;
-static_assert(kPrefixBytes + kTagBytes == kSealBytes);
+static_assert(kPrefixBytes + kGcmTagBytes == kSealBytes);
 // At the highest send rate, this is about two weeks under one subkey.
 constexpr uint64_t kMostDatagramsPerSalt = uint64_t{1} << 32;
 constexpr size_t kMostSenders = 4 * kMostAgents;
@@ -53,31 +54,25 @@ Key SubkeyOf(const Key& key, std::string_view salt) {
   return subkey;
 }
 
-using Cipher = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
+std::string_view BytesOfKey(const Key& key) {
+  return {reinterpret_cast<const char*>(key.data()), key.size()};
+}
+
+std::string NonceOf(std::string_view datagram) {
+  return std::string(kGcmNonceBytes - kCounterBytes, '\0')
+      .append(datagram.substr(1 + kSaltBytes, kCounterBytes));
+}
 
 // The prefix and the receiver's id are authenticated. So a datagram cannot be replayed to another agent.
-Cipher StartCipher(const Key& subkey, std::string_view prefix, std::string_view receiver, bool encrypt) {
-  std::array<unsigned char, 12> nonce{};
-  std::copy_n(Unsigned(prefix) + 1 + kSaltBytes, kCounterBytes, nonce.end() - kCounterBytes);
-  Cipher cipher(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
-  int length = 0;
-  CAIRN_CHECK(cipher != nullptr &&
-              EVP_CipherInit_ex(cipher.get(), EVP_aes_256_gcm(), nullptr, subkey.data(), nonce.data(),
-                                encrypt) == 1 &&
-              EVP_CipherUpdate(cipher.get(), nullptr, &length, Unsigned(prefix), LengthOf(prefix)) == 1 &&
-              EVP_CipherUpdate(cipher.get(), nullptr, &length, Unsigned(receiver), LengthOf(receiver)) == 1);
-  return cipher;
+std::string BoundBytesOf(std::string_view datagram, std::string_view receiver) {
+  return std::string(datagram.substr(0, kPrefixBytes)).append(receiver);
 }
 
 bool Decrypt(const Key& subkey, std::string_view datagram, std::string_view receiver, std::string* message) {
-  const Cipher cipher = StartCipher(subkey, datagram.substr(0, kPrefixBytes), receiver, /*encrypt=*/false);
-  const std::string_view text = datagram.substr(kPrefixBytes, datagram.size() - kSealBytes);
-  std::string tag(datagram.substr(datagram.size() - kTagBytes));
-  message->resize(text.size());
-  int length = 0;
-  return EVP_CipherUpdate(cipher.get(), Writable(*message), &length, Unsigned(text), LengthOf(text)) == 1 &&
-         EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_SET_TAG, kTagBytes, tag.data()) == 1 &&
-         EVP_CipherFinal_ex(cipher.get(), Writable(tag), &length) == 1;
+  std::optional<std::string> text = GcmDecrypt(
+      BytesOfKey(subkey), NonceOf(datagram), BoundBytesOf(datagram, receiver), datagram.substr(kPrefixBytes));
+  if (text) *message = *std::move(text);
+  return text.has_value();
 }
 
 }  // namespace
@@ -115,15 +110,7 @@ std::string Seal::Close(std::string_view message, std::string_view to) {
   std::string datagram = kSealVersion + salt_;
   for (size_t byte = kCounterBytes; byte-- > 0;)
     datagram.push_back(static_cast<char>(counter_ >> (8 * byte)));
-  const Cipher cipher = StartCipher(subkey_, datagram, to, /*encrypt=*/true);
-  datagram.resize(message.size() + kSealBytes);
-  unsigned char* const text = Writable(datagram) + kPrefixBytes;
-  unsigned char* const tag = text + message.size();
-  int length = 0;
-  CAIRN_CHECK(EVP_CipherUpdate(cipher.get(), text, &length, Unsigned(message), LengthOf(message)) == 1 &&
-              EVP_CipherFinal_ex(cipher.get(), tag, &length) == 1 &&
-              EVP_CIPHER_CTX_ctrl(cipher.get(), EVP_CTRL_GCM_GET_TAG, kTagBytes, tag) == 1);
-  return datagram;
+  return datagram + GcmEncrypt(BytesOfKey(subkey_), NonceOf(datagram), BoundBytesOf(datagram, to), message);
 }
 
 Seal::Verdict Seal::Open(std::string_view datagram, std::string* message) {

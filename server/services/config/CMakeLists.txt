@@ -11,4 +11,4 @@ cairn_library(cairn_config
           rights.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc secret_keys.cc secret_marks.cc
           secret_reasons.cc secrets.cc shown.cc stored_drafts.cc sweeper.cc system_reads.cc view.cc watch_steps.cc
           watches.cc writes.cc
-  LINK cairn_names cairn_net cairn_config_files cairn_config_validation cairn_crypto cairn_kernel)
+  LINK cairn_names cairn_net cairn_config_files cairn_config_validation cairn_crypto cairn_gcm cairn_kernel)

@@ -5,10 +5,11 @@
 #include <openssl/hmac.h>
 
 #include <algorithm>
-#include <memory>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "common/crypto/gcm.h"
 #include "common/format_id.h"
 #include "common/key_lines.h"
 #include "common/message_text.h"
@@ -18,10 +19,7 @@ namespace cairn::server {
 namespace {
 
 constexpr size_t kMostSecretKeys = 32;
-// Random nonces are safe for 2^32 values under one key, which no cluster publishes.
-constexpr size_t kNonceBytes = 12;
-constexpr size_t kCipherPrefixBytes = storage::kSecretKeyIdBytes + kNonceBytes;
-constexpr size_t kGcmTagBytes = 16;
+constexpr size_t kCipherPrefixBytes = storage::kSecretKeyIdBytes + kGcmNonceBytes;
 // Everybody who may read a release sees its size, which must not give away the length of a password.
 constexpr size_t kPaddedToBytes = 32;
 constexpr char kPaddingMark = '\x80';
@@ -46,24 +44,9 @@ uint64_t IdOfKey(const Key256& key) {
   return id;
 }
 
-using GcmContext = std::unique_ptr<EVP_CIPHER_CTX, decltype(&EVP_CIPHER_CTX_free)>;
-
-// Encrypts or decrypts `text` in place. The caller handles the tag.
-GcmContext RunGcm(const Secret& key, std::string_view prefix, std::string_view name_space,
-                  const std::string& item_key, bool encrypts, std::string* text) {
-  std::string bound(name_space);
-  bound.append(1, '\0').append(item_key);
-  GcmContext gcm(EVP_CIPHER_CTX_new(), EVP_CIPHER_CTX_free);
-  int length = 0;
-  CAIRN_CHECK(gcm != nullptr &&
-              EVP_CipherInit_ex(gcm.get(), EVP_aes_256_gcm(), nullptr, CipherInput(key.Reveal()),
-                                CipherInput(prefix.substr(storage::kSecretKeyIdBytes)),
-                                encrypts ? 1 : 0) == 1 &&
-              EVP_CipherUpdate(gcm.get(), nullptr, &length, CipherInput(bound),
-                               static_cast<int>(bound.size())) == 1 &&
-              EVP_CipherUpdate(gcm.get(), CipherOutput(*text), &length, CipherInput(*text),
-                               static_cast<int>(text->size())) == 1);
-  return gcm;
+// A ciphertext is valid only for the item that it was made for.
+std::string PlaceOfSecret(std::string_view name_space, const v1::ConfigItem& item) {
+  return std::string(name_space).append(1, '\0').append(item.key());
 }
 
 }  // namespace
@@ -92,8 +75,9 @@ const SecretKeys::Key* SecretKeys::Find(uint64_t id) const {
   return found == keys_.end() ? nullptr : &*found;
 }
 
+// Random nonces are safe for 2^32 values under one key, which no cluster publishes.
 void SecretKeys::Encrypt(std::string_view name_space, v1::ConfigItem* item) const {
-  EncryptWith(Secret::RandomBytes(kNonceBytes).Reveal(), name_space, item);
+  EncryptWith(Secret::RandomBytes(kGcmNonceBytes).Reveal(), name_space, item);
 }
 
 // The nonce depends on all that GCM reads, so it repeats only for the same ciphertext.
@@ -106,7 +90,7 @@ void SecretKeys::EncryptComparably(std::string_view name_space, v1::ConfigItem* 
       .append(item->key())
       .append(1, '\0')
       .append(item->value());
-  EncryptWith(KeyedDigest(keys_.front().bytes.Reveal(), input).substr(0, kNonceBytes), name_space, item);
+  EncryptWith(KeyedDigest(keys_.front().bytes.Reveal(), input).substr(0, kGcmNonceBytes), name_space, item);
 }
 
 void SecretKeys::EncryptWith(std::string_view nonce, std::string_view name_space,
@@ -120,13 +104,9 @@ void SecretKeys::EncryptWith(std::string_view nonce, std::string_view name_space
 
   std::string text = item->value() + kPaddingMark;
   text.resize((text.size() + kPaddedToBytes - 1) / kPaddedToBytes * kPaddedToBytes);
-  const GcmContext gcm = RunGcm(key.bytes, prefix, name_space, item->key(), /*encrypts=*/true, &text);
-  std::string tag(kGcmTagBytes, '\0');
-  int length = 0;
-  CAIRN_CHECK(EVP_CipherFinal_ex(gcm.get(), CipherOutput(tag), &length) == 1 &&
-              EVP_CIPHER_CTX_ctrl(gcm.get(), EVP_CTRL_GCM_GET_TAG, kGcmTagBytes, tag.data()) == 1);
   item->clear_value();
-  item->set_ciphertext(absl::StrCat(prefix, text, tag));
+  item->set_ciphertext(prefix +
+                       GcmEncrypt(key.bytes.Reveal(), nonce, PlaceOfSecret(name_space, *item), text));
 }
 
 absl::StatusOr<std::string> SecretKeys::Decrypt(const std::string& name_space,
@@ -135,14 +115,10 @@ absl::StatusOr<std::string> SecretKeys::Decrypt(const std::string& name_space,
   if (key == nullptr) return absl::UnavailableError(MissingKeyText(name_space, item));
   const std::string_view stored = item.ciphertext();
   if (stored.size() > kCipherPrefixBytes + kGcmTagBytes) {
-    std::string text(stored.substr(kCipherPrefixBytes, stored.size() - kCipherPrefixBytes - kGcmTagBytes));
-    std::string tag(stored.substr(stored.size() - kGcmTagBytes));
-    const GcmContext gcm = RunGcm(key->bytes, stored, name_space, item.key(), /*encrypts=*/false, &text);
-    int length = 0;
-    if (EVP_CIPHER_CTX_ctrl(gcm.get(), EVP_CTRL_GCM_SET_TAG, kGcmTagBytes, tag.data()) == 1 &&
-        EVP_CipherFinal_ex(gcm.get(), CipherOutput(tag), &length) == 1) {
-      return text.substr(0, text.rfind(kPaddingMark));
-    }
+    const std::optional<std::string> text =
+        GcmDecrypt(key->bytes.Reveal(), stored.substr(storage::kSecretKeyIdBytes, kGcmNonceBytes),
+                   PlaceOfSecret(name_space, item), stored.substr(kCipherPrefixBytes));
+    if (text) return text->substr(0, text->rfind(kPaddingMark));
   }
   return absl::DataLossError(absl::StrCat("the secret ", QuotedInMessage(item.key()), " of ", name_space,
                                           " is damaged: use another member, or set the secret again"));
