@@ -12,7 +12,7 @@ namespace cairn::agent {
 namespace {
 
 // A watch reports changes, but not that it has fallen silent or is current again.
-constexpr std::chrono::milliseconds kFallbackInterval{100};
+constexpr std::chrono::milliseconds kAgentTickInterval{100};
 
 absl::Status MakeDirectory(const std::string& path) {
   if (path.empty()) return absl::OkStatus();
@@ -35,8 +35,9 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
       dns_config_(config.dns),
       mdns_config_(config.mdns),
       registry_(client),
-      gossip_(config.gossip ? std::make_unique<GossipLink>(io, log, *config.gossip, config.snapshot_dir,
-                                                           [this] { InstancesChanged(); })
+      gossip_(config.gossip ? std::make_unique<GossipLink>(
+                                  io, log, config, *config.gossip, [this] { InstancesChanged(); },
+                                  [this] { FollowAddress(); })
                             : nullptr),
       services_(io, has_cluster_ ? &registry_ : nullptr, log, [this] { Announce(); }),
       registrations_(has_cluster_ ? nullptr
@@ -51,7 +52,7 @@ Agent::Agent(boost::asio::io_context& io, client::Client& client, AgentLog& log,
                }),
       files_(client, log, config.snapshot_dir),
       api_(services_, watched_, files_, gossip_.get(), registrations_.get()),
-      fallback_timer_(io) {}
+      tick_timer_(io) {}
 
 absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io, client::Client& client,
                                                     AgentLog& log, const AgentConfig& config) {
@@ -61,7 +62,7 @@ absl::StatusOr<std::unique_ptr<Agent>> Agent::Start(boost::asio::io_context& io,
   if (status.ok() && agent->registrations_ != nullptr) status = agent->registrations_->Load();
   if (status.ok()) status = agent->Apply(config);
   if (!status.ok()) return status;
-  if (config.has_cluster && config.gossip) agent->ScheduleFallbackUpdate();
+  if (config.gossip) agent->ScheduleTick();
   return agent;
 }
 
@@ -106,14 +107,16 @@ absl::Status Agent::CheckUnchanged(const AgentConfig& config) const {
 
 absl::Status Agent::Apply(const AgentConfig& config) {
   if (absl::Status unchanged = CheckUnchanged(config); !unchanged.ok()) return unchanged;
+  if (config.gossip) {
+    gossip_->Apply(*config.gossip, config.mdns);
+    FollowAddress();
+  }
   if (has_cluster_) {
     watched_.Set(config.watches, config.services);
     services_.Set(config.services);
-  } else if (absl::Status fits = registrations_->SetFileServices(config.services); !fits.ok()) {
-    return fits;
+  } else {
+    registrations_->SetFileServices(config.services);
   }
-  if (config.gossip) gossip_->Apply(*config.gossip, config.mdns);
-  if (config.gossip && mdns_ != nullptr) mdns_->AnnouncePool(*config.gossip);
   files_.Set(config.files);
   files_.UpdateInstances(watched_);
   if (dns_ != nullptr) dns_->NoteChange();
@@ -124,18 +127,27 @@ void Agent::Announce() {
   if (gossip_ == nullptr && mdns_ == nullptr) return;
   std::vector<v1::Instance> instances = services_.Instances();
   watched_.ImposeStates(instances);
-  if (gossip_ != nullptr) gossip_->Announce(instances);
   if (mdns_ != nullptr) mdns_->Announce(instances);
+  if (gossip_ != nullptr) gossip_->Announce(std::move(instances));
 }
 
-void Agent::ScheduleFallbackUpdate() {
-  fallback_timer_.expires_after(kFallbackInterval);
-  fallback_timer_.async_wait(
-      [this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
-        if (error || alive.expired()) return;
-        if (watched_.UpdateFallbacks()) InstancesChanged();
-        ScheduleFallbackUpdate();
-      });
+void Agent::FollowAddress() {
+  if (gossip_->ip() != services_.own_address()) services_.SetOwnAddress(gossip_->ip());
+  if (mdns_ != nullptr) mdns_->AnnouncePool(gossip_->id(), gossip_->config().keys);
+}
+
+void Agent::ScheduleTick() {
+  tick_timer_.expires_after(kAgentTickInterval);
+  tick_timer_.async_wait([this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
+    if (error || alive.expired() || is_stopping_) return;
+    if (has_cluster_) {
+      if (watched_.Tick()) InstancesChanged();
+      gossip_->AnnounceDeaths(watched_.DeathsToAnnounce());
+    } else {
+      registrations_->Tick();
+    }
+    ScheduleTick();
+  });
 }
 
 void Agent::InstancesChanged() {
@@ -151,6 +163,7 @@ void Agent::InstancesChanged() {
 }
 
 void Agent::Stop(std::function<void()> done) {
+  is_stopping_ = true;
   services_.StopKeeping();
   boost::asio::post(io_, [this, done = std::move(done)] {
     Announce();

@@ -56,7 +56,8 @@ class Agent {
   absl::Status CheckUnchanged(const AgentConfig& config) const;
   void InstancesChanged();
   void Announce();
-  void ScheduleFallbackUpdate();
+  void FollowAddress();
+  void ScheduleTick();
 
   boost::asio::io_context& io_;
   AgentLog& log_;
@@ -78,7 +79,8 @@ class Agent {
   std::unique_ptr<LocalHttp> http_;
   std::unique_ptr<LocalDns> dns_;
   std::unique_ptr<LocalMdns> mdns_;
-  boost::asio::steady_timer fallback_timer_;
+  boost::asio::steady_timer tick_timer_;
+  bool is_stopping_ = false;
   bool update_is_posted_ = false;
 };
 

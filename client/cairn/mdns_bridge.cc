@@ -73,7 +73,7 @@ class MdnsBridge {
     const std::string name = mdns::NameOfMember(*member, cluster_);
     if (!waiting_.contains(name)) {
       if (waiting_.size() >= kMostBridgedNames) return;
-      mdns::LookUp(io_, {name, server::DnsType::kA}, "",
+      mdns::LookUp(io_, {name, server::DnsType::kA}, {},
                    [this, name](const mdns::Found& found) { Answer(name, found); });
     }
     if (waiting_[name].size() < kMostAskersOfName) waiting_[name].push_back(asker);

@@ -6,7 +6,6 @@ namespace {
 constexpr Millis kSilence = 4 * kSecond;
 // Losses within this time count as one event.
 constexpr Millis kLossWindow = 2 * kMinute;
-constexpr Millis kHoldTime = 15 * kMinute;
 // The loss of a single peer is an ordinary crash, even in a pool of two.
 constexpr size_t kFewestLosses = 2;
 
@@ -16,7 +15,9 @@ bool FailedSince(const Member& member, Millis time) {
 
 }  // namespace
 
-bool Isolation::NeedsUpdate(Millis now) const { return cut_off_at_ || now - heard_at_ >= kSilence; }
+bool Isolation::HearsNobody(Millis now) const { return now - heard_at_ >= kSilence; }
+
+bool Isolation::NeedsUpdate(Millis now) const { return cut_off_at_ || HearsNobody(now); }
 
 void Isolation::Update(const Table& table, Millis now) {
   const Millis since = cut_off_at_.value_or(now) - kLossWindow;
@@ -26,7 +27,7 @@ void Isolation::Update(const Table& table, Millis now) {
     lost += FailedSince(member, since) ? 1 : 0;
     alive += member.state == ALIVE && &member != &table.self() ? 1 : 0;
   });
-  const bool is_silent = now - heard_at_ >= kSilence && table.peer_count() >= kFewestLosses;
+  const bool is_silent = HearsNobody(now) && table.peer_count() >= kFewestLosses;
   if (!is_silent && (lost < kFewestLosses || lost <= alive)) {
     cut_off_at_.reset();
     degraded_ = false;

@@ -17,13 +17,14 @@ class Isolation {
   explicit Isolation(Millis now) : heard_at_(now) {}
 
   void NoteHeard(Millis now) { heard_at_ = now; }
+  bool HearsNobody(Millis now) const;
   // Reads the whole table, so it is called only when a member was lost and once a second afterwards.
   void Update(const Table& table, Millis now);
   // True if Update has something to do although the table has not changed.
   bool NeedsUpdate(Millis now) const;
 
   bool degraded() const { return degraded_; }
-  // True if the member is lost, and its instances are still served as they were.
+  // True if the member is lost, and its instances may still be served as they were.
   bool Holds(const Member& member) const;
 
  private:

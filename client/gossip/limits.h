@@ -18,6 +18,8 @@ inline constexpr Millis kTickInterval = 50;
 // After a longer pause an agent drops its table, so that it cannot bring back agents that others forgot.
 inline constexpr Millis kLongestPause = kMinute;
 inline constexpr Millis kForgetAfter = 60 * kMinute;
+// For this long, an agent that misses most peers assumes that it may be the one that is cut off.
+inline constexpr Millis kHoldTime = 15 * kMinute;
 // An agent that leaves goes on for this long, so that the news gets out.
 inline constexpr Millis kLeaveTime = 500;
 

@@ -15,8 +15,6 @@ namespace {
 
 // If no peer knows the pool, as when all start together, it is complete after this time without a newcomer.
 constexpr Millis kSettleTime = 5 * kSecond;
-// An agent whose former peers do not answer may be cut off. It must not take its own list for the whole.
-constexpr Millis kWaitForRemembered = 15 * kMinute;
 // A gap between two calls that shows that the process did not run.
 constexpr Millis kShortPause = 400;
 constexpr size_t kContactsWhileAlone = 4;
@@ -34,6 +32,7 @@ struct Node::Run {
         repairs(table, outbox, random),
         pulls(table, outbox, rumours, random),
         isolation(now),
+        started_at(now),
         grown_at(now) {}
 
   Table table;
@@ -46,7 +45,9 @@ struct Node::Run {
   Isolation isolation;
   bool ready = false;
   bool has_new_loss = false;
+  Millis started_at;
   Millis grown_at;
+  Millis ready_at = 0;
   Millis next_contact = 0;
   Millis next_isolation_update = 0;
   Millis next_forgetting = 0;
@@ -66,12 +67,25 @@ void Node::StartRun(const std::string& id, uint64_t version, std::string record)
   run_->rumours.Spread(id, /*with_record=*/true);
 }
 
-void Node::SetContacts(std::vector<std::string> join, std::vector<std::string> remembered) {
+void Node::SetJoin(std::vector<std::string> join) {
   std::erase(join, table().self().id);
-  std::erase(remembered, table().self().id);
   if (join != join_) run_->next_contact = 0;
   join_ = std::move(join);
-  if (!remembered.empty()) remembered_ = std::move(remembered);
+}
+
+void Node::Remember(Remembered remembered) { remembered_ = std::move(remembered); }
+
+void Node::Move(const std::string& id, Millis now) {
+  AdvanceClock(now);
+  const std::string old_id = table().self().id;
+  if (id == old_id) return;
+  std::erase(join_, id);
+  if (!ready() && table().peer_count() == 0) return Restart(id);
+  run_->table.MoveSelf(id, now);
+  run_->prober.AbandonProbe();
+  run_->next_contact = 0;
+  run_->rumours.Spread(old_id, /*with_record=*/false);
+  run_->rumours.Spread(id, /*with_record=*/true);
 }
 
 void Node::SetRecord(std::string record, Millis now) {
@@ -101,7 +115,7 @@ void Node::AdvanceClock(Millis now) {
   const Millis gap = now - now_;
   now_ = now;
   if (gap > kLongestPause && table().self().state == ALIVE) {
-    RestartAfterPause();
+    Restart(std::string(table().self().id));
   } else if (gap > kShortPause) {
     run_->prober.AbandonProbe();
     run_->isolation.NoteHeard(now);
@@ -109,16 +123,19 @@ void Node::AdvanceClock(Millis now) {
   run_->outbox.Refill(now);
 }
 
-void Node::RestartAfterPause() {
+// Drops the table, and learns the pool again.
+void Node::Restart(const std::string& id) {
   const Member self = table().self();
   dropped_.merge(run_->table.TakeChanged());
-  std::vector<std::string> known;
+  Remembered known;
   table().ForEach([&](const Member& member) {
     dropped_.insert(member.id);
-    if (member.id != self.id && member.state != LEFT) known.push_back(member.id);
+    if (member.id == self.id || member.state == LEFT) return;
+    known.ids.push_back(member.id);
+    known.peer_count += member.IsLive() || Holds(member) ? 1 : 0;
   });
-  if (!known.empty()) remembered_ = std::move(known);
-  StartRun(self.id, self.version + 1, *self.record);
+  if (!known.ids.empty() && (ready() || remembered_.ids.empty())) remembered_ = std::move(known);
+  StartRun(id, self.version + 1, *self.record);
 }
 
 void Node::Tick(Millis now) {
@@ -170,8 +187,11 @@ void Node::ContactMissing() {
   table().ForEach([&](const Member& member) {
     if (member.state == DEAD) others.push_back(&member.id);
   });
-  if (peers == 0) {
-    for (const std::string& id : remembered_) others.push_back(&id);
+  if (peers == 0 || !ready()) {
+    for (const std::string& id : remembered_.ids) {
+      const Member* member = table().Find(id);
+      if (member == nullptr || member->state == LEFT) others.push_back(&id);
+    }
   }
   for (std::vector<const std::string*>* ids : {&join, &others}) {
     for (size_t i = 0; i < (peers == 0 ? kContactsWhileAlone : 1) && !ids->empty(); ++i) {
@@ -186,13 +206,22 @@ void Node::ContactMissing() {
 
 void Node::UpdateReady() {
   Run& run = *run_;
-  const Millis quiet = now_ - run.grown_at;
-  const bool is_first =
-      join_.empty() && run.table.peer_count() == 0 && (remembered_.empty() || quiet >= kWaitForRemembered);
-  const bool is_settled = (run.repairs.has_completed() || is_first) && quiet >= kSettleTime;
-  run.ready = (run.repairs.has_learnt_pool() || is_settled) && run.pulls.idle();
-  if (run.ready || run.repairs.has_learnt_pool()) return;
+  const bool is_first = join_.empty() && run.table.peer_count() == 0;
+  const bool is_settled = (run.repairs.has_completed() || is_first) && now_ - run.grown_at >= kSettleTime;
+  const bool waits = misses_remembered();
+  run.ready = (run.repairs.has_learnt_pool() || is_settled) && run.pulls.idle() && !waits;
+  run.ready_at = now_;
+  // A former peer may have moved to another pool by the time this agent is alone again.
+  if (run.ready && run.table.peer_count() > 0) remembered_ = {};
+  if (run.ready || (run.repairs.has_learnt_pool() && !waits)) return;
   for (const Member* peer : run.table.RandomPeers(1, random_)) run.repairs.Start(peer->id, peer->run, now_);
+}
+
+// An established peer would hold the missing agents if it had lost them lately. So the pool has shrunk.
+bool Node::misses_remembered() const {
+  const Run& run = *run_;
+  return !run.ready && 2 * run.table.peer_count() < remembered_.peer_count &&
+         now_ - run.started_at < kHoldTime && !run.repairs.has_learnt_from_established();
 }
 
 void Node::Receive(const Message& message, Millis now) {
@@ -225,7 +254,8 @@ void Node::Dispatch(const Message& message) {
     case Message::kHello:
       return run.repairs.Start(message.from(), message.from_run(), now_);
     case Message::kRepair:
-      return run.repairs.OnRepair(message, run.ready);
+      return run.repairs.OnRepair(message, run.ready,
+                                  run.ready && now_ - run.ready_at >= kHoldTime && !degraded());
     case Message::kRepairAnswer:
       MergeAll(message.repair_answer().entries(), message, Source::kRepair);
       return run.repairs.OnAnswer(message.repair_answer());
@@ -345,6 +375,8 @@ std::set<std::string> Node::TakeChanged() {
 }
 
 bool Node::ready() const { return run_->ready; }
+
+bool Node::hears_nobody() const { return run_->isolation.HearsNobody(now_); }
 
 bool Node::degraded() const { return run_->isolation.degraded(); }
 

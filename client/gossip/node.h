@@ -2,7 +2,7 @@
 // Currey, 2018). It has no I/O, clock or thread, so a seed repeats a run exactly.
 //
 //   Node node({.id = "10.0.0.7:7380", .seed = seed, .first_version = wall_clock_ms}, now);
-//   node.SetContacts({"10.0.0.8:7380"}, {});
+//   node.SetJoin({"10.0.0.8:7380"});
 //   node.Tick(now);              // every kTickInterval
 //   node.Receive(message, now);  // for each message that ParseMessage accepts
 //   for (const Outgoing& outgoing : node.TakeOutgoing()) Send(outgoing);
@@ -31,14 +31,27 @@ struct NodeOptions {
   std::string record = "";
 };
 
+// What an agent knows of the pool from its last run.
+struct Remembered {
+  std::vector<std::string> ids;  // some of the peers
+  size_t peer_count = 0;
+
+  bool operator==(const Remembered&) const = default;
+};
+
 class Node {
  public:
   Node(const NodeOptions& options, Millis now);
   ~Node();
 
   // The node contacts `join` whenever those agents are not live, and is not ready until some agent has
-  // answered. It contacts `remembered` only while it has no peer.
-  void SetContacts(std::vector<std::string> join, std::vector<std::string> remembered);
+  // answered.
+  void SetJoin(std::vector<std::string> join);
+  // The node contacts these agents until it is ready and has a peer. It waits for half of their number, for
+  // up to kHoldTime. Their addresses do not count, because addresses change.
+  void Remember(Remembered remembered);
+  // The machine has a new address. The pool learns that the old id has left.
+  void Move(const std::string& id, Millis now);
   // `record` has up to kMostRecordBytes.
   void SetRecord(std::string record, Millis now);
   // Tells the pool that this agent stops. The caller goes on driving the node for kLeaveTime.
@@ -54,7 +67,10 @@ class Node {
   std::set<std::string> TakeChanged();
   // True if the table shows the whole pool, so that a missing service does not exist.
   bool ready() const;
+  // True while the node is not ready because it misses most of the remembered peers.
+  bool misses_remembered() const;
   // See Isolation.
+  bool hears_nobody() const;
   bool degraded() const;
   bool Holds(const Member& member) const;
 
@@ -64,7 +80,7 @@ class Node {
 
   void StartRun(const std::string& id, uint64_t version, std::string record);
   void AdvanceClock(Millis now);
-  void RestartAfterPause();
+  void Restart(const std::string& id);
   void Announce(Claim claim, bool with_record);
 
   void Dispatch(const Message& message);
@@ -84,7 +100,7 @@ class Node {
   balance::Random random_;
   Millis now_;
   std::vector<std::string> join_;
-  std::vector<std::string> remembered_;
+  Remembered remembered_;
   std::set<std::string> dropped_;  // by a long pause, and not yet taken as changed
   std::unique_ptr<Run> run_;
 };

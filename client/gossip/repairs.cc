@@ -62,7 +62,7 @@ void Repairs::OnAck(const Message& message, Millis now) {
   if (mismatches_ >= kLastingMismatches) Start(message.from(), message.from_run(), now);
 }
 
-void Repairs::OnRepair(const Message& message, bool ready) {
+void Repairs::OnRepair(const Message& message, bool ready, bool established) {
   const Repair& repair = message.repair();
   // Half of the room stays free for rumours and for other peers.
   const size_t room = std::min(kMostAnswerDatagrams, outbox_.Room() / 2);
@@ -89,6 +89,7 @@ void Repairs::OnRepair(const Message& message, bool ready) {
     answer.set_count(static_cast<uint32_t>(builder.messages().size()));
     answer.set_complete(complete);
     answer.set_ready(ready);
+    answer.set_established(established);
     outbox_.Send(message.from(), message.from_run(), std::move(part));
   }
   if (peer_may_know_more && !repair.in_return()) Ask(message.from(), message.from_run(), /*in_return=*/true);
@@ -100,6 +101,7 @@ void Repairs::OnAnswer(const RepairAnswer& answer) {
   if (arrived_.size() < answer.count()) return;
   has_completed_ = true;
   has_learnt_pool_ |= answer.ready();
+  has_learnt_from_established_ |= answer.established();
 }
 
 }  // namespace cairn::gossip

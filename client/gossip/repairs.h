@@ -24,8 +24,8 @@ class Repairs {
   void Start(const std::string& peer, uint32_t run, Millis now);
   // Starts a repair if the hashes of two acks in a row differ from the table's.
   void OnAck(const Message& message, Millis now);
-  // `ready` is true if this agent knows the pool.
-  void OnRepair(const Message& message, bool ready);
+  // RepairAnswer explains `ready` and `established`.
+  void OnRepair(const Message& message, bool ready, bool established);
   // Notes the progress. The caller merges the entries.
   void OnAnswer(const RepairAnswer& answer);
 
@@ -33,6 +33,8 @@ class Repairs {
   bool has_completed() const { return has_completed_; }
   // True if that peer knew the pool.
   bool has_learnt_pool() const { return has_learnt_pool_; }
+  // True if that peer was established.
+  bool has_learnt_from_established() const { return has_learnt_from_established_; }
 
  private:
   void Ask(const std::string& peer, uint32_t run, bool in_return);
@@ -46,6 +48,7 @@ class Repairs {
   std::set<uint32_t> arrived_;  // the indexes of the answers to `number_`
   bool has_completed_ = false;
   bool has_learnt_pool_ = false;
+  bool has_learnt_from_established_ = false;
 };
 
 }  // namespace cairn::gossip

@@ -15,6 +15,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -39,6 +40,7 @@ class Seal {
   // The first key seals, and all keys open.
   Seal(std::string own_id, std::vector<Key> keys);
   void SetKeys(std::vector<Key> keys);
+  void SetOwnId(std::string id) { own_id_ = std::move(id); }
 
   // Only the agent `to` can open the result.
   std::string Close(std::string_view message, std::string_view to);
@@ -60,7 +62,7 @@ class Seal {
   void ChooseSalt();
   Sender* OpenFromNewSender(std::string_view datagram, std::string* message);
 
-  const std::string own_id_;
+  std::string own_id_;
   std::vector<Key> keys_;
   std::string salt_;
   Key subkey_{};

@@ -85,6 +85,22 @@ void Table::SetRecord(const Member& member, std::string record) {
   changed_.insert(own.id);
 }
 
+void Table::MoveSelf(const std::string& id, Millis now) {
+  const Member old = *self_;
+  Claim claim = old.claim();
+  ++claim.version;
+  claim.state = LEFT;
+  Put(old.id, claim, now);
+  self_ = nullptr;
+  // Another agent may have had the address.
+  if (const Member* earlier = Find(id)) claim.version = std::max(claim.version, earlier->version + 1);
+  // Put finds room, because it may forget the old id. It takes no member that has left for a peer.
+  self_ = Put(id, claim, now);
+  claim.state = ALIVE;
+  Put(id, claim, now);
+  SetRecord(*self_, *old.record);
+}
+
 bool Table::MakeRoom() {
   const Member* oldest = nullptr;
   ForEach([&](const Member& member) {

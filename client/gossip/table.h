@@ -65,6 +65,8 @@ class Table {
   // The caller has checked `record` against the member's digest.
   void SetRecord(const Member& member, std::string record);
   void ForgetLostBefore(Millis time);
+  // Gives this agent another id. The old one stays as a member that has left.
+  void MoveSelf(const std::string& id, Millis now);
 
   // Peers are the live members other than this agent.
   size_t peer_count() const { return peers_.size(); }

@@ -26,14 +26,9 @@ class Announcer::Link : public std::enable_shared_from_this<Link> {
   Link(boost::asio::io_context& io, Interface interface) : interface_(std::move(interface)), socket_(io) {}
 
   boost::system::error_code Open() {
-    boost::system::error_code error;
-    error = socket_.open(udp::v4(), error);
-    if (!error) error = socket_.set_option(udp::socket::reuse_address(true), error);
-    // A socket on 0.0.0.0 would take the unicast queries that are meant for Avahi.
-    if (!error) error = socket_.bind(Group(), error);
+    boost::system::error_code error = BindToGroup(socket_);
     if (!error) error = JoinGroup(socket_, interface_);
     if (!error) error = SendThrough(socket_, interface_);
-    if (!error) error = socket_.non_blocking(true, error);
     if (!error) AwaitQuery();
     return error;
   }
@@ -124,10 +119,7 @@ std::string Announcer::UpdateLinks() {
   std::erase_if(links_, [&](const auto& each) {
     return std::ranges::find(*interfaces, each.second->interface()) == interfaces->end();
   });
-  if (interfaces->empty()) {
-    return absl::StrCat("no interface ", interface_, interface_.empty() ? "" : " ",
-                        "is up with multicast and an IPv4 address");
-  }
+  if (interfaces->empty()) return NoInterfaceText(interface_);
   std::string trouble;
   for (const Interface& interface : *interfaces) {
     if (links_.contains(interface.name)) continue;

@@ -32,6 +32,16 @@ ip_mreqn MembershipOf(const Interface& interface) {
 
 udp::endpoint Group() { return {boost::asio::ip::address_v4({224, 0, 0, 251}), kPort}; }
 
+boost::system::error_code BindToGroup(udp::socket& socket) {
+  boost::system::error_code error;
+  error = socket.open(udp::v4(), error);
+  if (!error) error = socket.set_option(udp::socket::reuse_address(true), error);
+  // A socket on 0.0.0.0 would take the unicast queries that are meant for Avahi.
+  if (!error) error = socket.bind(Group(), error);
+  if (!error) error = socket.non_blocking(true, error);
+  return error;
+}
+
 boost::system::error_code SendThrough(udp::socket& socket, const Interface& interface) {
   boost::system::error_code error = SetIpOption(socket, IP_MULTICAST_IF, MembershipOf(interface));
   if (!error) error = SetIpOption(socket, IP_MULTICAST_TTL, kHops);

@@ -55,4 +55,9 @@ absl::StatusOr<std::vector<Interface>> ListInterfaces(const std::string& only) {
   return interfaces;
 }
 
+std::string NoInterfaceText(const std::string& only) {
+  return absl::StrCat("no interface ", only, only.empty() ? "" : " ",
+                      "is up with multicast and an IPv4 address");
+}
+
 }  // namespace cairn::mdns

@@ -33,6 +33,8 @@ struct Interface {
 // Returns the running interfaces with multicast and IPv4, other than loopback and point-to-point links. If
 // `only` is not empty, it is the name of the one interface that counts.
 absl::StatusOr<std::vector<Interface>> ListInterfaces(const std::string& only);
+// Says why ListInterfaces has found none.
+std::string NoInterfaceText(const std::string& only);
 
 }  // namespace cairn::mdns
 

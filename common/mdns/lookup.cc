@@ -19,10 +19,13 @@ namespace {
 
 using boost::asio::ip::address_v4;
 using boost::asio::ip::udp;
+using std::chrono::milliseconds;
 
-constexpr int kQueries = 3;
-constexpr std::chrono::milliseconds kQueryInterval{250};
-constexpr std::chrono::milliseconds kWaitForMore{100};
+// The pause after each query. A wireless network holds multicast back for some hundred milliseconds, and a
+// responder repeats a multicast answer only after a second.
+constexpr std::array kQueryPauses = {milliseconds(250), milliseconds(250), milliseconds(500),
+                                     milliseconds(500)};
+constexpr milliseconds kWaitForMore{100};
 constexpr size_t kMostRecords = 256;
 
 std::optional<address_v4> AddressInRecord(const Record& record) {
@@ -49,63 +52,83 @@ void AddTextFields(std::string_view data, std::map<std::string, std::string>& fi
 
 class Lookup : public std::enable_shared_from_this<Lookup> {
  public:
-  Lookup(boost::asio::io_context& io, Question question, std::function<void(Found)> done)
-      : question_(std::move(question)), done_(std::move(done)), socket_(io), timer_(io) {}
+  Lookup(boost::asio::io_context& io, Question question, LookupOptions options,
+         std::function<void(Found)> done)
+      : question_(std::move(question)),
+        options_(std::move(options)),
+        done_(std::move(done)),
+        own_port_(io),
+        group_port_(io),
+        timer_(io) {}
 
-  void Start(const std::string& interface) {
-    if (const absl::Status opened = Open(interface); !opened.ok()) return done_(opened);
-    AwaitResponse();
-    SendQuery();
+  void Start() {
+    if (const absl::Status opened = Open(); !opened.ok()) return done_(opened);
+    AwaitResponse(own_port_);
+    if (group_port_.is_open()) AwaitResponse(group_port_);
+    Step();
   }
 
  private:
-  absl::Status Open(const std::string& interface) {
-    absl::StatusOr<std::vector<Interface>> interfaces = ListInterfaces(interface);
+  absl::Status Open() {
+    absl::StatusOr<std::vector<Interface>> interfaces = ListInterfaces(options_.interface);
     if (!interfaces.ok()) return interfaces.status();
     interfaces_ = *std::move(interfaces);
-    if (interfaces_.empty())
-      return absl::UnavailableError("no interface is up with multicast and an IPv4 address");
+    if (interfaces_.empty()) return absl::UnavailableError(NoInterfaceText(options_.interface));
     boost::system::error_code error;
-    error = socket_.open(udp::v4(), error);
-    if (!error) error = socket_.non_blocking(true, error);
-    return error ? absl::UnavailableError("cannot open a UDP socket: " + error.message()) : absl::OkStatus();
+    error = own_port_.open(udp::v4(), error);
+    if (!error) error = own_port_.non_blocking(true, error);
+    if (error) return absl::UnavailableError("cannot open a UDP socket: " + error.message());
+    // Another program may have port 5353 for itself. Unicast answers still arrive then.
+    if (BindToGroup(group_port_)) error = group_port_.close(error);
+    for (const Interface& interface : interfaces_) {
+      if (group_port_.is_open()) error = JoinGroup(group_port_, interface);
+    }
+    return absl::OkStatus();
   }
 
-  void SendQuery() {
-    if (queries_left_-- == 0) return Finish();
-    const std::string query = WriteQuery(id_, question_);
+  void Step() {
+    if (has_enough_ || steps_ == kQueryPauses.size()) return Finish();
+    if (steps_ == 0 || options_.repeats) {
+      SendQuery(own_port_, id_);
+      if (group_port_.is_open()) SendQuery(group_port_, /*id=*/0);
+    }
+    ContinueAfter(kQueryPauses[steps_++]);
+  }
+
+  void SendQuery(udp::socket& socket, uint16_t id) {
+    const std::string query = WriteQuery(id, question_);
     for (const Interface& interface : interfaces_) {
-      boost::system::error_code error = SendThrough(socket_, interface);
-      if (!error) socket_.send_to(boost::asio::buffer(query), Group(), 0, error);
+      boost::system::error_code error = SendThrough(socket, interface);
+      if (!error) socket.send_to(boost::asio::buffer(query), Group(), 0, error);
       if (error) send_error_ = absl::StrCat("cannot send through ", interface.name, ": ", error.message());
       has_sent_ = has_sent_ || !error;
     }
-    ContinueAfter(kQueryInterval);
   }
 
-  void ContinueAfter(std::chrono::milliseconds pause) {
+  void ContinueAfter(milliseconds pause) {
     timer_.expires_after(pause);
     timer_.async_wait([self = shared_from_this()](const boost::system::error_code& error) {
-      if (!error && self->socket_.is_open()) self->SendQuery();
+      if (!error && self->own_port_.is_open()) self->Step();
     });
   }
 
-  void AwaitResponse() {
-    socket_.async_wait(udp::socket::wait_read,
-                       [self = shared_from_this()](const boost::system::error_code& error) {
-                         if (error || !self->socket_.is_open()) return;
-                         self->ReadResponse();
-                         self->AwaitResponse();
-                       });
+  void AwaitResponse(udp::socket& socket) {
+    socket.async_wait(udp::socket::wait_read,
+                      [self = shared_from_this(), &socket](const boost::system::error_code& error) {
+                        if (error || !socket.is_open()) return;
+                        self->ReadResponse(socket);
+                        self->AwaitResponse(socket);
+                      });
   }
 
-  void ReadResponse() {
+  void ReadResponse(udp::socket& socket) {
     udp::endpoint source;
     boost::system::error_code error;
-    const size_t size = socket_.receive_from(boost::asio::buffer(buffer_), source, 0, error);
+    const size_t size = socket.receive_from(boost::asio::buffer(buffer_), source, 0, error);
     if (error || source.port() != kPort || !IsOnLink(source.address().to_v4())) return;
     std::optional<Response> response = ParseResponse({buffer_.data(), size});
-    if (!response || response->id != id_) return;
+    // A multicast answer counts whoever has asked for it.
+    if (!response || (&socket == &own_port_ && response->id != id_)) return;
     // A stranger must not direct connections to loopback or to another network.
     std::erase_if(response->records, [this](const Record& record) {
       const std::optional<address_v4> address = AddressInRecord(record);
@@ -115,13 +138,13 @@ class Lookup : public std::enable_shared_from_this<Lookup> {
       return each.name == question_.name && each.type == question_.type;
     };
     if (std::ranges::none_of(response->records, answers)) return;
-    if (found_.empty()) {
-      queries_left_ = 0;
-      ContinueAfter(kWaitForMore);
-    }
+    const size_t known = found_.size();
     for (Record& record : response->records) {
       if (found_.size() < kMostRecords) found_.insert(std::move(record));
     }
+    if (has_enough_ || found_.size() == known) return;
+    has_enough_ = options_.is_enough == nullptr || options_.is_enough(found_);
+    if (has_enough_) ContinueAfter(kWaitForMore);
   }
 
   bool IsOnLink(const address_v4& address) const {
@@ -130,17 +153,21 @@ class Lookup : public std::enable_shared_from_this<Lookup> {
 
   void Finish() {
     boost::system::error_code ignored;
-    ignored = socket_.close(ignored);
+    ignored = own_port_.close(ignored);
+    ignored = group_port_.close(ignored);
     done_(has_sent_ ? Found(std::move(found_)) : Found(absl::UnavailableError(send_error_)));
   }
 
   const Question question_;
+  const LookupOptions options_;
   const std::function<void(Found)> done_;
   const uint16_t id_ = static_cast<uint16_t>(std::random_device()());
-  udp::socket socket_;
+  udp::socket own_port_;
+  udp::socket group_port_;
   boost::asio::steady_timer timer_;
   std::vector<Interface> interfaces_;
-  int queries_left_ = kQueries;
+  size_t steps_ = 0;
+  bool has_enough_ = false;
   bool has_sent_ = false;
   std::string send_error_;
   std::set<Record> found_;
@@ -149,18 +176,19 @@ class Lookup : public std::enable_shared_from_this<Lookup> {
 
 }  // namespace
 
-void LookUp(boost::asio::io_context& io, Question question, const std::string& interface,
+void LookUp(boost::asio::io_context& io, Question question, LookupOptions options,
             std::function<void(Found)> done) {
-  boost::asio::post(io, [lookup = std::make_shared<Lookup>(io, std::move(question), std::move(done)),
-                         interface] { lookup->Start(interface); });
+  auto lookup = std::make_shared<Lookup>(io, std::move(question), std::move(options), std::move(done));
+  boost::asio::post(io, [lookup = std::move(lookup)] { lookup->Start(); });
 }
 
-Found LookUpAndWait(Question question) {
+Found LookUpAndWait(Question question, LookupOptions options) {
   Found found;
   // Asio throws if the process has no free file descriptor.
   try {
     boost::asio::io_context io;
-    LookUp(io, std::move(question), "", [&found](Found result) { found = std::move(result); });
+    LookUp(io, std::move(question), std::move(options),
+           [&found](Found result) { found = std::move(result); });
     io.run();
   } catch (const boost::system::system_error& error) {
     return absl::UnavailableError(error.what());

@@ -1,7 +1,10 @@
-// Asks one question by multicast, and collects the unicast answers (RFC 6762, section 5.1).
+// Asks one question by multicast, and collects the answers (RFC 6762, sections 5.1 and 5.2).
 //
-// A lookup sends up to three queries through each interface, 250 ms apart. It ends 100 ms after the first
-// answer, so that a quick stranger cannot hide the real owner of a name. Anybody on the link can answer.
+// Each query leaves from two ports. A random port gets unicast answers, which wireless networks deliver
+// reliably. Port 5353 gets multicast answers, which pass a firewall that opens only that port.
+//
+// A lookup ends 100 ms after it has enough, so that a quick stranger cannot hide the real owner of a name.
+// Otherwise it ends after 1.5 s. Anybody on the link can answer.
 //
 // Thread safety: free functions.
 
@@ -26,11 +29,18 @@ namespace cairn::mdns {
 // of the interfaces. The status is UNAVAILABLE if it could not send a query.
 using Found = absl::StatusOr<std::set<Record>>;
 
-// The name must be in lower case. An empty `interface` stands for all. `done` runs later, on `io`.
-void LookUp(boost::asio::io_context& io, Question question, const std::string& interface,
+struct LookupOptions {
+  std::string interface = "";  // empty: all
+  // Gets the records after each answer. By default, the first answer is enough.
+  std::function<bool(const std::set<Record>&)> is_enough = nullptr;
+  // If true, the lookup sends up to four queries, and otherwise one.
+  bool repeats = true;
+};
+
+// The name must be in lower case. `done` runs later, on `io`.
+void LookUp(boost::asio::io_context& io, Question question, LookupOptions options,
             std::function<void(Found)> done);
-// Blocks for up to a second.
-Found LookUpAndWait(Question question);
+Found LookUpAndWait(Question question, LookupOptions options = {});
 
 // Returns the IPv4 addresses of `name`, in ascending order.
 std::vector<boost::asio::ip::address_v4> AddressesOf(const std::set<Record>& records,

@@ -24,6 +24,8 @@ inline constexpr size_t kResponseBytes = 1400;
 // The data of an SRV record has a priority, a weight, a port and a name.
 inline constexpr size_t kSrvPortAt = 4;
 inline constexpr size_t kSrvTargetAt = 6;
+// A record of this type lists the types that its name has, and so denies all others.
+inline constexpr DnsType kNsec{47};
 
 // Names are as on the wire, without compression.
 struct Question {

@@ -16,6 +16,25 @@ constexpr milliseconds kAnswerDelay{20};
 constexpr uint32_t kOneShotTtlSeconds = 10;
 constexpr int kAnnouncements = 2;
 
+// Adds an NSEC record for each name that this machine owns (RFC 6762, section 6.1). Others share the names of
+// PTR records.
+std::set<Record> WithDenials(std::set<Record> records) {
+  std::map<std::string, std::string> bitmaps;
+  for (const Record& record : records) {
+    if (record.type == DnsType::kPtr) continue;
+    const auto type = static_cast<uint8_t>(record.type);
+    std::string& bitmap = bitmaps[record.name];
+    bitmap.resize(std::max<size_t>(bitmap.size(), type / 8 + 1));
+    bitmap[type / 8] = static_cast<char>(bitmap[type / 8] | 0x80 >> type % 8);
+  }
+  for (const auto& [name, bitmap] : bitmaps) {
+    std::string data = name;
+    data.append(1, '\0').append(1, static_cast<char>(bitmap.size())).append(bitmap);
+    records.insert({name, kNsec, std::move(data)});
+  }
+  return records;
+}
+
 }  // namespace
 
 std::string NameOfServiceList() { return server::DnsNameData({"_services", "_dns-sd", "_udp", "local"}); }
@@ -33,7 +52,8 @@ void Responder::Schedule(Entry& entry, Time earliest) {
   next_due_ = std::min(next_due_, earliest);
 }
 
-void Responder::Set(const std::set<Record>& records, Time now) {
+void Responder::Set(const std::set<Record>& own, Time now) {
+  const std::set<Record> records = WithDenials(own);
   // Other machines may have the same entry in the list of services, so it gets no goodbye.
   std::erase_if(entries_, [&, list = NameOfServiceList()](const auto& each) {
     return !records.contains(each.first) && (each.first.name == list || !each.second.sent);
@@ -50,6 +70,7 @@ void Responder::Set(const std::set<Record>& records, Time now) {
     Entry& entry = place->second;
     if (!is_new && !entry.is_gone) continue;
     entry.is_gone = false;
+    if (record.type == kNsec) continue;
     entry.announcements_left = kAnnouncements;
     Schedule(entry, now);
   }
@@ -58,8 +79,8 @@ void Responder::Set(const std::set<Record>& records, Time now) {
 void Responder::AddMatches(const std::string& name, DnsType type, std::set<Record>& found) const {
   for (auto each = entries_.lower_bound({name, DnsType::kA, ""});
        each != entries_.end() && each->first.name == name; ++each) {
-    if (!each->second.is_gone && (type == DnsType::kAny || type == each->first.type))
-      found.insert(each->first);
+    const bool matches = type == DnsType::kAny ? each->first.type != kNsec : each->first.type == type;
+    if (matches && !each->second.is_gone) found.insert(each->first);
   }
 }
 
@@ -68,7 +89,12 @@ std::set<Record> Responder::AnswersTo(const Query& query) const {
   for (const Question& question : query.questions)
     questions.emplace(absl::AsciiStrToLower(question.name), question.type);
   std::set<Record> answers;
-  for (const auto& [name, type] : questions) AddMatches(name, type, answers);
+  for (const auto& [name, type] : questions) {
+    std::set<Record> matches;
+    AddMatches(name, type, matches);
+    if (matches.empty()) AddMatches(name, kNsec, matches);
+    answers.merge(matches);
+  }
   for (const Answer& known : query.known) {
     if (known.ttl_s >= kTtlSeconds / 2)
       answers.erase({absl::AsciiStrToLower(known.record.name), known.record.type, known.record.data});

@@ -31,8 +31,9 @@ std::string NameOfServiceList();
 class Responder {
  public:
   // Replaces all records. New ones are announced twice, and missing ones get a goodbye. Names must be in
-  // lower case, and a record must fit into a response.
-  void Set(const std::set<Record>& records, Time now);
+  // lower case, and a record must fit into a response. A question for a type that a name lacks gets an NSEC
+  // record.
+  void Set(const std::set<Record>& own, Time now);
 
   // Takes a query from port 5353. Its answers become due for multicast.
   void Receive(const Query& query, Time now);

@@ -36,7 +36,7 @@ void SimulatedPool::Start(int agent, std::optional<uint64_t> clock) {
   own.bytes_in_second = 0;
   std::vector<std::string> join = {IdOf(0), IdOf(1), IdOf(2)};
   join.resize(std::min(join.size(), agents_.size()));
-  own.node->SetContacts(std::move(join), {});
+  own.node->SetJoin(std::move(join));
 }
 
 bool SimulatedPool::StartAll(Millis time) {
@@ -52,6 +52,20 @@ void SimulatedPool::Leave(int agent) {
   Flush(agent);
   Run(kLeaveTime);
   Crash(agent);
+}
+
+void SimulatedPool::Move(int agent, int to) {
+  std::swap(agents_[agent], agents_[to]);
+  agents_[to].node->Move(IdOf(to), now_);
+  Flush(to);
+}
+
+void SimulatedPool::StartWithMemory(int agent) {
+  Start(agent);
+  Remembered others{.ids = {}, .peer_count = agents_.size() - 1};
+  for (int other = 0; other < size(); ++other) others.ids.push_back(IdOf(other));
+  agents_[agent].node->SetJoin({});
+  agents_[agent].node->Remember(std::move(others));
 }
 
 void SimulatedPool::SetRecord(int agent, std::string record) {

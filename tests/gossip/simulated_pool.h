@@ -40,6 +40,10 @@ class SimulatedPool {
   bool StartAll(Millis time = 2 * kSecond);
   void Crash(int agent) { agents_[agent].node.reset(); }
   void Leave(int agent);
+  // The running agent takes the address of `to`, which does not run.
+  void Move(int agent, int to);
+  // Like Start, but the agent has no `join`. It remembers all others.
+  void StartWithMemory(int agent);
   // Datagrams wait in the agent's socket meanwhile.
   void Pause(int agent, Millis time) { agents_[agent].paused_until = now_ + time; }
   void SetRecord(int agent, std::string record);

@@ -129,6 +129,16 @@ TEST_P(Traps, ANewcomerIsReadyOnlyWithEveryRecord) {
   }
 }
 
+TEST_P(Traps, AnAgentTakesTheAddressOfACrashedOneAndMovesBack) {
+  pool_.Crash(last_);
+  for (const auto& [from, to] : {std::pair(1, last_), std::pair(last_, 1)}) {
+    pool_.Move(from, to);
+    EXPECT_TRUE(pool_.node(to).ready());
+    EXPECT_TRUE(AgreeWithin(30 * kSecond));
+    EXPECT_EQ(pool_.CountSeeing(from, LEFT), pool_.running());
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(Agents, Traps, ::testing::Values(3, 30), ::testing::PrintToStringParamName());
 
 TEST(PoolOfTwo, TheCrashOfThePeerIsBelieved) {
@@ -138,6 +148,45 @@ TEST(PoolOfTwo, TheCrashOfThePeerIsBelieved) {
   pool.Run(10 * kSecond);
   EXPECT_EQ(pool.CountSeeing(1, DEAD), 1);
   EXPECT_FALSE(pool.node(0).degraded());
+}
+
+TEST(PoolOfFive, TwoAgentsThatStartWhileCutOffWaitForTheOthers) {
+  SimulatedPool pool(5, TestSeed());
+  ASSERT_TRUE(pool.StartAll());
+  const auto restart_two = [&pool] {
+    pool.faults.partition_at = 2;
+    for (const int agent : {0, 1}) pool.StartWithMemory(agent);
+    pool.Run(kHoldTime - kMinute);
+    EXPECT_EQ(pool.node(0).table().peer_count(), 1U);
+    EXPECT_FALSE(pool.node(0).ready() || pool.node(1).ready());
+  };
+  restart_two();
+  pool.faults = {};
+  EXPECT_TRUE(pool.RunUntil(20 * kSecond, [&] { return pool.TablesAgree(); }).has_value());
+  restart_two();
+  pool.Run(2 * kMinute);
+  EXPECT_TRUE(pool.node(0).ready() && pool.node(1).ready());
+}
+
+TEST(PoolOfFive, AnAgentBelievesAPeerThatHasSeenThePoolShrink) {
+  SimulatedPool pool(5, TestSeed());
+  ASSERT_TRUE(pool.StartAll());
+  for (int agent = 1; agent < 5; ++agent) pool.Leave(agent);
+  pool.Run(kHoldTime);
+  pool.StartWithMemory(1);
+  EXPECT_TRUE(pool.RunUntil(10 * kSecond, [&] { return pool.TablesAgree(); }).has_value());
+}
+
+TEST(PoolOfFive, AnAgentDoesNotBelieveAPeerThatIsCutOff) {
+  SimulatedPool pool(5, TestSeed());
+  ASSERT_TRUE(pool.StartAll());
+  pool.Run(kHoldTime);
+  pool.faults.partition_at = 2;
+  pool.Run(2 * kMinute);
+  pool.StartWithMemory(1);
+  pool.Run(5 * kMinute);
+  EXPECT_EQ(pool.node(1).table().peer_count(), 1U);
+  EXPECT_FALSE(pool.node(1).ready());
 }
 
 TEST(Seed, RepeatsARun) {

@@ -13,6 +13,10 @@ def new_key(cli):
     return subprocess.run([cli, "gossip", "keygen"], capture_output=True, text=True, check=True).stdout
 
 
+def wait_for_healthy(agent, service, ids):
+    wait_until(lambda: agent.healthy(service) == ids, 2 * SECONDS, f"{service} to have {ids}")
+
+
 def call(port, method, path, body=None, headers=None):
     """Returns the status, the JSON and the headers of the answer. A body that is no text is sent as JSON."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=SECONDS)

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/agent/api/agent_metrics.h"
 #include "client/registry_client.h"
 #include "client/terminal/text.h"
 #include "common/escapes.h"
@@ -73,12 +74,13 @@ std::optional<std::string> NameBelow(const std::string& path, std::string_view p
   return name;
 }
 
-std::vector<balance::Candidate> CandidatesOf(const client::ServiceState& state) {
+std::vector<balance::Candidate> CandidatesOf(const client::ServiceState& state,
+                                             const v1::Selector& selector) {
   std::vector<balance::Candidate> candidates;
   candidates.reserve(state.instances.size());
   for (const v1::Instance& instance : state.instances) {
     candidates.push_back({instance.id(), instance.zone(), instance.has_weight() ? instance.weight() : 1,
-                          instance.priority(), client::IsHealthy(instance)});
+                          instance.priority(), client::IsHealthy(instance) && Matches(instance, selector)});
   }
   return candidates;
 }
@@ -125,32 +127,54 @@ bool SetParameter(const std::string& name, const std::string& value, v1::Discove
   return true;
 }
 
+absl::Status ReadParameters(const std::string& query, v1::DiscoverRequest* request) {
+  for (const auto& [name, value] : ParametersOf(query)) {
+    if (!IsUtf8(name) || !IsUtf8(value) || !SetParameter(name, value, request)) {
+      return absl::InvalidArgumentError(absl::StrCat("?", client::Printable(name), "=",
+                                                     client::Printable(value),
+                                                     ": no such parameter, or not a value of it"));
+    }
+  }
+  return absl::OkStatus();
+}
+
+LocalAnswer RefuseParameter(const absl::Status& status) {
+  return Refuse(status, "docs/openapi/registry.yaml describes what is wanted");
+}
+
 }  // namespace
 
 LocalAnswer LocalApi::Answer(const LocalRequest& request) {
   const std::pair<std::string, std::string> parts = absl::StrSplit(request.target, absl::MaxSplits('?', 1));
   const auto& [path, query] = parts;
   if (request.method == "GET") {
-    if (path == "/health") return Health();
+    if (path == "/health") return JsonAnswer(Health());
+    if (path == "/metrics") return Metrics();
     if (path == "/v1/registry/discover") return Discover(query);
     if (path == "/gossip/members") return Members();
-    if (const auto name = NameBelow(path, "/discover/")) return Pick(*name);
+    if (const auto name = NameBelow(path, "/discover/")) return Pick(*name, query);
   } else if (request.method == "POST" && registrations_ != nullptr) {
     if (path == "/register") return Register(request.body);
   } else if (request.method == "DELETE" && registrations_ != nullptr) {
     if (const auto name = NameBelow(path, "/unregister/")) return Unregister(*name, query);
   }
   return Refuse(absl::NotFoundError(absl::StrCat("there is no ", request.method, " ", JsonAnswer(path).json)),
-                absl::StrCat("the agent has /health, /discover/NAME and /v1/registry/discover",
+                absl::StrCat("the agent has /health, /metrics, /discover/NAME and /v1/registry/discover",
                              registrations_ == nullptr
                                  ? "; for all else ask a member"
                                  : ", POST /register, DELETE /unregister/NAME and /gossip/members"));
 }
 
-LocalAnswer LocalApi::Health() const {
+Json LocalApi::Health() const {
   Json json = {{"services", services_.Report()}, {"watched", watched_.Report()}, {"files", files_.Report()}};
   if (gossip_ != nullptr) json["gossip"] = gossip_->Report();
-  return JsonAnswer(json);
+  return json;
+}
+
+LocalAnswer LocalApi::Metrics() const {
+  std::string text = MetricsOf(Health());
+  text.pop_back();
+  return {200, std::move(text), "", "text/plain; version=0.0.4; charset=utf-8"};
 }
 
 LocalAnswer LocalApi::Members() const {
@@ -158,35 +182,43 @@ LocalAnswer LocalApi::Members() const {
     return Refuse(absl::NotFoundError("this agent does not gossip"),
                   "docs/gossip.md says how to turn that on");
   }
-  Json json = gossip_->pool().Report();
+  Json json = gossip_->Report();
   json["members"] = gossip_->pool().Members();
   return JsonAnswer(json);
 }
 
-LocalAnswer LocalApi::Pick(const std::string& name) {
-  const WatchConfig service{"default", name};
-  if (absl::Status known = watched_.CheckAnswerable(service, {}); !known.ok()) return RefuseLookup(known);
+LocalAnswer LocalApi::Pick(const std::string& name, const std::string& query) {
+  v1::DiscoverRequest request;
+  if (absl::Status read = ReadParameters(query, &request); !read.ok()) return RefuseParameter(read);
+  if (!request.service().empty() || request.limit() != 0)
+    return Refuse(absl::InvalidArgumentError("?service= and ?limit= have no effect here"), "leave them out");
+  const WatchConfig service{std::string(server::NamespaceOrDefault(request.namespace_())), name};
+  if (absl::Status known = watched_.CheckAnswerable(service, request.read()); !known.ok())
+    return RefuseLookup(known);
   const std::shared_ptr<const client::ServiceState> state = watched_.StateOf(service);
   LocalAnswer answer;
   if (state->instances.empty()) {
     answer = Refuse(absl::NotFoundError(absl::StrCat("no address is registered for \"", name, "\"")),
                     "POST /register adds one");
-  } else if (const v1::Instance* instance = NextInstance(name, state)) {
+  } else if (const v1::Instance* instance =
+                 NextInstance(absl::StrCat(name, "\n", query), request.selector(), state)) {
     answer = JsonAnswer({{"address", client::TargetOf(*instance).value_or("")}});
   } else {
-    answer = Refuse(absl::UnavailableError(absl::StrCat("no instance of \"", name, "\" is healthy")),
-                    "GET /v1/registry/discover?service=NAME shows their states");
+    answer = Refuse(
+        absl::UnavailableError(absl::StrCat("no instance of \"", name, "\" is healthy",
+                                            request.selector().ByteSizeLong() == 0 ? "" : " and selected")),
+        "GET /v1/registry/discover?service=NAME shows their states");
   }
   answer.source = watched_.SourceOf(service);
   return answer;
 }
 
-const v1::Instance* LocalApi::NextInstance(const std::string& name,
+const v1::Instance* LocalApi::NextInstance(const std::string& question, const v1::Selector& selector,
                                            const std::shared_ptr<const client::ServiceState>& state) {
-  if (picks_.size() >= kMostPickers && !picks_.contains(name)) picks_.clear();
-  Picks& picks = picks_[name];
+  if (picks_.size() >= kMostPickers && !picks_.contains(question)) picks_.clear();
+  Picks& picks = picks_[question];
   if (picks.picker == nullptr) picks.picker = balance::MakePicker({.seed = std::random_device{}()});
-  if (std::exchange(picks.state, state) != state) picks.picker->Update(CandidatesOf(*state));
+  if (std::exchange(picks.state, state) != state) picks.picker->Update(CandidatesOf(*state, selector));
   const std::optional<size_t> picked = picks.picker->Pick({});
   return picked ? &state->instances[*picked] : nullptr;
 }
@@ -194,7 +226,9 @@ const v1::Instance* LocalApi::NextInstance(const std::string& name,
 LocalAnswer LocalApi::Register(const std::string& body) {
   const absl::StatusOr<v1::Instance> instance = registrations_->Register(body);
   if (!instance.ok()) return RefuseChange(instance.status());
-  return JsonAnswer({{"name", instance->service()}, {"address", client::TargetOf(*instance).value_or("")}});
+  return JsonAnswer(
+      {{"name", instance->service()},
+       {"address", client::TargetOf(WithOwnAddress(*instance, services_.own_address())).value_or("")}});
 }
 
 LocalAnswer LocalApi::Unregister(const std::string& name, const std::string& query) {
@@ -216,14 +250,7 @@ LocalAnswer LocalApi::Unregister(const std::string& name, const std::string& que
 
 LocalAnswer LocalApi::Discover(std::string query) const {
   v1::DiscoverRequest request;
-  for (const auto& [name, value] : ParametersOf(query)) {
-    if (!IsUtf8(name) || !IsUtf8(value) || !SetParameter(name, value, &request)) {
-      return Refuse(
-          absl::InvalidArgumentError(absl::StrCat("?", client::Printable(name), "=", client::Printable(value),
-                                                  ": no such parameter, or not a value of it")),
-          "docs/openapi/registry.yaml describes what is wanted");
-    }
-  }
+  if (absl::Status read = ReadParameters(query, &request); !read.ok()) return RefuseParameter(read);
   if (request.service().empty()) {
     return Refuse(absl::InvalidArgumentError("which service?"), "add ?service=NAME");
   }

@@ -3,7 +3,8 @@
 //   GET /health                                  how the agent and its services are; 200 while it runs
 //   GET /v1/registry/discover?service=NAME&…     as a member answers it (docs/openapi/registry.yaml), from
 //                                                what the agent knows, whether or not a member can be reached
-//   GET /discover/NAME                           one healthy address, in turn
+//   GET /discover/NAME?…                         one healthy address, in turn
+//   GET /metrics                                 /health for Prometheus
 //
 // With `cluster: none` also:
 //
@@ -48,14 +49,15 @@ class LocalApi {
     std::unique_ptr<balance::Picker> picker;
   };
 
-  LocalAnswer Health() const;
+  client::Json Health() const;
+  LocalAnswer Metrics() const;
   LocalAnswer Discover(std::string query) const;
-  LocalAnswer Pick(const std::string& name);
+  LocalAnswer Pick(const std::string& name, const std::string& query);
   LocalAnswer Register(const std::string& body);
   LocalAnswer Unregister(const std::string& name, const std::string& query);
   LocalAnswer Members() const;
   // Returns nullptr if no instance is healthy.
-  const v1::Instance* NextInstance(const std::string& name,
+  const v1::Instance* NextInstance(const std::string& question, const v1::Selector& selector,
                                    const std::shared_ptr<const client::ServiceState>& state);
 
   const LocalServices& services_;
@@ -63,7 +65,7 @@ class LocalApi {
   const RenderedFiles& files_;
   const GossipLink* const gossip_;
   Registrations* const registrations_;
-  std::map<std::string, Picks> picks_;  // by service
+  std::map<std::string, Picks> picks_;  // by service and query
 };
 
 }  // namespace cairn::agent

@@ -127,7 +127,7 @@ class LocalHttp::Connection : public std::enable_shared_from_this<Connection> {
     idle_ = false;
     response_ = http::response<http::string_body>(static_cast<http::status>(answer.status), 11,
                                                   std::move(answer.json) + "\n");
-    response_.set(http::field::content_type, "application/json");
+    response_.set(http::field::content_type, answer.type);
     if (!answer.source.empty()) response_.set("X-Cairn-Source", answer.source);
     response_.keep_alive(keep_alive);
     response_.prepare_payload();

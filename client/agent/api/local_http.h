@@ -26,8 +26,9 @@ struct LocalRequest {
 
 struct LocalAnswer {
   unsigned status = 200;
-  std::string json;
+  std::string json;         // or what `type` says, without the last line break
   std::string source = "";  // for the header X-Cairn-Source
+  const char* type = "application/json";
 };
 
 class LocalHttp {

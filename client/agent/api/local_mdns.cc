@@ -87,8 +87,8 @@ void LocalMdns::Announce(const std::vector<v1::Instance>& instances) {
   Publish();
 }
 
-void LocalMdns::AnnouncePool(const GossipConfig& config) {
-  of_pool_ = PoolRecords(config);
+void LocalMdns::AnnouncePool(const std::string& id, const std::vector<gossip::Key>& keys) {
+  of_pool_ = PoolRecords(id, keys);
   Publish();
 }
 

@@ -23,7 +23,7 @@ class LocalMdns {
 
   // Logs once why an instance is left out.
   void Announce(const std::vector<v1::Instance>& instances);
-  void AnnouncePool(const GossipConfig& config);
+  void AnnouncePool(const std::string& id, const std::vector<gossip::Key>& keys);
 
  private:
   void Publish();

@@ -8,8 +8,10 @@
 #include "absl/time/clock.h"
 #include "client/agent/pool/gossip_record.h"
 #include "client/agent/settings/agent_config.h"
+#include "client/agent/shared/boot_time.h"
 #include "client/registry_client.h"
 #include "client/snapshot_envelope.h"
+#include "common/message_text.h"
 
 namespace cairn::agent {
 namespace {
@@ -56,12 +58,23 @@ absl::Status Registrations::Load() {
   return absl::OkStatus();
 }
 
-absl::Status Registrations::SetFileServices(const std::vector<ServiceConfig>& services) {
-  const std::vector<ServiceConfig> all = Join(services, registered_);
-  if (absl::Status fits = CheckFitsIntoRecord(all); !fits.ok()) return fits;
+// Registrations that no longer fit into the record stay, because their programs may run. Gossip leaves them
+// out.
+void Registrations::SetFileServices(const std::vector<ServiceConfig>& services) {
   from_file_ = services;
-  services_.Set(all);
-  return absl::OkStatus();
+  services_.Set(Join(services, registered_));
+}
+
+void Registrations::Tick() {
+  if (!services_.UpdateOverdue() || BootTime() < next_removal_) return;
+  const auto is_overdue = [this](const auto& each) { return services_.IsOverdue(each.second.service); };
+  if (std::ranges::none_of(registered_, is_overdue)) return;
+  ByName registered = registered_;
+  std::erase_if(registered, is_overdue);
+  if (const absl::Status done = Commit(std::move(registered)); !done.ok()) {
+    log_.Warn("the list of registrations cannot be written, trying again", {{"error", done}});
+    next_removal_ = BootTime() + gossip::kMinute;
+  }
 }
 
 absl::StatusOr<v1::Instance> Registrations::Register(const std::string& json) {
@@ -70,13 +83,25 @@ absl::StatusOr<v1::Instance> Registrations::Register(const std::string& json) {
     return absl::InvalidArgumentError("the body is not JSON in UTF-8");
   const absl::StatusOr<ServiceConfig> service = ParseRegistration(json);
   if (!service.ok()) return service.status();
+  if (const std::string& address = service->instance.address(); !address.empty() && !IsHost(address)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("address ", QuotedInMessage(address), " is neither an IP address nor a host name"));
+  }
   const Name name = NameOf(*service);
   if (std::ranges::find(from_file_, name, NameOf) != from_file_.end())
     return ComesFromFile(service->instance);
   const auto known = registered_.find(name);
-  if (known != registered_.end() && known->second.service == *service) return service->instance;
+  if (known != registered_.end() && known->second.service == *service) {
+    services_.Renew(*service);
+    return service->instance;
+  }
   ByName registered = registered_;
   registered[name] = {json, *service};
+  // An instance can be drained even while the record is too full.
+  if (const std::vector<ServiceConfig> all = Join(from_file_, registered);
+      RecordBytesOf(all) > RecordBytesOf(Join(from_file_, registered_))) {
+    if (absl::Status fits = CheckFitsIntoRecord(all); !fits.ok()) return fits;
+  }
   if (absl::Status done = Commit(std::move(registered)); !done.ok()) return done;
   log_.Info(file_.empty() ? "registered until the agent stops, because it has no snapshot-dir" : "registered",
             {{"service", service->instance.service()}, {"id", service->instance.id()}});
@@ -86,7 +111,8 @@ absl::StatusOr<v1::Instance> Registrations::Register(const std::string& json) {
 absl::StatusOr<int> Registrations::Unregister(const WatchConfig& service, const std::string& address) {
   const auto is_meant = [&](const v1::Instance& instance) {
     return instance.namespace_() == service.name_space && instance.service() == service.service &&
-           (address.empty() || client::TargetOf(instance).value_or("") == address);
+           (address.empty() || client::TargetOf(instance).value_or("") == address ||
+            client::TargetOf(WithOwnAddress(instance, services_.own_address())).value_or("") == address);
   };
   for (const ServiceConfig& each : from_file_) {
     if (is_meant(each.instance)) return ComesFromFile(each.instance);
@@ -101,8 +127,6 @@ absl::StatusOr<int> Registrations::Unregister(const WatchConfig& service, const 
 }
 
 absl::Status Registrations::Commit(ByName registered) {
-  const std::vector<ServiceConfig> all = Join(from_file_, registered);
-  if (absl::Status fits = CheckFitsIntoRecord(all); !fits.ok()) return fits;
   if (!file_.empty()) {
     std::string content;
     for (const auto& [name, each] : registered) content.append(each.json).push_back(kRegistrationEnd);
@@ -111,7 +135,7 @@ absl::Status Registrations::Commit(ByName registered) {
     if (!saved.ok()) return absl::UnavailableError(saved.message());
   }
   registered_ = std::move(registered);
-  services_.Set(all);
+  services_.Set(Join(from_file_, registered_));
   return absl::OkStatus();
 }
 

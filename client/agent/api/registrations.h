@@ -14,6 +14,7 @@
 #include "client/agent/services/local_services.h"
 #include "client/agent/shared/agent_log.h"
 #include "client/agent/shared/settings.h"
+#include "client/gossip/limits.h"
 
 namespace cairn::agent {
 
@@ -24,10 +25,12 @@ class Registrations {
 
   // Reads the registrations of the last run.
   absl::Status Load();
-  // A service of the file overrides a registration with its id. An error changes nothing, here and below.
-  absl::Status SetFileServices(const std::vector<ServiceConfig>& services);
+  // A service of the file overrides a registration with its id.
+  void SetFileServices(const std::vector<ServiceConfig>& services);
+  // Removes the registrations whose `remove-after` is over. Call it several times a second.
+  void Tick();
 
-  // Adds or replaces the instance that the JSON describes.
+  // Adds or replaces the instance that the JSON describes. An error changes nothing, here and below.
   absl::StatusOr<v1::Instance> Register(const std::string& json);
   // Removes the instances at `address`, or all if it is empty. Returns their number.
   absl::StatusOr<int> Unregister(const WatchConfig& service, const std::string& address);
@@ -49,6 +52,7 @@ class Registrations {
   const std::string file_;
   std::vector<ServiceConfig> from_file_;
   ByName registered_;
+  gossip::Millis next_removal_ = 0;
 };
 
 }  // namespace cairn::agent

@@ -2,15 +2,12 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
 #include "client/agent/pool/pool_records.h"
 #include "client/gossip/wire.h"
-#include "client/snapshot_envelope.h"
 #include "common/mdns/lookup.h"
 
 namespace cairn::agent {
@@ -23,34 +20,43 @@ constexpr gossip::Millis kLookupIntervalWhileAlone = 2 * gossip::kSecond;
 constexpr gossip::Millis kBrowsePausePerPeer = 5 * gossip::kSecond;
 constexpr gossip::Millis kSaveInterval = 2 * gossip::kSecond;
 constexpr gossip::Millis kSaveIntervalAfterError = gossip::kMinute;
-constexpr size_t kRememberedPeers = 32;
-constexpr client::SnapshotFormat kPeersFormat{"CAIRNGPE", 1, "list of peers"};
 
 std::string NameAndPort(const HostPort& address) { return absl::StrCat(address.host, ":", address.port); }
+
+std::set<std::string> NamesAndPorts(const std::vector<HostPort>& addresses) {
+  std::set<std::string> names;
+  for (const HostPort& address : addresses) names.insert(NameAndPort(address));
+  return names;
+}
+
+std::set<std::string> LiveIdsOf(const gossip::Table& table) {
+  std::set<std::string> ids;
+  table.ForEach([&ids](const gossip::Member& member) {
+    if (member.IsLive()) ids.insert(member.id);
+  });
+  return ids;
+}
+
+bool IsLoopbackId(const std::string& id) { return id.starts_with("127.") || id.starts_with("[::1]"); }
 
 }  // namespace
 
 GossipContacts::GossipContacts(boost::asio::io_context& io, AgentLog& log, gossip::Node& node,
                                const std::string& snapshot_dir)
-    : io_(io),
-      log_(log),
-      node_(node),
-      peers_file_(snapshot_dir.empty() ? "" : snapshot_dir + "/peers.gossip"),
-      resolver_(io) {
-  if (peers_file_.empty()) return;
-  const absl::StatusOr<client::SnapshotEnvelope> file =
-      client::ReadSnapshotEnvelope(peers_file_, kPeersFormat, "");
-  if (file.ok()) {
-    saved_peers_ = absl::StrSplit(file->content, '\n', absl::SkipEmpty());
-  } else if (!absl::IsNotFound(file.status())) {
-    log_.Warn("the list of peers cannot be read, and will be written again", {{"file", peers_file_}});
-  }
-}
+    : io_(io), node_(node), peer_file_(log, snapshot_dir), resolver_(io) {}
 
 void GossipContacts::Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns) {
   join_ = config.join;
   pool_name_ = mdns && join_.empty() ? NameOfPool(config.keys.front()) : "";
   interface_ = mdns ? mdns->interface : "";
+  next_lookup_ = 0;
+  if (!std::exchange(has_loaded_peers_, true)) node_.Remember(peer_file_.Load(NamesAndPorts(join_)));
+  UpdateNode();
+}
+
+void GossipContacts::NoteMove() {
+  browsed_.clear();
+  browsed_at_.reset();
   next_lookup_ = 0;
   UpdateNode();
 }
@@ -69,8 +75,10 @@ void GossipContacts::Tick(gossip::Millis now) {
     browsed_at_ = now;
     Browse();
   }
-  if (now >= next_save_ && !peers_file_.empty() && node_.table().peer_count() > 0) {
-    next_save_ = now + (SavePeers() ? kSaveInterval : kSaveIntervalAfterError);
+  // An agent that misses part of the pool must not forget that part.
+  if (now >= next_save_ && node_.ready() && node_.table().peer_count() > 0) {
+    const bool is_saved = peer_file_.Save(PeersToRemember(node_), NamesAndPorts(join_));
+    next_save_ = now + (is_saved ? kSaveInterval : kSaveIntervalAfterError);
   }
 }
 
@@ -78,68 +86,85 @@ void GossipContacts::LookUp(const HostPort& address) {
   using boost::asio::ip::udp;
   ++running_lookups_;
   const udp protocol = node_.table().self().id.starts_with('[') ? udp::v6() : udp::v4();
-  resolver_.async_resolve(
-      protocol, address.host, absl::StrCat(address.port), udp::resolver::numeric_service,
-      [this, address, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error,
-                                                           const udp::resolver::results_type& results) {
-        if (alive.expired()) return;
-        --running_lookups_;
-        if (error) return;  // The last addresses stay.
-        std::vector<std::string> ids;
-        for (const auto& result : results) {
-          std::optional<std::string> id =
-              gossip::IdOf({result.endpoint().address().to_string(), address.port});
-          if (id) ids.push_back(*std::move(id));
-        }
-        std::ranges::sort(ids);
-        resolved_[NameAndPort(address)] = std::move(ids);
-        UpdateNode();
-      });
+  resolver_.async_resolve(protocol, address.host, absl::StrCat(address.port), udp::resolver::numeric_service,
+                          lifetime_.Guard([this, address](const boost::system::error_code& error,
+                                                          const udp::resolver::results_type& results) {
+                            --running_lookups_;
+                            if (error) return;  // The last addresses stay.
+                            std::vector<std::string> ids;
+                            for (const auto& result : results) {
+                              std::optional<std::string> id =
+                                  gossip::IdOf({result.endpoint().address().to_string(), address.port});
+                              if (id) ids.push_back(*std::move(id));
+                            }
+                            std::ranges::sort(ids);
+                            resolved_[NameAndPort(address)] = std::move(ids);
+                            UpdateNode();
+                          }));
 }
 
 void GossipContacts::Browse() {
-  mdns::LookUp(io_, {pool_name_, server::DnsType::kPtr}, interface_,
-               [this, pool = pool_name_, alive = std::weak_ptr<bool>(alive_)](const mdns::Found& found) {
-                 if (alive.expired() || !found.ok()) return;  // The announcer logs a missing interface.
-                 browsed_ = AgentsIn(*found, pool);
-                 UpdateNode();
-               });
+  const auto agents_in = [pool = pool_name_,
+                          own_id = node_.table().self().id](const std::set<mdns::Record>& records) {
+    return AgentsIn(records, pool, own_id);
+  };
+  // This agent and its peers answer first. The lookup must wait for a slower agent that is new.
+  const auto has_new_agent = [agents_in,
+                              known = LiveIdsOf(node_.table())](const std::set<mdns::Record>& records) {
+    return !std::ranges::all_of(agents_in(records),
+                                [&](const std::string& id) { return known.contains(id); });
+  };
+  mdns::LookUp(
+      io_, {pool_name_, server::DnsType::kPtr},
+      {.interface = interface_, .is_enough = has_new_agent, .repeats = node_.table().peer_count() == 0},
+      lifetime_.Guard([this, agents_in](const mdns::Found& found) {
+        browse_status_ = found.status();
+        if (found.ok()) browsed_ = agents_in(*found);
+        UpdateNode();
+      }));
 }
 
-void GossipContacts::UpdateNode() {
-  std::vector<std::string> join;
-  if (!pool_name_.empty()) join = browsed_;
+std::vector<std::string> GossipContacts::JoinIds() const {
+  const std::string& own_id = node_.table().self().id;
+  std::vector<std::string> ids;
   for (const HostPort& address : join_) {
-    const std::vector<std::string>& ids = resolved_[NameAndPort(address)];
-    join.insert(join.end(), ids.begin(), ids.end());
-    // Nothing is sent to an unresolved name. It is listed, so that the node does not take itself for the
-    // first.
-    if (ids.empty())
-      join.push_back(gossip::IdOf({address.host, address.port}).value_or(NameAndPort(address)));
+    const auto resolved = resolved_.find(NameAndPort(address));
+    if (resolved == resolved_.end() || resolved->second.empty()) {
+      ids.push_back(gossip::IdOf({address.host, address.port}).value_or(NameAndPort(address)));
+      continue;
+    }
+    // Debian gives the machine's own name a loopback address.
+    const bool has_own_port = own_id.ends_with(absl::StrCat(":", address.port));
+    for (const std::string& id : resolved->second) {
+      if (!IsLoopbackId(id) || !has_own_port || IsLoopbackId(own_id)) ids.push_back(id);
+    }
   }
-  node_.SetContacts(std::move(join), saved_peers_);
+  return ids;
 }
 
-bool GossipContacts::SavePeers() {
-  const gossip::Table& table = node_.table();
-  std::vector<std::string> peers;
-  // Lost peers fill the free places, because they may return while this agent is down.
-  for (const bool live : {true, false}) {
-    table.ForEach([&](const gossip::Member& member) {
-      if (member.IsLive() == live && &member != &table.self() && peers.size() < kRememberedPeers)
-        peers.push_back(member.id);
-    });
+std::vector<std::string> GossipContacts::JoinAddresses() const {
+  std::vector<std::string> addresses;
+  for (const std::string& id : JoinIds()) {
+    if (const std::optional<gossip::AgentAddress> address = gossip::ParseId(id))
+      addresses.push_back(address->ip);
   }
-  std::ranges::sort(peers);
-  if (peers == saved_peers_) return true;
-  const absl::Status saved =
-      client::WriteSnapshotEnvelope(peers_file_, kPeersFormat, {absl::Now(), "", absl::StrJoin(peers, "\n")});
-  if (saved.ok()) {
-    saved_peers_ = std::move(peers);
-  } else {
-    log_.Warn("the list of peers cannot be written", {{"error", saved}});
-  }
-  return saved.ok();
+  return addresses;
+}
+
+// Nothing is sent to an unresolved name. It is listed, so that the node does not take itself for the first.
+void GossipContacts::UpdateNode() { node_.SetJoin(browses() ? browsed_ : JoinIds()); }
+
+std::string GossipContacts::WhyAlone() const {
+  std::vector<std::string> others = browses() ? browsed_ : JoinIds();
+  const auto is_id = [](const std::string& text) { return gossip::ParseId(text).has_value(); };
+  std::erase(others, node_.table().self().id);
+  if (const auto reachable = std::ranges::find_if(others, is_id); reachable != others.end())
+    return absl::StrCat(*reachable,
+                        " is silent: check that it runs, has the same key, and that UDP passes both ways");
+  if (!others.empty()) return absl::StrCat(others.front(), " in join has no address: check the name and DNS");
+  if (!browses()) return "";
+  if (!browse_status_.ok()) return absl::StrCat(browse_status_.message(), ": name other agents in join");
+  return "nobody with this key answers by multicast: open UDP port 5353, or name other agents in join";
 }
 
 }  // namespace cairn::agent

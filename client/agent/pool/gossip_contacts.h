@@ -7,16 +7,18 @@
 #define CAIRN_CLIENT_AGENT_POOL_GOSSIP_CONTACTS_H_
 
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/ip/udp.hpp"
+#include "client/agent/pool/peer_file.h"
 #include "client/agent/shared/agent_log.h"
 #include "client/agent/shared/settings.h"
 #include "client/gossip/node.h"
+#include "common/lifetime.h"
 
 namespace cairn::agent {
 
@@ -27,20 +29,28 @@ class GossipContacts {
                  const std::string& snapshot_dir);
 
   void Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns);
+  // Call it after the node has got another address.
+  void NoteMove();
   // Looks up names again and saves the peers, when that is due.
   void Tick(gossip::Millis now);
+
+  // The IP addresses of `join`, as far as they are known.
+  std::vector<std::string> JoinAddresses() const;
+  bool browses() const { return !pool_name_.empty(); }
+  // Says what to check if the node has no peer. Returns an empty text if the agent looks for nobody.
+  std::string WhyAlone() const;
 
  private:
   void LookUp(const HostPort& address);
   void Browse();
+  // Lists NAME:PORT for a name without an address.
+  std::vector<std::string> JoinIds() const;
   void UpdateNode();
-  // Returns false after an error.
-  bool SavePeers();
 
   boost::asio::io_context& io_;
-  AgentLog& log_;
   gossip::Node& node_;
-  const std::string peers_file_;
+  PeerFile peer_file_;
+  bool has_loaded_peers_ = false;
   boost::asio::ip::udp::resolver resolver_;
   std::vector<HostPort> join_;
   std::map<std::string, std::vector<std::string>> resolved_;  // the ids behind each NAME:PORT of `join`
@@ -48,12 +58,11 @@ class GossipContacts {
   std::string pool_name_;  // in multicast DNS; empty: the agent does not browse
   std::string interface_;
   std::vector<std::string> browsed_;
+  absl::Status browse_status_;
   std::optional<gossip::Millis> browsed_at_;
-  std::vector<std::string> saved_peers_;
   gossip::Millis next_lookup_ = 0;
   gossip::Millis next_save_ = 0;
-  // A handler may run after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::agent

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <optional>
 #include <random>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/agent/pool/gossip_record.h"
+#include "client/agent/pool/own_address.h"
+#include "client/agent/shared/boot_time.h"
 #include "client/gossip/wire.h"
 
 namespace cairn::agent {
@@ -19,39 +19,51 @@ using boost::asio::ip::udp;
 using gossip::Millis;
 
 constexpr Millis kLongestWaitForChecks = 2 * gossip::kSecond;
-constexpr Millis kFirstAloneWarning = 6 * gossip::kSecond;  // the first agent of a pool is ready by then
+constexpr Millis kProblemAfter = 6 * gossip::kSecond;  // the first agent of a pool is ready by then
+constexpr Millis kLongestWarningPause = 60 * gossip::kMinute;
+constexpr Millis kAddressCheckInterval = 2 * gossip::kSecond;
 constexpr int kGossipReceiveBufferBytes = 1 << 20;
 
-// Unlike the steady clock, this one counts the time in which the machine sleeps.
-Millis BootTime() {
-  timespec time{};
-  clock_gettime(CLOCK_BOOTTIME, &time);
-  return Millis{time.tv_sec} * gossip::kSecond + time.tv_nsec / 1'000'000;
-}
+bool UsesIpv6(const GossipConfig& config) { return config.listen.host.find(':') != std::string::npos; }
 
+// A node needs an id. It sends nothing under the loopback address that it has until the real one is found.
 gossip::NodeOptions NodeOptionsOf(const GossipConfig& config) {
   std::random_device device;
-  return {.id = config.id,
+  return {.id = config.id.empty()
+                    ? absl::StrCat(UsesIpv6(config) ? "[::1]:" : "127.0.0.1:", config.listen.port)
+                    : config.id,
           .seed = uint64_t{device()} << 32 | device(),
           .first_version = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixMillis(absl::Now())))};
 }
 
+std::vector<uint32_t> ShortFingerprintsOf(const std::vector<gossip::Key>& keys) {
+  std::vector<uint32_t> fingerprints(keys.size());
+  std::ranges::transform(keys, fingerprints.begin(), [](const gossip::Key& key) {
+    return static_cast<uint32_t>(std::stoul(gossip::FingerprintOf(key).substr(0, 8), nullptr, 16));
+  });
+  return fingerprints;
+}
+
 }  // namespace
 
-GossipLink::GossipLink(boost::asio::io_context& io, AgentLog& log, const GossipConfig& config,
-                       const std::string& snapshot_dir, std::function<void()> on_change)
+GossipLink::GossipLink(boost::asio::io_context& io, AgentLog& log, const AgentConfig& config,
+                       const GossipConfig& gossip, std::function<void()> on_change,
+                       std::function<void()> on_move)
     : log_(log),
-      config_(config),
+      config_(gossip),
+      id_(gossip.id),
       on_change_(std::move(on_change)),
+      on_move_(std::move(on_move)),
       started_at_(BootTime()),
-      seal_(config.id, config.keys),
-      node_(NodeOptionsOf(config), started_at_),
-      pool_(log),
-      contacts_(io, log, node_, snapshot_dir),
+      seal_(gossip.id, gossip.keys),
+      node_(NodeOptionsOf(gossip), started_at_),
+      pool_(log,
+            config.has_cluster ? GossipPool::EqualIds::kOneInstance : GossipPool::EqualIds::kTwoInstances),
+      contacts_(io, log, node_, config.snapshot_dir),
       socket_(io),
       tick_timer_(io),
       stop_timer_(io),
-      next_alone_warning_(started_at_ + kFirstAloneWarning) {}
+      next_problem_warning_(started_at_ + kProblemAfter) {}
 
 absl::Status GossipLink::Listen() {
   boost::system::error_code error;
@@ -61,30 +73,76 @@ absl::Status GossipLink::Listen() {
   if (!error) error = socket_.bind(endpoint, error);
   if (!error) error = socket_.non_blocking(true, error);
   if (error) {
-    return absl::UnavailableError(absl::StrCat("cannot gossip on ", config_.listen.host, ":",
-                                               config_.listen.port, ": ", error.message(),
-                                               "; give gossip another listen: …"));
+    return absl::UnavailableError(absl::StrCat(
+        "cannot gossip on ", config_.listen.host, ":", config_.listen.port, ": ", error.message(),
+        "; give gossip another listen: …, or leave it out to find the address"));
   }
   // The kernel lowers the size to its own limit.
   error = socket_.set_option(udp::socket::receive_buffer_size(kGossipReceiveBufferBytes), error);
   pool_.Update(node_);
   ScheduleTick();
-  log_.Info("gossiping", {{"address", config_.id}});
+  if (!id_.empty()) log_.Info("gossiping", {{"address", id_}});
   return absl::OkStatus();
 }
 
 void GossipLink::Apply(const GossipConfig& config, const std::optional<MdnsConfig>& mdns) {
   config_ = config;
+  interface_ = config.interface.empty() && mdns && config.join.empty() ? mdns->interface : config.interface;
   seal_.SetKeys(config.keys);
   contacts_.Apply(config, mdns);
+  record_.keys = ShortFingerprintsOf(config.keys);
+  Publish();
+  UpdateAddress(BootTime());
 }
 
-void GossipLink::Announce(const std::vector<v1::Instance>& instances) {
-  node_.SetRecord(EncodeRecord(instances), BootTime());
+std::string GossipLink::ip() const { return gossip::ParseId(id_).value_or(gossip::AgentAddress()).ip; }
+
+void GossipLink::UpdateAddress(Millis now) {
+  next_address_check_ = now + kAddressCheckInterval;
+  if (!config_.id.empty() || is_stopping_) return;
+  const absl::StatusOr<OwnAddress> found =
+      FindOwnAddress({.is_ipv6 = UsesIpv6(config_),
+                      .interface = interface_,
+                      .needs_multicast = contacts_.browses(),
+                      .join = contacts_.JoinAddresses(),
+                      .current = ip(),
+                      .is_in_use = node_.table().peer_count() > 0 && !node_.hears_nobody()});
+  address_status_ = found.status();
+  if (!found.ok() || found->ip == ip()) return;
+  const std::string before = std::exchange(id_, gossip::IdOf({found->ip, config_.listen.port}).value_or(id_));
+  log_.Info(before.empty() ? "gossiping" : "gossiping at a new address",
+            {{"address", id_}, {"interface", found->interface}, {"reason", found->reason}});
+  send_error_.clear();
+  seal_.SetOwnId(id_);
+  node_.Move(id_, now);
+  contacts_.NoteMove();
+  on_move_();
+  Flush();
+}
+
+void GossipLink::Announce(std::vector<v1::Instance> instances) {
   const auto is_starting = [](const v1::Instance& each) {
     return each.state() == v1::INSTANCE_STATE_STARTING;
   };
   if (std::ranges::none_of(instances, is_starting)) BeginGossip();
+  const std::set<std::string> logged = std::exchange(left_out_, {});
+  for (const size_t fitting = CountFitting(instances); instances.size() > fitting; instances.pop_back()) {
+    const v1::Instance& instance = instances.back();
+    if (logged.contains(*left_out_.insert(absl::StrCat(instance.service(), "/", instance.id())).first))
+      continue;
+    log_.Warn("left out of gossip, because the agent's record is full: unregister instances that have ended",
+              {{"service", instance.service()}, {"id", instance.id()}});
+  }
+  record_.instances = std::move(instances);
+  Publish();
+}
+
+void GossipLink::AnnounceDeaths(std::vector<uint64_t> deaths) {
+  if (std::exchange(record_.deaths, std::move(deaths)) != record_.deaths) Publish();
+}
+
+void GossipLink::Publish() {
+  node_.SetRecord(EncodeRecord(record_), BootTime());
   Flush();
 }
 
@@ -93,6 +151,7 @@ void GossipLink::BeginGossip() {
 }
 
 void GossipLink::Stop(bool leave, std::function<void()> done) {
+  is_stopping_ = true;
   if (leave) node_.Leave(BootTime());
   Flush();
   stop_timer_.expires_after(std::chrono::milliseconds(gossip::kLeaveTime));
@@ -103,34 +162,61 @@ void GossipLink::Stop(bool leave, std::function<void()> done) {
 
 void GossipLink::ScheduleTick() {
   tick_timer_.expires_after(std::chrono::milliseconds(gossip::kTickInterval));
-  tick_timer_.async_wait([this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
-    if (error || alive.expired()) return;
+  tick_timer_.async_wait(lifetime_.Guard([this](const boost::system::error_code& error) {
+    if (error) return;
     Tick();
     ScheduleTick();
-  });
+  }));
 }
 
 void GossipLink::Tick() {
   const Millis now = BootTime();
+  if (now >= next_address_check_) UpdateAddress(now);
   if (now - started_at_ >= kLongestWaitForChecks) BeginGossip();
-  if (!is_gossiping_) return;
-  contacts_.Tick(now);
-  node_.Tick(now);
-  Flush();
-  if (now >= next_alone_warning_ && !node_.ready() && node_.table().peer_count() == 0) {
-    log_.Warn("no other agent answers: check join, the key, and that UDP passes both ways");
-    next_alone_warning_ = now + gossip::kMinute;
+  if (is_gossiping_ && !id_.empty()) {
+    contacts_.Tick(now);
+    node_.Tick(now);
+    Flush();
   }
+  LogProblem(now);
+}
+
+bool GossipLink::IsAlone() const { return node_.table().peer_count() == 0; }
+
+std::string GossipLink::Problem() const {
+  if (!address_status_.ok()) return std::string(address_status_.message());
+  if (BootTime() - started_at_ < kProblemAfter) return "";
+  if (IsAlone() && !send_error_.empty()) {
+    return absl::StrCat(
+        "cannot send to ", send_error_,
+        config_.id.empty() ? "" : "; without listen and advertise, the agent follows a new address");
+  }
+  std::string problem = IsAlone() ? contacts_.WhyAlone() : "";
+  if (problem.empty() && node_.misses_remembered())
+    return "most agents of the last run are missing, and the agent waits up to 15 minutes for them";
+  return problem;
+}
+
+// The pause grows, because the only agent of a network is alone for good.
+void GossipLink::LogProblem(Millis now) {
+  if (!IsAlone() && node_.ready()) {
+    next_problem_warning_ = now + gossip::kSecond;
+    problem_warning_pause_ = gossip::kMinute;
+  }
+  if (now < next_problem_warning_) return;
+  const std::string problem = Problem();
+  next_problem_warning_ = now + (problem.empty() ? gossip::kSecond : problem_warning_pause_);
+  if (problem.empty()) return;
+  problem_warning_pause_ = std::min(2 * problem_warning_pause_, kLongestWarningPause);
+  log_.Warn(IsAlone() ? "no other agent answers" : "the pool is incomplete", {{"reason", problem}});
 }
 
 void GossipLink::AwaitDatagram() {
-  socket_.async_receive_from(
-      boost::asio::buffer(buffer_), source_,
-      [this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error, size_t size) {
-        if (alive.expired()) return;
-        if (!error) Take({buffer_.data(), size});
-        AwaitDatagram();
-      });
+  socket_.async_receive_from(boost::asio::buffer(buffer_), source_,
+                             lifetime_.Guard([this](const boost::system::error_code& error, size_t size) {
+                               if (!error) Take({buffer_.data(), size});
+                               AwaitDatagram();
+                             }));
 }
 
 void GossipLink::Take(std::string_view datagram) {
@@ -153,7 +239,7 @@ void GossipLink::Take(std::string_view datagram) {
   next_datagram_warning_ = now + gossip::kMinute;
   log_.Warn(
       "a datagram cannot be read: its sender needs this agent's key, and must send to the advertised address",
-      {{"from", source_.address().to_string()}, {"advertised", config_.id}});
+      {{"from", source_.address().to_string()}, {"advertised", id_}});
 }
 
 void GossipLink::Flush() {
@@ -165,13 +251,21 @@ void GossipLink::Flush() {
     boost::system::error_code error;
     const udp::endpoint endpoint(boost::asio::ip::make_address(to->ip, error), to->port);
     counts_.sent_bytes += socket_.send_to(boost::asio::buffer(datagram), endpoint, 0, error);
-    counts_.sent_datagrams += error ? 0 : 1;
+    ++(error ? counts_.unsent_datagrams : counts_.sent_datagrams);
+    send_error_ = error ? absl::StrCat(outgoing.to, ": ", error.message()) : "";
   }
   if (pool_.Update(node_)) on_change_();
 }
 
 client::Json GossipLink::Report() const {
   client::Json report = pool_.Report();
+  report["address"] = id_;
+  const std::string problem = Problem();
+  report["alone"] = IsAlone() && !problem.empty();
+  if (!problem.empty()) report["problem"] = problem;
+  report["record_bytes"] = node_.table().self().size;
+  report["left_out"] = left_out_;
+  report["unsent_datagrams"] = counts_.unsent_datagrams;
   report["sent_datagrams"] = counts_.sent_datagrams;
   report["sent_bytes"] = counts_.sent_bytes;
   report["received_datagrams"] = counts_.received_datagrams;

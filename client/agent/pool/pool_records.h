@@ -18,11 +18,13 @@ namespace cairn::agent {
 // Returns the name whose PTR records lead to the agents that accept `key`.
 std::string NameOfPool(const gossip::Key& key);
 
-// Returns this agent's records. It has none with an IPv6 or loopback address.
-std::set<mdns::Record> PoolRecords(const GossipConfig& config);
+// Returns the records of the agent `id`. It has none with a loopback address.
+std::set<mdns::Record> PoolRecords(const std::string& id, const std::vector<gossip::Key>& keys);
 
-// Returns the ids of the agents that have answered for the name `pool`.
-std::vector<std::string> AgentsIn(const std::set<mdns::Record>& records, const std::string& pool);
+// Returns the ids of the other agents that have answered for the name `pool`, and that `own_id` can reach.
+// With IPv6, these are in its own /64.
+std::vector<std::string> AgentsIn(const std::set<mdns::Record>& records, const std::string& pool,
+                                  const std::string& own_id);
 
 }  // namespace cairn::agent
 

@@ -8,7 +8,13 @@
 namespace cairn::agent {
 namespace {
 
-const v1::Instance* FindById(const GossipFallback::Instances& instances, const std::string& id) {
+bool HasSameTarget(const v1::Instance& one, const v1::Instance& other) {
+  return client::TargetOf(one).value_or("") == client::TargetOf(other).value_or("");
+}
+
+}  // namespace
+
+const v1::Instance* FindById(const std::vector<v1::Instance>& instances, const std::string& id) {
   const auto found = std::ranges::lower_bound(instances, id, {}, &v1::Instance::id);
   return found != instances.end() && found->id() == id ? &*found : nullptr;
 }
@@ -20,12 +26,6 @@ void SetHealth(v1::Instance& instance, v1::InstanceState state, const std::strin
   instance.set_note(note);
   instance.set_held(held);
 }
-
-bool HasSameTarget(const v1::Instance& one, const v1::Instance& other) {
-  return client::TargetOf(one).value_or("") == client::TargetOf(other).value_or("");
-}
-
-}  // namespace
 
 std::optional<v1::InstanceState> ImposedStateOf(const v1::Instance& registered) {
   if (registered.draining()) return v1::INSTANCE_STATE_DRAINING;

@@ -15,6 +15,11 @@
 
 namespace cairn::agent {
 
+// `instances` is ordered by id. Returns nullptr if none has this id.
+const v1::Instance* FindById(const std::vector<v1::Instance>& instances, const std::string& id);
+
+void SetHealth(v1::Instance& instance, v1::InstanceState state, const std::string& note, bool held);
+
 // Returns the state that a drain or an operator has given the instance. It overrides all checks.
 std::optional<v1::InstanceState> ImposedStateOf(const v1::Instance& registered);
 

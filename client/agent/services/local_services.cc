@@ -1,5 +1,7 @@
 #include "client/agent/services/local_services.h"
 
+#include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
@@ -65,15 +67,19 @@ LocalServices::Name LocalServices::NameOf(const v1::Instance& instance) {
 }
 
 void LocalServices::Set(const std::vector<ServiceConfig>& services) {
+  configured_ = services;
   std::set<Name> wanted;
-  for (const ServiceConfig& config : services) {
+  for (ServiceConfig config : configured_) {
+    config.instance = WithOwnAddress(std::move(config.instance), own_address_);
     const Name name = NameOf(config.instance);
-    wanted.insert(name);
+    if (config.instance.address().empty() || !wanted.insert(name).second) continue;
     const auto [found, is_new] = services_.try_emplace(name);
     Service& service = found->second;
     if (!is_new && service.config == config) continue;
     const bool same_checks = !is_new && service.config.checks == config.checks && service.refused.empty();
     service.config = config;
+    service.state_since = std::chrono::steady_clock::now();
+    service.is_overdue = false;
     if (!std::exchange(service.refused, "").empty()) service.state = v1::INSTANCE_STATE_STARTING;
     if (!same_checks) BeginChecks(&service);
     if (keeper_ == nullptr) continue;
@@ -94,17 +100,57 @@ void LocalServices::Set(const std::vector<ServiceConfig>& services) {
   on_change_();
 }
 
+void LocalServices::SetOwnAddress(const std::string& address) {
+  own_address_ = address;
+  const auto needs_it = [](const ServiceConfig& config) { return config.instance.address().empty(); };
+  if (!stopped_ && std::ranges::any_of(configured_, needs_it)) Set(std::vector(configured_));
+}
+
 std::vector<v1::Instance> LocalServices::Instances() const {
   std::vector<v1::Instance> instances;
+  std::vector<v1::Instance> requested;
   for (const auto& [name, service] : services_) {
     const ServiceConfig::OnStop on_stop = stopped_ ? service.config.on_stop : ServiceConfig::OnStop::kKeep;
-    if (on_stop == ServiceConfig::OnStop::kDeregister || !service.refused.empty()) continue;
-    instances.emplace_back(service.config.instance)
+    if (on_stop == ServiceConfig::OnStop::kDeregister || !service.refused.empty() || service.is_overdue)
+      continue;
+    (service.config.is_from_request ? requested : instances)
+        .emplace_back(service.config.instance)
         .set_state(on_stop == ServiceConfig::OnStop::kDrain
                        ? v1::INSTANCE_STATE_DRAINING
                        : service.config.set_state.value_or(service.state));
   }
+  std::ranges::stable_partition(requested, client::IsHealthy);
+  std::ranges::move(requested, std::back_inserter(instances));
   return instances;
+}
+
+bool LocalServices::UpdateOverdue() {
+  bool changed = false;
+  bool any = false;
+  for (auto& [name, service] : services_) {
+    const absl::Duration time = absl::FromChrono(std::chrono::steady_clock::now() - service.state_since);
+    if (!service.is_overdue && service.state == v1::INSTANCE_STATE_CRITICAL &&
+        time >= service.config.remove_after) {
+      log_.Info("removed, because its checks have failed for remove-after",
+                {{"service", std::get<1>(name)}, {"id", std::get<2>(name)}});
+      service.is_overdue = changed = true;
+    }
+    any |= service.is_overdue;
+  }
+  if (changed) on_change_();
+  return any;
+}
+
+bool LocalServices::IsOverdue(const ServiceConfig& config) const {
+  const auto found = services_.find(NameOf(WithOwnAddress(config.instance, own_address_)));
+  return found != services_.end() && found->second.is_overdue;
+}
+
+void LocalServices::Renew(const ServiceConfig& config) {
+  const auto found = services_.find(NameOf(WithOwnAddress(config.instance, own_address_)));
+  if (found == services_.end()) return;
+  found->second.state_since = std::chrono::steady_clock::now();
+  if (std::exchange(found->second.is_overdue, false)) on_change_();
 }
 
 void LocalServices::BeginChecks(Service* service) {
@@ -130,6 +176,8 @@ void LocalServices::Judge(const Name& name) {
   // STARTING: not all have decided, and none is critical.
   if (worst == nullptr || state == service.state || state == v1::INSTANCE_STATE_STARTING) return;
   service.state = state;
+  service.state_since = std::chrono::steady_clock::now();
+  service.is_overdue = false;
   std::string note = absl::StrCat("check ", worst->config().name, ": ", worst->text());
   if (note.size() > kMostNoteBytes) {
     size_t end = kMostNoteBytes;
@@ -235,6 +283,7 @@ Json LocalServices::Report() const {
         {"id", std::get<2>(name)},
         {"state", client::StateName(service.config.set_state.value_or(service.state))},
         {"registered", registry_ == nullptr || (service.generation != 0 && service.refused.empty())}};
+    if (service.is_overdue) each["registered"] = false;
     if (service.generation != 0) each["generation"] = service.generation;
     if (!service.refused.empty()) each["refused"] = service.refused;
     each["checks"] = Json::array();

@@ -6,6 +6,7 @@
 #ifndef CAIRN_CLIENT_AGENT_SERVICES_LOCAL_SERVICES_H_
 #define CAIRN_CLIENT_AGENT_SERVICES_LOCAL_SERVICES_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -41,9 +42,20 @@ class LocalServices {
   // use.
   void Set(const std::vector<ServiceConfig>& services);
 
-  // Each with its state, except those that the registry refuses. After StopKeeping, only those that their
-  // `on_stop` leaves in place.
+  // Services without an address get this one. They wait while it is empty.
+  void SetOwnAddress(const std::string& address);
+  const std::string& own_address() const { return own_address_; }
+
+  // Each with its state, except those that the registry refuses and those that are overdue. After
+  // StopKeeping, only those that their `on_stop` leaves in place. The services of the file come first, then
+  // the healthy ones.
   std::vector<v1::Instance> Instances() const;
+
+  // Marks the services whose checks have failed for their `remove_after` as overdue. Returns true if any is.
+  bool UpdateOverdue();
+  bool IsOverdue(const ServiceConfig& config) const;
+  // Starts the `remove_after` of a service again.
+  void Renew(const ServiceConfig& config);
 
   // The end: no more checks and heartbeats. Waits for the call that is under way.
   void StopKeeping();
@@ -63,7 +75,9 @@ class LocalServices {
     // As the keeper was told, or has found it; STARTING: the registry is asked before it is registered.
     v1::InstanceState state = v1::INSTANCE_STATE_STARTING;
     int64_t generation = 0;  // 0: not registered yet
-    std::string refused;     // why, if the registry does not take it
+    std::chrono::steady_clock::time_point state_since = std::chrono::steady_clock::now();
+    bool is_overdue = false;
+    std::string refused;  // why, if the registry does not take it
   };
 
   client::RegistrationKeeper::Callbacks Callbacks();
@@ -80,6 +94,8 @@ class LocalServices {
   const std::function<void()> on_change_;
   bool stopped_ = false;
   std::mt19937_64 random_;  // for when checks run
+  std::string own_address_;
+  std::vector<ServiceConfig> configured_;  // as Set got them
   std::map<Name, Service> services_;
   absl::Time trouble_logged_ = absl::InfinitePast();
   std::string last_trouble_;

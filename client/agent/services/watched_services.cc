@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/agent/shared/boot_time.h"
 #include "client/registry_client.h"
 
 namespace cairn::agent {
@@ -23,21 +25,6 @@ constexpr std::chrono::seconds kFallbackAfter{5};
 
 bool HasLogin(const client::ClientOptions& options) {
   return !options.user.empty() || !options.token_file.empty() || !options.cert_file.empty();
-}
-
-bool Matches(const v1::Instance& instance, const v1::Selector& selector) {
-  const auto has_tag = [&](const std::string& tag) {
-    return std::find(instance.tags().begin(), instance.tags().end(), tag) != instance.tags().end();
-  };
-  const auto has_pair = [&](const auto& pair) {
-    const auto found = instance.metadata().find(pair.first);
-    return found != instance.metadata().end() && found->second == pair.second;
-  };
-  return std::all_of(selector.tags().begin(), selector.tags().end(), has_tag) &&
-         std::all_of(selector.metadata().begin(), selector.metadata().end(), has_pair) &&
-         (selector.version().empty() || selector.version() == instance.version()) &&
-         (selector.zone().empty() || selector.zone() == instance.zone()) &&
-         (!selector.only_healthy() || client::IsHealthy(instance));
 }
 
 const char* SourceName(ServiceState::Source source) {
@@ -76,6 +63,21 @@ std::string SnapshotFileName(const WatchConfig& watch) {
 
 }  // namespace
 
+bool Matches(const v1::Instance& instance, const v1::Selector& selector) {
+  const auto has_tag = [&](const std::string& tag) {
+    return std::find(instance.tags().begin(), instance.tags().end(), tag) != instance.tags().end();
+  };
+  const auto has_pair = [&](const auto& pair) {
+    const auto found = instance.metadata().find(pair.first);
+    return found != instance.metadata().end() && found->second == pair.second;
+  };
+  return std::all_of(selector.tags().begin(), selector.tags().end(), has_tag) &&
+         std::all_of(selector.metadata().begin(), selector.metadata().end(), has_pair) &&
+         (selector.version().empty() || selector.version() == instance.version()) &&
+         (selector.zone().empty() || selector.zone() == instance.zone()) &&
+         (!selector.only_healthy() || client::IsHealthy(instance));
+}
+
 WatchedServices::WatchedServices(client::Client& client, const GossipPool* pool, AgentLog& log,
                                  const AgentConfig& config, std::function<void()> on_change)
     : client_(client),
@@ -84,7 +86,10 @@ WatchedServices::WatchedServices(client::Client& client, const GossipPool* pool,
       follows_own_(config.gossip || config.mdns),
       log_(log),
       snapshot_dir_(config.snapshot_dir),
-      on_change_(std::move(on_change)) {}
+      on_change_(std::move(on_change)),
+      deaths_(pool != nullptr && has_cluster_
+                  ? std::make_unique<SeenDeaths>(*pool, log, snapshot_dir_, BootTime())
+                  : nullptr) {}
 
 const WatchedServices::Followed* WatchedServices::Find(const WatchConfig& watch) const {
   const auto found = followed_.find(watch);
@@ -108,7 +113,7 @@ std::vector<WatchConfig> WatchedServices::Names() const {
 }
 
 bool WatchedServices::UpdateFallbacks() {
-  if (pool_ == nullptr) return false;
+  if (deaths_ == nullptr) return false;
   bool changed = false;
   for (auto& [watch, followed] : followed_) {
     if (followed.is_watched) changed |= UpdateFallback(watch, followed);
@@ -116,38 +121,57 @@ bool WatchedServices::UpdateFallbacks() {
   return changed;
 }
 
+// A single watch is also silent if the cluster refuses it.
+bool WatchedServices::Tick() {
+  const auto is_away = [](const auto& each) { return IsAway(each.second); };
+  deaths_->Tick(!followed_.empty() && std::ranges::all_of(followed_, is_away), BootTime());
+  return UpdateFallbacks();
+}
+
+std::vector<uint64_t> WatchedServices::DeathsToAnnounce() const { return deaths_->announced(); }
+
+// An old snapshot does not show that the cluster is away, so a new watch gets its time too.
+bool WatchedServices::IsAway(const Followed& followed) {
+  return followed.resolver->age() >= absl::FromChrono(kFallbackAfter) &&
+         std::chrono::steady_clock::now() - followed.started_at >= kFallbackAfter;
+}
+
 bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followed) {
   const client::ServiceResolver& resolver = *followed.resolver;
   const std::shared_ptr<const ServiceState> cached = resolver.state();
   const std::shared_ptr<const ServiceState> gossiped = pool_->StateOf(watch);
+  const bool is_away = IsAway(followed);
+  if (is_away) deaths_->Adopt(cached->instances, gossiped->instances);
   // A login or a refusal shows that the cluster checks rights. The gossip key must not replace them.
   const bool may_add = !HasLogin(client_.options()) && resolver.watch_status().ok();
+  const bool has_new_list = cached != followed.cached || gossiped != followed.gossiped;
   const bool is_new =
-      cached != followed.cached || gossiped != followed.gossiped || may_add != followed.may_add;
+      has_new_list || may_add != followed.may_add || deaths_->version() != followed.deaths_version;
   followed.cached = cached;
   followed.gossiped = gossiped;
   followed.may_add = may_add;
-  if (is_new) followed.fallback.NoteOwners(cached->instances, gossiped->instances);
+  followed.deaths_version = deaths_->version();
+  if (has_new_list) followed.fallback.NoteOwners(cached->instances, gossiped->instances);
 
-  // An old snapshot does not show that the cluster is away, so a new watch gets its time too.
-  const bool is_away = resolver.age() >= absl::FromChrono(kFallbackAfter) &&
-                       std::chrono::steady_clock::now() - followed.started_at >= kFallbackAfter;
   // Without a cached list, the agent would miss all instances that no agent owns.
   const bool falls_back = is_away && cached->source != ServiceState::Source::kNone && pool_->ready();
-  if (falls_back != (followed.merged != nullptr)) {
+  if (falls_back != std::exchange(followed.falls_back, falls_back)) {
     falls_back
         ? log_.Warn("the registry is silent; gossip keeps the health current", {{"service", watch.service}})
         : log_.Info("gossip no longer decides the health", {{"service", watch.service}});
-  } else if (!falls_back || !is_new) {
+  } else if (!is_new) {
     return false;
   }
-  followed.merged = nullptr;
-  if (falls_back) {
-    // The source is not kSnapshot, because rendered files must follow this list.
-    followed.merged = std::make_shared<ServiceState>(
-        ServiceState{ServiceState::Source::kCluster, cached->revision,
-                     followed.fallback.Merge(cached->instances, gossiped->instances, may_add)});
-  }
+  std::optional<std::vector<v1::Instance>> instances =
+      deaths_->Correct(cached->instances, !is_away && cached->source == ServiceState::Source::kCluster);
+  if (falls_back)
+    instances =
+        followed.fallback.Merge(instances ? *instances : cached->instances, gossiped->instances, may_add);
+  if (!instances) return std::exchange(followed.merged, nullptr) != nullptr;
+  // During the fall-back the source is not kSnapshot, because rendered files must follow the list.
+  const ServiceState::Source source = falls_back ? ServiceState::Source::kCluster : cached->source;
+  followed.merged =
+      std::make_shared<ServiceState>(ServiceState{source, cached->revision, *std::move(instances)});
   return true;
 }
 
@@ -170,7 +194,7 @@ bool WatchedServices::Knows(const WatchConfig& watch) const {
 
 bool WatchedServices::AnswersByGossip(const WatchConfig& watch) const {
   const Followed* followed = Find(watch);
-  return !has_cluster_ || (followed != nullptr && followed->merged != nullptr);
+  return !has_cluster_ || (followed != nullptr && followed->falls_back);
 }
 
 const char* WatchedServices::SourceOf(const WatchConfig& watch) const {

@@ -17,12 +17,15 @@
 #include "absl/status/statusor.h"
 #include "client/agent/pool/gossip_pool.h"
 #include "client/agent/services/gossip_fallback.h"
+#include "client/agent/services/seen_deaths.h"
 #include "client/agent/shared/agent_log.h"
 #include "client/agent/shared/settings.h"
 #include "client/service_resolver.h"
 #include "client/terminal/json.h"
 
 namespace cairn::agent {
+
+bool Matches(const v1::Instance& instance, const v1::Selector& selector);
 
 class WatchedServices {
  public:
@@ -46,9 +49,13 @@ class WatchedServices {
   // to learn of drains. It does not answer for those.
   void Set(const std::vector<WatchConfig>& watches, const std::vector<ServiceConfig>& own);
 
-  // Starts, renews and ends the fall-back to gossip. Call it after each change, and as time passes. Returns
-  // true if that changes a result of StateOf.
+  // Starts, renews and ends the fall-back to gossip. Call it after each change. Returns true if that changes
+  // a result of StateOf.
   bool UpdateFallbacks();
+  // The same as time passes, for an agent with gossip and a cluster. Call it several times a second.
+  bool Tick();
+  // See SeenDeaths.
+  std::vector<uint64_t> DeathsToAnnounce() const;
   // Gives the agent's own instances their drains and manual states, before it announces them.
   void ImposeStates(std::vector<v1::Instance>& own) const;
 
@@ -71,12 +78,15 @@ class WatchedServices {
     std::shared_ptr<const client::ServiceState> cached;
     std::shared_ptr<const client::ServiceState> gossiped;
     bool may_add = false;
-    std::shared_ptr<const client::ServiceState> merged;  // nullptr unless gossip answers
+    uint64_t deaths_version = 0;
+    bool falls_back = false;
+    std::shared_ptr<const client::ServiceState> merged;  // nullptr unless gossip changes or replaces the list
   };
 
   void Follow(const WatchConfig& watch);
   // Returns nullptr if the service is not watched.
   const Followed* Find(const WatchConfig& watch) const;
+  static bool IsAway(const Followed& followed);
   bool AnswersByGossip(const WatchConfig& watch) const;
   bool UpdateFallback(const WatchConfig& watch, Followed& followed);
   std::string FileOf(const WatchConfig& watch) const;
@@ -88,6 +98,7 @@ class WatchedServices {
   AgentLog& log_;
   const std::string snapshot_dir_;
   const std::function<void()> on_change_;
+  const std::unique_ptr<SeenDeaths> deaths_;  // nullptr without gossip or without a cluster
   std::map<WatchConfig, Followed> followed_;
 };
 

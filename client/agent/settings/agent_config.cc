@@ -127,15 +127,22 @@ void ReadSeconds(YamlSection& section, const std::string& key, uint32_t least, u
   }
 }
 
+// ":PORT" leaves the address empty, which stands for the agent's own.
+void ReadAddress(YamlSection& section, v1::Instance* instance) {
+  const std::string text = section.RequiredText("address");
+  if (text.starts_with(':') && client::ParseAddress("own" + text, instance).ok() &&
+      instance->address() == "own")
+    return instance->clear_address();
+  if (const absl::Status parsed = client::ParseAddress(text, instance); !parsed.ok())
+    section.Fail("address", std::string(parsed.message()));
+}
+
 v1::Instance ReadInstance(YamlSection& section, ServiceOrigin origin) {
   v1::Instance instance;
   instance.set_namespace_(std::string(server::NamespaceOrDefault(section.Text("namespace"))));
   const bool uses_name = origin == ServiceOrigin::kRequest && !section.Has("service");
   instance.set_service(section.RequiredText(uses_name ? "name" : "service"));
-  if (const absl::Status parsed = client::ParseAddress(section.RequiredText("address"), &instance);
-      !parsed.ok()) {
-    section.Fail("address", std::string(parsed.message()));
-  }
+  ReadAddress(section, &instance);
   for (const std::string& text : section.Texts("ports")) {
     const absl::StatusOr<v1::Port> port = client::ParsePort(text);
     if (!port.ok()) section.Fail("ports", std::string(port.status().message()));
@@ -151,12 +158,14 @@ v1::Instance ReadInstance(YamlSection& section, ServiceOrigin origin) {
   if (origin == ServiceOrigin::kFileWithCluster) {
     ReadSeconds(section, "ttl", 2, 15, &v1::Instance::set_ttl_s, &instance);
     ReadSeconds(section, "remove-after", 1, 0, &v1::Instance::set_remove_after_s, &instance);
-  } else if (section.Has("ttl") || section.Has("remove-after")) {
+  } else if (section.Has("ttl")) {
     section.Fail(
-        "ttl and remove-after have no effect with cluster: none, because an instance ends with its agent");
+        "ttl has no effect with cluster: none, because an instance ends with its agent; "
+        "a check and remove-after end it with its program");
   }
   // Before the instance that runs is given up for one that nobody takes.
-  if (const absl::Status taken = server::CheckRegistration(instance); !taken.ok()) {
+  if (const absl::Status taken = server::CheckRegistration(WithOwnAddress(instance, kLongestAddress));
+      !taken.ok()) {
     section.Fail(std::string(taken.message()));
   }
   return instance;
@@ -170,6 +179,15 @@ void ReadSetState(YamlSection& section, ServiceConfig* service) {
     section.Fail("state",
                  absl::StrCat("'", name, "': write passing, warning, critical, starting or draining"));
   }
+}
+
+void ReadRemoveAfter(YamlSection& section, ServiceConfig* service) {
+  if (!section.Has("remove-after")) return;
+  v1::Instance read;
+  ReadSeconds(section, "remove-after", 1, 0, &v1::Instance::set_remove_after_s, &read);
+  service->remove_after = absl::Seconds(read.remove_after_s());
+  if (service->checks.empty())
+    section.Fail("remove-after", "it counts from the failure of a check: add one under checks");
 }
 
 ServiceConfig ReadService(YamlFile& file, const formats::Node& node, ServiceOrigin origin) {
@@ -198,6 +216,8 @@ ServiceConfig ReadService(YamlFile& file, const formats::Node& node, ServiceOrig
                                    service.checks.back().name, "': give one another name: …"));
     }
   });
+  if (origin != ServiceOrigin::kFileWithCluster) ReadRemoveAfter(section, &service);
+  service.is_from_request = origin == ServiceOrigin::kRequest;
   section.RefuseOthers();
   return service;
 }
@@ -335,6 +355,9 @@ AgentConfig ReadConfig(YamlFile& file, const formats::Node& root) {
   section.Each("services", kMostServices, [&](const formats::Node& each) {
     config.services.push_back(ReadService(file, each, origin));
     const v1::Instance& instance = config.services.back().instance;
+    if (instance.address().empty() && !config.gossip)
+      file.Fail(each,
+                "service: an address without a host needs gossip, which finds the agent's: write HOST:PORT");
     if (!names.emplace(instance.namespace_(), instance.service(), instance.id()).second) {
       file.Fail(each, absl::StrCat("instance '", instance.id(), "' of ", instance.service(),
                                    " stands there twice: give one another id: …"));

@@ -51,17 +51,27 @@ std::vector<gossip::Key> ReadGossipKeys(YamlSection& section) {
   return {};
 }
 
+void ReadGossipAddress(YamlSection& section, GossipConfig* config) {
+  config->listen = section.Has("listen") ? ReadOwnAddress(section, "listen", kGossipPort)
+                                         : HostPort{"0.0.0.0", kGossipPort};
+  config->interface = section.Text("interface");
+  const bool is_advertised = section.Has("advertise");
+  if (!is_advertised && server::Url{.host = config->listen.host}.IsUnspecified()) return;
+  if (!config->interface.empty())
+    section.Fail("interface", "it has no effect beside an address in listen or advertise: leave one out");
+  const HostPort reached =
+      is_advertised ? ReadOwnAddress(section, "advertise", config->listen.port) : config->listen;
+  config->id = gossip::IdOf({reached.host, reached.port}).value_or("");
+  if (config->id.empty()) {
+    section.Fail(absl::StrCat("other agents cannot send to ", reached.host,
+                              ": leave out listen and advertise, or write this machine's address"));
+  }
+}
+
 GossipConfig ReadGossip(YamlFile& file, const formats::Node& node) {
   YamlSection section(file, node, "gossip");
   GossipConfig config;
-  config.listen = ReadOwnAddress(section, "listen", kGossipPort);
-  const HostPort reached =
-      section.Has("advertise") ? ReadOwnAddress(section, "advertise", config.listen.port) : config.listen;
-  config.id = gossip::IdOf({reached.host, reached.port}).value_or("");
-  if (config.id.empty()) {
-    section.Fail(absl::StrCat("other agents cannot send to ", reached.host,
-                              ": write this machine's address as advertise: …"));
-  }
+  ReadGossipAddress(section, &config);
   config.keys = ReadGossipKeys(section);
   for (const std::string& text : section.Texts("join")) {
     config.join.push_back(ReadHostPort(section, "join", text, kGossipPort));
@@ -83,7 +93,7 @@ void ReadSource(YamlFile& file, const formats::Node& root, YamlSection& section,
   } else if (section.Has("gossip")) {
     config->gossip = ReadGossip(file, *root.Find("gossip"));
   } else if (!config->has_cluster) {
-    section.Fail("cluster", "without a cluster, the agent needs gossip: with listen and key-file");
+    section.Fail("cluster", "without a cluster, the agent needs gossip: with a key-file");
   }
 }
 
@@ -107,9 +117,9 @@ void ReadMdns(YamlFile& file, const formats::Node& root, YamlSection& section, A
   if (!section.Has("mdns")) return;
   YamlSection mdns(file, *root.Find("mdns"), "mdns");
   boost::system::error_code ignored;
-  config->mdns = {mdns.Text("interface"), config->gossip ? config->gossip->id
-                                                         : absl::StrCat(boost::asio::ip::host_name(ignored),
-                                                                        ":", config->listen_port)};
+  config->mdns = {mdns.Text("interface"), config->gossip ? config->gossip->id : ""};
+  if (config->mdns->agent_id.empty())
+    config->mdns->agent_id = absl::StrCat(boost::asio::ip::host_name(ignored), ":", config->listen_port);
   mdns.RefuseOthers();
 }
 

@@ -1,5 +1,9 @@
 #include "client/agent/shared/settings.h"
 
+#include <arpa/inet.h>
+
+#include "client/terminal/service_text.h"
+#include "common/names/names.h"
 #include "google/protobuf/util/message_differencer.h"
 
 namespace cairn::agent {
@@ -19,7 +23,29 @@ v1::HttpCheck HttpCheckOf(const CheckConfig& check) {
 
 bool ServiceConfig::operator==(const ServiceConfig& other) const {
   return on_stop == other.on_stop && checks == other.checks && set_state == other.set_state &&
+         remove_after == other.remove_after && is_from_request == other.is_from_request &&
          google::protobuf::util::MessageDifferencer::Equals(instance, other.instance);
+}
+
+v1::Instance WithOwnAddress(v1::Instance instance, const std::string& own_address) {
+  if (!instance.address().empty()) return instance;
+  const bool has_default_id = instance.id() == client::DefaultId(instance);
+  instance.set_address(own_address);
+  if (has_default_id) instance.set_id(client::DefaultId(instance));
+  return instance;
+}
+
+bool IsHost(const std::string& address) {
+  const auto is_name = [](const std::string& text) {
+    // Names in DNS can begin with an underscore.
+    const std::string_view rest = std::string_view(text).substr(text.starts_with('_') ? 1 : 0);
+    return !rest.empty() && server::FirstNotPlain(rest, ".-_") == std::string::npos;
+  };
+  if (address.find(':') == std::string::npos) return is_name(address);
+  const size_t percent = address.find('%');
+  in6_addr parsed{};
+  return inet_pton(AF_INET6, address.substr(0, percent).c_str(), &parsed) == 1 &&
+         (percent == std::string::npos || is_name(address.substr(percent + 1)));
 }
 
 bool FileConfig::operator==(const FileConfig& other) const {

@@ -61,14 +61,26 @@ struct ServiceConfig {
     kKeep,   // it stays as it is for a TTL: for a restart of the agent
   };
 
-  v1::Instance instance;  // with namespace
+  v1::Instance instance;  // with namespace; without an address if it has the agent's
   OnStop on_stop = OnStop::kDeregister;
   std::vector<CheckConfig> checks;
   // Without a cluster, a state that overrides the checks.
   std::optional<v1::InstanceState> set_state;
+  // Without a cluster, the instance ends after its checks have failed for so long.
+  absl::Duration remove_after = absl::InfiniteDuration();
+  bool is_from_request = false;
 
   bool operator==(const ServiceConfig& other) const;
 };
+
+// Stands for the agent's address where only the size counts.
+inline constexpr const char* kLongestAddress = "fdff:ffff:ffff:ffff:ffff:ffff:ffff:ffff";
+
+// Gives `own_address` to an instance without an address. A default id follows.
+v1::Instance WithOwnAddress(v1::Instance instance, const std::string& own_address);
+
+// True for an IP address or a host name. Such a text has no meaning for a shell or a configuration file.
+bool IsHost(const std::string& address);
 
 struct WatchConfig {
   std::string name_space;
@@ -104,7 +116,8 @@ struct HostPort {
 
 struct GossipConfig {
   HostPort listen;
-  std::string id;  // the address at which the other agents reach this one
+  std::string id;         // the address at which the other agents reach this one; empty: the agent finds it
+  std::string interface;  // where it looks for that address; empty: everywhere
   std::vector<gossip::Key> keys;
   std::vector<HostPort> join;  // addresses or names
 };

@@ -2,9 +2,11 @@
 
 #include <chrono>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "boost/asio/ip/tcp.hpp"
@@ -41,6 +43,8 @@ absl::StatusOr<Json> AskAgent(const server::Url& agent) {
   stream.expires_after(kAgentTimeout);
   stream.connect(agent.host, absl::StrCat(agent.port));
   stream << "GET /gossip/members HTTP/1.0\r\nHost: " << agent.HostPort() << "\r\n\r\n" << std::flush;
+  std::string status_line;
+  std::getline(stream, status_line);
   std::string line;
   while (std::getline(stream, line) && line != "\r") {
   }
@@ -50,7 +54,9 @@ absl::StatusOr<Json> AskAgent(const server::Url& agent) {
                                             "): start `cairn agent`, or name its listen address by --agent"));
   }
   Json answer = Json::parse(stream, nullptr, /*allow_exceptions=*/false);
-  if (answer.is_object() && answer.contains("members") && answer.contains("ready")) return answer;
+  if (absl::StrContains(status_line, " 200 ") && answer.is_object() && answer.contains("members") &&
+      answer.contains("ready"))
+    return answer;
   return absl::NotFoundError(
       absl::StrCat(agent.HostPort(), " is no agent that gossips: docs/gossip.md says how to set one up"));
 }
@@ -64,6 +70,21 @@ std::string ServicesCell(std::vector<std::string> services) {
   return Printable(absl::StrJoin(services, ", "));
 }
 
+// An older agent does not announce its keys, and neither does one whose record is full.
+std::string KeysCell(const Json& member) {
+  const auto keys = member.value("keys", std::vector<std::string>());
+  return keys.empty() ? "unknown" : Printable(absl::StrJoin(keys, ","));
+}
+
+bool KeysDiffer(const Json& members) {
+  std::set<std::string> lists;
+  for (const Json& member : members) {
+    if (member.value("state", "") == "alive") lists.insert(KeysCell(member));
+  }
+  lists.erase("unknown");
+  return lists.size() > 1;
+}
+
 int Members(Session& session, const MembersArguments& arguments) {
   const absl::StatusOr<server::Url> agent = server::ParseUrl(
       arguments.agent.starts_with("http://") ? arguments.agent : "http://" + arguments.agent);
@@ -75,17 +96,21 @@ int Members(Session& session, const MembersArguments& arguments) {
     session.PrintJson(*pool);
     return kExitOk;
   }
-  Table table({"AGENT", "STATE", "INSTANCES", "SERVICES"});
+  Table table({"AGENT", "STATE", "INSTANCES", "SERVICES", "KEYS"});
   for (const Json& member : pool->at("members")) {
     const std::string address = member.value("address", "");
     table.Add({absl::StrCat(address, address == pool->value("address", "") ? " (this)" : ""),
                member.value("state", ""), absl::StrCat(member.value("instances", 0)),
-               ServicesCell(member.value("services", std::vector<std::string>()))});
+               ServicesCell(member.value("services", std::vector<std::string>())), KeysCell(member)});
   }
   table.Print(session.out());
   if (!pool->value("ready", false)) session.out() << "This agent has not learnt the whole pool yet.\n";
   if (pool->value("degraded", false))
     session.out() << "Most agents are out of reach. This agent may be cut off.\n";
+  if (pool->contains("problem"))
+    session.out() << "Problem: " << Printable(pool->value("problem", "")) << '\n';
+  if (KeysDiffer(pool->at("members")))
+    session.out() << "The agents hold different keys. Finish this step of the change on all of them.\n";
   return kExitOk;
 }
 

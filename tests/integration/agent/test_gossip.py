@@ -8,11 +8,7 @@ import subprocess
 
 from harness import wait_until
 from harness.agent import SECONDS
-from harness.gossip import new_key
-
-
-def wait_for_healthy(agent, service, ids):
-    wait_until(lambda: agent.healthy(service) == ids, 2 * SECONDS, f"{service} to have {ids}")
+from harness.gossip import new_key, wait_for_healthy
 
 
 def members_command(agent, *options):
@@ -45,9 +41,10 @@ def test_every_agent_answers_for_a_service_by_http_and_dns(pool):
     assert third.call("GET", "/discover/other")[0] == 404
 
     rows = [line.split() for line in members_command(third).stdout.splitlines()]
-    assert rows[0] == ["AGENT", "STATE", "INSTANCES", "SERVICES"]
-    assert [third.address, "(this)", "alive", "1", "db"] in rows
-    assert [first.address, "alive", "1", "web"] in rows
+    assert rows[0] == ["AGENT", "STATE", "INSTANCES", "SERVICES", "KEYS"]
+    key = rows[1][-1]
+    assert [third.address, "(this)", "alive", "1", "db", key] in rows
+    assert [first.address, "alive", "1", "web", key] in rows
     assert len(json.loads(members_command(third, "--output", "json").stdout)["members"]) == 3
 
     # An agent changes only its own instances.
@@ -179,6 +176,7 @@ def test_an_agent_without_join_waits_for_the_peers_of_its_last_run(pool):
 def test_keys_rotate_without_a_restart(pool):
     first, second = pool.add(), pool.add()
     old, new = pool.key, new_key(pool.cli)
+    held = []
     for step, keys in enumerate([old + new, new + old, new]):
         for agent in first, second:
             agent.key_file.write_text(keys)
@@ -187,6 +185,9 @@ def test_keys_rotate_without_a_restart(pool):
             agent.register(name, "10.0.0.1")
             for each in first, second:
                 wait_for_healthy(each, name, ["10.0.0.1"])
+            assert ("hold different keys" in members_command(second).stdout) == (agent is first)
+        held.append(second.get("/gossip/members")["members"][0]["keys"])
+    assert held[1:] == [held[0][::-1], held[0][1:]]
     with_old, with_new = pool.add(key=old), pool.add(key=new)
     pool.wait_until_known([first, second, with_new])
     wait_until(lambda: first.report()["unreadable_datagrams"] > 0, SECONDS, "a datagram with the old key")

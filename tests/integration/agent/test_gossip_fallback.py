@@ -78,10 +78,37 @@ def test_health_stays_current_during_an_outage_and_the_registry_wins_afterwards(
     assert watcher.call("GET", "/v1/registry/discover?service=web&max_age_ms=1000")[0] == 503
     assert watcher.get("/health")["watched"][0]["source"] == "gossip"
 
-    # The registry has never heard of 7, and the TTL of 2 has not run out.
+    # The registry has never heard of 7, and the TTL of 2 has not run out. The watcher saw it die.
     newcomer.process.send_signal(signal.SIGSTOP)
     members.start()
+    expect_on_every_api(watcher, ["3", "6"], "registry")
+    crashing.start()
     expect_on_every_api(watcher, ["2", "3", "6"], "registry")
+
+
+def test_agents_that_start_during_an_outage_bring_back_no_dead_instance(pool, members):
+    witness = pool.add(web("1"), endpoints=members.endpoints)
+    leaving = pool.add(web("2"), endpoints=members.endpoints)
+    watcher = watcher_with_file(pool, members)
+    pool.wait_until_known()
+    expect_on_every_api(watcher, ["1", "2"], "registry")
+    assert watcher.stop() == 0
+    members.members[0].kill()
+    assert leaving.stop() == 0
+
+    # Only the witness has seen the instance go.
+    watcher.start()
+    wait_until(lambda: source(watcher) == "gossip", SECONDS, "the fall-back")
+    expect_on_every_api(watcher, ["1"], "gossip")
+
+    # Now only the watcher's disk knows.
+    wait_until((watcher.path / "snapshots" / "deaths.gossip").exists, SECONDS, "the list of deaths")
+    for agent in witness, watcher:
+        agent.stop(signal.SIGKILL)
+    watcher.start()
+    assert (source(watcher), watcher.healthy("web")) == ("cache", ["1"])
+    members.start()
+    expect_on_every_api(watcher, ["1"], "registry")
 
 
 def test_an_agent_that_has_missed_a_drain_learns_it_from_the_owner(pool, members, cli):

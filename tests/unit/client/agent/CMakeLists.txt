@@ -7,6 +7,7 @@ cairn_test(agent_test
     command_test.cc
     file_swap_test.cc
     gossip_fallback_test.cc
+    gossip_pool_test.cc
     local_http_test.cc
     probe_test.cc
     template_text_test.cc

@@ -75,6 +75,24 @@ TEST_F(ResponderTest, LeavesOutAnswersThatTheAskerKnowsForLongEnough) {
   EXPECT_EQ(answers[0].record, Pointer(2));
 }
 
+TEST_F(ResponderTest, DeniesTheTypesThatItsOwnNamesLack) {
+  const std::string host = DnsNameData({"h", "local"});
+  Settle({Pointer(1), {host, DnsType::kA, "abcd"}});
+  const auto answers_to = [this](const std::string& name, DnsType type) {
+    const Query query{.questions = {{name, type}}, .known = {}};
+    return ParseResponse(responder_.AnswerOneShot(query, now_)).value_or(Response()).records;
+  };
+  const Record denial{host, kNsec, host + std::string{0, 1, 0x40}};
+  EXPECT_EQ(answers_to(host, DnsType::kAaaa), std::vector{denial});
+  EXPECT_EQ(answers_to(host, DnsType::kAny).size(), 1U);
+  EXPECT_TRUE(answers_to(type_, DnsType::kA).empty()) << "others share this name";
+  EXPECT_TRUE(answers_to(DnsNameData({"other", "local"}), DnsType::kAaaa).empty());
+  responder_.Receive({.questions = {{host, DnsType::kAaaa}}, .known = {}}, now_);
+  const std::vector<Answer> multicast = After(100);
+  ASSERT_EQ(multicast.size(), 1U);
+  EXPECT_EQ(multicast[0].record, denial);
+}
+
 TEST_F(ResponderTest, SendsARecordOnceASecondAtMost) {
   Settle({Pointer(1)});
   size_t sent = 0;
@@ -133,7 +151,9 @@ TEST_F(ResponderTest, GeneratedPacketsNeverChangeTheRecords) {
     ++accepted;
     responder_.Receive(*query, now_);
     EXPECT_LE(responder_.AnswerOneShot(*query, now_).size(), kResponseBytes);
-    for (const Answer& answer : After(10)) ASSERT_TRUE(records.contains(answer.record) && answer.ttl_s != 0);
+    for (const Answer& answer : After(10)) {
+      ASSERT_TRUE((records.contains(answer.record) || answer.record.type == kNsec) && answer.ttl_s != 0);
+    }
   }
   EXPECT_GT(accepted, 1000);
   EXPECT_LT(accepted, 99'000);
