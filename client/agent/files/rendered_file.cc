@@ -14,6 +14,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "boost/asio/io_context.hpp"
@@ -29,6 +30,8 @@ constexpr std::chrono::seconds kUntilKilled{1};
 
 // What the file system or a missing program refuses may work later: a full disk, a directory not mounted yet.
 constexpr absl::Duration kRetry = absl::Seconds(30);
+// A file with instances may list dead ones after a failure. The pause doubles up to kRetry.
+constexpr absl::Duration kFirstRetry = absl::Seconds(2);
 
 // A status with this payload may quote a secret. The cluster gets its message, and the agent shows the
 // payload.
@@ -88,9 +91,9 @@ CommandResult RunToEnd(std::vector<std::string> words, absl::Duration timeout, C
   return result;
 }
 
-std::string FirstLine(const std::string& output) {
-  const std::vector<std::string> lines = absl::StrSplit(output, '\n', absl::SkipWhitespace());
-  return lines.empty() ? "" : client::Printable(lines.front());
+// Programs often print their version before the reason.
+std::string AsOneLine(const std::string& output) {
+  return client::Printable(absl::StrJoin(absl::StrSplit(output, '\n', absl::SkipWhitespace()), " | "));
 }
 
 absl::Status StatusOf(const char* what, const CommandResult& result, const std::string& reason) {
@@ -232,18 +235,20 @@ const WatchConfig* RenderedFile::AwaitedService() const {
 
 void RenderedFile::FollowInstances() {
   const std::stop_token stop = stop_.get_token();
+  absl::Duration pause = kRetry;
   for (bool retry = false; !stop.stop_requested();) {
     {
       std::unique_lock lock(mutex_);
       const auto is_due = [this] { return has_new_lists_ && AwaitedService() == nullptr; };
-      if (!lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(kRetry), is_due) && !retry)
-        continue;
+      if (!lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(pause), is_due) && !retry) continue;
       lists_changed_.wait_for(lock, stop, absl::ToChronoMilliseconds(config_.debounce), [] { return false; });
       has_new_lists_ = false;
     }
     const std::lock_guard lock(install_mutex_);
     if (stop.stop_requested() || configuration_ == nullptr) continue;
-    retry = absl::IsUnavailable(Update(*configuration_));
+    pause = retry ? std::min(2 * pause, kRetry) : kFirstRetry;
+    retry = !Update(*configuration_).ok();
+    if (!retry) pause = kRetry;
   }
 }
 
@@ -259,6 +264,10 @@ absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
   if (!config_.services.empty() && (status.ok() || !configuration_applied_)) {
     configuration_ = std::make_unique<client::Configuration>(configuration);
     configuration_applied_ = status.ok();
+    // Without an applied configuration, only FollowInstances tries the file again.
+    const std::lock_guard lists_lock(mutex_);
+    has_new_lists_ |= !status.ok();
+    lists_changed_.notify_all();
   }
   return status;
 }
@@ -295,7 +304,13 @@ absl::Status RenderedFile::Install(const client::Configuration& configuration, c
   }
   // Of an attempt that could neither finish nor be taken back.
   if (absl::Status left = FileSwap::TakeBackInterrupted(config_.target).status(); !left.ok()) return left;
-  const absl::StatusOr<std::string> text = template_.Render(config_.name_space, configuration, lists);
+  const std::set<std::string> logged = std::exchange(warnings_, {});
+  const absl::StatusOr<std::string> text =
+      template_.Render(config_.name_space, configuration, lists, &warnings_);
+  for (const std::string& warning : warnings_) {
+    if (!logged.contains(warning))
+      log_.Warn("an instance does not fit into the file", {{"file", config_.target}, {"reason", warning}});
+  }
   if (!text.ok()) return text.status();
   const std::optional<mode_t> mode = ModeOf(*text, configuration, lists);
   if (IsInPlace(*text, mode)) return absl::OkStatus();
@@ -327,7 +342,7 @@ absl::Status RenderedFile::RunCheck(const std::string& new_path, const client::C
   for (std::string& word : words) absl::StrReplaceAll({{"{}", new_path}}, &word);
   const CommandResult result =
       RunToEnd(std::move(words), config_.check_timeout, Command::Output::kKept, stop_.get_token());
-  const std::string reason = FirstLine(result.output);
+  const std::string reason = AsOneLine(result.output);
   absl::Status status = StatusOf("check", result, reason);
   status.SetPayload(kLoggable,
                     absl::Cord(StatusOf("check", result, configuration.LoggableReason(reason)).message()));

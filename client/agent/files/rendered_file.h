@@ -6,7 +6,7 @@
 // to the cluster as a rejection with the reason, so that a rollout's guard sees it.
 //
 // A change of a listed service renders the file again, with the last configuration that was applied. Nothing
-// is rendered until every list has arrived.
+// is rendered until every list has arrived. After a failure the agent tries again, because nobody else would.
 //
 // Thread safety: all methods from any thread. The work is done on threads of the file's own: first what a
 //                snapshot says, then what the follower of the configuration hears.
@@ -18,6 +18,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <thread>
@@ -70,7 +71,8 @@ class RenderedFile {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
   // Returns the first listed service whose instances have not arrived, or nullptr.
   const WatchConfig* AwaitedService() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  absl::Status Install(const client::Configuration& configuration, const ServiceLists& lists);
+  absl::Status Install(const client::Configuration& configuration, const ServiceLists& lists)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(install_mutex_);
   absl::Status Replace(const std::string& text, std::optional<mode_t> mode,
                        const client::Configuration& configuration);
   absl::Status RunCheck(const std::string& new_path, const client::Configuration& configuration);
@@ -87,6 +89,7 @@ class RenderedFile {
   // What a change of instances is rendered with: the last configuration that was applied, or else the newest.
   std::unique_ptr<client::Configuration> configuration_ ABSL_GUARDED_BY(install_mutex_);
   bool configuration_applied_ ABSL_GUARDED_BY(install_mutex_) = false;
+  std::set<std::string> warnings_ ABSL_GUARDED_BY(install_mutex_);  // of the last rendering
 
   mutable std::mutex mutex_;
   std::condition_variable_any lists_changed_;

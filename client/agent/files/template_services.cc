@@ -5,7 +5,9 @@
 #include <string_view>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "client/agent/files/template_keys.h"
 #include "client/registry_client.h"
 
@@ -64,6 +66,21 @@ std::optional<std::string> InstanceValue(const v1::Instance& instance, const std
     std::ranges::replace_if(*value, [](unsigned char c) { return absl::ascii_iscntrl(c); }, '_');
   }
   return value;
+}
+
+bool IsFreeText(const std::string& marker) {
+  return marker == "CAIRN_ID" || marker == "CAIRN_ZONE" || marker == "CAIRN_VERSION" ||
+         marker.starts_with("CAIRN_META_");
+}
+
+std::string AsOneWord(const std::string& text) {
+  // YAML and JavaScript take these three for line breaks. Other text beyond ASCII has no syntax.
+  std::string word = absl::StrReplaceAll(text, {{"\u0085", "_"}, {"\u2028", "_"}, {"\u2029", "_"}});
+  const auto has_meaning = [](unsigned char c) {
+    return c < 0x80 && !absl::ascii_isalnum(c) && !absl::StrContains("._-:/@+=~", static_cast<char>(c));
+  };
+  std::ranges::replace_if(word, has_meaning, '_');
+  return word;
 }
 
 std::optional<bool> InstanceSection(const v1::Instance& instance, const std::string& marker) {

@@ -22,6 +22,11 @@ absl::StatusOr<WatchConfig> WatchNamed(const std::string& name, const std::vecto
 // Control characters become `_`, so that an instance cannot add a line to a file.
 std::optional<std::string> InstanceValue(const v1::Instance& instance, const std::string& marker);
 
+// True if the marker gives free text of whoever registered the instance.
+bool IsFreeText(const std::string& marker);
+// Replaces each character that could end a word or a string in a file by `_`.
+std::string AsOneWord(const std::string& text);
+
 // For {{#CAIRN_TAG_name}}, returns whether the instance has the tag. Returns nullopt for other sections.
 std::optional<bool> InstanceSection(const v1::Instance& instance, const std::string& marker);
 

@@ -59,15 +59,21 @@ class BoundedText : public ctemplate::ExpandEmitter {
 
 using InstanceList = std::vector<const v1::Instance*>;
 
+std::string NameInWarning(const v1::Instance& instance) {
+  return absl::StrCat("instance ", instance.id(), " of ", instance.service());
+}
+
 // What a template asks for while it is expanded. What it should not have asked for is noted in problem().
 // ctemplate cannot be interrupted. After a problem or at a limit, all sections therefore end and all values
 // are empty.
 class Values : public TemplateDictionaryInterface {
  public:
   Values(const std::string& name_space, const client::Configuration& configuration,
-         std::map<std::string, InstanceList> services, const BoundedText& text)
+         std::map<std::string, InstanceList> services, const std::set<std::string>& unescaped,
+         const BoundedText& text)
       : configuration_(configuration),
         services_(std::move(services)),
+        unescaped_(unescaped),
         text_(text),
         cairns_{{kNamespace, name_space}, {kRelease, absl::StrCat(configuration.release)}} {
     for (const auto& [key, item] : configuration.items) keys_[MarkerOf(key)].push_back(&key);
@@ -75,6 +81,7 @@ class Values : public TemplateDictionaryInterface {
 
   // The first one; empty: there was none.
   const std::string& problem() const { return problem_; }
+  std::set<std::string>& warnings() const { return warnings_; }
   bool out_of_steps() const { return steps_ > TemplateText::kMostSteps; }
 
  protected:
@@ -199,10 +206,15 @@ class Values : public TemplateDictionaryInterface {
 
    protected:
     TemplateString GetValue(const TemplateString& variable) const override {
-      std::optional<std::string> value =
-          InstanceValue(*instance_, std::string(variable.data(), variable.size()));
+      const std::string marker(variable.data(), variable.size());
+      const std::optional<std::string> value = InstanceValue(*instance_, marker);
       if (!value.has_value()) return Round::GetValue(variable);
-      value_ = *std::move(value);
+      value_ = outside().unescaped_.contains(marker) ? AsOneWord(*value) : *value;
+      if (value_ != *value) {
+        outside().warnings_.insert(
+            absl::StrCat("{{", marker, "}} of ", NameInWarning(*instance_),
+                         " has characters that became _: add an escape such as :json_escape, or :none"));
+      }
       return outside().Counted(Borrow(value_));
     }
     bool IsHiddenSection(const TemplateString& name) const override {
@@ -287,10 +299,12 @@ class Values : public TemplateDictionaryInterface {
 
   const client::Configuration& configuration_;
   const std::map<std::string, InstanceList> services_;
+  const std::set<std::string>& unescaped_;
   const BoundedText& text_;
   const std::map<std::string, std::string> cairns_;
   std::map<std::string, std::vector<const std::string*>> keys_;  // by marker
   mutable std::string problem_;                                  // ctemplate's interface is const
+  mutable std::set<std::string> warnings_;
   mutable size_t steps_ = 0;
 };
 
@@ -325,6 +339,7 @@ class TemplateText::Parsed {
     const std::string_view name = marker.substr(0, marker.find(':'));
     uses_addresses = uses_addresses || name == "CAIRN_ADDRESS" || name == "CAIRN_HOST_PORT";
     uses_ports = uses_ports || name == "CAIRN_PORT" || name == "CAIRN_HOST_PORT";
+    if (name == marker && IsFreeText(std::string(name))) unescaped.emplace(name);
     if (!name.starts_with('#')) return;
     for (const std::string_view prefix : {kServicePrefix, kNoServicePrefix}) {
       if (!name.substr(1).starts_with(prefix)) continue;
@@ -339,6 +354,7 @@ class TemplateText::Parsed {
 
   ctemplate::TemplateCache cache;
   std::set<std::string> services;
+  std::set<std::string> unescaped;  // the markers with free text that some place prints without a modifier
   bool uses_addresses = false;
   bool uses_ports = false;
 };
@@ -373,19 +389,30 @@ bool TemplateText::uses_addresses() const { return parsed_->uses_addresses; }
 
 absl::StatusOr<std::string> TemplateText::Render(const std::string& name_space,
                                                  const client::Configuration& configuration,
-                                                 const ServiceLists& services) const {
+                                                 const ServiceLists& services,
+                                                 std::set<std::string>* warnings) const {
+  std::set<std::string> left_out;
   std::map<std::string, InstanceList> listed;
   for (const auto& [name, state] : services) {
     InstanceList& list = listed[name];
     for (const v1::Instance& instance : state->instances) {
       // One instance without a port must not make the whole file invalid.
-      if (client::IsHealthy(instance) && !(parsed_->uses_ports && instance.ports().empty()))
+      if (!client::IsHealthy(instance) || (parsed_->uses_ports && instance.ports().empty())) continue;
+      if (parsed_->uses_addresses && !IsHost(instance.address())) {
+        left_out.insert(NameInWarning(instance) +
+                        " is left out: its address is neither an IP address nor a host name");
+      } else {
         list.push_back(&instance);
+      }
     }
   }
   BoundedText text;
-  const Values values(name_space, configuration, std::move(listed), text);
+  const Values values(name_space, configuration, std::move(listed), parsed_->unescaped, text);
   const bool expanded = parsed_->cache.ExpandNoLoad(kName, ctemplate::DO_NOT_STRIP, &values, nullptr, &text);
+  if (warnings != nullptr) {
+    *warnings = std::move(left_out);
+    warnings->merge(values.warnings());
+  }
   if (!values.problem().empty()) {
     if (name_space.empty()) {
       return absl::FailedPreconditionError(

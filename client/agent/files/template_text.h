@@ -50,9 +50,11 @@ class TemplateText {
 
   // FAILED_PRECONDITION: it uses an item that there is not, or a name that two keys have; or it includes
   // another template, which is not offered. RESOURCE_EXHAUSTED: it gets too large or takes too many steps.
+  // `warnings` gets a sentence for each instance that is left out or not printed as it was registered.
   absl::StatusOr<std::string> Render(const std::string& name_space,
                                      const client::Configuration& configuration,
-                                     const ServiceLists& services = {}) const;
+                                     const ServiceLists& services = {},
+                                     std::set<std::string>* warnings = nullptr) const;
 
   // The names that follow CAIRN_SERVICE_ in the template's sections.
   const std::set<std::string>& services() const;

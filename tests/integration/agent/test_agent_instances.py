@@ -76,6 +76,37 @@ def test_instances_are_followed_after_a_rejected_release(agent):
     wait_for_text(agent, target, "good 10.0.0.1:80;10.0.0.2:80;")
 
 
+def test_a_file_catches_up_after_a_failed_check_and_a_failed_reload(agent):
+    check = agent.path / "check"
+    check.write_text(f"! rm {agent.path}/unresolved || {{ echo version 1; echo unknown host; exit 1; }}")
+    target = configure(agent, WEB, f', check: [sh, {check}, "{{}}"], reload: [sh, -c, "! rm {agent.path}/busy"]')
+    (agent.path / "unresolved").touch()
+    cairn(agent, "service", "register", "web", "10.0.0.1:80")
+    agent.start()
+    agent.wait_for_log("file in place")
+    assert "check ended with 1: version 1 | unknown host" in agent.log()
+    (agent.path / "busy").touch()
+    cairn(agent, "service", "deregister", "web", "10.0.0.1:80")
+    agent.wait_for_log("reload ended with 1")
+    wait_for_text(agent, target, "")
+
+
+def test_what_others_register_stays_text(agent):
+    fields = "{{CAIRN_HOST_PORT}} {{CAIRN_ID}} {{CAIRN_ZONE}} {{CAIRN_VERSION}} {{CAIRN_META_a}}"
+    escaped = '"{{CAIRN_META_b:json_escape}}" {{CAIRN_META_c:none}}'
+    target = configure(agent, f"{{{{#CAIRN_SERVICE_web}}}}{fields} {escaped};{{{{/CAIRN_SERVICE_web}}}}")
+    text = 'a;}$(b)"#'
+    cairn(agent, "service", "register", "web", f"{text}:80", "--id", "odd")
+    cairn(agent, "service", "register", "web", "--id", "option", "--", "-rf:80")
+    options = ["--id", text, "--zone", "x `y`", "--version", "1.0+é"]
+    options += ["--meta", "a=/p\n\u2028", "--meta", f"b={text}", "--meta", "c=x y"]
+    cairn(agent, "service", "register", "web", "db_1.example.com:80", *options)
+    agent.start()
+    wait_for_text(agent, target, 'db_1.example.com:80 a____b___ x__y_ 1.0+é /p__ "a;}$(b)\\"#" x y;')
+    assert "instance odd of web is left out" in agent.log()
+    assert "{{CAIRN_ZONE}} of instance" in agent.log()
+
+
 def test_nothing_is_rendered_before_the_list_has_arrived(agent):
     cairn(agent, "service", "register", "web", "10.0.0.1:80")
     target = configure(agent, WEB)
