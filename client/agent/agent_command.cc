@@ -1,5 +1,6 @@
 // cairn agent
 #include <csignal>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
@@ -81,6 +82,16 @@ int RunAgent(Session& session, const AgentArguments& arguments) {
 }
 
 }  // namespace
+
+std::string SnapshotDirOfCommand(const CLI::App& app) {
+  const CLI::App* command = app.get_subcommand("agent");
+  if (!command->parsed()) return "";
+  const auto file = command->get_option("--config")->as<std::string>();
+  // The agent reads the file again, which a pipe does not allow.
+  if (std::error_code ignored; !std::filesystem::is_regular_file(file, ignored)) return "";
+  const absl::StatusOr<AgentConfig> config = ReadAgentConfig(file);
+  return config.ok() ? config->snapshot_dir : "";
+}
 
 void AddAgentCommand(CLI::App& app, client::Action* action) {
   auto arguments = std::make_shared<AgentArguments>();

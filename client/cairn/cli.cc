@@ -178,9 +178,10 @@ bool NeedsNoCluster(const CLI::App& app) {
 absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
                                                      const ConnectionSettings& flags, Streams streams) {
   if (absl::Status status = ApplyWriteOut(app, &options); !status.ok()) return status;
+  const auto agent_dir = [&app] { return agent::SnapshotDirOfCommand(app); };
   if (NeedsNoCluster(app)) {
     options.endpoints = flags.endpoints.value_or(std::string(kDefaultEndpoint));
-  } else if (absl::Status status = ResolveConnection(flags, streams, &options); !status.ok()) {
+  } else if (absl::Status status = ResolveConnection(flags, agent_dir, streams, &options); !status.ok()) {
     return status;
   }
   return Session::Create(options, streams);

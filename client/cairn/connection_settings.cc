@@ -13,6 +13,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/cairn/mdns_endpoints.h"
+#include "client/cairn/member_list.h"
 #include "client/credential_files.h"
 #include "client/endpoint.h"
 #include "client/terminal/text.h"
@@ -174,9 +175,8 @@ bool DiscoveryNeedsTls(const GlobalOptions& options) {
          !options.token_file.empty();
 }
 
-absl::Status FindEndpointsInDns(const std::string& domain, const std::string& name, GlobalOptions* options) {
-  if (absl::Status valid = server::CheckSrvNames(domain, name); !valid.ok()) return valid;
-  const bool needs_tls = DiscoveryNeedsTls(*options);
+absl::StatusOr<std::vector<server::Url>> LookUpClientRecords(const std::string& domain,
+                                                             const std::string& name, bool needs_tls) {
   server::SrvQuestion question{server::SrvQuestion::Port::kClient, /*tls=*/true, domain, name};
   std::string asked = question.RecordName();
   absl::StatusOr<std::vector<server::Url>> targets = server::LookUpSrv(question);
@@ -185,19 +185,34 @@ absl::Status FindEndpointsInDns(const std::string& domain, const std::string& na
     absl::StrAppend(&asked, " or ", question.RecordName());
     targets = server::LookUpSrv(question);
   }
-  if (!targets.ok()) return targets.status();
-  if (targets->empty()) {
+  if (targets.ok() && targets->empty()) {
     return absl::UnavailableError(absl::StrCat("DNS has no SRV record ", asked,
                                                needs_tls ? ", and a login or a certificate needs TLS" : "",
                                                ": add the records, or use --endpoints"));
   }
-  options->endpoints = server::JoinUrls(*targets);
+  return targets;
+}
+
+absl::Status FindEndpointsInDns(const std::string& domain, const std::string& name,
+                                const std::string& agent_dir, Streams streams, GlobalOptions* options) {
+  if (absl::Status valid = server::CheckSrvNames(domain, name); !valid.ok()) return valid;
+  const bool needs_tls = DiscoveryNeedsTls(*options);
+  const absl::StatusOr<std::vector<server::Url>> found = LookUpClientRecords(domain, name, needs_tls);
+  const std::vector<server::Url> urls =
+      FoundOrLastMembers(found.value_or(std::vector<server::Url>()), agent_dir,
+                         absl::StrCat("srv,", name, ",", domain), needs_tls);
+  if (urls.empty()) return found.status();
+  if (!found.ok())
+    streams.err << "using the members of the last start: " << Printable(std::string(found.status().message()))
+                << '\n';
+  options->endpoints = server::JoinUrls(urls);
   return absl::OkStatus();
 }
 
 }  // namespace
 
-absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options) {
+absl::Status ResolveConnection(const ConnectionSettings& flags, absl::FunctionRef<std::string()> agent_dir,
+                               Streams streams, GlobalOptions* options) {
   const absl::StatusOr<ConnectionSettings> file = SettingsOfFile(SettingsPath());
   if (!file.ok()) return file.status();
   ConnectionSettings own = SettingsOfVariables("CAIRN_", /*with_tls=*/true);
@@ -230,7 +245,7 @@ absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams,
   if (absl::Status login = ResolveLogin(sources, streams, options); !login.ok()) return login;
   if (!domain.empty())
     return FindEndpointsInDns(domain, FirstSetting(sources, &ConnectionSettings::discovery_srv_name),
-                              options);
+                              agent_dir(), streams, options);
   if (cluster.empty()) return absl::OkStatus();
   const absl::StatusOr<std::string> found =
       FindEndpointsByMulticast(cluster, DiscoveryNeedsTls(*options), CacheFolder());

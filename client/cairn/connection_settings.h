@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "client/terminal/session.h"
 
@@ -29,7 +30,10 @@ struct ConnectionSettings {
 
 // Fills the endpoints, files and login of `options`. Asks for a missing password if there is a terminal. No
 // error quotes a password. UNAVAILABLE if DNS or multicast does not name the endpoints.
-absl::Status ResolveConnection(const ConnectionSettings& flags, Streams streams, GlobalOptions* options);
+// `agent_dir` returns the snapshot-dir of an agent, or an empty text. It keeps the members that DNS has
+// named.
+absl::Status ResolveConnection(const ConnectionSettings& flags, absl::FunctionRef<std::string()> agent_dir,
+                               Streams streams, GlobalOptions* options);
 
 }  // namespace cairn::client
 

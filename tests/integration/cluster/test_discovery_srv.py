@@ -134,9 +134,18 @@ def test_members_and_an_agent_with_tls_ignore_the_plain_records(dns, server, cli
         variables = f"CAIRN_ENDPOINTS=127.0.0.1:1 CAIRN_DISCOVERY_SRV={DOMAIN} CAIRN_DISCOVERY_SRV_NAME=prod"
         agent.prefix = [*dns.prefix, "env", *variables.split()]
         agent.options = [f"--cacert={cluster.trusted}", f"--cert={cluster.root.cert}", f"--key={cluster.root.key}"]
-        agent.write("services: [{service: web, id: a, address: '10.0.0.7:80'}]\nwatch: [web]")
+        agent.write("services: [{service: web, id: a, address: '10.0.0.7:80', on-stop: keep}]\nwatch: [web]")
         agent.start()
         wait_until(lambda: agent.ids("web") == ["a"], SECONDS, "the agent to register its service")
+
+        # The agent serves its cache while DNS is down, and finds the members once it is back.
+        assert agent.stop() == 0
+        dns.fails = True
+        agent.start()
+        assert "using the members of the last start" in agent.log()
+        assert agent.ids("web") == ["a"]
+        dns.fails = False
+        agent.wait_for_log(" registered ", 2)
 
 
 def test_a_forgotten_list_of_members_is_refused(server):
