@@ -13,13 +13,13 @@ snapshot-dir: /var/lib/cairn-agent
 # Without a cluster, agents find each other's services by gossip (docs/gossip.md).
 # cluster: none
 # gossip:
-#   listen: 10.0.0.7:7380
 #   key-file: /etc/cairn/gossip.key
 #   join: [10.0.0.8, 10.0.0.9]
+#   interface: eth0               # where the agent finds its address; any when left out
 
 services:
   - service: compute
-    address: 10.0.0.7:5000        # as others reach it
+    address: 10.0.0.7:5000        # as others reach it; with gossip, ":5000" takes the agent's address
     # id: compute-1               # address and port when left out
     # namespace: default
     # ports: [metrics=9100/http]  # further ones
