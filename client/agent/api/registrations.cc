@@ -42,6 +42,17 @@ std::vector<ServiceConfig> Registrations::Join(std::vector<ServiceConfig> from_f
   return from_file;
 }
 
+ServiceConfig Registrations::Resolved(ServiceConfig service) const {
+  service.instance = WithOwnAddress(std::move(service.instance), services_.own_address());
+  return service;
+}
+
+std::vector<ServiceConfig> Registrations::AllResolved(const ByName& registered) const {
+  std::vector<ServiceConfig> all = Join(from_file_, registered);
+  for (ServiceConfig& service : all) service = Resolved(std::move(service));
+  return all;
+}
+
 absl::Status Registrations::Load() {
   if (file_.empty()) return absl::OkStatus();
   const absl::StatusOr<client::SnapshotEnvelope> file =
@@ -88,18 +99,21 @@ absl::StatusOr<v1::Instance> Registrations::Register(const std::string& json) {
         absl::StrCat("address ", QuotedInMessage(address), " is neither an IP address nor a host name"));
   }
   const Name name = NameOf(*service);
-  if (std::ranges::find(from_file_, name, NameOf) != from_file_.end())
-    return ComesFromFile(service->instance);
+  const auto is_same = [this, own = NameOf(Resolved(*service))](const ServiceConfig& other) {
+    return NameOf(Resolved(other)) == own;
+  };
+  if (std::ranges::any_of(from_file_, is_same)) return ComesFromFile(service->instance);
   const auto known = registered_.find(name);
   if (known != registered_.end() && known->second.service == *service) {
     services_.Renew(*service);
     return service->instance;
   }
   ByName registered = registered_;
+  std::erase_if(registered, [&is_same](const auto& each) { return is_same(each.second.service); });
   registered[name] = {json, *service};
   // An instance can be drained even while the record is too full.
-  if (const std::vector<ServiceConfig> all = Join(from_file_, registered);
-      RecordBytesOf(all) > RecordBytesOf(Join(from_file_, registered_))) {
+  if (const std::vector<ServiceConfig> all = AllResolved(registered);
+      RecordBytesOf(all) > RecordBytesOf(AllResolved(registered_))) {
     if (absl::Status fits = CheckFitsIntoRecord(all); !fits.ok()) return fits;
   }
   if (absl::Status done = Commit(std::move(registered)); !done.ok()) return done;

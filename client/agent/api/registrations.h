@@ -45,6 +45,9 @@ class Registrations {
 
   static Name NameOf(const ServiceConfig& service);
   static std::vector<ServiceConfig> Join(std::vector<ServiceConfig> from_file, ByName registered);
+  // Both fill in the agent's own address.
+  ServiceConfig Resolved(ServiceConfig service) const;
+  std::vector<ServiceConfig> AllResolved(const ByName& registered) const;
   absl::Status Commit(ByName registered);
 
   LocalServices& services_;

@@ -248,7 +248,9 @@ void RenderedFile::FollowInstances() {
     if (stop.stop_requested() || configuration_ == nullptr) continue;
     pause = retry ? std::min(2 * pause, kRetry) : kFirstRetry;
     retry = !Update(*configuration_).ok();
-    if (!retry) pause = kRetry;
+    if (retry) continue;
+    pause = kRetry;
+    configuration_applied_ = true;
   }
 }
 
@@ -264,10 +266,9 @@ absl::Status RenderedFile::Apply(const client::Configuration& configuration) {
   if (!config_.services.empty() && (status.ok() || !configuration_applied_)) {
     configuration_ = std::make_unique<client::Configuration>(configuration);
     configuration_applied_ = status.ok();
-    // Without an applied configuration, only FollowInstances tries the file again.
-    const std::lock_guard lists_lock(mutex_);
-    has_new_lists_ |= !status.ok();
-    lists_changed_.notify_all();
+    // No earlier release can stand in, and an instance may be the cause. UNAVAILABLE makes the follower try
+    // again.
+    if (!status.ok() && !absl::IsCancelled(status)) return absl::UnavailableError(status.message());
   }
   return status;
 }

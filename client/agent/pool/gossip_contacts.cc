@@ -76,7 +76,7 @@ void GossipContacts::Tick(gossip::Millis now) {
     Browse();
   }
   // An agent that misses part of the pool must not forget that part.
-  if (now >= next_save_ && node_.ready() && node_.table().peer_count() > 0) {
+  if (now >= next_save_ && node_.ready()) {
     const bool is_saved = peer_file_.Save(PeersToRemember(node_), NamesAndPorts(join_));
     next_save_ = now + (is_saved ? kSaveInterval : kSaveIntervalAfterError);
   }
@@ -164,7 +164,8 @@ std::string GossipContacts::WhyAlone() const {
   if (!others.empty()) return absl::StrCat(others.front(), " in join has no address: check the name and DNS");
   if (!browses()) return "";
   if (!browse_status_.ok()) return absl::StrCat(browse_status_.message(), ": name other agents in join");
-  return "nobody with this key answers by multicast: open UDP port 5353, or name other agents in join";
+  return absl::StrCat("nobody with this key answers by multicast: open UDP port 5353, set interface if ",
+                      node_.table().self().id, " is on the wrong network, or name other agents in join");
 }
 
 }  // namespace cairn::agent

@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
-#include "client/agent/pool/own_address.h"
 #include "client/agent/shared/boot_time.h"
 #include "client/gossip/wire.h"
 
@@ -34,6 +33,17 @@ gossip::NodeOptions NodeOptionsOf(const GossipConfig& config) {
                     : config.id,
           .seed = uint64_t{device()} << 32 | device(),
           .first_version = static_cast<uint64_t>(std::max<int64_t>(1, absl::ToUnixMillis(absl::Now())))};
+}
+
+// Returns the IP address of some agent that has not left, or an empty text.
+std::string AddressOfPeer(const gossip::Table& table) {
+  for (const gossip::Table::Bucket& bucket : table.buckets()) {
+    for (const auto& [id, member] : bucket) {
+      if (&member != &table.self() && member.state != gossip::LEFT)
+        return gossip::ParseId(id).value_or(gossip::AgentAddress()).ip;
+    }
+  }
+  return "";
 }
 
 std::vector<uint32_t> ShortFingerprintsOf(const std::vector<gossip::Key>& keys) {
@@ -100,15 +110,20 @@ std::string GossipLink::ip() const { return gossip::ParseId(id_).value_or(gossip
 void GossipLink::UpdateAddress(Millis now) {
   next_address_check_ = now + kAddressCheckInterval;
   if (!config_.id.empty() || is_stopping_) return;
-  const absl::StatusOr<OwnAddress> found =
-      FindOwnAddress({.is_ipv6 = UsesIpv6(config_),
-                      .interface = interface_,
-                      .needs_multicast = contacts_.browses(),
-                      .join = contacts_.JoinAddresses(),
-                      .current = ip(),
-                      .is_in_use = node_.table().peer_count() > 0 && !node_.hears_nobody()});
+  if (!IsAlone() && !node_.hears_nobody() && counts_.received_datagrams > received_before_move_)
+    proven_ = own_;
+  const absl::StatusOr<OwnAddress> found = FindOwnAddress({.is_ipv6 = UsesIpv6(config_),
+                                                           .interface = interface_,
+                                                           .needs_multicast = contacts_.browses(),
+                                                           .join = contacts_.JoinAddresses(),
+                                                           .peer = AddressOfPeer(node_.table()),
+                                                           .current = own_.ip,
+                                                           .proven = proven_.ip,
+                                                           .proven_interface = proven_.interface});
   address_status_ = found.status();
-  if (!found.ok() || found->ip == ip()) return;
+  if (!found.ok() || found->ip == own_.ip) return;
+  own_ = *found;
+  received_before_move_ = counts_.received_datagrams;
   const std::string before = std::exchange(id_, gossip::IdOf({found->ip, config_.listen.port}).value_or(id_));
   log_.Info(before.empty() ? "gossiping" : "gossiping at a new address",
             {{"address", id_}, {"interface", found->interface}, {"reason", found->reason}});

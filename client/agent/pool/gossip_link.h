@@ -21,6 +21,7 @@
 #include "client/agent/pool/gossip_contacts.h"
 #include "client/agent/pool/gossip_pool.h"
 #include "client/agent/pool/gossip_record.h"
+#include "client/agent/pool/own_address.h"
 #include "client/agent/shared/agent_log.h"
 #include "client/agent/shared/settings.h"
 #include "client/gossip/node.h"
@@ -99,6 +100,9 @@ class GossipLink {
   bool is_stopping_ = false;
   AgentRecord record_;
   std::set<std::string> left_out_;  // SERVICE/ID
+  OwnAddress own_;                  // if the agent has found it
+  OwnAddress proven_;               // the last one at which others have answered
+  uint64_t received_before_move_ = 0;
   absl::Status address_status_;
   std::string send_error_;  // of the last datagram
   gossip::Millis next_address_check_ = 0;

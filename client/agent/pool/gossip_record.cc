@@ -75,7 +75,7 @@ AgentRecord DecodeRecord(const std::string& bytes) {
 size_t RecordBytesOf(const std::vector<ServiceConfig>& services) {
   size_t bytes = 0;
   for (const ServiceConfig& service : services) {
-    v1::Instance instance = WithOwnAddress(service.instance, kLongestAddress);
+    v1::Instance instance = WithOwnAddress(service.instance, kSampleAddress);
     instance.set_state(v1::INSTANCE_STATE_PASSING);  // All states take the same room.
     bytes += BytesInRecord(instance);
   }

@@ -88,12 +88,18 @@ absl::StatusOr<OwnAddress> FindOwnAddress(const AddressSearch& search) {
            (address->HasMulticast() || !search.needs_multicast);
   };
 
-  const MachineAddress* current = find(search.current);
-  if (current != nullptr && search.is_in_use) return chosen(*current, "it is in use");
+  if (const MachineAddress* proven = find(search.proven))
+    return chosen(*proven, "others have answered at it");
+  for (const MachineAddress& address : addresses) {
+    if (address.interface == search.proven_interface && suits(&address))
+      return chosen(address, "others have answered on its interface");
+  }
   for (const std::string& ip : search.join) {
     if (const MachineAddress* own = find(ip)) return chosen(*own, "it is in join");
   }
-  for (const std::string& ip : search.join) {
+  std::vector<std::string> targets = search.join;
+  if (!search.peer.empty()) targets.push_back(search.peer);
+  for (const std::string& ip : targets) {
     if (const MachineAddress* source = find(SourceOfRouteTo(ip)); suits(source))
       return chosen(*source, "it has the route to " + ip);
   }
@@ -103,7 +109,10 @@ absl::StatusOr<OwnAddress> FindOwnAddress(const AddressSearch& search) {
       suits(source)) {
     return chosen(*source, "it has the default route");
   }
-  if (current != nullptr) return chosen(*current, "it is in use");
+  if (const MachineAddress* current = find(search.current)) return chosen(*current, "it is in use");
+  // While DHCP is slow, the only address may be that of a bridge for containers.
+  if (!targets.empty())
+    return absl::UnavailableError("no address of this machine has a route to " + targets.front());
   for (const MachineAddress& address : addresses) {
     if (suits(&address)) return chosen(address, "it is the first address");
   }

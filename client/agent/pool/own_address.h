@@ -17,9 +17,11 @@ struct AddressSearch {
   std::string interface;  // empty: any
   bool needs_multicast = false;
   std::vector<std::string> join;  // IP addresses
+  std::string peer;               // the IP address of an agent that was known; empty: none
   std::string current;            // empty: none yet
-  // True if other agents answer at the current address. It then stays for as long as the machine has it.
-  bool is_in_use = false;
+  // The last address at which other agents have answered, and its interface. Empty: there was none.
+  std::string proven;
+  std::string proven_interface;
 };
 
 struct OwnAddress {
@@ -28,8 +30,8 @@ struct OwnAddress {
   std::string reason;  // for the log
 };
 
-// Prefers an address in `join`, then the source of the route to `join`, and then that of the default route.
-// UNAVAILABLE if the machine has no usable address.
+// Prefers the proven address, its interface, an address in `join`, the source of a route to `join` or to the
+// peer, and then that of the default route. UNAVAILABLE if the machine has no usable address.
 absl::StatusOr<OwnAddress> FindOwnAddress(const AddressSearch& search);
 
 }  // namespace cairn::agent

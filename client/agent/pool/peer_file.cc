@@ -55,7 +55,7 @@ bool PeerFile::Save(const gossip::Remembered& peers, const std::set<std::string>
   std::string content = absl::StrCat("peers ", peers.peer_count);
   for (const std::string& address : join) absl::StrAppend(&content, "\njoin ", address);
   for (const std::string& id : peers.ids) absl::StrAppend(&content, "\n", id);
-  if (path_.empty() || content == saved_) return true;
+  if (path_.empty() || content == saved_ || (saved_.empty() && peers.ids.empty())) return true;
   const absl::Status written = client::WriteSnapshotEnvelope(path_, kPeersFormat, {absl::Now(), "", content});
   if (written.ok()) {
     saved_ = std::move(content);
@@ -71,11 +71,14 @@ gossip::Remembered PeersToRemember(const gossip::Node& node) {
   // Lost peers fill the free places, because they may return while this agent is down.
   for (const bool counts : {true, false}) {
     table.ForEach([&](const gossip::Member& member) {
-      if (&member == &table.self() || (member.IsLive() || node.Holds(member)) != counts) return;
+      if (&member == &table.self() || member.state == gossip::LEFT) return;
+      if ((member.IsLive() || node.Holds(member)) != counts) return;
       if (counts) ++peers.peer_count;
       if (peers.ids.size() < kRememberedPeers) peers.ids.push_back(member.id);
     });
   }
+  // An agent that is alone with dead peers may be the one that is cut off.
+  if (peers.peer_count == 0 && !peers.ids.empty()) peers.peer_count = 1;
   std::ranges::sort(peers.ids);
   return peers;
 }

@@ -62,11 +62,18 @@ GossipFallback::Instances GossipFallback::Merge(const Instances& cached, const I
       SetHealth(instance, v1::INSTANCE_STATE_CRITICAL, "its agent announces another address", /*held=*/false);
     }
   }
-  if (!may_add) return merged;
   for (const v1::Instance& instance : gossiped) {
-    if (FindById(cached, instance.id()) == nullptr) merged.push_back(instance);
+    if (may_add && FindById(cached, instance.id()) == nullptr) merged.push_back(instance);
   }
   std::ranges::sort(merged, {}, &v1::Instance::id);
+  // Gossip does not know of the instances that no agent owns, so it may hold others beside them.
+  if (std::ranges::none_of(merged,
+                           [](const v1::Instance& each) { return client::IsHealthy(each) && !each.held(); }))
+    return merged;
+  for (v1::Instance& instance : merged) {
+    if (instance.held())
+      SetHealth(instance, v1::INSTANCE_STATE_CRITICAL, "its agent does not answer", /*held=*/false);
+  }
   return merged;
 }
 

@@ -32,6 +32,8 @@ uint64_t KeyOfDeath(const v1::Instance& instance) {
                                      "\n", client::TargetOf(instance).value_or("")));
 }
 
+bool IsAlive(const v1::Instance& gossiped) { return client::IsHealthy(gossiped) && !gossiped.held(); }
+
 }  // namespace
 
 SeenDeaths::SeenDeaths(const GossipPool& pool, AgentLog& log, const std::string& snapshot_dir,
@@ -110,35 +112,44 @@ void SeenDeaths::Compare(const client::ServiceState* before, const client::Servi
   std::set<uint64_t> present;
   for (const v1::Instance& instance : after.instances) {
     const uint64_t key = *present.insert(KeyOfDeath(instance)).first;
-    if (client::IsHealthy(instance)) {
+    if (IsAlive(instance)) {
       version_ += deaths_.erase(key);
+      heard_.erase(key);
     } else if (instance.state() != v1::INSTANCE_STATE_STARTING) {
-      Add(instance);
+      Add(instance, /*met_outage=*/false);
     }
   }
   if (before == nullptr) return;
   for (const v1::Instance& instance : before->instances) {
-    if (!present.contains(KeyOfDeath(instance))) Add(instance);
+    if (!present.contains(KeyOfDeath(instance))) Add(instance, /*met_outage=*/false);
   }
 }
 
-void SeenDeaths::Add(const v1::Instance& instance) {
+void SeenDeaths::Add(const v1::Instance& instance, bool met_outage) {
   if (deaths_.size() < kMostDeaths &&
-      deaths_.try_emplace(KeyOfDeath(instance), Death{instance.ttl_s(), now_}).second)
+      deaths_.try_emplace(KeyOfDeath(instance), Death{instance.ttl_s(), now_, met_outage, met_outage}).second)
     ++version_;
 }
 
-void SeenDeaths::Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped) {
-  if (pool_.announced_deaths().empty()) return;
+void SeenDeaths::Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped,
+                       bool is_away) {
+  if (is_away) {
+    for (const auto& [key, agents] : pool_.announced_deaths()) {
+      if (heard_.size() < kMostDeaths) heard_.insert(key);
+    }
+  }
+  if (heard_.empty()) return;
   for (const v1::Instance& instance : cached) {
     const uint64_t key = KeyOfDeath(instance);
-    if (!pool_.announced_deaths().contains(key)) continue;
+    if (!heard_.contains(key)) continue;
     const v1::Instance* current = FindById(gossiped, instance.id());
-    if (current == nullptr || KeyOfDeath(*current) != key || !client::IsHealthy(*current)) Add(instance);
+    if (current == nullptr || KeyOfDeath(*current) != key || !IsAlive(*current))
+      Add(instance, /*met_outage=*/true);
   }
 }
 
 void SeenDeaths::Forget() {
+  if (now_ - away_at_ > kTimeToExpire) heard_.clear();
   version_ += std::erase_if(deaths_, [this](const auto& each) {
     const Death& death = each.second;
     const gossip::Millis ttl_from = death.met_outage ? std::max(death.noted_at, away_at_) + kTimeToExpire

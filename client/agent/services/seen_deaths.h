@@ -32,9 +32,10 @@ class SeenDeaths {
 
   // Call it several times a second.
   void Tick(bool registry_is_away, gossip::Millis now);
-  // Believes other agents about these cached instances. Call it only during an outage, because every holder
-  // of the key can announce deaths.
-  void Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped);
+  // Believes what other agents have said about these instances during an outage. What they say at other times
+  // does not count, because every holder of the key can announce deaths.
+  void Adopt(const std::vector<v1::Instance>& cached, const std::vector<v1::Instance>& gossiped,
+             bool is_away);
 
   // Returns `listed` with the dead instances as critical, or nullopt if it shows none of them as healthy. A
   // current list of the registry is corrected only for the deaths that an outage has hidden from it.
@@ -58,7 +59,7 @@ class SeenDeaths {
   void Save();
   void ComparePool();
   void Compare(const client::ServiceState* before, const client::ServiceState& after);
-  void Add(const v1::Instance& instance);
+  void Add(const v1::Instance& instance, bool met_outage);
   void Forget();
   void ChooseAnnounced();
 
@@ -68,6 +69,8 @@ class SeenDeaths {
   std::map<uint64_t, Death> deaths_;  // by a hash of the instance's names and address
   std::map<WatchConfig, std::shared_ptr<const client::ServiceState>> seen_;
   std::set<uint64_t> announced_;
+  std::set<uint64_t>
+      heard_;  // from others. An agent without a cache gets its first list only after the outage.
   std::mt19937_64 random_{std::random_device{}()};
   std::string saved_;
   uint64_t pool_version_ = 0;

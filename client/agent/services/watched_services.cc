@@ -121,10 +121,13 @@ bool WatchedServices::UpdateFallbacks() {
   return changed;
 }
 
-// A single watch is also silent if the cluster refuses it.
+// A watch that the cluster refuses is silent too, and shows no outage.
 bool WatchedServices::Tick() {
-  const auto is_away = [](const auto& each) { return IsAway(each.second); };
-  deaths_->Tick(!followed_.empty() && std::ranges::all_of(followed_, is_away), BootTime());
+  std::optional<bool> is_away;
+  for (const auto& [watch, followed] : followed_) {
+    if (followed.resolver->watch_status().ok()) is_away = is_away.value_or(true) && IsAway(followed);
+  }
+  deaths_->Tick(is_away.value_or(false), BootTime());
   return UpdateFallbacks();
 }
 
@@ -141,7 +144,8 @@ bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followe
   const std::shared_ptr<const ServiceState> cached = resolver.state();
   const std::shared_ptr<const ServiceState> gossiped = pool_->StateOf(watch);
   const bool is_away = IsAway(followed);
-  if (is_away) deaths_->Adopt(cached->instances, gossiped->instances);
+  if (is_away || cached != followed.cached)
+    deaths_->Adopt(cached->instances, gossiped->instances, is_away && resolver.watch_status().ok());
   // A login or a refusal shows that the cluster checks rights. The gossip key must not replace them.
   const bool may_add = !HasLogin(client_.options()) && resolver.watch_status().ok();
   const bool has_new_list = cached != followed.cached || gossiped != followed.gossiped;
@@ -155,7 +159,8 @@ bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followe
 
   // Without a cached list, the agent would miss all instances that no agent owns.
   const bool falls_back = is_away && cached->source != ServiceState::Source::kNone && pool_->ready();
-  if (falls_back != std::exchange(followed.falls_back, falls_back)) {
+  const bool flips = falls_back != std::exchange(followed.falls_back, falls_back);
+  if (flips) {
     falls_back
         ? log_.Warn("the registry is silent; gossip keeps the health current", {{"service", watch.service}})
         : log_.Info("gossip no longer decides the health", {{"service", watch.service}});
@@ -167,6 +172,11 @@ bool WatchedServices::UpdateFallback(const WatchConfig& watch, Followed& followe
   if (falls_back)
     instances =
         followed.fallback.Merge(instances ? *instances : cached->instances, gossiped->instances, may_add);
+  // The death may be a mistake of an agent that gossip does not reach, so the last instances stay in use.
+  if (!falls_back && instances && std::ranges::none_of(*instances, client::IsHealthy)) instances.reset();
+  if (!falls_back && instances && (flips || followed.merged == nullptr))
+    log_.Info("instances that died during the outage stay critical for their TTL",
+              {{"service", watch.service}});
   if (!instances) return std::exchange(followed.merged, nullptr) != nullptr;
   // During the fall-back the source is not kSnapshot, because rendered files must follow the list.
   const ServiceState::Source source = falls_back ? ServiceState::Source::kCluster : cached->source;

@@ -164,7 +164,7 @@ v1::Instance ReadInstance(YamlSection& section, ServiceOrigin origin) {
         "a check and remove-after end it with its program");
   }
   // Before the instance that runs is given up for one that nobody takes.
-  if (const absl::Status taken = server::CheckRegistration(WithOwnAddress(instance, kLongestAddress));
+  if (const absl::Status taken = server::CheckRegistration(WithOwnAddress(instance, kSampleAddress));
       !taken.ok()) {
     section.Fail(std::string(taken.message()));
   }

@@ -73,8 +73,8 @@ struct ServiceConfig {
   bool operator==(const ServiceConfig& other) const;
 };
 
-// Stands for the agent's address where only the size counts.
-inline constexpr const char* kLongestAddress = "fdff:ffff:ffff:ffff:ffff:ffff:ffff:ffff";
+// Stands for the agent's address while that is unknown.
+inline constexpr const char* kSampleAddress = "192.168.100.100";
 
 // Gives `own_address` to an instance without an address. A default id follows.
 v1::Instance WithOwnAddress(v1::Instance instance, const std::string& own_address);

@@ -100,6 +100,14 @@ def test_a_full_record_leaves_out_failed_registrations_first(pool):
     assert (agent.ids("job"), agent.report()["left_out"]) == (["a", "b"], [])
 
 
+def test_a_port_alone_names_the_instance_at_the_agents_address(pool):
+    agent = pool.add()
+    agent.register("web", "127.0.0.1:80")
+    assert agent.register("web", ":80", state="draining")["address"] == "127.0.0.1:80"
+    assert (agent.ids("web"), agent.healthy("web")) == (["127.0.0.1:80"], [])
+    assert agent.call("DELETE", "/unregister/web?address=127.0.0.1:80")[1]["removed"] == 1
+
+
 def test_discover_uses_its_parameters_or_refuses_them(pool):
     agent = pool.add()
     agent.register("web", "a:80")

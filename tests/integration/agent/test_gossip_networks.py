@@ -90,6 +90,29 @@ def test_the_route_to_join_or_an_interface_decides_between_two_networks(network)
     expect(agents, [f"{first.address}:80", f"{second.address}:80"])
     start(network, third, "").wait_for_log('address=10.78.0.1:7380 interface=other0 reason="it has the default route"')
 
+    # During a gap in DHCP, the other network has no route to the pool.
+    run_on(second, "ip", "route", "del", "default")
+    run_on(second, "ip", "address", "flush", "dev", "eth0")
+    wait_until(lambda: "has a route to" in agents[1].report()["problem"], SECONDS, "the gap")
+    move(second, f"{SUBNET}.22")
+    expect(agents, [f"{first.address}:80", f"{second.address}:80"])
+    assert "10.78.0.1" not in agents[1].log()
+
+
+def test_an_agent_stays_where_peers_have_answered_when_a_vpn_takes_the_default_route(network):
+    first, second, _ = network.members
+    agents = [start(network, first, ""), start(network, second, "", join=[first.address])]
+    ids = [f"{first.address}:80", f"{second.address}:80"]
+    expect(agents, ids)
+    wait_until(lambda: agents[0].report()["ready"], SECONDS, "the first agent to be ready")
+    add_second_network(first, "10.78.0.1")
+    run_on(first, "ip", "route", "add", "default", "via", "10.78.0.9")
+    assert agents[1].stop() == 0
+    threading.Event().wait(2.5)  # allowed-sleep: the first agent is alone for one check of its address
+    agents[1].start()
+    expect(agents, ids)
+    assert "new address" not in agents[0].log()
+
 
 def test_an_ipv6_pool_forms_by_multicast_or_says_that_it_needs_ipv4(network):
     for number, machine in enumerate(network.members, 1):

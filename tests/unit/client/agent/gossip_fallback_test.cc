@@ -55,6 +55,18 @@ TEST(GossipFallback, ARestartOfTheAgentKeepsTheCachedState) {
   }
 }
 
+TEST(GossipFallback, NoInstanceIsHeldBesideOneThatNoAgentOwns) {
+  GossipFallback fallback;
+  const v1::Instance cached = InstanceIn(v1::INSTANCE_STATE_PASSING);
+  v1::Instance held = cached;
+  held.set_held(true);
+  EXPECT_TRUE(Merged(fallback, cached, {held}).held());
+  v1::Instance other = cached;
+  other.set_id("b");
+  EXPECT_EQ(fallback.Merge({cached, other}, {held}, /*may_add=*/true).at(0).state(),
+            v1::INSTANCE_STATE_CRITICAL);
+}
+
 TEST(GossipFallback, AnAddressChangesOnlyIfGossipMayAddInstances) {
   GossipFallback fallback;
   const v1::Instance cached = InstanceIn(v1::INSTANCE_STATE_PASSING);
