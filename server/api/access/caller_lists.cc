@@ -7,6 +7,7 @@
 
 #include "absl/time/clock.h"
 #include "server/api/access/member_lists.h"
+#include "server/loop/ports.h"
 
 namespace cairn::server {
 namespace {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "server/core/kernel/table_watch.h"
 #include "server/wire/http/http_error.h"
 #include "server/wire/http/http_router.h"
