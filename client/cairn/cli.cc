@@ -169,8 +169,8 @@ bool NeedsNoCluster(const CLI::App& app) {
   const std::string command = FullName(CommandReached(app));
   if (command == "cairn agent") return app.get_subcommand("agent")->count("--check") > 0;
   const std::set<std::string> offline = {
-      "cairn auth reset-root", "cairn plan",   "cairn recover", "cairn snapshot restore",
-      "cairn snapshot status", "cairn verify", "cairn version"};
+      "cairn auth reset-root",  "cairn backup forget",   "cairn plan",   "cairn recover",
+      "cairn snapshot restore", "cairn snapshot status", "cairn verify", "cairn version"};
   return offline.contains(command) || absl::StartsWith(command, "cairn cert ") ||
          absl::StartsWith(command, "cairn gossip ");
 }

@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -11,6 +12,7 @@
 #include "client/terminal/text.h"
 #include "storage/recovery/backup_folder.h"
 #include "storage/recovery/point_in_time.h"
+#include "storage/recovery/replaced_clusters.h"
 
 namespace cairn::client {
 namespace {
@@ -26,6 +28,16 @@ storage::PointProgress ShowOn(Progress& progress) {
   };
 }
 
+std::vector<storage::ReplacedCluster> ReplacedIn(const std::string& folder) {
+  return storage::ListReplacedClusters(folder).value_or(std::vector<storage::ReplacedCluster>());
+}
+
+std::string DescribeReplaced(const storage::ReplacedCluster& cluster) {
+  return absl::StrCat("cluster ", FormatId(cluster.cluster_id),
+                      " was replaced, and the backup keeps its last state: --until ",
+                      FormatMoment(cluster.last_time), " restores it, at revision ", cluster.last_revision);
+}
+
 Json FolderToJson(const std::string& folder, const storage::FolderContents& contents) {
   Json periods = Json::array();
   for (const storage::RestorablePeriod& period : contents.periods) {
@@ -35,11 +47,15 @@ Json FolderToJson(const std::string& folder, const storage::FolderContents& cont
                        {"last_revision", period.last.revision},
                        {"cluster_id", FormatId(period.cluster_id)}});
   }
+  Json replaced = Json::array();
+  for (const storage::ReplacedCluster& cluster : ReplacedIn(folder))
+    replaced.push_back(FormatMoment(cluster.last_time));
   return {{"folder", folder},
           {"bytes", contents.bytes},
           {"bases", contents.bases},
           {"periods", std::move(periods)},
-          {"problems", contents.problems}};
+          {"problems", contents.problems},
+          {"replaced_at", std::move(replaced)}};
 }
 
 void PrintFolder(Session& session, const std::string& folder, const storage::FolderContents& contents) {
@@ -58,6 +74,8 @@ void PrintFolder(Session& session, const std::string& folder, const storage::Fol
     table.Print(session.out());
     session.out() << "\nSecrets also need the members' --secret-key-file. A restore names its keys.\n";
   }
+  for (const storage::ReplacedCluster& cluster : ReplacedIn(folder))
+    session.out() << "The " << DescribeReplaced(cluster) << ".\n";
   if (!contents.problems.empty()) session.out() << '\n';
   for (const std::string& problem : contents.problems) session.out() << Printable(problem) << '\n';
 }
@@ -132,6 +150,10 @@ int RestoreBackupFolder(Session& session, const std::string& folder, const Point
   }
   if (!result.ok()) return session.Fail(result.status());
   session.Note(DescribePoint(*result, point.revision.has_value()));
+  // The newest cluster may be an empty one, founded after all disks were lost.
+  for (const storage::ReplacedCluster& cluster : ReplacedIn(folder)) {
+    if (cluster.last_time < result->moment.time) session.Note("an earlier " + DescribeReplaced(cluster));
+  }
   // The newest state changes while the backup runs, so the other members need its time.
   const std::string option = point.revision.has_value() && result->next.has_value()
                                  ? absl::StrCat("--until-revision ", *point.revision)

@@ -7,5 +7,6 @@ cairn_library(cairn_backup SOURCES backup_file.cc LINK cairn_etcd_files)
 cairn_library(cairn_recovery SOURCES restore.cc verify.cc LINK cairn_backup)
 # The folder of a continuous backup.
 cairn_library(cairn_point_in_time
-  SOURCES backup_folder.cc backup_retention.cc log_segments.cc point_in_time.cc
+  SOURCES backup_folder.cc backup_retention.cc log_segments.cc point_in_time.cc replaced_clusters.cc
+         
   LINK cairn_recovery)

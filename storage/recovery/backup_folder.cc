@@ -67,6 +67,8 @@ void AddToChain(const std::string& name, Chain* chain) {
     chain->bases.push_back({path, parsed.time, parsed.first});
   } else if (parsed.is_segment) {
     chain->segments.push_back({path, parsed.time, parsed.first, parsed.last});
+  } else if (path == ReplacedMarkPath(chain->path)) {
+    chain->is_replaced = true;
   } else if (path == incoming || path == incoming + ".part") {
     chain->unfinished.push_back(path);
   }
@@ -168,6 +170,8 @@ std::string BasePath(const std::string& chain, absl::Time time, uint64_t index) 
 std::string SegmentPath(const std::string& chain, absl::Time time, uint64_t after, uint64_t last) {
   return absl::StrCat(chain, "/", TimeInName(time), "-", after, "-", last, ".log");
 }
+
+std::string ReplacedMarkPath(const std::string& chain) { return chain + "/replaced"; }
 
 std::string IncomingBasePath(const std::string& chain) { return chain + "/incoming.base"; }
 

@@ -39,6 +39,8 @@ struct Chain {
   std::vector<BaseFile> bases;          // by index, then by time
   std::vector<SegmentFile> segments;    // by `last`, then by time; segments can overlap
   std::vector<std::string> unfinished;  // paths of files that are being written, or that a crash has left
+  // Another cluster has replaced this chain's. The chain's end stays until an operator lets it go.
+  bool is_replaced = false;
 
   // True if the segments' names cover all entries from `index` to the chain's end.
   bool Continues(uint64_t index) const;
@@ -50,6 +52,8 @@ absl::StatusOr<Chain> ListChain(const std::string& path);
 
 std::string BasePath(const std::string& chain, absl::Time time, uint64_t index);
 std::string SegmentPath(const std::string& chain, absl::Time time, uint64_t after, uint64_t last);
+// This empty file marks a chain whose cluster was replaced.
+std::string ReplacedMarkPath(const std::string& chain);
 // A base has this name until it is accepted.
 std::string IncomingBasePath(const std::string& chain);
 

@@ -46,13 +46,9 @@ absl::Status RemoveBackupFiles(const std::vector<std::string>& files, std::span<
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
-                              std::set<std::string>* damaged_bases) {
-  const absl::StatusOr<std::vector<Chain>> listed = ListChains(folder);
-  if (!listed.ok()) return listed.status();
-  for (std::span<const Chain> chains = *listed; !chains.empty(); chains = chains.first(chains.size() - 1)) {
+absl::Status RemoveBeforeOldestBase(std::span<const Chain> chains, absl::Time oldest_kept,
+                                    std::set<std::string>* damaged_bases) {
+  for (; !chains.empty(); chains = chains.first(chains.size() - 1)) {
     const std::vector<BaseFile>& bases = chains.back().bases;
     for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
       if (base->time > oldest_kept || damaged_bases->contains(base->path)) continue;
@@ -65,12 +61,30 @@ absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
   return absl::OkStatus();
 }
 
+}  // namespace
+
+absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
+                              std::set<std::string>* damaged_bases) {
+  const absl::StatusOr<std::vector<Chain>> listed = ListChains(folder);
+  if (!listed.ok()) return listed.status();
+  // Each replaced cluster ages like a backup that has stopped, and so keeps its last base.
+  absl::Status status;
+  for (std::span<const Chain> rest = *listed; !rest.empty();) {
+    const auto count =
+        static_cast<size_t>(std::ranges::find_if(rest, &Chain::is_replaced) - rest.begin()) + 1;
+    const std::span<const Chain> of_cluster = rest.first(std::min(count, rest.size()));
+    status.Update(RemoveBeforeOldestBase(of_cluster, oldest_kept, damaged_bases));
+    rest = rest.subspan(of_cluster.size());
+  }
+  return status;
+}
+
 absl::StatusOr<bool> RemoveExpiredLog(const std::string& folder, absl::Time oldest_kept) {
   const absl::StatusOr<std::vector<Chain>> chains = ListChains(folder);
   if (!chains.ok()) return chains.status();
   const auto chain =
       std::find_if(chains->rbegin(), chains->rend(), [](const Chain& one) { return !one.bases.empty(); });
-  if (chain == chains->rend()) return false;
+  if (chain == chains->rend() || chain->is_replaced) return false;
   const BaseFile& base = chain->bases.back();
   // The newest segment goes first, so that a crash leaves a log without a gap. The first segment behind the
   // base stays, because a restore needs one of its moments.

@@ -15,6 +15,7 @@ namespace cairn::storage {
 
 // Keeps the newest sound base from before `oldest_kept`, and everything after that base. An old chain
 // therefore stays until a later chain is older than `oldest_kept`. Files with other names always stay.
+// The chain of a replaced cluster always keeps its last base, and the log behind it.
 // `damaged_bases` collects the paths of bases that failed their check, so that each is read only once.
 absl::Status RemoveOldBackups(const std::string& folder, absl::Time oldest_kept,
                               std::set<std::string>* damaged_bases);

@@ -1,19 +1,22 @@
-// cairn backup run, end
+// cairn backup run, end, forget
 #include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "client/cli/backup/backup_run.h"
 #include "client/cli/backup/commands.h"
 #include "client/offline/folder_commands.h"
 #include "client/terminal/runs.h"
 #include "client/terminal/stop_signals.h"
 #include "client/terminal/text.h"
+#include "storage/recovery/replaced_clusters.h"
 
 namespace cairn::client {
 namespace {
@@ -27,6 +30,11 @@ struct BackupRunArguments {
 
 struct BackupEndArguments {
   std::string backup;
+};
+
+struct BackupForgetArguments {
+  std::string folder;
+  bool yes = false;
 };
 
 absl::StatusOr<absl::Duration> ParseBackupPeriod(const char* option, const std::string& text,
@@ -107,6 +115,33 @@ int EndContinuousBackup(Session& session, const BackupEndArguments& arguments) {
   return kExitOk;
 }
 
+int ForgetReplacedClusters(Session& session, const BackupForgetArguments& arguments) {
+  const absl::StatusOr<std::vector<storage::ReplacedCluster>> clusters =
+      storage::ListReplacedClusters(arguments.folder);
+  if (!clusters.ok()) return session.Fail(clusters.status());
+  std::vector<std::string> times;
+  for (const storage::ReplacedCluster& cluster : *clusters)
+    times.push_back(storage::FormatMoment(cluster.last_time));
+  const std::string what = absl::StrCat("the replaced clusters that ended at ", absl::StrJoin(times, ", "));
+  if (!times.empty()) {
+    const absl::Status confirmed =
+        session.Confirm(absl::StrCat("the backup will delete ", what, " after --keep"), arguments.yes);
+    if (!confirmed.ok()) return session.Fail(confirmed);
+  }
+  for (const storage::ReplacedCluster& cluster : *clusters) {
+    if (absl::Status status = storage::ForgetReplacedCluster(cluster); !status.ok())
+      return session.Fail(status);
+  }
+  if (session.json()) {
+    session.PrintJson({{"forgotten", times}});
+  } else {
+    session.out() << (times.empty() ? "the backup keeps no replaced cluster"
+                                    : "--keep now applies to " + what)
+                  << '\n';
+  }
+  return kExitOk;
+}
+
 }  // namespace
 
 void AddContinuousBackupCommands(CLI::App& app, Action* action) {
@@ -148,6 +183,18 @@ void AddContinuousBackupCommands(CLI::App& app, Action* action) {
       "  cairn backup end 5f3c9a1e7b2d4c68      with the id that cairn doctor prints");
   end->add_option("backup", end_arguments->backup, "The backup's folder or id")->required();
   Runs(end, action, end_arguments, EndContinuousBackup);
+
+  auto forget_arguments = std::make_shared<BackupForgetArguments>();
+  CLI::App* forget = backup->add_subcommand("forget", "Let the last state of replaced clusters expire");
+  forget->footer(
+      "When another cluster answers, for example an empty one after all disks were lost, the backup keeps "
+      "the\n"
+      "last state of the old one. This command ends that. The backup may run meanwhile.\n\n"
+      "Example:\n"
+      "  cairn backup forget /backup/cairn");
+  forget->add_option("folder", forget_arguments->folder, "The folder of cairn backup run")->required();
+  forget->add_flag("--yes", forget_arguments->yes, "Do not ask");
+  Runs(forget, action, forget_arguments, ForgetReplacedClusters);
 }
 
 }  // namespace cairn::client

@@ -15,6 +15,7 @@
 #include "client/terminal/text.h"
 #include "storage/recovery/backup_retention.h"
 #include "storage/recovery/log_segments.h"
+#include "storage/recovery/replaced_clusters.h"
 
 namespace cairn::client {
 namespace {
@@ -75,6 +76,7 @@ class ChainWriter {
     pending_.set_last_term(end.term());
     pending_.set_last_checksum(end.checksum());
     pending_.set_level(message->level());
+    pending_.mutable_incarnations()->insert(message->incarnations().begin(), message->incarnations().end());
     for (v1::LogEntry& entry : *message->mutable_entries()) {
       pending_bytes_ += sizeof(internal::LogSegment::Entry) + entry.data().size();
       internal::LogSegment::Entry& stored = *pending_.add_entries();
@@ -120,6 +122,7 @@ class ChainWriter {
   void EndChain(const absl::Status& why) {
     run_.Note(absl::StrCat("the log cannot be continued, so the backup starts a new base: ",
                            absl::StripPrefix(why.message(), "cairn: ")));
+    has_other_log_ |= absl::IsAborted(why);
     writer_.reset();
     pending_.Clear();
     pending_bytes_ = 0;
@@ -163,8 +166,15 @@ class ChainWriter {
   absl::Status Write() {
     written_at_ = SteadyTime();
     if (!writer_.has_value()) {
+      const absl::StatusOr<bool> marked =
+          storage::MarkIfReplaced(run_.folder().path(), pending_, has_other_log_);
+      if (!marked.ok()) return marked.status();
+      if (*marked)
+        run_.Note(
+            "another cluster has replaced the last one, whose last state stays until cairn backup forget");
       absl::StatusOr<std::string> chain = run_.folder().AddChain();
       if (!chain.ok()) return chain.status();
+      has_other_log_ = false;
       writer_.emplace(*std::move(chain));
     }
     const absl::StatusOr<uint64_t> bytes = writer_->Write(pending_, absl::Now());
@@ -180,7 +190,8 @@ class ChainWriter {
   std::optional<storage::SegmentWriter> writer_;
   internal::LogSegment pending_;  // It keeps the position when its entries have been written.
   size_t pending_bytes_ = 0;
-  int64_t last_ms_ = 0;  // of the last moment
+  bool has_other_log_ = false;  // than the last chain
+  int64_t last_ms_ = 0;         // of the last moment
   uint64_t bytes_ = 0;
   absl::Duration written_at_ = -absl::InfiniteDuration();
   absl::Duration free_at_ = -absl::InfiniteDuration();

@@ -4,10 +4,12 @@
 #include <algorithm>
 #include <array>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/backup/backup_run.h"
 #include "client/terminal/text.h"
+#include "storage/recovery/replaced_clusters.h"
 
 namespace cairn::client {
 namespace {
@@ -20,6 +22,26 @@ std::string PlaceOfBackup(const std::string& folder) {
   std::string place = absl::StrCat(host.data(), ":", folder).substr(0, kMaxBytes);
   while (Printable(place).size() > kMaxBytes) place.pop_back();
   return Printable(place);
+}
+
+void AddReplacedClusters(const std::string& folder, v1::ReportBackupRequest* request) {
+  constexpr int kMost = 16;
+  const absl::StatusOr<std::vector<storage::ReplacedCluster>> clusters =
+      storage::ListReplacedClusters(folder);
+  if (!clusters.ok()) return;
+  request->clear_replaced_at();
+  for (const storage::ReplacedCluster& cluster : *clusters) {
+    if (request->replaced_at_size() < kMost)
+      request->add_replaced_at(
+          absl::StrCat(storage::FormatMoment(cluster.last_time), " (revision ", cluster.last_revision, ")"));
+  }
+}
+
+absl::Status SendReport(Client& client, const v1::ReportBackupRequest& request) {
+  return client.Run(CallKind::kRepeatableWrite, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
+    v1::ReportBackupResponse response;
+    return endpoint.admin().ReportBackup(&context, request, &response);
+  });
 }
 
 }  // namespace
@@ -37,11 +59,15 @@ void SendReports(BackupRun& run, absl::Duration warn_after) {
     const absl::Duration up_to_date_at = run.copied().up_to_date_at;
     if (!run.is_restorable() || up_to_date_at <= reported) continue;
     reported = up_to_date_at;
-    const absl::Status status =
-        client->Run(CallKind::kRepeatableWrite, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
-          v1::ReportBackupResponse response;
-          return endpoint.admin().ReportBackup(&context, request, &response);
-        });
+    const bool had_replaced = !request.replaced_at().empty();
+    AddReplacedClusters(run.folder().path(), &request);
+    absl::Status status = SendReport(*client, request);
+    // The members keep the replaced clusters only in memory, and doctor may reach only one member.
+    const size_t members = had_replaced || !request.replaced_at().empty() ? client->endpoints().size() : 1;
+    for (size_t told = 1; told < members && status.ok() && !run.stopping(); ++told) {
+      client->endpoints().MoveOnFrom(client->endpoints().current());
+      status = SendReport(*client, request);
+    }
     trouble.Set(status);
     if (status.ok() && !std::exchange(is_known, true)) {
       run.Note(absl::StrCat("the backup is up to date; cairn doctor warns if it stops for ",

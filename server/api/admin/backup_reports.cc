@@ -5,6 +5,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/format_id.h"
 #include "storage/tables/backups/backup_rules.h"
 
@@ -14,6 +15,10 @@ namespace {
 constexpr size_t kMaxPlaceBytes = 256;
 constexpr int64_t kShortestWarnAfterS = 2;
 constexpr int64_t kLongestWarnAfterS = 86'400;
+constexpr int kMostReplaced = 16;
+constexpr size_t kMostTimeBytes = 64;
+// A backup reports every ten seconds at least, but it may have moved to another member.
+constexpr absl::Duration kReplacedReportTime = absl::Seconds(30);
 constexpr absl::Duration kAgePoll = absl::Seconds(2);
 
 absl::StatusOr<internal::BackupRecords> ReadBackups(Kernel& kernel, const Caller& caller) {
@@ -61,7 +66,8 @@ void StartBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBacku
   });
 }
 
-void ReportBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBackupRequest& request) {
+void ReportBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBackupRequest& request,
+                  const std::shared_ptr<ReplacedClusters>& replaced) {
   if (request.id() == 0 || request.place().empty() || request.place().size() > kMaxPlaceBytes ||
       request.warn_after_s() < kShortestWarnAfterS || request.warn_after_s() > kLongestWarnAfterS) {
     return call->Finish(
@@ -69,13 +75,22 @@ void ReportBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBack
         absl::StrCat("cairn: a report needs an id, a place of 1 to ", kMaxPlaceBytes,
                      " bytes, and warn_after_s from ", kShortestWarnAfterS, " to ", kLongestWarnAfterS));
   }
+  if (request.replaced_at_size() > kMostReplaced ||
+      std::ranges::any_of(request.replaced_at(),
+                          [](const std::string& time) { return time.size() > kMostTimeBytes; })) {
+    return call->Finish(GrpcCode::kInvalidArgument,
+                        absl::StrCat("cairn: replaced_at has up to ", kMostReplaced, " times of up to ",
+                                     kMostTimeBytes, " bytes"));
+  }
   FindBackup(
-      kernel, call, request.id(), [&kernel, call, request](const internal::BackupRecord* backup, int count) {
+      kernel, call, request.id(),
+      [&kernel, call, request, replaced](const internal::BackupRecord* backup, int count) {
         if (backup == nullptr && count >= storage::kMaxBackupRecords) {
           return call->Finish(GrpcCode::kFailedPrecondition,
                               absl::StrCat("cairn: the cluster knows ", count,
                                            " backups already: remove stopped ones with cairn backup end"));
         }
+        replaced->Note(request, kernel.loop().Now());
         if (backup == nullptr || backup->lease() == 0 || backup->place() != request.place() ||
             backup->warn_after_s() != request.warn_after_s()) {
           return StartBackup(kernel, call, request);
@@ -109,11 +124,35 @@ void EndBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id) {
 
 }  // namespace
 
-void RegisterBackupReports(rpc::Server& server, Kernel& kernel) {
+void ReplacedClusters::Note(const v1::ReportBackupRequest& report, absl::Duration now) {
+  std::erase_if(reports_, [&](const auto& each) {
+    return each.first == report.id() || now - each.second.second > kReplacedReportTime;
+  });
+  if (!report.replaced_at().empty()) reports_[report.id()] = {report, now};
+}
+
+void ReplacedClusters::Judge(absl::Duration now, std::vector<v1::Finding>* findings) const {
+  for (const auto& [id, entry] : reports_) {
+    const auto& [report, time] = entry;
+    if (now - time > kReplacedReportTime) continue;
+    v1::Finding& finding = findings->emplace_back();
+    finding.set_severity(v1::Finding::WARNING);
+    finding.set_check("backup");
+    finding.set_text(absl::StrCat("this cluster has replaced another one: the backup in ", report.place(),
+                                  " keeps the last state of that one, from ",
+                                  absl::StrJoin(report.replaced_at(), " and from ")));
+    finding.set_next_step(
+        "if data is missing, restore with that time as --until, or as the chart's restore.until; otherwise "
+        "run cairn backup forget FOLDER there");
+  }
+}
+
+void RegisterBackupReports(rpc::Server& server, Kernel& kernel,
+                           const std::shared_ptr<ReplacedClusters>& replaced) {
   server.AddUnary<v1::ReportBackupRequest>(
       "/cairn.v1.Admin/ReportBackup", Rule::kClusterBackup,
-      [&kernel](const rpc::CallPtr& call, v1::ReportBackupRequest& request) {
-        ReportBackup(kernel, call, request);
+      [&kernel, replaced](const rpc::CallPtr& call, v1::ReportBackupRequest& request) {
+        ReportBackup(kernel, call, request, replaced);
       });
   server.AddUnary<v1::EndBackupRequest>("/cairn.v1.Admin/EndBackup", Rule::kClusterBackup,
                                         [&kernel](const rpc::CallPtr& call, v1::EndBackupRequest& request) {

@@ -8,17 +8,32 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "proto/cairn/v1/admin.pb.h"
 #include "server/core/kernel/kernel.h"
+#include "server/loop/ports.h"
 #include "server/telemetry/families.h"
 #include "server/wire/rpc/server.h"
 
 namespace cairn::server {
 
+// The replaced clusters that backups have reported to this member. They are not in the log, because the
+// folder is their only record, and each report names them again.
+class ReplacedClusters {
+ public:
+  void Note(const v1::ReportBackupRequest& report, absl::Duration now);
+  // Adds a warning for each backup that keeps some.
+  void Judge(absl::Duration now, std::vector<v1::Finding>* findings) const;
+
+ private:
+  std::map<uint64_t, std::pair<v1::ReportBackupRequest, absl::Duration>> reports_;  // by id, with the time
+};
+
 // `kernel` outlives the server's handlers.
-void RegisterBackupReports(rpc::Server& server, Kernel& kernel);
+void RegisterBackupReports(rpc::Server& server, Kernel& kernel,
+                           const std::shared_ptr<ReplacedClusters>& replaced);
 
 // Returns a warning for each backup that has stopped.
 std::vector<v1::Finding> JudgeBackups(Kernel& kernel, const Caller& caller);

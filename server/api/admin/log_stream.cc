@@ -113,6 +113,12 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
     v1::FollowLogResponse response = ResponseOf(*part, now);
     response.set_level(storage::NumberOf(store.level()));
     response.set_up_to_date(up_to_date);
+    if (!std::exchange(has_sent_, true)) {
+      for (const MemberInfo& member : kernel_.Members()) {
+        if (member.incarnation != 0)
+          (*response.mutable_incarnations())[member.id.value()] = member.incarnation;
+      }
+    }
     sent_at_ = now;
     // Sending can end the call, so the timer is set first.
     SendAfter(has_all ? kLogInterval : kCatchUpPause);
@@ -150,6 +156,7 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
   // A barrier has ended since the last message. Kernel::FollowLog passes the first barrier.
   bool is_confirmed_ = true;
   bool started_ = false;
+  bool has_sent_ = false;
   bool waits_for_client_ = false;
   bool closed_ = false;
 };

@@ -39,6 +39,12 @@ class AdminApi final : public Api {
 };
 
 std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners) {
+  const auto replaced = std::make_shared<ReplacedClusters>();
+  const auto judge_backups = [&context, replaced] {
+    std::vector<v1::Finding> findings = JudgeBackups(context.kernel, context.member);
+    replaced->Judge(context.kernel.loop().Now(), &findings);
+    return findings;
+  };
   const AdminOptions admin{.kernel = &context.kernel,
                            .random = &context.random,
                            .syncs = &context.syncs,
@@ -47,7 +53,7 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .election_timeout = context.options.election_timeout,
                            .security = context.security,
                            .registry = &context.registry,
-                           .backups = [&context] { return JudgeBackups(context.kernel, context.member); },
+                           .backups = judge_backups,
                            .leader_settings = LeaderSettingsOf(context.options),
                            .config = &context.config,
                            .compaction = context.options.auto_compaction};
@@ -57,7 +63,7 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
       server, admin, context.queries,
       RegisterUpgradeService(server, context.kernel, context.queries, context.upgrades),
       [&listeners] { return RequestTotals{listeners.Requests(), listeners.RequestTimes()}; });
-  RegisterBackupReports(server, context.kernel);
+  RegisterBackupReports(server, context.kernel, replaced);
   return std::make_unique<AdminApi>(context, server);
 }
 

@@ -46,6 +46,7 @@ struct MemberInfo {
   bool started = false;       // its data directory is known
   raft::NodeId replaces;      // leaves when this one can vote; 0 = nobody
   std::string problem;        // why this member takes nothing from it; empty: no reason is known
+  uint64_t incarnation = 0;   // of its data directory; 0 = not known
 };
 
 struct KernelStatus {

@@ -213,7 +213,8 @@ std::vector<MemberInfo> Membership::Members() const {
     const std::vector<raft::NodeId>& voters =
         configuration.joint() ? configuration.voters_outgoing : configuration.voters;
     member.votes = std::find(voters.begin(), voters.end(), member.id) != voters.end();
-    member.started = store().configuration().IncarnationOf(member.id) != 0;
+    member.incarnation = configuration.IncarnationOf(member.id);
+    member.started = member.incarnation != 0;
     member.replaces = raft::NodeId(record.replaces());
     member.problem = peers_.ProblemOf(member.id);
   }

@@ -339,6 +339,7 @@ def test_a_backup_that_reads_nothing_loses_its_hold_on_the_log_and_starts_a_new_
     assert backup.keys_at("--until", before) == {"before"}
     assert ": 3 keys at" in backup.restore()
     assert "does not cover that point" in backup.restore("--until", in_the_gap, code=1)
+    assert not backup.files("replaced")
 
 
 def test_a_member_that_cannot_confirm_its_state_sends_the_backup_away(server):
@@ -372,7 +373,8 @@ def test_a_member_serves_four_backups(single):
 @pytest.mark.parametrize("same_id", [False, True])
 def test_another_cluster_at_the_same_address_starts_a_new_period(single, cli, backup, same_id):
     (member,) = single.members
-    backup.start(client_of(cli, single))
+    cairn = client_of(cli, single)
+    backup.start(cairn)
     put(single, "old")
     old = backup.catch_up()
     backup.process.send_signal(signal.SIGSTOP)
@@ -391,6 +393,41 @@ def test_another_cluster_at_the_same_address_starts_a_new_period(single, cli, ba
     assert (periods[0]["cluster_id"] == periods[1]["cluster_id"]) == same_id
     assert backup.keys_at("--until", old) == {"old"}
     assert backup.keys_at() == {"new"}
+
+    # The old cluster's last state outlasts --keep, until the operator lets it go.
+    (ended,) = backup.status()["replaced_at"]
+    assert f"--until {ended} restores it" in backup.restore()
+    backup.stop()
+    backup.start(cairn, "--keep", "1s", "--warn-after", "6s")
+    wait_until(lambda: backup.log().count("saved a base") >= 3, SECONDS, "two rounds of removals")
+    assert f"keeps the last state of that one, from {ended}" in cairn("doctor", code=None)
+    assert backup.keys_at("--until", ended) == {"old"}
+    assert "holds no continuous backup" in backup.offline("backup", "forget", backup.folder.parent, code=None)
+    assert "--yes" in backup.offline("backup", "forget", backup.folder, code=1)
+    assert backup.offline.json("backup", "forget", backup.folder, "--yes") == {"forgotten": [ended]}
+    wait_until(lambda: not (backup.folder / "chain-000001").exists(), SECONDS, "the removal")
+    wait_until(lambda: "has replaced another" not in cairn("doctor", code=None), SECONDS, "the end of the warning")
+
+
+def test_all_members_warn_of_a_replaced_cluster_also_if_the_new_log_was_cut(server, cli, backup):
+    with Cluster(server, flags=["--snapshot-count=10"]) as cluster:
+        cairn = client_of(cli, cluster)
+        backup.start(cairn)
+        backup.stop()
+        for member in cluster.members:
+            member.kill()
+            cluster.wipe(member)
+        cluster.start()
+        put(cluster, *["new"] * 90)
+        for member in cluster.members:
+            Cairn(cli, "--endpoints", member.endpoint)("snapshot", "save", backup.directory / f"{member.name}.db")
+            wait_until(lambda at=member: metric_total(at, "cairn_raft_first_index") > 40, SECONDS, "a cut log", 0.25)
+        backup.start(cairn)
+        assert "log no longer has entry" in backup.log()
+        assert len(backup.files("replaced")) == 1
+        for member in cluster.members:
+            with Caller(member.endpoint) as caller:
+                assert "this cluster has replaced another one" in str(caller.Admin.Diagnose())
 
 
 def test_one_foreign_address_does_not_end_the_chain_while_the_cluster_restarts(single, server, cli, backup):
@@ -619,6 +656,7 @@ def test_an_old_cluster_stays_until_a_sound_base_of_the_new_one_is_old_enough(si
         backup.start(client)
         backup.stop()
         assert len(backup.status()["periods"]) == 2
+        backup.offline("backup", "forget", backup.folder, "--yes")
 
         age(backup, "chain-000002", days=8)
         base = backup.files("*.base")[-1]
@@ -708,7 +746,7 @@ def test_the_commands_of_the_page_do_what_it_says(single, cli, backup):
         "TIME": backup.status()["periods"][0]["to"],
     }
     backup.stop()
-    assert len(steps) == 3
+    assert len(steps) == 4
     for step in steps:
         command = ["bash", "-ec", f"exec 2>&1; {step.text}"]
         output = subprocess.run(command, check=True, env=environment, stdout=subprocess.PIPE, text=True).stdout
