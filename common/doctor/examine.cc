@@ -131,9 +131,17 @@ class Examination {
     return member.answers() ? 0 : member.status.header().member_id();
   }
 
+  // Through a published port, the members' own URLs say nothing about them. A connection to a member does.
+  bool RunsOutOfReach(const MemberFacts& member) const {
+    return !member.answers() && std::ranges::any_of(facts_.members, [&member](const MemberFacts& other) {
+      return other.is_forwarded && other.diagnosis.has_value() &&
+             std::ranges::count(other.diagnosis->connected(), member.member.id()) > 0;
+    });
+  }
+
   // Also when it does so at another's address.
   bool Runs(const MemberFacts& member) const {
-    return member.answers() || member.refuses_login() ||
+    return member.answers() || member.refuses_login() || RunsOutOfReach(member) ||
            std::any_of(facts_.members.begin(), facts_.members.end(),
                        [id = member.member.id()](const MemberFacts& other) {
                          return id != 0 && InPlaceOf(other) == id;
@@ -232,6 +240,11 @@ class Examination {
         Add(Finding::WARNING, "access", member.member.id(),
             absl::StrCat(name, " runs, but refuses the login: ", std::string(member.answer.message())),
             "ask again, because the member may be behind the others; if it lasts, read its log");
+      } else if (RunsOutOfReach(member)) {
+        Add(Finding::NOTE, "peer", member.member.id(),
+            absl::StrCat(name, " is connected to the cluster, but was not examined: ", member.endpoint,
+                         " cannot be reached from here"),
+            "add an endpoint of it to --endpoints, or run cairn doctor beside a member");
       } else if (!member.answers()) {
         Add(Finding::WARNING, "peer", member.member.id(),
             absl::StrCat(name, " does not answer at ", member.endpoint.empty() ? "any URL" : member.endpoint,

@@ -36,6 +36,7 @@ struct MemberFacts {
   std::optional<v1::GetIntegrityResponse> integrity;
   std::optional<etcdserverpb::HashKVResponse> hash;  // when it was asked for; all at one revision
   std::optional<SignOfLife> sign_of_life;            // The member runs, although `answer` is not OK.
+  bool is_forwarded = false;  // It answers at a given endpoint, but not at the URL that it advertises.
 
   bool answers() const { return answer.ok(); }
   // True if the member runs and has refused the caller. A login that waits for a quorum is not refused.

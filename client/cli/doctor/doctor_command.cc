@@ -102,7 +102,7 @@ Targets WhomToAsk(Session& session, const ClusterView& view) {
 }
 
 // A member that has just started has not published its URLs yet, but it may answer at a given endpoint.
-Targets WithGivenEndpoints(Targets targets, std::future<std::vector<MemberFacts>>& given) {
+Targets WithGivenEndpoints(Targets targets, const std::shared_future<std::vector<MemberFacts>>& given) {
   if (std::ranges::none_of(targets, [](const auto& target) { return target.second.empty(); })) return targets;
   for (const MemberFacts& answer : given.get()) {
     for (auto& [member, endpoint] : targets) {
@@ -123,6 +123,23 @@ std::vector<MemberFacts> AskAll(const Session& session, const ClusterView& view,
   std::vector<MemberFacts> answers;
   for (auto& answer : asked) answers.push_back(answer.get());
   return answers;
+}
+
+// Behind a published port or a port forward, a member answers only at the endpoint that was given.
+void UseForwardedAnswers(const std::vector<MemberFacts>& given, std::vector<MemberFacts>* members) {
+  for (MemberFacts& facts : *members) {
+    if (facts.answers() || facts.sign_of_life.has_value() || facts.status.header().member_id() != 0) continue;
+    for (MemberFacts answer : given) {
+      if (!answer.answers() || answer.endpoint == facts.endpoint || facts.member.id() == 0 ||
+          answer.status.header().member_id() != facts.member.id()) {
+        continue;
+      }
+      answer.member = facts.member;
+      answer.is_forwarded = true;
+      facts = std::move(answer);
+      break;
+    }
+  }
 }
 
 // An old cluster may run on beside the one that was made of it, whose list does not have its members.
@@ -197,7 +214,7 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
     return GatherWithoutLogin(session, token.status());
   // Meanwhile the endpoints given, for when nobody says: asked only then, they would be waited for twice.
   const ClusterView unknown = {};
-  std::future<std::vector<MemberFacts>> given =
+  const std::shared_future<std::vector<MemberFacts>> given =
       std::async(std::launch::async, [&] { return AskAll(session, unknown, EndpointsGiven(session)); });
   absl::StatusOr<ClusterView> view = ViewCluster(session);
   if (view.ok()) {
@@ -210,6 +227,7 @@ ClusterFacts Gather(Session& session, const DoctorArguments& arguments) {
   facts.members = view.ok()
                       ? AskAll(session, facts.view, WithGivenEndpoints(WhomToAsk(session, facts.view), given))
                       : given.get();
+  UseForwardedAnswers(given.get(), &facts.members);
   facts.strangers = FindStrangers(session, facts);
   // Without a quorum nobody could tell.
   if (facts.view.linearizable) {
