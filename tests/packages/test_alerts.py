@@ -86,6 +86,7 @@ def test_each_alert_fires_only_in_its_bad_case_and_only_for_cairn(tmp_path):
             rule_test(alert, bad, "shop/cairn", True),
             rule_test(alert, bad, "etcd", False),
         ]
+    tests.append(rule_test("CairnClusterDown", {"up": "1x5 stale"}, "without/cairn-pods", True))
     promtool(
         tmp_path,
         "test",

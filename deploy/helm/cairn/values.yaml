@@ -11,6 +11,7 @@ image:
   pullSecrets: []  # names
 
 # The volume of each member. Kubernetes does not let these change after the installation.
+# It needs twice the quota plus 1 GiB. The default quota is 2 GiB.
 storage:
   size: 10Gi
   className: ""  # empty: the default class
@@ -25,7 +26,7 @@ tls:
   # cert-manager: cert-manager issues and renews them.
   # existing: you create the secrets that docs/kubernetes.md lists.
   source: generated
-  extraHosts: []  # further names under which clients reach the members
+  extraHosts: []  # further names and IP addresses under which clients reach the members
 
 # A secret with root's password under the key `password`. Empty: the chart makes one, and keeps it.
 rootPasswordSecret: ""
@@ -52,6 +53,17 @@ backup:
   size: 50Gi
   className: ""
 
+restore:
+  # A time with its zone, such as 2027-01-31T12:00:00Z. The next upgrade replaces the cluster's data by the backup's
+  # state of that time, once.
+  until: ""
+
+# The Service for clients.
+service:
+  type: ClusterIP  # or NodePort, LoadBalancer
+  annotations: {}
+  loadBalancerSourceRanges: []
+
 networkPolicy:
   enabled: false
   # Who may reach the client ports, as the `from` of a NetworkPolicy. Include Prometheus.
@@ -65,7 +77,15 @@ spread:
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+affinity: {}  # The backup and the jobs take only its nodeAffinity.
+# These three hold for all pods, also the backup's and the jobs'.
+podLabels: {}
 podAnnotations: {}
+podSecurityContext: {}  # It overrides single fields. On OpenShift, the chart names no user or group.
+# These are added to the members, in Kubernetes' own form.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 clusterDomain: cluster.local
 ipv6: false  # true if pods have IPv6 addresses
 

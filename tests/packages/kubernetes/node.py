@@ -31,6 +31,7 @@ class Node(threading.Thread):
         self.path = f"/api/v1/namespaces/{namespace}"
         self.addresses = {}  # by the pod's uid, which is also the container's name
         self.finished_jobs, self.failure, self.stopping = [], None, threading.Event()
+        self.paused = threading.Lock()
         self._numbers = itertools.count(2)
         self.names = NameServer(folder, "0.0.0.0")
         podman("network", "create", "--disable-dns", f"--subnet={NETWORK}.0/24", "pods")
@@ -38,7 +39,8 @@ class Node(threading.Thread):
     def run(self):
         try:
             while not self.stopping.wait(0.3):
-                self._follow()
+                with self.paused:
+                    self._follow()
         except BaseException as error:
             self.failure = error
 

@@ -4,6 +4,8 @@ import base64
 import json
 import os
 import pathlib
+import re
+import shutil
 import subprocess
 import sys
 
@@ -60,6 +62,65 @@ def test_cert_manager_is_asked_for_every_secret_that_a_pod_mounts():
     assert not any(each["kind"] == "Secret" for each in objects)
 
 
+def pods_of(objects):
+    return {each["metadata"]["name"]: each["spec"]["template"] for each in objects if "template" in each.get("spec", {})}
+
+
+def test_all_pods_fit_openshift_and_get_the_operators_labels(tmp_path):
+    apart = {"labelSelector": {"matchLabels": {"app.kubernetes.io/component": "member"}}}
+    affinity = {"nodeAffinity": {"a": 1}, "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
+    values = {
+        "backup": {"enabled": True}, "restore": {"until": "2027-01-31T12:00:00Z"}, "affinity": affinity,
+        "podLabels": {"team": "a: b", "app.kubernetes.io/component": "mine"}, "podAnnotations": {"mesh": "false"},
+        "extraEnv": [{"name": "TZ", "value": "UTC"}], "extraVolumes": [{"name": "audit", "emptyDir": {}}],
+        "extraVolumeMounts": [{"name": "audit", "mountPath": "/audit"}], "service": {"type": "LoadBalancer"},
+    }  # fmt: skip
+    # The chart is a dependency of an application's chart here.
+    shutil.copytree(CHART, tmp_path / "charts/cairn")
+    dependency = {"name": "cairn", "version": "*", "condition": "cairn.enabled"}
+    chart = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [dependency]}
+    (tmp_path / "Chart.yaml").write_text(json.dumps(chart))
+    (tmp_path / "values.yaml").write_text(json.dumps({"cairn": values | {"enabled": True}}))
+    printed = helm("template", "cairn", tmp_path, "--api-versions", "security.openshift.io/v1")
+    objects = [each for each in yaml.safe_load_all(printed) if each]
+    pods = pods_of(objects)
+    assert pods.keys() == {"cairn", "cairn-backup", "cairn-login", "cairn-restore", "cairn-rollback"}
+    for pod in pods.values():
+        assert pod["metadata"]["annotations"] == {"mesh": "false"}
+        assert pod["metadata"]["labels"]["team"] == "a: b"
+        assert pod["metadata"]["labels"]["app.kubernetes.io/component"] != "mine"
+        assert not pod["spec"]["securityContext"].keys() & {"runAsUser", "runAsGroup", "fsGroup"}
+    members = pods["cairn"]["spec"]
+    apart["labelSelector"]["matchExpressions"] = [{"key": "cairn/restore", "operator": "DoesNotExist"}]
+    assert [name for name, pod in pods.items() if "cairn/restore" in pod["metadata"]["labels"]] == ["cairn-restore"]
+    assert (members["affinity"], pods["cairn-login"]["spec"]["affinity"]) == (affinity, {"nodeAffinity": {"a": 1}})
+    assert members["volumes"][-1:] == values["extraVolumes"]
+    assert members["containers"][0]["volumeMounts"][-1:] == values["extraVolumeMounts"]
+    assert members["containers"][0]["env"][-1:] == values["extraEnv"]
+    assert [each["spec"].get("type") for each in objects if each["kind"] == "Service"] == ["LoadBalancer", None]
+
+
+def test_certificates_take_names_and_addresses():
+    hosts = "tls.extraHosts={*.example.com,10.1.2.3,fd00::1,[fd00::2]}"
+    (secret,) = [each for each in rendered(hosts) if each["metadata"]["name"] == "cairn-server-tls"]
+    command = ["openssl", "x509", "-noout", "-ext", "subjectAltName"]
+    done = subprocess.run(command, input=base64.b64decode(secret["data"]["tls.crt"]), capture_output=True, check=True)
+    assert b"DNS:*.example.com, IP Address:10.1.2.3, IP Address:FD00:0:0:0:0:0:0:1, IP" in done.stdout
+    requests = {each["metadata"]["name"]: each.get("spec") for each in rendered(hosts, "tls.source=cert-manager")}
+    assert requests["cairn-server"]["ipAddresses"] == ["10.1.2.3", "fd00::1", "fd00::2"]
+
+
+def test_a_port_without_tls_needs_a_login():
+    members = pods_of(rendered("protocols.consul.enabled=true", "protocols.consul.tls=false"))["cairn"]
+    assert "--plain-needs-login" in members["spec"]["containers"][0]["args"]
+
+
+@pytest.mark.parametrize(("size", "warns"), [("10Gi", True), ("17Gi", False), ("17G", True)])
+def test_the_notes_warn_of_a_volume_that_is_too_small_for_the_quota(size, warns):
+    values = f"storage.size={size},settings.quota-backend-bytes=8589934592"
+    assert ("which is 17Gi" in helm("install", "cairn", CHART, "--dry-run=client", "--set", values)) == warns
+
+
 def test_the_alerts_of_a_release_select_its_own_job():
     (rule,) = [
         each
@@ -99,6 +160,19 @@ class Release:
         password = base64.b64decode(self.secrets()["cairn-root-password"]["password"]).decode()
         login = ["--user", f"root:{password}"] if as_root else []
         return podman("exec", self.node.uid_of(pod), "cairn", *login, *arguments, check=as_root)
+
+    def lose_volumes(self, numbers):
+        """The StatefulSet makes the claims and the pods again. The node sees all pods go at once."""
+        claims = f"{NAMESPACE}/persistentvolumeclaims"
+        lost = {self.api.call("DELETE", f"{claims}/data-cairn-{n}")["metadata"]["uid"] for n in numbers}
+
+        def are_gone():
+            return not lost & {each["metadata"]["uid"] for each in self.api.call("GET", claims)["items"]}
+
+        wait_until(are_gone, SECONDS, "the loss")
+        with self.node.paused:
+            for number in numbers:
+                self.api.call("DELETE", f"{NAMESPACE}/pods/cairn-{number}")
 
     def voters(self, count):
         """Returns their ids when they are the only members."""
@@ -155,16 +229,7 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     )
     assert json.loads(release.cairn("-o", "json", "doctor"))["worst"] in ("ok", "note"), release.cairn("doctor")
 
-    # The claim is removed when its pod is gone, and the StatefulSet makes both again.
-    release.api.call("DELETE", f"{NAMESPACE}/persistentvolumeclaims/data-cairn-1")
-    wait_until(
-        lambda: not release.api.call(
-            "GET", f"{NAMESPACE}/persistentvolumeclaims?fieldSelector=metadata.name=data-cairn-1"
-        )["items"],
-        SECONDS,
-        "the loss",
-    )
-    release.api.call("DELETE", f"{NAMESPACE}/pods/cairn-1")
+    release.lose_volumes([1])
     wait_until(lambda: release.voters(3)["cairn-1"] != founders["cairn-1"], SECONDS, "a new member", every=1)
     mended = release.voters(3)
 
@@ -182,3 +247,38 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     assert release.secrets() == secrets
     assert "kept" in release.cairn("get", "k", "--serializable", pod="cairn-1")
     assert "CERTIFICATE" in release.cairn("config", "get", "acme/prod/shop", "--reveal", "--value-only", pod="cairn-1")
+
+
+def test_a_release_of_c814ed1_is_upgraded_loses_all_volumes_and_is_restored_once(release, tmp_path):
+    archive = subprocess.run(["git", "-C", ROOT, "archive", "c814ed1:deploy/helm"], capture_output=True, check=False)
+    if archive.returncode != 0:
+        pytest.skip("this copy has no history")
+    subprocess.run(["tar", "-xC", tmp_path], input=archive.stdout, check=True)
+    release.helm("install", tmp_path / "cairn", "--set", "image.tag=latest,backup.enabled=true")
+    founders, secrets = release.voters(3), release.secrets()
+    release.helm("upgrade", CHART, "--reuse-values", "--set", "podLabels.team=shop")
+    assert (release.voters(3), release.secrets()) == (founders, secrets)
+    revision = int(json.loads(release.cairn("-o", "json", "put", "k", "kept"))["header"]["revision"])
+
+    def in_backup(*arguments):
+        (pod,) = release.api.call("GET", f"{NAMESPACE}/pods?labelSelector=app.kubernetes.io/component=backup")["items"]
+        return podman("exec", pod["metadata"]["uid"], "cairn", *arguments, check=False)
+
+    def has_the_key():
+        periods = json.loads(in_backup("-o", "json", "snapshot", "status", "/backup/cairn"))["periods"]
+        return periods[-1]["last_revision"] >= revision
+
+    wait_until(has_the_key, SECONDS, "the backup", every=1)
+    release.lose_volumes(range(3))
+    advice = wait_until(lambda: re.search(r"that one, from (\S+)", in_backup("doctor")), SECONDS, "advice", every=1)
+    assert "kept" not in in_backup("get", "k")
+
+    release.helm("upgrade", CHART, "--reuse-values", "--set", f"restore.until={advice[1]}")
+    restored = release.voters(3)
+    assert "kept" in release.cairn("get", "k")
+    release.cairn("put", "k", "newer")
+    release.lose_volumes([0])
+    wait_until(lambda: release.voters(3)["cairn-0"] != restored["cairn-0"], SECONDS, "a new member", every=1)
+    release.helm("upgrade", CHART, "--reuse-values")
+    assert "newer" in release.cairn("get", "k")
+    assert [phase for name, phase, _ in release.node.finished_jobs if name == "cairn-restore"] == ["Succeeded"] * 2

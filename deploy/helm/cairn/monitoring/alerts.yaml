@@ -3,7 +3,10 @@ groups:
   - name: cairn
     rules:
       - alert: CairnClusterDown
-        expr: sum by (job) (up{job=~".*cairn.*"}) == 0
+        # A pod that is pending, evicted or deleted is no target, and has no series.
+        expr: >-
+          0 * sum by (job) (last_over_time(up{job=~".*cairn.*"}[1d]))
+          unless sum by (job) (up{job=~".*cairn.*"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -60,18 +60,24 @@ app.kubernetes.io/component: member
 {{- toJson $ports }}
 {{- end }}
 
+{{/* The labels and annotations of a pod. It takes `root`, `component`, and further `labels`. */}}
+{{- define "cairn.podMetadata" -}}
+{{- $own := set (include "cairn.instanceLabels" .root | fromYaml) "app.kubernetes.io/component" .component -}}
+labels: {{ merge $own (.labels | default dict) (.root.Values.podLabels | default dict) | toJson }}
+annotations: {{ .root.Values.podAnnotations | default dict | toJson }}
+{{- end }}
+
 {{/* What all pods share. It meets the `restricted` pod security level. */}}
 {{- define "cairn.pod" -}}
 automountServiceAccountToken: false
 # Kubernetes would otherwise set variables such as CAIRN_PORT, which look like settings.
 enableServiceLinks: false
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 2379
-  runAsGroup: 2379
-  fsGroup: 2379
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+{{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- /* OpenShift chooses the ids, and refuses others. */}}
+{{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
+{{- $security = merge $security (dict "runAsUser" 2379 "runAsGroup" 2379 "fsGroup" 2379) }}
+{{- end }}
+securityContext: {{ mergeOverwrite $security (.Values.podSecurityContext | default dict) | toJson }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
 {{- range . }}
@@ -87,6 +93,33 @@ tolerations: {{ toJson . }}
 {{- with .Values.priorityClassName }}
 priorityClassName: {{ quote . }}
 {{- end }}
+{{- end }}
+
+{{/* The affinity of a pod that is no member. Rules about other pods are meant for the members alone. */}}
+{{- define "cairn.nodeAffinity" -}}
+{{ pick (.Values.affinity | default dict) "nodeAffinity" | toJson }}
+{{- end }}
+
+{{/* The arguments for `settings`, as lines of a list. */}}
+{{- define "cairn.settings" -}}
+{{- range $key, $value := . }}
+{{- /* Helm reads a large number as a float, and would print it with an exponent. */}}
+- {{ printf "--%s=%v" $key (ternary (int64 $value) $value (kindIs "float64" $value)) | replace "$(" "$$(" | quote }}
+{{- end }}
+{{- end }}
+
+{{/* Splits hosts into `names` and `addresses`, as JSON. A certificate keeps the two apart. */}}
+{{- define "cairn.kindsOfHosts" -}}
+{{- $names := list }}
+{{- $addresses := list }}
+{{- range . }}
+{{- if regexMatch "^([0-9]+\\.){3}[0-9]+$|^\\[?[0-9a-fA-F]*:[0-9a-fA-F]*:[0-9a-fA-F:.]*]?$" . }}
+{{- $addresses = append $addresses (trimAll "[]" .) }}
+{{- else }}
+{{- $names = append $names (trimSuffix "." .) }}
+{{- end }}
+{{- end }}
+{{- dict "names" $names "addresses" $addresses | toJson }}
 {{- end }}
 
 {{- define "cairn.container" -}}

@@ -28,12 +28,10 @@ spec:
       {{- include "cairn.instanceLabels" . | nindent 6 }}
       app.kubernetes.io/component: backup
   template:
-    metadata:
-      labels:
-        {{- include "cairn.instanceLabels" . | nindent 8 }}
-        app.kubernetes.io/component: backup
+    metadata: {{- include "cairn.podMetadata" (dict "root" . "component" "backup") | nindent 6 }}
     spec:
       {{- include "cairn.pod" . | nindent 6 }}
+      affinity: {{ include "cairn.nodeAffinity" . }}
       containers:
         - name: cairn
           {{- include "cairn.rootClient" . | nindent 10 }}

@@ -41,8 +41,12 @@ metadata:
   labels: {{- include "cairn.labels" $ | nindent 4 }}
 spec:
   commonName: {{ .commonName }}
-  {{- with .hosts }}
+  {{- $kinds := include "cairn.kindsOfHosts" .hosts | fromJson }}
+  {{- with $kinds.names }}
   dnsNames: {{ toJson . }}
+  {{- end }}
+  {{- with $kinds.addresses }}
+  ipAddresses: {{ toJson . }}
   {{- end }}
   usages: {{ prepend .usages "digital signature" | toJson }}
   secretName: {{ $name }}-{{ .name }}-tls

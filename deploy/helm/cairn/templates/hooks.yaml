@@ -12,12 +12,10 @@ spec:
   backoffLimit: 2
   activeDeadlineSeconds: 900
   template:
-    metadata:
-      labels:
-        {{- include "cairn.instanceLabels" .root | nindent 8 }}
-        app.kubernetes.io/component: {{ .name }}
+    metadata: {{- include "cairn.podMetadata" (dict "root" .root "component" .name) | nindent 6 }}
     spec:
       {{- include "cairn.pod" .root | nindent 6 }}
+      affinity: {{ include "cairn.nodeAffinity" .root }}
       restartPolicy: Never
       containers:
         - name: cairn

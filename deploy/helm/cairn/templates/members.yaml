@@ -14,11 +14,18 @@ spec:
   selector:
     matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "cairn.memberLabels" . | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+    metadata: {{- include "cairn.podMetadata" (dict "root" . "component" "member") | nindent 6 }}
     spec:
       {{- include "cairn.pod" . | nindent 6 }}
+      {{- with deepCopy (.Values.affinity | default dict) }}
+      {{- /* A rule of one member for each node must not keep the pod of a restore from the backup's node. */}}
+      {{- range dig "podAntiAffinity" "requiredDuringSchedulingIgnoredDuringExecution" list . }}
+      {{- with .labelSelector }}
+      {{- $_ := set . "matchExpressions" (append (.matchExpressions | default list) (dict "key" "cairn/restore" "operator" "DoesNotExist")) }}
+      {{- end }}
+      {{- end }}
+      affinity: {{ toJson . }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range $key, $rule := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.nodes }}
         - topologyKey: {{ $key }}
@@ -56,11 +63,9 @@ spec:
             {{- end }}
             {{- if $plain }}
             - --insecure-listen
+            - --plain-needs-login
             {{- end }}
-            {{- range $key, $value := omit .Values.settings "auto-compaction-soft-retention" }}
-            {{- /* Helm reads a large number as a float, and would print it with an exponent. */}}
-            - {{ printf "--%s=%v" $key (ternary (int64 $value) $value (kindIs "float64" $value)) | replace "$(" "$$(" | quote }}
-            {{- end }}
+            {{- include "cairn.settings" (omit .Values.settings "auto-compaction-soft-retention") | indent 12 }}
           env:
             {{- with index .Values.settings "auto-compaction-soft-retention" }}
             # An older image would refuse this setting as a flag.
@@ -69,6 +74,9 @@ spec:
             # These are for `kubectl exec … cairn`.
             - {name: CAIRN_ENDPOINTS, value: "https://localhost:2379"}
             - {name: CAIRN_CACERT, value: /tls/server/ca.crt}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: peer, containerPort: 2380}
             {{- range $ports }}
@@ -98,6 +106,9 @@ spec:
             {{- if .Values.secretKeySecret }}
             - {name: secret-keys, mountPath: /secret-keys, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: peer
           secret: {secretName: {{ $name }}-peer-tls, defaultMode: 0440}
@@ -106,6 +117,9 @@ spec:
         {{- with .Values.secretKeySecret }}
         - name: secret-keys
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
@@ -127,4 +141,6 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+    # The pod of a restore has the members' labels too.
+    matchExpressions: [{key: statefulset.kubernetes.io/pod-name, operator: Exists}]
 {{- end }}

@@ -36,10 +36,11 @@ data: {{ toJson .data }}
 {{- $secret := printf "%s-%s-tls" $name .name }}
 {{- $data := (lookup "v1" "Secret" $.Release.Namespace $secret).data }}
 {{- /* New hosts need a new certificate. Members load it without a restart. */}}
-{{- $hosts := join "," .hosts | b64enc }}
+{{- $kinds := include "cairn.kindsOfHosts" .hosts | fromJson }}
+{{- $hosts := concat $kinds.names (empty $kinds.addresses | ternary list (prepend $kinds.addresses "IP")) | join "," | b64enc }}
 {{- if or (not $data) (ne (get $data "hosts" | default "") $hosts) }}
 {{- $authority := get $authorities .authority }}
-{{- $new := genSignedCert .commonName nil .hosts 3650 $authority }}
+{{- $new := genSignedCert .commonName $kinds.addresses $kinds.names 3650 $authority }}
 {{- $data = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (b64enc $authority.Cert) "hosts" $hosts }}
 {{- end }}
 {{- include "cairn.keptSecret" (dict "root" $ "name" $secret "type" "kubernetes.io/tls" "data" $data) }}

@@ -1,10 +1,16 @@
 {{- $name := include "cairn.name" . }}
+{{- $service := .Values.service | default dict }}
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
   labels: {{- include "cairn.labels" . | nindent 4 }}
+  annotations: {{ $service.annotations | default dict | toJson }}
 spec:
+  type: {{ $service.type | default "ClusterIP" }}
+  {{- with $service.loadBalancerSourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
   selector: {{- include "cairn.memberLabels" . | nindent 4 }}
   ports:
     {{- range include "cairn.ports" . | fromJsonArray }}

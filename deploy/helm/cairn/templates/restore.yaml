@@ -1,0 +1,85 @@
+{{- /*
+The job restores the backup into a further member, whose cluster the set then joins. So it needs no member's volume,
+and no right in Kubernetes. A file on the backup's volume records that this value has been restored.
+*/}}
+{{- define "cairn.restoreScript" -}}
+data=/backup/restore-{{ sha256sum .until | trunc 16 }}
+if [ -e "$data.done" ]; then
+  echo "The state of $UNTIL was restored before, and is not restored again."
+else
+  for other in /backup/restore-*/; do [ "$other" = "$data/" ] || rm -rf "$other"; done
+  [ -e "$data/identity" ] || cairn snapshot restore /backup/cairn --until "$UNTIL" --data-dir "$data" \
+    --name {{ .host }} --initial-cluster {{ .host }}=https://{{ .host }}.{{ .domain }}:2380
+  cairnd --data-dir "$data" "$@"
+  touch "$data.done"
+  sync "$data.done" /backup
+fi
+rm -rf "$data"
+{{- end }}
+
+{{- with $until := (.Values.restore | default dict).until }}
+{{- if not $.Values.backup.enabled }}
+{{- fail "restore.until needs the backup's volume: set backup.enabled=true" }}
+{{- end }}
+{{- $name := include "cairn.name" $ }}
+{{- /* A set has the numbers up to 8, and the chart's members end at 6. */}}
+{{- $host := printf "%s-8" $name }}
+{{- $domain := include "cairn.membersDomain" $ }}
+{{- $running := lookup "apps/v1" "StatefulSet" $.Release.Namespace $name }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-restore
+  labels: {{- include "cairn.labels" $ | nindent 4 }}
+  annotations:
+    # Helm would not run a later hook while members without a quorum are not ready.
+    helm.sh/hook: pre-upgrade,post-install
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  backoffLimit: 2
+  activeDeadlineSeconds: 3600
+  template:
+    # The members' labels give the pod its name in DNS, and let it pass the network policy.
+    metadata: {{- include "cairn.podMetadata" (dict "root" $ "component" "member" "labels" (dict "cairn/restore" "true")) | nindent 6 }}
+    spec:
+      {{- include "cairn.pod" $ | nindent 6 }}
+      hostname: {{ $host }}
+      subdomain: {{ $name }}-members
+      restartPolicy: Never
+      affinity:
+        # Only pods of one node can share the backup's volume.
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  {{- include "cairn.instanceLabels" $ | nindent 18 }}
+                  app.kubernetes.io/component: backup
+      containers:
+        - name: cairn
+          {{- include "cairn.container" $ | nindent 10 }}
+          command: [sh, -ec, {{ include "cairn.restoreScript" (dict "until" $until "host" $host "domain" $domain) | toJson }}, sh]
+          args:
+            - --name={{ $host }}
+            - --member-set-take-over
+            - --member-set-size={{ dig "spec" "replicas" 0 $running | default $.Values.replicas }}
+            - --member-set-domain={{ $domain }}
+            - --listen-peer-urls=https://{{ ternary "[::]" "0.0.0.0" $.Values.ipv6 }}:2380
+            - --peer-cert-file=/tls/peer/tls.crt
+            - --peer-key-file=/tls/peer/tls.key
+            - --peer-trusted-ca-file=/tls/peer/ca.crt
+            {{- $shared := pick $.Values.settings "quota-backend-bytes" "max-request-bytes" "max-txn-ops" "heartbeat-interval" "election-timeout" "finish-upgrades-after" }}
+            {{- include "cairn.settings" $shared | indent 12 }}
+          env:
+            - {name: UNTIL, value: {{ replace "$(" "$$(" $until | quote }}}
+          resources: {{ toJson $.Values.resources }}
+          volumeMounts:
+            - {name: peer, mountPath: /tls/peer, readOnly: true}
+            - {name: backup, mountPath: /backup}
+      volumes:
+        - name: peer
+          secret: {secretName: {{ $name }}-peer-tls, defaultMode: 0440}
+        - name: backup
+          persistentVolumeClaim: {claimName: {{ $name }}-backup}
+{{- end }}
