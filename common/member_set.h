@@ -23,6 +23,8 @@ struct MemberSet {
   uint16_t peer_port = 0;
   size_t size = 0;  // The numbers below it belong to the set.
   size_t own = 0;   // this member's number
+  // This member is outside the set. It hands its cluster to the set, and then leaves.
+  bool takes_over = false;
 
   std::string NameOf(size_t number) const;
   Url PeerUrlOf(size_t number) const;

@@ -40,6 +40,8 @@ initial-cluster: default=http://127.0.0.1:2380
 # Or let the hosts cairn-0.example.com to cairn-2.example.com found, join and rejoin by themselves.
 # member-set-size: 3
 # member-set-domain: example.com
+# For one run on a restored data directory: all members of the set join this cluster (docs/member-sets.md).
+# member-set-take-over: false
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster
@@ -129,6 +131,8 @@ log-format: text
 # docs/security.md explains these settings. `cairn cert init` and `cairn cert issue` make the files.
 # true allows addresses that other machines can reach without TLS or without a login.
 insecure-listen: false
+# true: client ports without TLS refuse everybody while authentication is off.
+# plain-needs-login: false
 # TLS for the https URLs of clients. The member reads replaced files without a restart.
 # cert-file:
 # key-file:

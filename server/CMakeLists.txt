@@ -12,17 +12,14 @@ add_subdirectory(services)
 set(cairn_unit api)
 add_subdirectory(settings)
 add_subdirectory(api)
-
-cairn_library(cairn_joining COLD
-  SOURCES joining.cc member_mdns.cc srv_search.cc
-  LINK cairn_mdns cairn_options cairn_transport)
+add_subdirectory(joining)
 
 # A whole member except for its list of protocols, so that a test can link it with another list.
 unset(cairn_unit)
 cairn_library(cairn_member COLD
   SOURCES access_control.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc secret_key_file.cc
-          server.cc server_in_set.cc systemd.cc
-  LINK cairn_access_api cairn_guard cairn_joining cairn_member_set cairn_node cairn_prober cairn_protocols
+          server.cc systemd.cc
+  LINK cairn_access_api cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
        cairn_storage)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
 cairn_link_first(cairnd cairn_messages cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage

@@ -146,6 +146,10 @@ int Run(const Options& options, std::unique_ptr<Logger>& log, std::optional<SetS
   boost::system::error_code ignored;
   signals.clear(ignored);  // nobody answers them any more: from here on one ends the process
   start = server->next_start();
+  if (ended.ok() && !start && server->is_taking_over()) {
+    log->Error("stopped before the set has taken over the restored cluster: start again to finish", {});
+    return kExitFailed;
+  }
   if (ended.ok()) return EXIT_SUCCESS;
   if (absl::IsUnauthenticated(ended)) return kExitRemoved;
   // What broke may be the disk: nothing is flushed or closed any more, the log on disk has all that was

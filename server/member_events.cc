@@ -15,7 +15,7 @@ void Server::OnLeader(raft::NodeId leader, raft::Term term) {
     log_.Warn("no leader", {{"term", term.value()}});
     return;
   }
-  if (set_joiner_ != nullptr) set_joiner_->OnLeader();
+  if (in_set_ != nullptr) in_set_->joiner()->OnLeader();
   log_.Info(leader == identity_.member_id ? "elected leader" : "following leader",
             {{"leader", NameOf(leader)}, {"id", FormatId(leader.value())}, {"term", term.value()}});
 }
@@ -92,8 +92,8 @@ void Server::OnWritesStopped(const std::string& why) {
 void Server::OnWritesResumed() { log_.Info("writes are taken again", {}); }
 
 void Server::OnFounding(const std::vector<raft::NodeId>& missing, const std::string& problem) {
-  if (!problem.empty() && set_joiner_ != nullptr &&
-      set_joiner_->OnRefused("another founder has a new data directory"))
+  if (!problem.empty() && in_set_ != nullptr &&
+      in_set_->joiner()->OnRefused("another founder has a new data directory"))
     return;
   std::vector<std::string> names;
   for (raft::NodeId member : missing) names.push_back(NameOf(member));
@@ -107,7 +107,7 @@ void Server::OnFounding(const std::vector<raft::NodeId>& missing, const std::str
 }
 
 void Server::OnRemoved(raft::NodeId by) {
-  if (set_joiner_ != nullptr) return set_joiner_->OnRemoved();
+  if (in_set_ != nullptr) return in_set_->joiner()->OnRemoved();
   log_.Error("this member has been removed from the cluster and ends",
              {{"member", FormatId(identity_.member_id.value())},
               {"by", by == identity_.member_id ? "its log" : NameOf(by)},
@@ -117,8 +117,8 @@ void Server::OnRemoved(raft::NodeId by) {
 }
 
 void Server::OnOutdated(raft::NodeId by, const std::string& why) {
-  if (set_joiner_ != nullptr &&
-      set_joiner_->OnRefused("the cluster has recorded another data directory for this id"))
+  if (in_set_ != nullptr &&
+      in_set_->joiner()->OnRefused("the cluster has recorded another data directory for this id"))
     return;
   log_.Error("this member is refused by another and ends; its data directory is not used again",
              {{"by", NameOf(by)}, {"reason", why}, {"data_dir", options_.data_dir}});

@@ -161,24 +161,65 @@ void Server::Join() {
   log_.Info("joining the cluster", {{"name", options_.name}, {"asking", JoinUrls(options.ask)}});
   joining_ =
       std::make_unique<Joining>(std::move(options), loop_, log_, [this](absl::StatusOr<JoinedAs> joined) {
-        absl::Status status = joined.status();
-        if (joined.ok()) {
-          identity_.cluster_id = joined->cluster_id;
-          identity_.member_id = joined->self;
-          known_members_.clear();
-          for (const internal::MemberRecord& member : joined->members) {
-            MemberInfo info = KnownMember(raft::NodeId(member.member_id()), member.name(),
-                                          {member.peer_urls().begin(), member.peer_urls().end()});
-            info.is_learner = member.learner();
-            known_members_.push_back(std::move(info));
-          }
-          status = Run();
-        }
+        joined.ok() ? RunAs(std::optional(*std::move(joined))) : RunAs(joined.status());
         joining_.reset();
-        if (status.ok()) return;
-        log_.Error("cannot start", {{"reason", status}});
-        End(status);
       });
+}
+
+absl::Status Server::StartInSet(SetStart start) {
+  const absl::StatusOr<std::optional<storage::Identity>> stored = storage::PeekIdentity(options_.data_dir);
+  if (!stored.ok()) return Annotate(stored.status(), "cannot open the data directory " + options_.data_dir);
+  identity_ = stored->value_or(storage::Identity());
+  if (stored->has_value()) {
+    if (absl::Status opened = OpenStorage(); !opened.ok()) return opened;
+  }
+  in_set_ = std::make_unique<MemberInSet>(
+      MemberInSet::Member{options_, loop_, random_, log_, tls_.peers(), identity_, storage_,
+                          [this](Transport& transport) { return BindPeerPorts(transport); },
+                          [this](const absl::StatusOr<std::optional<JoinedAs>>& joined) { RunAs(joined); },
+                          [this](SetStart next) {
+                            next_start_ = next;
+                            Shutdown();
+                          }},
+      start);
+  const OwnDirectory own = in_set_->DescribeDirectory();
+  // The member's own state may say that it has been removed.
+  const bool runs =
+      start == SetStart::kUsual && own.answer.has_data() && !absl::IsUnauthenticated(CheckState());
+  if (!runs && !options_.member_set.value_or(MemberSet()).takes_over) return in_set_->Wait();
+  if (!own.answer.has_data()) {
+    return absl::InvalidArgumentError(absl::StrCat("--member-set-take-over needs data in ", options_.data_dir,
+                                                   ": make it with cairn snapshot restore"));
+  }
+  if (!runs) {
+    log_.Info("the set has taken over the restored cluster", {{"cluster", FormatId(identity_.cluster_id)}});
+    loop_.Post([this] { Stop(); });
+    return absl::OkStatus();
+  }
+  known_members_ = {
+      KnownMember(identity_.member_id, options_.name, Strings(options_.initial_advertise_peer_urls))};
+  if (own.is_founder) FoundCluster(in_set_->FoundersIdentity().value_or(ClusterIdentity()));
+  return Run();
+}
+
+void Server::RunAs(const absl::StatusOr<std::optional<JoinedAs>>& joined) {
+  if (const std::optional<JoinedAs> as = joined.value_or(std::nullopt)) {
+    identity_.cluster_id = as->cluster_id;
+    identity_.member_id = as->self;
+    known_members_.clear();
+    for (const internal::MemberRecord& member : as->members) {
+      MemberInfo info = KnownMember(raft::NodeId(member.member_id()), member.name(),
+                                    {member.peer_urls().begin(), member.peer_urls().end()});
+      info.is_learner = member.learner();
+      known_members_.push_back(std::move(info));
+    }
+  } else if (joined.ok()) {
+    FoundCluster(in_set_->FoundersIdentity().value_or(ClusterIdentity()));
+  }
+  const absl::Status status = joined.ok() ? Run() : joined.status();
+  if (status.ok()) return;
+  log_.Error("cannot start", {{"reason", status}});
+  End(status);
 }
 
 absl::Status Server::Run() {
@@ -199,7 +240,9 @@ absl::Status Server::Run() {
       SearchDns();
       return absl::OkStatus();
     }
-  } else if (status.ok() && !found_cluster_ && joining_ == nullptr && !options_.member_set) {
+  } else if (status.ok() && options_.member_set) {
+    ReportMove();
+  } else if (status.ok() && !found_cluster_ && joining_ == nullptr) {
     // One that joins has been told by the cluster whose the directory is.
     if (storage_.IsUnused()) return BeginAgain();
     ReportFlags();
@@ -213,7 +256,7 @@ absl::Status Server::Run() {
   node_->Start();
   guard_->Start();
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
-  if (options_.member_set) AnswerSetWhileRunning();
+  if (in_set_ != nullptr) in_set_->Serve(*node_, *transport_);
   if (!options_.mdns_cluster.empty()) {
     mdns_ =
         std::make_unique<MemberMdns>(options_, loop_, log_, [this] { return PeerUrlsIn(node_->store()); });
@@ -231,8 +274,7 @@ absl::Status Server::BeginAgain() {
   return status.ok() && joining_ == nullptr ? Run() : status;
 }
 
-void Server::ReportFlags() const {
-  // The ids of a cluster that was restored come from its data: then the flags may be right all the same.
+bool Server::ReportMove() const {
   const std::vector<std::string> urls = Strings(options_.initial_advertise_peer_urls);
   const std::vector<internal::MemberRecord> members = storage_.keeper->store().Members();
   const auto self = std::find_if(members.begin(), members.end(), [&](const internal::MemberRecord& member) {
@@ -252,6 +294,12 @@ void Server::ReportFlags() const {
                      FormatId(self->member_id()), " --peer-urls ", absl::StrJoin(urls, ",")),
         {{"known_as", absl::StrJoin(self->peer_urls(), ",")}});
   }
+  return known;
+}
+
+void Server::ReportFlags() const {
+  // The ids of a cluster that was restored come from its data: then the flags may be right all the same.
+  const bool known = ReportMove();
   if (options_.join_existing) return;
   log_.Log(known ? LogLevel::kInfo : LogLevel::kWarn,
            "the flags about the initial cluster have no effect: the data directory knows its members",
@@ -435,6 +483,7 @@ void Server::Stop() {
 void Server::Shutdown() {
   if (stopping_) return;
   stopping_ = true;
+  if (in_set_ != nullptr) in_set_->Stop();
   log_.Info("stopping", {{"name", options_.name}});
   if (node_ == nullptr) {  // it has not found its cluster yet
     joining_.reset();

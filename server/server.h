@@ -5,7 +5,6 @@
 #ifndef CAIRN_SERVER_SERVER_H_
 #define CAIRN_SERVER_SERVER_H_
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,18 +14,17 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "server/core/guard/guard.h"
-#include "server/core/member_set/set_admission.h"
-#include "server/core/member_set/set_joiner.h"
 #include "server/core/node/node.h"
 #include "server/frontend.h"
-#include "server/joining.h"
+#include "server/joining/joining.h"
+#include "server/joining/member_in_set.h"
+#include "server/joining/member_mdns.h"
+#include "server/joining/srv_search.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
-#include "server/member_mdns.h"
 #include "server/member_tls.h"
 #include "server/secret_key_file.h"
 #include "server/settings/options.h"
-#include "server/srv_search.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/transport/identity.h"
@@ -35,7 +33,7 @@
 
 namespace cairn::server {
 
-class Server final : private NodeObserver, private SetJoiner::Host {
+class Server final : private NodeObserver {
  public:
   struct Dependencies {  // all outlive the server
     AsioLoop& loop;
@@ -55,6 +53,10 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   absl::Status Start(OnEnd on_end, SetStart start = SetStart::kUsual);
   // After the end: a member of a set may ask for a new Server, with this argument of Start().
   std::optional<SetStart> next_start() const { return next_start_; }
+  // True if --member-set-take-over has begun, and this member has not left the restored cluster.
+  bool is_taking_over() const {
+    return node_ != nullptr && options_.member_set && options_.member_set->takes_over;
+  }
 
   // Orderly: hands leadership over, sends clients to other members, answers what waits, closes.
   void Stop();
@@ -77,10 +79,15 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   absl::Status RunWith(std::vector<InitialMember> members);
   void FoundCluster(const ClusterIdentity& flags);
   void Join();
+  absl::Status StartInSet(SetStart start);
+  // For a member that has waited for its identity. Without `joined`, it founds the cluster of its set.
+  void RunAs(const absl::StatusOr<std::optional<JoinedAs>>& joined);
   // Everything after the identity is known.
   absl::Status Run();
   absl::Status BeginAgain();
   void ReportFlags() const;
+  // Returns true if the cluster has this member's peer URLs as the flags give them.
+  bool ReportMove() const;
   absl::Status OpenStorage();
   absl::Status CheckState() const;
   absl::Status RemovedStatus() const;
@@ -90,18 +97,6 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   void MakeNode();
   absl::Status OpenFrontend();
   void End(const absl::Status& status);
-
-  // --- In a numbered set (server_in_set.cc) ---
-  absl::Status StartInSet(SetStart start);
-  absl::Status WaitInSet();
-  void AnswerSetWhileRunning();
-  std::optional<ClusterIdentity> FoundersIdentity() const;
-  OwnDirectory DescribeDirectory() override;
-  std::optional<absl::Duration> TimeWithoutLeader() override;
-  void AskMember(size_t number, const internal::SetQuery& query, Answered done) override;
-  void BeginAs(const SetStep& step) override;
-  void Restart(SetStart start, const std::string& reason) override;
-  void ReportWait(const SetStep& step) override;
 
   // --- Events while it runs (member_events.cc) ---
   void OnLeader(raft::NodeId leader, raft::Term term) override;
@@ -140,9 +135,6 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   bool found_cluster_ = false;
   std::unique_ptr<Joining> joining_;
   std::unique_ptr<SrvSearch> srv_search_;
-  std::unique_ptr<SetJoiner> set_joiner_;
-  std::map<size_t, std::unique_ptr<MemberInquiry>> set_inquiries_;  // by number
-  std::map<size_t, size_t> set_rounds_;                             // by number
   std::optional<SetStart> next_start_;
   SyncStats syncs_;
   std::unique_ptr<MemoryTrimmer> memory_trimmer_;
@@ -156,7 +148,7 @@ class Server final : private NodeObserver, private SetJoiner::Host {
   std::unique_ptr<Guard> guard_;
   std::unique_ptr<Frontend> frontend_;
   std::unique_ptr<MemberMdns> mdns_;
-  std::unique_ptr<SetAdmission> set_admission_;
+  std::unique_ptr<MemberInSet> in_set_;
 };
 
 }  // namespace cairn::server

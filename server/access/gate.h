@@ -25,6 +25,7 @@ struct Origin {
   bool needs_login = false;
   // The port asks for a certificate, and the client has shown none. Only a login can replace it.
   bool lacks_certificate = false;
+  bool is_plain = false;  // The connection has no TLS.
 
   // The gate keeps the connection's last login here.
   std::string token = {};

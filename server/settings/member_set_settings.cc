@@ -16,7 +16,9 @@ std::string ReadMemberName(const Converter& in) {
 void ReadMemberSet(Converter* in, Options* options) {
   MemberSet set;
   set.domain = in->Text("member-set-domain");
+  set.takes_over = in->Boolean("member-set-take-over");
   if (in->Text("member-set-size").empty()) {
+    if (set.takes_over) in->Fail("member-set-take-over", "needs --member-set-size");
     // Without the size, each machine would found a cluster of its own.
     if (!set.domain.empty()) in->Fail("member-set-domain", "needs --member-set-size");
     return;
@@ -35,6 +37,11 @@ void ReadMemberSet(Converter* in, Options* options) {
     in->Fail("name",
              absl::StrCat("\"", name, "\": a member of a set needs a name like cairn-0, with a number below ",
                           kMaxSetSize, "; the default is the host name"));
+  }
+  if (set.takes_over && set.own < set.size) {
+    in->Fail("member-set-take-over",
+             absl::StrCat("this member leaves afterwards, so give it a name with a number from ", set.size,
+                          " to ", kMaxSetSize - 1));
   }
   if (!set.domain.empty() && !ParseDnsDomain(set.domain).ok())
     in->Fail("member-set-domain", "write a domain like cairn.default.svc");

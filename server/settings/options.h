@@ -35,6 +35,7 @@ struct SecurityOptions {
   bool verify_peer_hosts = true;
   // Addresses on which other machines get in without a certificate or a login; only with insecure_listen.
   std::vector<Url> unprotected_urls;
+  bool plain_needs_login = false;
 
   absl::Duration token_ttl;
   int bcrypt_cost = 0;

@@ -183,6 +183,7 @@ void ReadSecurity(Converter* in, StartRequest* request) {
   for (const Url& url : options.initial_advertise_peer_urls) {
     if (url.tls) security.peer_tls.own_hosts.push_back(url.host);
   }
+  security.plain_needs_login = in->Boolean("plain-needs-login");
   ReadLogins(in, request);
   ReadAudit(in, &security);
   security.secret_key_file = in->Text("secret-key-file");

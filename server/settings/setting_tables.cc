@@ -71,6 +71,9 @@ constexpr Setting kSettings[] = {
      "default of --name becomes the host name, and that of --listen-peer-urls https://0.0.0.0:2380"},
     {"member-set-domain", kCluster, "DOMAIN", "",
      "With --member-set-size: the members are the hosts NAME-0.DOMAIN and so on"},
+    {"member-set-take-over", kCluster, "", "false",
+     "Restore a running set from this data directory: its members set their data aside and join this "
+     "cluster, and then this member exits. Its number must be outside the set"},
     {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "
@@ -172,6 +175,8 @@ constexpr Setting kSettings[] = {
      "Host names by which a browser may reach a plain loopback port; *: all"},
     {"insecure-listen", kSecurity, "", "false",
      "Allow addresses that other machines can reach without TLS or without a login"},
+    {"plain-needs-login", kSecurity, "", "false",
+     "Refuse all callers on client ports without TLS while authentication is off"},
     {"config-file", kMember, "FILE", "", "YAML file with these settings by the same names"},
 };
 

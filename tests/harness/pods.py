@@ -67,7 +67,10 @@ class Pods(NamespacedCluster):
         shutil.rmtree(self.members[number].flag("data-dir"))
 
     def is_ready(self, number):
-        probe = ["curl", "-fsS", "-m", "10", "--noproxy", "*", f"http://{self.members[number].endpoint}/readyz"]
+        return self.passes(number, "/readyz")
+
+    def passes(self, number, path):
+        probe = ["curl", "-fsS", "-m", "10", "--noproxy", "*", f"http://{self.members[number].endpoint}{path}"]
         return subprocess.run(probe, capture_output=True, check=False).returncode == 0
 
     def listed(self, through=0):

@@ -23,7 +23,17 @@ void Pod::Start(size_t set_size, storage::Level build) {
   BeginLife(server::SetStart::kUsual);
 }
 
+// The only member has the cluster's id.
+void Pod::Restore(uint64_t cluster_id, bool takes_over) {
+  set_.takes_over = takes_over;
+  server::MemberInfo founder;
+  founder.id = raft::NodeId(cluster_id);
+  founder.peer_urls = {set_.PeerUrlOf(set_.own).ToString()};
+  volume_ = &NewVolume(cluster_id, founder.id, {founder});
+}
+
 void Pod::Kill(bool silent) {
+  if (admission_ != nullptr) table_ = admission_->Answer({});
   ++lives_;
   needs_operator_ = false;
   joiner_.reset();
@@ -34,9 +44,10 @@ void Pod::Kill(bool silent) {
 
 void Pod::BeginLife(server::SetStart start) {
   loop_ = std::make_unique<SimLoop>(world_.scheduler, world_.dice);
-  if (start == server::SetStart::kRemoved) return;
-  joiner_ = std::make_unique<server::SetJoiner>(set_, *loop_, static_cast<Host&>(*this));
-  if (start == server::SetStart::kUsual && DescribeDirectory().answer.has_data()) RunNode();
+  if (start == server::SetStart::kRemoved || (set_.takes_over && start != server::SetStart::kUsual)) return;
+  joiner_ = std::make_unique<server::SetJoiner>(set_, *loop_, static_cast<Host&>(*this), start);
+  const bool is_restored = volume_ != nullptr && volume_->id() == raft::NodeId(cluster_id_);
+  if (start == server::SetStart::kUsual && (is_restored || DescribeDirectory().answer.has_data())) RunNode();
 }
 
 void Pod::RunNode() {
@@ -52,18 +63,15 @@ void Pod::RunNode() {
 // As in cairnd, the ids repeat if a set of the same size is founded again.
 raft::NodeId Pod::FounderId(size_t number) const { return raft::NodeId(16 * set_.size + number); }
 
-Member& Pod::NewVolume(uint64_t cluster_id, raft::NodeId id, bool founds) {
+Member& Pod::NewVolume(uint64_t cluster_id, raft::NodeId id, std::vector<server::MemberInfo> founders) {
   server::NodeOptions options = world_.node;
   options.cluster_id = cluster_id_ = cluster_id;
   options.self = id;
   options.name = set_.NameOf(set_.own);
   options.incarnation = Next() | 1;
-  options.found_cluster = founds;
-  for (size_t number = 0; founds && number < set_.size; ++number) {
-    server::MemberInfo& founder = options.members.emplace_back();
-    founder.id = FounderId(number);
-    founder.peer_urls = {set_.PeerUrlOf(number).ToString()};
-  }
+  options.found_cluster = !founders.empty();
+  options.members = std::move(founders);
+  table_.Clear();
   Member& member = *volumes_.emplace_back(std::make_unique<Member>(
       world_.scheduler, world_.network, world_.dice, std::move(options), world_.disks, /*clock_rate=*/1));
   member.SetUrl(set_.PeerUrlOf(set_.own).ToString());
@@ -93,7 +101,7 @@ server::OwnDirectory Pod::DescribeDirectory() {
   own.incarnation = volume_->incarnation();
   own.is_founder = set_.own < set_.size && volume_->id() == FounderId(set_.own) && volume_->founds();
   if (admission_ != nullptr) {
-    own.answer = admission_->Answer({});
+    admission_->Describe(&own);
     return own;
   }
   const storage::MemoryLogDisk& disk = volume_->log_disk();
@@ -101,6 +109,8 @@ server::OwnDirectory Pod::DescribeDirectory() {
                           disk.durable_hard_state() != raft::HardState());
   own.answer.set_cluster_id(cluster_id_);
   own.answer.set_member_id(volume_->id().value());
+  own.table = own.answer;
+  *own.table.mutable_members() = table_.members();
   return own;
 }
 
@@ -125,24 +135,39 @@ void Pod::AskMember(size_t number, const internal::SetQuery& query, Answered don
     Pod* other = world_.reach(*this, number);
     if (other == nullptr) return;
     absl::StatusOr<internal::SetAnswer> answer = absl::UnavailableError("connection refused");
-    if (other->running())
-      answer =
-          other->admission_ == nullptr ? other->DescribeDirectory().answer : other->admission_->Answer(query);
+    if (other->running()) answer = other->Answer(query);
     world_.scheduler.After(back, [finish, answer] { finish(answer); });
   });
+}
+
+internal::SetAnswer Pod::Answer(const internal::SetQuery& query) {
+  internal::SetAnswer answer = admission_ == nullptr ? DescribeDirectory().answer : admission_->Answer(query);
+  if (joiner_ != nullptr) answer = joiner_->Answer(query, answer);
+  answer.set_knows_take_over(!answers_as_release_);
+  return answer;
+}
+
+void Pod::GiveUp(const std::string& reason) {
+  Note("gives up: " + reason);
+  needs_operator_ = true;
 }
 
 void Pod::BeginAs(const server::SetStep& step) {
   if (step.kind == server::SetStep::Kind::kFound) {
     Note("founds");
+    std::vector<server::MemberInfo> founders(set_.size);
+    for (size_t number = 0; number < set_.size; ++number) {
+      founders[number].id = FounderId(number);
+      founders[number].peer_urls = {set_.PeerUrlOf(number).ToString()};
+    }
     if (!DescribeDirectory().is_founder)
-      volume_ = &NewVolume(set_.size, FounderId(set_.own), /*founds=*/true);
+      volume_ = &NewVolume(set_.size, FounderId(set_.own), std::move(founders));
     return RunNode();
   }
   Note("joins as " + FormatId(step.member_id));
   const raft::NodeId id(step.member_id);
   if (volume_ == nullptr || volume_->id() != id)
-    volume_ = &NewVolume(step.cluster.cluster_id(), id, /*founds=*/false);
+    volume_ = &NewVolume(step.cluster.cluster_id(), id, /*founders=*/{});
   std::vector<server::MemberInfo> members;
   for (const internal::SetMember& row : step.cluster.members()) {
     if (row.removed()) continue;

@@ -37,7 +37,11 @@ class Pod final : private server::SetJoiner::Host, private server::Random {
   ~Pod() override;
 
   void Start(size_t set_size, storage::Level build);
+  // Gives the pod a new volume with a cluster of its own, as a restore does. Not while it runs.
+  void Restore(uint64_t cluster_id, bool takes_over);
   void Kill(bool silent);
+  // The pod answers like a release that knows no take-over.
+  void AnswerAsRelease(bool is_on) { answers_as_release_ = is_on; }
   // Not while it runs.
   void LoseVolume() { volume_ = nullptr; }
 
@@ -47,13 +51,16 @@ class Pod final : private server::SetJoiner::Host, private server::Random {
   bool running() const { return loop_ != nullptr; }
   // Returns nullptr unless a node runs.
   Member* member() const { return admission_ == nullptr ? nullptr : volume_; }
+  uint64_t cluster_id() const { return cluster_id_; }
+  const Member* volume() const { return volume_; }
   // The last thing that it has said in this life is that it needs an operator.
   bool needs_operator() const { return needs_operator_; }
 
  private:
   void BeginLife(server::SetStart start);
   void RunNode();
-  Member& NewVolume(uint64_t cluster_id, raft::NodeId id, bool founds);
+  internal::SetAnswer Answer(const internal::SetQuery& query);
+  Member& NewVolume(uint64_t cluster_id, raft::NodeId id, std::vector<server::MemberInfo> founders);
   raft::NodeId FounderId(size_t number) const;
   void Note(const std::string& event) const;
 
@@ -63,6 +70,7 @@ class Pod final : private server::SetJoiner::Host, private server::Random {
   void BeginAs(const server::SetStep& step) override;
   void Restart(server::SetStart start, const std::string& reason) override;
   void ReportWait(const server::SetStep& step) override;
+  void GiveUp(const std::string& reason) override;
   uint64_t Next() override { return world_.dice.Next(); }
 
   World& world_;
@@ -70,9 +78,11 @@ class Pod final : private server::SetJoiner::Host, private server::Random {
   storage::Level build_ = storage::kNewestLevel;
   std::vector<std::unique_ptr<Member>> volumes_;  // Scheduled events may still refer to the lost ones.
   Member* volume_ = nullptr;
-  uint64_t cluster_id_ = 0;  // of the volume
+  uint64_t cluster_id_ = 0;    // of the volume
+  internal::SetAnswer table_;  // as the volume's node last had it
   uint64_t lives_ = 0;
   bool needs_operator_ = false;
+  bool answers_as_release_ = false;
   std::unique_ptr<SimLoop> loop_;
   std::unique_ptr<server::SetJoiner> joiner_;
   std::unique_ptr<server::SetAdmission> admission_;

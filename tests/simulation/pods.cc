@@ -16,6 +16,9 @@ constexpr size_t kLargeSet = 5;
 constexpr absl::Duration kTimeToMend = absl::Seconds(60);
 // Longer than any question to a pod is under way.
 constexpr absl::Duration kSettleTime = absl::Seconds(15);
+// The ids of restored clusters.
+constexpr uint64_t kRestoredPod = 1000;
+constexpr uint64_t kRestoredSet = 2000;
 
 class PodRun {
  public:
@@ -42,7 +45,12 @@ class PodRun {
     Mend();
     CheckWrites();
     if (dice_.Chance(0.5)) StartTwin();
-    if (dice_.Chance(0.5)) LoseMajority();
+    if (dice_.Chance(0.5)) {
+      LoseMajority();
+    } else if (dice_.Chance(0.6)) {
+      RestoreIntoOnePod();
+    }
+    if (dice_.Chance(0.4)) RestoreTheSet();
     report_.simulated = scheduler_.now();
     report_.steps = scheduler_.steps();
     report_.digest = scheduler_.digest();
@@ -109,7 +117,7 @@ class PodRun {
   }
 
   void OnFirstEntry(const raft::Entry& entry) {
-    if (has_been_whole_ && *entry.data != first_entry_)
+    if (has_been_whole_ && !is_restoring_ && *entry.data != first_entry_)
       Violate(Checker::kInvariant, "a second cluster is founded beside old data");
     first_entry_ = *entry.data;
   }
@@ -118,8 +126,10 @@ class PodRun {
 
   void Write() {
     scheduler_.After(absl::Milliseconds(50), [this] { Write(); });
-    Member* member = pods_[dice_.Below(size_)]->member();
-    if (member == nullptr) return;
+    const Pod& pod = *pods_[dice_.Below(size_)];
+    Member* member = pod.member();
+    // A restored pod takes writes until it has seen the other cluster. They stay on its volume.
+    if (member == nullptr || pod.cluster_id() == kRestoredPod) return;
     internal::Command command;
     const std::string key = absl::StrCat("k", ++report_.operations);
     command.mutable_put()->set_key(key);
@@ -200,7 +210,7 @@ class PodRun {
   // Like `cairn member shrink`, and then the scaling. It goes on, because a restarted pod may have joined
   // again.
   void Shrink() {
-    if (size_ != kSmallSet) return;
+    if (size_ != kSmallSet || is_restoring_) return;
     scheduler_.After(absl::Milliseconds(300), [this] { Shrink(); });
     Member* leader = Leader();
     if (leader == nullptr) return;
@@ -291,7 +301,13 @@ class PodRun {
     twin_->Start(size_, build_);
     if (RunUntil(absl::Seconds(5), [this] { return twin_->member() != nullptr; }))
       Violate(Checker::kInvariant, "a member is replaced while it is connected");
+    // The twin gets a place while the member restarts, and the leader must take that place back.
+    KillPod(twin_->number(), /*loses_volume=*/false);
+    RunUntil(dice_.Between(absl::Milliseconds(1), absl::Seconds(1)),
+             [this] { return twin_->member() != nullptr; });
     twin_->Kill(/*silent=*/false);
+    RunUntil(kSettleTime);
+    ExpectWhole("after the twin has gone");
   }
 
   // The first pods keep their settings, which may be from before the set has grown.
@@ -311,6 +327,107 @@ class PodRun {
     }
   }
 
+  // The clusters in which some pod of the set knows a leader.
+  std::set<uint64_t> ServingClusters() const {
+    std::set<uint64_t> clusters;
+    for (size_t number = 0; number < size_; ++number) {
+      const Member* member = pods_[number]->member();
+      if (member != nullptr && member->raft().leader()) clusters.insert(pods_[number]->cluster_id());
+    }
+    return clusters;
+  }
+
+  // The operator forgets to empty the other volumes, and later decides for one of the clusters.
+  void RestoreIntoOnePod() {
+    Note("a backup is restored into one pod");
+    is_restoring_ = true;
+    const size_t number = dice_.Below(size_);
+    Pod& pod = *pods_[number];
+    pod.Kill(/*silent=*/false);
+    pod.Restore(kRestoredPod, /*takes_over=*/false);
+    const Member* restored = pod.volume();
+    pod.Start(dice_.Chance(0.3) && number == 0 ? 1 : size_, build_);
+    RunUntil(2 * kSettleTime, [&] { return pod.needs_operator(); });
+    // The restored pod must not use the time in which the others have no leader.
+    KillPod((number + 1) % size_, /*loses_volume=*/false);
+    if (!pod.needs_operator() ||
+        RunUntil(kSettleTime, [&] { return ServingClusters().contains(kRestoredPod); }))
+      return Violate(Checker::kInvariant, "two clusters serve in one set");
+    if (pod.volume() != restored) return Violate(Checker::kInvariant, "the restored data is dropped");
+    if (pod.set().size == size_ && dice_.Chance(0.5)) {
+      for (size_t other = 0; other < size_; ++other) {
+        if (other == number) continue;
+        pods_[other]->Kill(/*silent=*/false);
+        pods_[other]->LoseVolume();
+        pods_[other]->Start(size_, build_);
+      }
+      ExpectWhole("after the old volumes were emptied");
+      if (pod.volume() != restored) Violate(Checker::kInvariant, "the restored data is dropped");
+    } else {
+      KillPod(number, /*loses_volume=*/true);
+      ExpectWhole("after the restored volume was emptied");
+      CheckWrites();
+    }
+  }
+
+  void TakeOverBesideRelease(Pod& source) {
+    Pod& old = *pods_[dice_.Below(size_)];
+    // A take-over does not wait for the version of a silent pod.
+    if (!RunUntil(kSettleTime, [this] { return IsWhole(); })) return;
+    old.AnswerAsRelease(true);
+    source.Start(size_, build_);
+    if (!RunUntil(kSettleTime, [&] { return source.needs_operator(); }) || Joined(kRestoredSet) != 0)
+      Violate(Checker::kInvariant, "a take-over begins beside a member that cannot follow it");
+    source.Kill(/*silent=*/false);
+    old.AnswerAsRelease(false);
+  }
+
+  size_t Joined(uint64_t cluster_id) const {
+    size_t count = 0;
+    for (size_t number = 0; number < size_; ++number)
+      count += pods_[number]->cluster_id() == cluster_id ? 1 : 0;
+    return count;
+  }
+
+  // The first pod that joins the restored cluster dies before it votes. The others must not wait for it.
+  void LoseFirstLearner(const Pod& source) {
+    if (!RunUntil(kTimeToMend, [&] { return Joined(kRestoredSet) != 0; })) return;
+    Pod& first = **std::ranges::find(pods_, kRestoredSet, &Pod::cluster_id);
+    first.Kill(/*silent=*/false);
+    if (!RunUntil(kTimeToMend, [&] { return Joined(kRestoredSet) == size_ || source.member() == nullptr; }))
+      Violate(Checker::kLiveness, "a dead learner keeps the others out of the restored cluster");
+    first.Start(size_, build_);
+  }
+
+  // A further pod brings a restored cluster, while pods are killed.
+  void RestoreTheSet() {
+    constexpr size_t kSource = server::kMaxSetSize - 1;
+    Note("a restored cluster takes over");
+    is_restoring_ = true;
+    for (size_t number = 0; number < size_; ++number) {
+      if (pods_[number]->set().size != size_) KillPod(number, /*loses_volume=*/false);
+    }
+    Pod& source = *pods_[kSource];
+    source.Restore(kRestoredSet, /*takes_over=*/true);
+    if (dice_.Chance(0.2)) TakeOverBesideRelease(source);
+    source.Start(size_, build_);
+    if (dice_.Chance(0.3)) LoseFirstLearner(source);
+    for (uint64_t kills = dice_.Below(4); kills > 0; --kills) {
+      RunUntil(dice_.Between(absl::Milliseconds(1), absl::Seconds(5)));
+      if (dice_.Chance(0.7)) {
+        KillPod(dice_.Below(size_), /*loses_volume=*/false);
+      } else {
+        source.Kill(/*silent=*/false);
+        source.Start(size_, build_);
+      }
+    }
+    const auto is_done = [&] {
+      return ServingClusters() == std::set{kRestoredSet} && source.member() == nullptr && IsWhole();
+    };
+    if (!RunUntil(2 * kTimeToMend, is_done))
+      Violate(Checker::kLiveness, "the restored cluster does not take over");
+  }
+
   const RunOptions options_;
   Scheduler scheduler_;
   Dice dice_;
@@ -324,6 +441,7 @@ class PodRun {
   size_t bearable_losses_ = 1;
   absl::Duration shrinking_until_;
   bool has_been_whole_ = false;
+  bool is_restoring_ = false;
   std::string first_entry_;
   std::set<std::string> acknowledged_;
   std::deque<std::string> events_;

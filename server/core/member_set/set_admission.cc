@@ -5,10 +5,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/format_id.h"
-#include "server/core/member_set/set_rules.h"
 
 namespace cairn::server {
 namespace {
+
+constexpr absl::Duration kSetReviewInterval = absl::Seconds(1);
+// A restore must also end while a machine is down.
+constexpr absl::Duration kWaitForMinority = absl::Minutes(1);
+constexpr absl::Duration kWaitForLearner = absl::Seconds(10);
 
 bool IsStillThere(raft::NodeId member, const KernelStatus& status) {
   const auto was_heard = [member](const raft::PeerStatus& peer) { return peer.id == member && peer.active; };
@@ -47,8 +51,85 @@ std::string ExplainRefusal(ClientError error) {
 
 }  // namespace
 
+void AddMemberRows(const storage::Store& store, internal::SetAnswer* answer) {
+  const raft::Configuration& configuration = store.configuration();
+  for (const internal::MemberRecord& record : store.Members()) {
+    const raft::NodeId id(record.member_id());
+    internal::SetMember& row = *answer->add_members();
+    row.set_id(id.value());
+    row.set_name(record.name());
+    *row.mutable_peer_urls() = record.peer_urls();
+    row.set_incarnation(record.incarnation());
+    row.set_replaces(record.replaces());
+    row.set_learner(record.learner());
+    row.set_removed(record.removed());
+    row.set_votes(std::ranges::count(configuration.voters, id) +
+                      std::ranges::count(configuration.voters_outgoing, id) >
+                  0);
+  }
+}
+
 SetAdmission::SetAdmission(MemberSet set, MemberKernel& kernel, Random& random, OnAdmitted on_admitted)
-    : set_(std::move(set)), kernel_(kernel), random_(random), on_admitted_(std::move(on_admitted)) {}
+    : set_(std::move(set)), kernel_(kernel), random_(random), on_admitted_(std::move(on_admitted)) {
+  timer_ = kernel_.loop().After(kSetReviewInterval, [this] { Review(); });
+}
+
+void SetAdmission::Describe(OwnDirectory* own) {
+  const KernelStatus status = kernel_.GetStatus();
+  own->table = own->answer = Describe(status);
+  for (const raft::NodeId member : status.connected) own->connected.insert(member.value());
+}
+
+void SetAdmission::Review() {
+  timer_ = kernel_.loop().After(kSetReviewInterval, [this] { Review(); });
+  const KernelStatus status = kernel_.GetStatus();
+  if (is_changing_ || (status.leader != kernel_.self() && !set_.takes_over)) return;
+  const internal::SetAnswer table = Describe(status);
+  internal::MemberChange change;
+  change.set_kind(internal::MemberChange::REMOVE);
+  change.set_member_id(HasHandedOver(table) ? table.member_id() : UnneededSuccessor(table, status));
+  if (change.member_id() == 0) change.set_member_id(SilentLearner(table, status));
+  if (change.member_id() == 0) return;
+  is_changing_ = true;
+  kernel_.ChangeMembers(MemberKernel::own(), change,
+                        [this, alive = std::weak_ptr<bool>(alive_)](ClientError) {
+                          if (!alive.expired()) is_changing_ = false;
+                        });
+}
+
+// A second pod of one name has asked for the place while the member restarted.
+uint64_t SetAdmission::UnneededSuccessor(const internal::SetAnswer& table, const KernelStatus& status) const {
+  for (const internal::SetMember& row : table.members()) {
+    const internal::SetMember* old = RowOf(table, row.replaces());
+    if (!table.leads() || old == nullptr || row.votes() ||
+        !std::ranges::equal(row.peer_urls(), old->peer_urls()))
+      continue;
+    if (IsStillThere(raft::NodeId(old->id()), status) && !IsStillThere(raft::NodeId(row.id()), status))
+      return row.id();
+  }
+  return 0;
+}
+
+// Members join one at a time, so a dead learner would keep the others out of the restored cluster.
+uint64_t SetAdmission::SilentLearner(const internal::SetAnswer& table, const KernelStatus& status) {
+  const auto learner = std::ranges::find_if(table.members(), [&status](const internal::SetMember& row) {
+    return !row.removed() && !row.votes() && !IsStillThere(raft::NodeId(row.id()), status);
+  });
+  const uint64_t id = set_.takes_over && learner != table.members().end() ? learner->id() : 0;
+  if (std::exchange(silent_learner_, id) != id) silent_since_ = kernel_.loop().Now();
+  return kernel_.loop().Now() - silent_since_ >= kWaitForLearner ? id : 0;
+}
+
+bool SetAdmission::HasHandedOver(const internal::SetAnswer& table) {
+  const auto voters =
+      static_cast<size_t>(std::ranges::count_if(table.members(), [this](const internal::SetMember& row) {
+        return row.votes() && NumberOfRow(set_, row).value_or(kMaxSetSize) < set_.size;
+      }));
+  if (!set_.takes_over || 2 * voters <= set_.size) return false;
+  const absl::Duration since = majority_since_.value_or(kernel_.loop().Now());
+  majority_since_ = since;
+  return voters == set_.size || kernel_.loop().Now() - since >= kWaitForMinority;
+}
 
 internal::SetAnswer SetAdmission::Answer(const internal::SetQuery& query) {
   const KernelStatus status = kernel_.GetStatus();
@@ -64,21 +145,7 @@ internal::SetAnswer SetAdmission::Describe(const KernelStatus& status) {
   answer.set_member_id(kernel_.self().value());
   answer.set_leads(status.leader == kernel_.self());
   answer.set_applied_index(status.applied_index.value());
-  const raft::Configuration& configuration = kernel_.store().configuration();
-  for (const internal::MemberRecord& record : kernel_.store().Members()) {
-    const raft::NodeId id(record.member_id());
-    internal::SetMember& row = *answer.add_members();
-    row.set_id(id.value());
-    row.set_name(record.name());
-    *row.mutable_peer_urls() = record.peer_urls();
-    row.set_incarnation(record.incarnation());
-    row.set_replaces(record.replaces());
-    row.set_learner(record.learner());
-    row.set_removed(record.removed());
-    row.set_votes(std::ranges::count(configuration.voters, id) +
-                      std::ranges::count(configuration.voters_outgoing, id) >
-                  0);
-  }
+  AddMemberRows(kernel_.store(), &answer);
   return answer;
 }
 

@@ -1,24 +1,63 @@
 #include "server/core/member_set/set_joiner.h"
 
+#include <algorithm>
+#include <set>
 #include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/format_id.h"
 
 namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kPauseWhileWaiting = absl::Milliseconds(250);
-// A running member asks only after so long without a leader, and no more often.
+// A running member asks everybody only after so long without a leader, and asks no more often.
 constexpr absl::Duration kPauseWhileRunning = absl::Seconds(3);
 constexpr absl::Duration kRepeatReportAfter = absl::Seconds(30);
+constexpr absl::Duration kPauseWhileYielding = absl::Seconds(1);
+// A member that has yielded runs again if it does not find its rival within this time.
+constexpr absl::Duration kTimeToFindRival = absl::Seconds(15);
+
+// A member outside the set is always asked, because it may be taking over.
+std::set<size_t> ConnectedNumbers(const MemberSet& set, const OwnDirectory& own) {
+  std::set<size_t> numbers;
+  for (const internal::SetMember& row : own.table.members()) {
+    const std::optional<size_t> number = NumberOfRow(set, row);
+    if (number && *number < set.size && own.connected.contains(row.id())) numbers.insert(*number);
+  }
+  return numbers;
+}
 
 }  // namespace
 
-SetJoiner::SetJoiner(MemberSet set, Loop& loop, Host& host) : set_(std::move(set)), loop_(loop), host_(host) {
+SetJoiner::SetJoiner(MemberSet set, Loop& loop, Host& host, SetStart start)
+    : set_(std::move(set)), loop_(loop), host_(host), start_(start), started_at_(loop.Now()) {
   AskLater(absl::ZeroDuration());
 }
 
+internal::SetAnswer SetJoiner::Answer(const internal::SetQuery& query, internal::SetAnswer answer) {
+  if (const size_t number = query.number(); number < kMaxSetSize) {
+    highest_asker_ = std::max(highest_asker_, number);
+    // The asker may belong to a second cluster, which takes writes until the next round.
+    if (round_has_leader_ && unanswered_ == 0 && (number >= answers_.size() || !answers_[number].ok()))
+      AskLater(absl::ZeroDuration());
+  }
+  answer.set_knows_take_over(true);
+  answer.set_takes_over(set_.takes_over && (has_checked_versions_ || answer.members_size() > 1));
+  // Before the take-over begins, the restored cluster must not look like a rival.
+  if (set_.takes_over && !answer.takes_over()) {
+    answer.clear_members();
+    answer.clear_leads();
+  }
+  return answer;
+}
+
 void SetJoiner::OnRemoved() {
-  // A member that has just been removed must not undo that. One that learns it at its start is wanted again.
-  Restart(has_known_leader_ ? SetStart::kRemoved : SetStart::kRejoin,
+  // A member that has just been removed must not undo that. One that learns it at its start is wanted again,
+  // and so is one that a take-over has dropped for its silence.
+  const bool is_wanted = !has_known_leader_ || (set_.own < set_.size && ClusterTakingOver(known_) != 0);
+  Restart(is_wanted ? SetStart::kRejoin : SetStart::kRemoved,
           "this member has been removed from the cluster");
 }
 
@@ -33,13 +72,23 @@ void SetJoiner::AskLater(absl::Duration pause) {
 }
 
 void SetJoiner::AskAll() {
-  if (host_.TimeWithoutLeader().value_or(absl::InfiniteDuration()) < kPauseWhileRunning)
-    return AskLater(kPauseWhileRunning);
-  answers_.assign(NumbersToAsk(set_, answers_), absl::UnavailableError("no answer"));
-  unanswered_ = answers_.size() - 1;
-  if (unanswered_ == 0) return Decide();
+  round_has_leader_ = host_.TimeWithoutLeader().value_or(absl::InfiniteDuration()) < kPauseWhileRunning;
+  // A member that has yielded has forgotten where its rival is.
+  const size_t count =
+      start_ == SetStart::kYield && answers_.empty() ? kMaxSetSize : NumbersToAsk(set_, answers_);
+  answers_.assign(std::max(count, std::exchange(highest_asker_, 0) + 1), absl::UnavailableError("no answer"));
+  std::set<size_t> skipped =
+      round_has_leader_ ? ConnectedNumbers(set_, host_.DescribeDirectory()) : std::set<size_t>();
+  for (const size_t number : skipped) known_.erase(number);
+  skipped.insert(set_.own);
+  std::vector<size_t> numbers;
   for (size_t number = 0; number < answers_.size(); ++number) {
-    if (number == set_.own) continue;
+    if (!skipped.contains(number)) numbers.push_back(number);
+  }
+  unanswered_ = numbers.size();
+  if (unanswered_ == 0) return Decide();
+  query_.set_number(static_cast<uint32_t>(set_.own));
+  for (const size_t number : numbers) {
     host_.AskMember(
         number, query_,
         [this, number, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<internal::SetAnswer> answer) {
@@ -53,9 +102,18 @@ void SetJoiner::AskAll() {
 void SetJoiner::Decide() {
   const OwnDirectory own = host_.DescribeDirectory();
   answers_[set_.own] = own.answer;
-  const SetStep step = NextSetStep(set_, own, answers_);
+  Remember(own);
   query_.Clear();
-  if (host_.TimeWithoutLeader().has_value()) return DecideWhileRunning(own, step);
+  if (set_.takes_over) return TakeOver(own);
+  const uint64_t taking_over = ClusterTakingOver(known_);
+  const bool runs = host_.TimeWithoutLeader().has_value();
+  if (runs && YieldWhileRunning(own)) return;
+  if (round_has_leader_) return AskLater(kPauseWhileRunning);
+  if (!runs && start_ == SetStart::kYield && taking_over == 0) return WaitForRival(own);
+  if (!runs && start_ == SetStart::kYield && taking_over == own.answer.cluster_id())
+    return Restart(SetStart::kUsual, "this member's cluster takes over the set");
+  const SetStep step = NextSetStep(set_, own, answers_, taking_over);
+  if (runs) return DecideWhileRunning(own, step);
   if (step.kind == SetStep::Kind::kFound || step.kind == SetStep::Kind::kJoin) {
     AskLater(kPauseWhileRunning);
     return host_.BeginAs(step);
@@ -66,6 +124,75 @@ void SetJoiner::Decide() {
   }
   Report(step);
   AskLater(kPauseWhileWaiting);
+}
+
+void SetJoiner::Remember(const OwnDirectory& own) {
+  // Only the take-over that has answered last counts.
+  if (std::ranges::any_of(answers_, [](const auto& each) { return each.ok() && each->takes_over(); }))
+    std::erase_if(known_, [](const auto& each) { return each.second.takes_over(); });
+  for (size_t number = 0; number < answers_.size(); ++number) {
+    if (const absl::StatusOr<internal::SetAnswer>& answer = answers_[number]; answer.ok())
+      known_[number] = *answer;
+  }
+  // A take-over ends when its member leaves.
+  std::erase_if(known_, [&own](const auto& each) {
+    const internal::SetMember* row = RowOf(own.table, each.second.member_id());
+    return each.second.takes_over() && row != nullptr && row->removed() && !row->votes();
+  });
+}
+
+bool SetJoiner::YieldWhileRunning(const OwnDirectory& own) {
+  std::string reason;
+  if (const uint64_t taking_over = ClusterTakingOver(known_); taking_over != 0) {
+    if (taking_over == own.answer.cluster_id()) return false;
+    reason = absl::StrCat("the restored cluster ", FormatId(taking_over), " takes over the set");
+  } else {
+    // A member that has just joined does not know the size of its cluster yet.
+    const std::optional<Rival> rival =
+        own.table.members().empty() ? std::nullopt : FindRival(set_, own.table, known_);
+    if (rival && !rival->wins && round_has_leader_) Report({.reason = rival->advice, .needs_operator = true});
+    if (!rival || !rival->wins) return false;
+    reason = rival->advice;
+  }
+  Restart(own.answer.has_data() ? SetStart::kYield : SetStart::kUsual, reason);
+  return true;
+}
+
+// A silent rival may only be restarting, so the member waits until the rival's members answer differently.
+void SetJoiner::WaitForRival(const OwnDirectory& own) {
+  const std::optional<Rival> rival = FindRival(set_, own.table, known_);
+  if (rival && rival->wins) {
+    has_seen_rival_ = true;
+    Report({.reason = rival->advice, .needs_operator = true});
+  } else if (has_seen_rival_ || loop_.Now() - started_at_ >= kTimeToFindRival) {
+    return Restart(SetStart::kUsual, "no other cluster runs in this set any more");
+  }
+  AskLater(kPauseWhileYielding);
+}
+
+void SetJoiner::TakeOver(const OwnDirectory& own) {
+  for (size_t number = 0; number < set_.size; ++number) {
+    if (const absl::StatusOr<internal::SetAnswer>& answer = answers_[number];
+        !answer.ok() || answer->knows_take_over())
+      continue;
+    const std::string reason = absl::StrCat(
+        set_.NameOf(number), " runs an older cairnd, which cannot join a restore: upgrade all members first");
+    if (!has_checked_versions_ && own.table.members_size() <= 1) return host_.GiveUp(reason);
+    Report({.reason = reason, .needs_operator = true});
+    return AskLater(kPauseWhileRunning);
+  }
+  has_checked_versions_ = true;
+  if (!round_has_leader_)
+    return DecideWhileRunning(own, NextSetStep(set_, own, answers_, own.answer.cluster_id()));
+  AskLater(kPauseWhileRunning);
+  for (size_t number = 0; number < set_.size; ++number) {
+    const internal::SetMember* row = HolderOf(own.table, set_.PeerUrlOf(number).ToString());
+    if (row != nullptr && row->votes()) continue;
+    const absl::Status& answer = answers_[number].status();
+    const bool is_silent = !answer.ok() && (row == nullptr || !own.connected.contains(row->id()));
+    return Report({.reason = absl::StrCat(set_.NameOf(number), " has no vote in the restored cluster yet",
+                                          is_silent ? ": " : "", is_silent ? answer.message() : "")});
+  }
 }
 
 void SetJoiner::DecideWhileRunning(const OwnDirectory& own, const SetStep& step) {

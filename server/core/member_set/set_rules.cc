@@ -18,16 +18,6 @@ using StepKind = SetStep::Kind;
 SetStep WaitBecause(std::string reason) { return {.reason = std::move(reason)}; }
 SetStep WaitForOperator(std::string reason) { return {.reason = std::move(reason), .needs_operator = true}; }
 
-const SetMember* RowOf(const SetAnswer& answer, uint64_t id) {
-  const auto row = std::find_if(answer.members().begin(), answer.members().end(),
-                                [id](const SetMember& each) { return each.id() == id; });
-  return row == answer.members().end() ? nullptr : &*row;
-}
-
-std::optional<size_t> NumberOfRow(const MemberSet& set, const SetMember& row) {
-  return row.peer_urls().empty() ? std::nullopt : set.NumberOf(row.peer_urls(0));
-}
-
 bool AnswersWithoutData(const SetAnswers& answers, size_t number) {
   return number < answers.size() && answers[number].ok() && !answers[number]->has_data();
 }
@@ -77,9 +67,35 @@ SetStep WaitForRecovery(const MemberSet& set, const SetAnswers& answers) {
                    NamesWithData(set, answers), ", and follow its advice"));
 }
 
+// `answers` are those of the restored cluster, which has no leader.
+SetStep WaitForTakeOver(const MemberSet& set, uint64_t cluster_id, const SetAnswers& answers) {
+  const SetAnswer* table = NewestTable(answers);
+  std::vector<std::string> silent;
+  for (const SetMember& row : (table == nullptr ? SetAnswer::default_instance() : *table).members()) {
+    const std::optional<size_t> number = NumberOfRow(set, row);
+    if (row.votes() && number && (*number >= answers.size() || !answers[*number].ok()))
+      silent.push_back(set.NameOf(*number));
+  }
+  if (table != nullptr && silent.empty()) return WaitBecause("");
+  return WaitForOperator(absl::StrCat(
+      "the restored cluster ", FormatId(cluster_id), " takes over the set, and has no leader: start ",
+      table == nullptr ? "its further member" : absl::StrJoin(silent, " and "),
+      " again, or restore into a new directory; to give the restore up, stop all members, move each "
+      "NAME.before-restore-ID back to NAME, and start them"));
+}
+
 SetStep WaitOutsideTheSet(const MemberSet& set) {
   return WaitForOperator(absl::StrCat(set.NameOf(set.own), " is outside a set of ", set.size,
                                       ": raise --member-set-size on all members, or stop this one"));
+}
+
+SetStep StepToPlace(const MemberSet& set, const SetAnswer& leader) {
+  if (set.own >= set.size) return WaitOutsideTheSet(set);
+  const SetMember* holder = HolderOf(leader, set.PeerUrlOf(set.own).ToString());
+  if (holder != nullptr && holder->incarnation() == 0) return {StepKind::kJoin, holder->id(), leader};
+  return {.kind = StepKind::kRequestPlace,
+          .member_id = holder == nullptr ? 0 : holder->id(),
+          .reason = leader.join_problem()};
 }
 
 SetStep StepWithLeader(const MemberSet& set, const OwnDirectory& own, const SetAnswer& leader) {
@@ -94,12 +110,7 @@ SetStep StepWithLeader(const MemberSet& set, const OwnDirectory& own, const SetA
     // Raft may still need the vote of a member that the table has removed.
     if (!row->removed() || row->votes()) return WaitBecause("the leader still counts on this member's data");
   }
-  if (set.own >= set.size) return WaitOutsideTheSet(set);
-  const SetMember* holder = HolderOf(leader, set.PeerUrlOf(set.own).ToString());
-  if (holder != nullptr && holder->incarnation() == 0) return {StepKind::kJoin, holder->id(), leader};
-  return {.kind = StepKind::kRequestPlace,
-          .member_id = holder == nullptr ? 0 : holder->id(),
-          .reason = leader.join_problem()};
+  return StepToPlace(set, leader);
 }
 
 // Nobody has a member table.
@@ -125,6 +136,16 @@ SetStep StepWithoutCluster(const MemberSet& set, const OwnDirectory& own, const 
 
 }  // namespace
 
+const SetMember* RowOf(const SetAnswer& answer, uint64_t id) {
+  const auto row = std::find_if(answer.members().begin(), answer.members().end(),
+                                [id](const SetMember& each) { return each.id() == id; });
+  return row == answer.members().end() ? nullptr : &*row;
+}
+
+std::optional<size_t> NumberOfRow(const MemberSet& set, const SetMember& row) {
+  return row.peer_urls().empty() ? std::nullopt : set.NumberOf(row.peer_urls(0));
+}
+
 const SetMember* HolderOf(const SetAnswer& answer, const std::string& peer_url) {
   const SetMember* holder = nullptr;
   for (const SetMember& row : answer.members()) {
@@ -147,7 +168,19 @@ size_t NumbersToAsk(const MemberSet& set, const SetAnswers& last_answers) {
   return count;
 }
 
-SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers) {
+SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers,
+                    uint64_t taking_over) {
+  if (taking_over != 0) {
+    SetAnswers of_it = answers;
+    for (absl::StatusOr<SetAnswer>& answer : of_it) {
+      if (answer.ok() && answer->cluster_id() != taking_over)
+        answer = absl::UnavailableError("another cluster");
+    }
+    const SetAnswer* table = NewestTable(of_it);
+    if (table == nullptr || !table->leads()) return WaitForTakeOver(set, taking_over, of_it);
+    return own.answer.cluster_id() == taking_over ? NextSetStep(set, own, of_it, 0)
+                                                  : StepToPlace(set, *table);
+  }
   const SetAnswer* table = NewestTable(answers);
   if (table == nullptr) return StepWithoutCluster(set, own, answers);
   const auto leads_another = [table](const absl::StatusOr<SetAnswer>& each) {

@@ -4,6 +4,7 @@
 //   no data, and nobody has any      found a cluster, once all members of the set have answered
 //   data                             run as that member
 //   data of a removed member         as with no data, but never found a cluster
+//   another cluster takes over       as with no data, and the data is set aside
 //
 // A wrong answer or an old one cannot break Raft: founding.h and the member table have their own checks.
 // These rules protect two other things. No cluster is founded beside old data, and data is discarded only
@@ -16,6 +17,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +32,9 @@ struct OwnDirectory {
   internal::SetAnswer answer;  // what this member tells the others
   uint64_t incarnation = 0;    // 0: there is no directory
   bool is_founder = false;     // The directory has the ids that founding this set would give it.
+  // The answer with the stored member table. Only a running member tells the table to others.
+  internal::SetAnswer table;
+  std::set<uint64_t> connected;  // member ids
 };
 
 struct SetStep {
@@ -44,11 +50,17 @@ struct SetStep {
 // By number. The entry of this member is its own answer.
 using SetAnswers = std::vector<absl::StatusOr<internal::SetAnswer>>;
 
-SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers);
+// `taking_over` is the id of the cluster that takes over the set, or 0.
+SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers,
+                    uint64_t taking_over);
 
 // Returns how many numbers to ask next. That can exceed the set's size, because this member's settings may be
 // older than the set.
 size_t NumbersToAsk(const MemberSet& set, const SetAnswers& last_answers);
+
+// Returns nullptr if the table has no such member.
+const internal::SetMember* RowOf(const internal::SetAnswer& answer, uint64_t id);
+std::optional<size_t> NumberOfRow(const MemberSet& set, const internal::SetMember& row);
 
 // Returns the newest member with this peer URL, or nullptr.
 const internal::SetMember* HolderOf(const internal::SetAnswer& answer, const std::string& peer_url);

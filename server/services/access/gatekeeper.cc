@@ -200,7 +200,7 @@ ClientError Gatekeeper::ApplyRule(const Origin& origin, const Caller& caller, bo
     if (is_final) rights_.Refuse(caller, {error}, "a certificate or a login");
     return error;
   }
-  if (origin.needs_login && rule != Rule::kOpen) {
+  if ((origin.needs_login || (plain_needs_login_ && origin.is_plain)) && rule != Rule::kOpen) {
     const storage::AuthTable& table = rights_.table();
     // The grant `everything` keeps existing callers working, and this port has had no such callers.
     if (!table.enabled() || (table.is_open() && caller.user().empty())) {

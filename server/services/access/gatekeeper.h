@@ -24,13 +24,14 @@ namespace cairn::server {
 class Gatekeeper final : public Gate {
  public:
   Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, TokenEnds& token_ends,
-             absl::Duration token_ttl)
+             absl::Duration token_ttl, bool plain_needs_login = false)
       : kernel_(kernel),
         rights_(kernel.rights()),
         catch_ups_(catch_ups),
         logins_(logins),
         token_ends_(token_ends),
-        token_ttl_(token_ttl) {}
+        token_ttl_(token_ttl),
+        plain_needs_login_(plain_needs_login) {}
 
   ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
                     Caller* caller) override;
@@ -57,6 +58,7 @@ class Gatekeeper final : public Gate {
   Logins& logins_;
   TokenEnds& token_ends_;
   const absl::Duration token_ttl_;
+  const bool plain_needs_login_;          // It also holds for loopback, where a proxy may sit.
   absl::flat_hash_set<int64_t> renewed_;  // in this round
   uint64_t renewal_rounds_ = 0;
   std::unique_ptr<Timer> round_timer_;

@@ -149,7 +149,8 @@ void Http1Connection::OnReadError(const ErrorCode& error) {
 // The parser consumes nothing of a request line that it refuses.
 bool Http1Connection::HandOverToHttp2() {
   const std::string_view read(static_cast<const char*>(buffer_.data().data()), buffer_.size());
-  if (!is_first_request_ || !read.starts_with(kHttp2RequestLine)) return false;
+  if (!core().options.serves_http2 || !is_first_request_ || !read.starts_with(kHttp2RequestLine))
+    return false;
   wire::Socket socket = std::move(socket_);
   Abort();
   core().http2->Take(std::move(socket), read);

@@ -56,6 +56,7 @@ struct HttpServerOptions {
   absl::Duration request_timeout = absl::Seconds(10);  // from a request's first byte to its last
   // For the client to take an answer; of a stream, any part of it.
   absl::Duration answer_timeout = absl::Seconds(30);
+  bool serves_http2 = true;
 };
 
 struct HttpStats {

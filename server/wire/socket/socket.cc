@@ -30,7 +30,8 @@ Origin Socket::MakeOrigin() const {
   ErrorCode error;
   const boost::asio::ip::address remote = tcp_.remote_endpoint(error).address();
   Origin origin{.address = error ? "unknown" : remote.to_string()};
-  if (tls_ == nullptr) return origin;
+  origin.is_plain = tls_ == nullptr;
+  if (origin.is_plain) return origin;
   if (tls_->certificate_is_login() && tls_->certificate() != nullptr)
     origin.common_name = CommonNameOf(tls_->certificate());
   origin.lacks_certificate = tls_->certificate_is_optional() && tls_->certificate() == nullptr;

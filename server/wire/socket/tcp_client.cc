@@ -79,9 +79,7 @@ std::shared_ptr<TcpClient> TcpClients::Add(Socket socket) {
     const ClientError error = gate_.Admit(client->origin_, route_, "", is_final, &caller);
     return error == ClientError::kAuthRequired || error == ClientError::kCertificateRequired;
   };
-  if ((client->origin_.needs_login || client->origin_.lacks_certificate) && is_shut_out(false) &&
-      is_shut_out(true))
-    return nullptr;  // The final refusal is audited.
+  if (is_shut_out(false) && is_shut_out(true)) return nullptr;  // The final refusal is audited.
   client->AwaitLoginFor(kLoginDeadline);
   return client;
 }

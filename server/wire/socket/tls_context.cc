@@ -164,7 +164,7 @@ absl::StatusOr<TlsContext::ContextPtr> TlsContext::MakeContext(const OwnChain& o
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   static constexpr unsigned char kSessionContext[] = "cairn";
   SSL_CTX_set_session_id_context(context, kSessionContext, sizeof kSessionContext);
-  if (is_server) SSL_CTX_set_alpn_select_cb(context, ChooseProtocol, nullptr);
+  if (is_server && settings_.offers_http2) SSL_CTX_set_alpn_select_cb(context, ChooseProtocol, nullptr);
   if (!verifies) return owned;
 
   SSL_CTX_set1_cert_store(context, authorities_.get());

@@ -43,7 +43,8 @@ struct TlsSettings {
   std::vector<std::string> own_hosts;
   bool checks_hosts_of_callers = false;  // The certificate with which a member calls must name its host too.
 
-  bool connects = false;           // The member also opens connections with these settings.
+  bool connects = false;  // The member also opens connections with these settings.
+  bool offers_http2 = true;
   bool others_need_login = false;  // See Origin::needs_login.
 
   bool is_set() const { return !cert_file.empty(); }

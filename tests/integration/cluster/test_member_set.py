@@ -85,6 +85,8 @@ def test_a_set_mends_grows_restarts_and_shrinks_under_load(pods):
         assert "cairn-4 removed\nmember cairn-3 removed" in pods.cairn(4)("member", "shrink", "3", "--yes")
         for pod in pods.members[3:]:
             wait_for_log(pod, "waits to be stopped")
+        for number in 3, 4:
+            assert pods.passes(number, "/livez?exclude=serializable_read") and not pods.is_ready(number)
         wait_for_writes()
         assert pods.wait_until_whole(3) == mended
         assert "no member has the number 3" in pods.cairn()("member", "shrink", "3")

@@ -1,13 +1,17 @@
 """With --client-cert-optional, a client without a certificate may connect, and gets only the rights of its login."""
 
 import base64
+import contextlib
+import http.client
 import json
 import queue
+import socket
 import subprocess
 
 import grpc
 import pytest
 from harness import Api, despite_elections, wait_until
+from harness.cluster import free_port
 from harness.tls import HTTPS_PORTS, PATIENCE, ROOT_PASSWORD, Authority, TlsCluster, accepts, enable_auth, whole_log
 
 NEEDS_CERTIFICATE = "needs a client certificate while authentication is off"
@@ -61,6 +65,27 @@ def test_without_authentication_only_a_certificate_gives_access(optional, cli):
     code, output = cairn(optional, cli, "get", "a")
     assert code != 0 and NEEDS_CERTIFICATE in output
     assert optional.ask(0, "GET", "/readyz", identity=None)[0] == 200
+
+
+def test_ports_without_tls_can_refuse_everybody_until_authentication_is_on(server, cli):
+    with TlsCluster(server, members=1, flags=["--plain-needs-login"], start=False) as cluster:
+        consul, zookeeper = free_port(), free_port()
+        cluster.members[0].set_flags(
+            listen_consul_urls=f"http://127.0.0.1:{consul}", listen_zookeeper_urls=f"zk://127.0.0.1:{zookeeper}"
+        )
+        cluster.start()
+
+        def status_of_put(headers):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", consul, timeout=PATIENCE)) as connection:
+                connection.request("PUT", "/v1/kv/color", "red", headers)
+                return connection.getresponse().status
+
+        assert status_of_put({}) == status_of_put(basic("root", "guessed")) == 403
+        with socket.create_connection(("127.0.0.1", zookeeper), PATIENCE) as connection:
+            assert connection.recv(1) == b""
+        assert cairn(cluster, cli, "put", "a", "b", identity=cluster.root)[0] == 0
+        enable_auth(cluster.endpoints[0], cluster.credentials())
+        assert (status_of_put({}), status_of_put(basic("root", ROOT_PASSWORD))) == (403, 200)
 
 
 def test_programs_enter_by_certificate_and_people_by_password(optional, cli):

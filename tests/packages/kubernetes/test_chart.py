@@ -63,12 +63,13 @@ def test_cert_manager_is_asked_for_every_secret_that_a_pod_mounts():
 
 
 def pods_of(objects):
-    return {each["metadata"]["name"]: each["spec"]["template"] for each in objects if "template" in each.get("spec", {})}
+    return {one["metadata"]["name"]: one["spec"]["template"] for one in objects if "template" in one.get("spec", {})}
 
 
 def test_all_pods_fit_openshift_and_get_the_operators_labels(tmp_path):
     apart = {"labelSelector": {"matchLabels": {"app.kubernetes.io/component": "member"}}}
-    affinity = {"nodeAffinity": {"a": 1}, "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}
+    rules = {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}
+    affinity = {"nodeAffinity": {"a": 1}, "podAntiAffinity": rules}
     values = {
         "backup": {"enabled": True}, "restore": {"until": "2027-01-31T12:00:00Z"}, "affinity": affinity,
         "podLabels": {"team": "a: b", "app.kubernetes.io/component": "mine"}, "podAnnotations": {"mesh": "false"},

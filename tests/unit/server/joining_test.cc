@@ -1,4 +1,4 @@
-#include "server/joining.h"
+#include "server/joining/joining.h"
 
 #include <string>
 #include <vector>

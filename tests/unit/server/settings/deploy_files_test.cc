@@ -63,6 +63,7 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "discovery-srv",
                                             "member-set-domain",
                                             "member-set-size",
+                                            "member-set-take-over",
                                             "discovery-srv-name",
                                             "dns-browse",
                                             "enable-grpc-gateway",

@@ -1,4 +1,4 @@
-#include "server/member_mdns.h"
+#include "server/joining/member_mdns.h"
 
 #include <algorithm>
 #include <utility>

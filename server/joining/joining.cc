@@ -1,4 +1,4 @@
-#include "server/joining.h"
+#include "server/joining/joining.h"
 
 #include <algorithm>
 #include <string>

@@ -2,8 +2,8 @@
 //
 // Thread safety: the core loop's thread. It borrows what it is given.
 
-#ifndef CAIRN_SERVER_MEMBER_MDNS_H_
-#define CAIRN_SERVER_MEMBER_MDNS_H_
+#ifndef CAIRN_SERVER_JOINING_MEMBER_MDNS_H_
+#define CAIRN_SERVER_JOINING_MEMBER_MDNS_H_
 
 #include <functional>
 #include <memory>
@@ -46,4 +46,4 @@ class MemberMdns {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_MEMBER_MDNS_H_
+#endif  // CAIRN_SERVER_JOINING_MEMBER_MDNS_H_

@@ -1,4 +1,4 @@
-#include "server/srv_search.h"
+#include "server/joining/srv_search.h"
 
 #include <algorithm>
 #include <utility>

@@ -3,8 +3,8 @@
 // Thread safety: the core loop's thread.
 // Lifetime:      `done` may destroy it, and is not called after the destructor.
 
-#ifndef CAIRN_SERVER_SRV_SEARCH_H_
-#define CAIRN_SERVER_SRV_SEARCH_H_
+#ifndef CAIRN_SERVER_JOINING_SRV_SEARCH_H_
+#define CAIRN_SERVER_JOINING_SRV_SEARCH_H_
 
 #include <functional>
 #include <memory>
@@ -40,4 +40,4 @@ class SrvSearch {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_SRV_SEARCH_H_
+#endif  // CAIRN_SERVER_JOINING_SRV_SEARCH_H_

@@ -6,8 +6,8 @@
 //
 // Thread safety: none; belongs to the core loop.
 // Lifetime:      destroying it ends it; `done` is not called then.
-#ifndef CAIRN_SERVER_JOINING_H_
-#define CAIRN_SERVER_JOINING_H_
+#ifndef CAIRN_SERVER_JOINING_JOINING_H_
+#define CAIRN_SERVER_JOINING_JOINING_H_
 
 #include <cstdint>
 #include <functional>
@@ -77,4 +77,4 @@ class Joining {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_JOINING_H_
+#endif  // CAIRN_SERVER_JOINING_JOINING_H_
