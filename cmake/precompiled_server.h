@@ -1,4 +1,6 @@
 // The precompiled header of the server and its storage (cmake/CairnPrecompiled.cmake).
+// A change of a header here compiles nearly everything again, so no table's or service's messages belong
+// here.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -30,9 +32,6 @@
 #include "boost/asio/post.hpp"
 #include "boost/asio/steady_timer.hpp"
 #include "nlohmann/json.hpp"
-#include "proto/cairn/v1/admin.pb.h"
-#include "proto/cairn/v1/config.pb.h"
-#include "proto/cairn/v1/registry.pb.h"
 #include "proto/etcd/rpc.pb.h"
 #include "proto/internal/command.pb.h"
 #include "proto/internal/peer.pb.h"

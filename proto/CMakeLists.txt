@@ -33,12 +33,11 @@ endfunction()
 set(services proto/etcd/auth.proto proto/etcd/rpc.proto proto/cairn/v1/access.proto proto/cairn/v1/admin.proto
     proto/cairn/v1/config.proto proto/cairn/v1/registry.proto proto/cairn/v1/xds.proto proto/cairn/v1/zookeeper.proto)
 set(client_messages proto/etcd/authpb.proto proto/etcd/kv.proto ${services})
+file(GLOB internal_messages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} internal/*.proto)
+list(REMOVE_ITEM internal_messages proto/internal/gossip.proto proto/internal/member_set.proto)
 set(server_messages proto/cairn/v1/overview.proto proto/etcd/election.proto proto/etcd/lock.proto
-    proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto
-    proto/internal/auth.proto proto/internal/backup.proto proto/internal/command.proto proto/internal/config.proto
-    proto/internal/consul.proto proto/internal/etcd_rows.proto proto/internal/options.proto proto/internal/peer.proto
-    proto/internal/registry.proto proto/internal/snapshot.proto proto/internal/v2keys.proto
-    proto/internal/zookeeper.proto proto/internal/zookeeper_records.proto proto/xds/envoy.proto)
+    proto/grpc/health.proto proto/grpc/reflection_v1.proto proto/grpc/reflection_v1alpha.proto ${internal_messages}
+    proto/xds/envoy.proto)
 set(messages ${client_messages} ${server_messages})
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 

@@ -9,6 +9,7 @@ set(cairn_unit core)
 add_subdirectory(core)
 set(cairn_unit services)
 add_subdirectory(services)
+# APIs that include the messages of the registry or the configuration join the unit `discovery` instead.
 set(cairn_unit api)
 add_subdirectory(settings)
 add_subdirectory(api)

@@ -548,7 +548,7 @@ CommandBatch Registrations(uint64_t from, int64_t count, uint64_t origin) {
   for (int64_t i = 0; i < count; ++i) {
     Command& command = *batch.add_commands();
     command.set_origin(origin);
-    *command.mutable_registry() = RegistrationOf((from + static_cast<uint64_t>(i)) % 10'000);
+    command.set_registry(RegistrationOf((from + static_cast<uint64_t>(i)) % 10'000).SerializeAsString());
   }
   return batch;
 }

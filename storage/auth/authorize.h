@@ -51,9 +51,6 @@ struct Verdict {
   bool by_anonymous = false;  // Only role `anonymous` allows the call.
 };
 
-// Passes each need of a call to its argument.
-using NeedSource = absl::FunctionRef<void(NeedVisitor)>;
-
 Verdict AuthorizeNeeds(const AuthTable& table, const StoreFacts& facts, const Actor& actor, NeedSource needs);
 
 // `request` is anything that NeedsOf() takes.

@@ -1,5 +1,7 @@
 #include "storage/auth/needs.h"
 
+#include <memory>
+
 #include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
@@ -93,7 +95,8 @@ void NeedsOf(const internal::Command& command, NeedVisitor visit) {
     case Command::REQUEST_NOT_SET:
       return visit({kMember});
     default:
-      return NeedsByRules(RulesOf(command), command, visit);
+      const std::unique_ptr<TableCommand> table = ParseTableCommand(command);
+      return table == nullptr ? visit({kRoot}) : NeedsOf(*table, visit);
   }
 }
 

@@ -3,16 +3,27 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
 #include "storage/ports/coding.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
 
 using cairn::internal::Command;
+
+namespace {
+
+Actor ActorOfCommand(const Command& command) {
+  const cairn::internal::Actor& actor = command.actor();
+  return {actor.member(), actor.user(), actor.credentials(), actor.fixed_token()};
+}
+
+}  // namespace
 
 void StoreImpl::HashEffect(std::string_view bytes) {
   applied_.state_hash = XXH3_64bits_withSeed(bytes.data(), bytes.size(), applied_.state_hash);
@@ -74,13 +85,16 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   std::string* body = ours ? &answer.result.body : nullptr;
   WriteTxn txn(applied_.revision);
   ClientError error = CheckAlarms(command);
-  if (error == ClientError::kOk && auth().enabled()) {
-    const cairn::internal::Actor& actor = command.actor();
-    error = Authorize(auth(), *this, {actor.member(), actor.user(), actor.credentials(), actor.fixed_token()},
-                      command)
-                .error;
+  if (IsTableCommand(command)) {
+    const std::unique_ptr<TableCommand> table = ParseTableCommand(command);
+    CAIRN_CHECK(table != nullptr) << "entry " << applied_.applied_index << " does not parse";
+    if (error == ClientError::kOk) error = Authorize(auth(), *this, ActorOfCommand(command), *table).error;
+    if (error == ClientError::kOk) error = ApplyToTable(*table, command.actor().user(), body, &txn, outcome);
+  } else {
+    if (error == ClientError::kOk && auth().enabled())
+      error = Authorize(auth(), *this, ActorOfCommand(command), command).error;
+    if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   }
-  if (error == ClientError::kOk) error = RunCommand(term, command, body, &txn, &answer, outcome);
   EndTxn(&txn, outcome);
   if (answer_.error() == ClientError::kAnswerDamaged) ReportDamage();
   if (!ours) return;
@@ -140,7 +154,7 @@ ClientError StoreImpl::RunCommand(uint64_t term, const Command& command, std::st
     case Command::kRaiseLevel:
       break;  // mean something in the context of a configuration change only
     default:
-      return ApplyToTable(command, body, txn, outcome);
+      CAIRN_CHECK(false) << "entry " << applied_.applied_index << " holds a command of an unknown kind";
   }
   return ClientError::kOk;
 }

@@ -5,7 +5,7 @@
 #include "common/check.h"
 #include "storage/auth/auth_rules.h"
 #include "storage/mvcc/store_impl.h"
-#include "storage/tables/consul/consul_records.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
 
@@ -71,7 +71,7 @@ bool StoreImpl::AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string
 
 bool StoreImpl::AllKeysOfSession(std::string_view session,
                                  absl::FunctionRef<bool(std::string_view key)> test) const {
-  const std::string prefix = ConsulHeldKey(session, "");
+  const std::string prefix = KeysOfSessions().held(session);
   auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
   for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
     if (cursor.record()->newest.live() && !test(cursor.record()->key().substr(prefix.size()))) return false;
@@ -80,7 +80,7 @@ bool StoreImpl::AllKeysOfSession(std::string_view session,
 }
 
 std::string_view StoreImpl::CreatorOfSession(std::string_view session) const {
-  const std::string prefix = ConsulCreatorKey(session, "");
+  const std::string prefix = KeysOfSessions().creator(session);
   auto cursor = state_.keys.of(Space::kSystem).Seek(prefix);
   for (; cursor.Valid() && cursor.record()->key().starts_with(prefix); cursor.Next()) {
     if (cursor.record()->newest.live()) return cursor.record()->key().substr(prefix.size());

@@ -223,9 +223,9 @@ ClientError StoreImpl::CheckAlarms(const Command& command) const {
       reads_or_writes = true;
       break;
     default:
-      const TableRules* rules = RulesOf(command);
-      reads_or_writes = rules != nullptr;
-      takes_space = rules != nullptr && rules->space_cost(command) != 0;
+      const std::unique_ptr<TableCommand> table = ParseTableCommand(command);
+      reads_or_writes = table != nullptr;
+      takes_space = table != nullptr && table->Cost() != 0;
   }
   if (reads_or_writes && corrupt()) return ClientError::kCorrupt;
   return takes_space && state_.cluster.no_space() ? ClientError::kNoSpace : ClientError::kOk;

@@ -26,6 +26,7 @@
 #include "storage/mvcc/read_parts.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/value_fetcher.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::storage {
 
@@ -160,8 +161,8 @@ class StoreImpl : public Store {
   void EndTxn(WriteTxn* txn, Outcome* outcome);
 
   // --- tables.cc
-  ClientError ApplyToTable(const cairn::internal::Command& command, std::string* body, WriteTxn* txn,
-                           Outcome* outcome);
+  ClientError ApplyToTable(const TableCommand& command, std::string_view user, std::string* body,
+                           WriteTxn* txn, Outcome* outcome);
   // What Consul knows of a key of etcd's space goes with the key.
   void ForgetMark(std::string_view key, WriteTxn* txn);
   // What was attached to a lease that has ended.

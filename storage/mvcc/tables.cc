@@ -21,8 +21,7 @@ constexpr int kLeaseOrdinalBits = 20;
 class StoreImpl::Tables final : public TableTxn {
  public:
   // `outcome` nullptr: for rules that neither grant nor end leases.
-  Tables(StoreImpl* store, WriteTxn* txn, Outcome* outcome, const TableRules* rules)
-      : store_(store), txn_(txn), outcome_(outcome), rules_(rules) {}
+  Tables(StoreImpl* store, WriteTxn* txn, Outcome* outcome) : store_(store), txn_(txn), outcome_(outcome) {}
 
   std::optional<TableValue> Get(Space space, std::string_view key) override {
     const KeyRecord* record = store_->state_.keys.of(space).Find(key);
@@ -95,13 +94,12 @@ class StoreImpl::Tables final : public TableTxn {
   void EndLease(int64_t id) override { store_->ForgetLease(id, outcome_); }
 
   void ReportChanges() {
-    for (const std::string& key : followed_) rules_->on_changed(key, this);
+    for (const std::string& key : followed_) FollowerOf(key)->on_changed(key, this);
   }
 
  private:
   void NoteChange(Space space, std::string_view key) {
-    if (space != Space::kSystem || rules_ == nullptr || rules_->on_changed == nullptr) return;
-    if (key.front() == rules_->followed_table) followed_.emplace(key);
+    if (space == Space::kSystem && FollowerOf(key) != nullptr) followed_.emplace(key);
   }
 
   TableValue ValueOf(const KeyRecord* record) {
@@ -115,18 +113,14 @@ class StoreImpl::Tables final : public TableTxn {
   StoreImpl* const store_;
   WriteTxn* const txn_;
   Outcome* const outcome_;
-  const TableRules* const rules_;
   uint64_t granted_ = 0;
   std::set<std::string> followed_;
 };
 
-ClientError StoreImpl::ApplyToTable(const cairn::internal::Command& command, std::string* body, WriteTxn* txn,
-                                    Outcome* outcome) {
-  const TableRules* rules = RulesOf(command);
-  CAIRN_CHECK(rules != nullptr) << "entry " << applied_.applied_index
-                                << " holds a command of an unknown kind";
-  Tables tables(this, txn, outcome, rules);
-  const ClientError error = rules->apply(command, &tables, body);
+ClientError StoreImpl::ApplyToTable(const TableCommand& command, std::string_view user, std::string* body,
+                                    WriteTxn* txn, Outcome* outcome) {
+  Tables tables(this, txn, outcome);
+  const ClientError error = command.Apply(user, &tables, body);
   if (error == ClientError::kOk) tables.ReportChanges();
   return error;
 }
@@ -134,7 +128,7 @@ ClientError StoreImpl::ApplyToTable(const cairn::internal::Command& command, std
 void StoreImpl::ExpireRecords(const std::vector<std::string>& keys, WriteTxn* txn, Outcome* outcome) {
   const TableRules* rules = RulesOfLeasedKey(keys.front());
   CAIRN_CHECK(rules != nullptr) << "a record of an unknown table was attached to a lease";
-  Tables tables(this, txn, outcome, rules);
+  Tables tables(this, txn, outcome);
   rules->expire(keys, &tables);
   tables.ReportChanges();
 }
@@ -161,7 +155,7 @@ absl::Duration StoreImpl::EstimateExpiry(LeaseId id) const {
 
 void StoreImpl::ForgetMark(std::string_view key, WriteTxn* txn) {
   if (state_.keys.of(Space::kSystem).live_keys() == 0) return;
-  Tables tables(this, txn, nullptr, nullptr);
+  Tables tables(this, txn, nullptr);
   OnEtcdKeyDeleted(key, &tables);
 }
 

@@ -56,6 +56,8 @@ struct Need {
 };
 
 using NeedVisitor = absl::FunctionRef<void(const Need&)>;
+// Passes each need of a call to its argument.
+using NeedSource = absl::FunctionRef<void(NeedVisitor)>;
 
 }  // namespace cairn::storage
 

@@ -23,9 +23,10 @@ GRAPH = re.compile(r"(?<=<!-- tests/checks/folder_order.py --draw -->\n```mermai
 def read_rules():
     """Maps each folder to the folders in its list, with group names expanded."""
     rules = tomllib.loads(pathlib.Path(__file__).with_name("folders.toml").read_text())
-    default = rules.pop("server/api/*")
-    for build_file in sorted(ROOT.glob("server/api/*/CMakeLists.txt")):
-        rules.setdefault(build_file.parent.relative_to(ROOT).as_posix(), default)
+    for pattern in [name for name in rules if name.endswith("/*")]:
+        default = rules.pop(pattern)
+        for build_file in sorted(ROOT.glob(f"{pattern}/CMakeLists.txt")):
+            rules.setdefault(build_file.parent.relative_to(ROOT).as_posix(), default)
 
     def expand(name):
         folders = [name] if name in rules else [each for each in rules if each.startswith(name + "/")]

@@ -26,6 +26,7 @@ NOT_STORED = {
     "cairn.internal.EtcdUserRow",
     "cairn.internal.LogSegment",  # Members never read the files of a backup folder.
     "cairn.internal.LogSegment.Entry",
+    "cairn.internal.LogSegment.IncarnationsEntry",
     "cairn.internal.LogSegment.Moment",
     "cairn.internal.RegistryResult",
     "cairn.internal.V2Node",
@@ -130,7 +131,7 @@ def _reachable(files, released):
     }
 
     def type_of(name, field):
-        return CARRIED_AS_BYTES.get(f"{name}.{field.name}") or field.type_name.removeprefix(".")
+        return CARRIED_AS_BYTES.get(f"{name}.{field.name}") or messages.type_name(field).removeprefix(".")
 
     # A new message is a record of its own only if no field contains it.
     contained = {type_of(name, field) for name in stored for field in by_name[name][1].field} - released

@@ -25,6 +25,7 @@ LANGUAGE_OPTIONS = (
     "ruby_package",
 )
 SINCE_OPTION = 50001  # The number of `since` and `value_since` in proto/internal/options.proto.
+HOLDS_OPTION = 50002
 LONGEST_LISTED_RANGE = 100
 
 
@@ -52,7 +53,17 @@ def types(file):
 
 def since(element):
     """Returns the feature level in the options of a field or an enum value, or None."""
-    # Python does not know the extension, so this reads the options' wire format.
+    return _option(element, SINCE_OPTION)
+
+
+def type_name(field):
+    """Returns the full name of a field's message or enum with a leading dot, or "". Bytes can hold a message."""
+    held = _option(field, HOLDS_OPTION)
+    return f".cairn.internal.{held.decode()}" if held else field.type_name
+
+
+def _option(element, wanted):
+    # Python does not know the extensions, so this reads the options' wire format.
     data = iter(element.options.SerializeToString())
 
     def varint():
@@ -65,13 +76,10 @@ def since(element):
 
     while (tag := varint()) is not None:
         number, wire_type = divmod(tag, 8)
-        if wire_type == 0:
-            value = varint()
-            if number == SINCE_OPTION:
-                return value
-        else:
-            for _ in range(varint() if wire_type == 2 else {1: 8, 5: 4}[wire_type]):
-                next(data)
+        size = 0 if wire_type == 0 else varint() if wire_type == 2 else {1: 8, 5: 4}[wire_type]
+        value = varint() if wire_type == 0 else bytes(next(data) for _ in range(size))
+        if number == wanted:
+            return value
     return None
 
 
@@ -105,7 +113,7 @@ def _describe_file(file):
 
 
 def _describe_field(scope, message, field):
-    kind = field.type_name or FieldDescriptorProto.Type.Name(field.type).removeprefix("TYPE_").lower()
+    kind = type_name(field) or FieldDescriptorProto.Type.Name(field.type).removeprefix("TYPE_").lower()
     if field.label == FieldDescriptorProto.LABEL_REPEATED:
         kind = f"repeated {kind}"
     elif field.proto3_optional:

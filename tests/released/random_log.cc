@@ -20,7 +20,10 @@
 #include "common/check.h"
 #include "storage/disk/rocksdb_log_store.h"
 #include "storage/disk/rocksdb_state_engine.h"
+#include "storage/tables/consul/consul_rules.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
+#include "storage/tables/v2keys/v2_rules.h"
 #include "tests/released/logs.h"
 #include "tests/simulation/cluster.h"
 
@@ -53,18 +56,19 @@ class ExtraCommands {
   internal::Command Next() {
     const int number = drawn_++;
     internal::Command command;
+    internal::RegistryCommand registry;
     if (number < kKeyCommands) {
       DrawKeyCommand(command);
     } else if (number == kKeyCommands) {
-      DrawHealthPlan(*command.mutable_registry()->mutable_health_plan());
+      DrawHealthPlan(*registry.mutable_health_plan());
     } else if (number <= kKeyCommands + kInstances) {
-      DrawRegistration(number - kKeyCommands - 1, *command.mutable_registry()->mutable_register_());
+      DrawRegistration(number - kKeyCommands - 1, *registry.mutable_register_());
     } else if (dice_.Chance(0.1)) {
-      DrawRegistration(Below(kInstances), *command.mutable_registry()->mutable_register_());
+      DrawRegistration(Below(kInstances), *registry.mutable_register_());
     } else {
       DrawExpiry(/*share=*/0.7, *command.mutable_lease_expire());  // A long outage of the service.
     }
-    return command;
+    return registry.ByteSizeLong() == 0 ? command : storage::CommandOf(registry);
   }
 
  private:
@@ -83,15 +87,20 @@ class ExtraCommands {
   }
 
   void DrawKeyCommand(internal::Command& command) {
+    internal::ConsulCommand consul;
     if (dice_.Chance(0.08)) {
       DrawExpiry(/*share=*/0.3, *command.mutable_lease_expire());
     } else if (dice_.Chance(0.08)) {
-      DrawSessionChange(*command.mutable_consul());
+      DrawSessionChange(consul);
+      command = storage::CommandOf(consul);
     } else if (dice_.Chance(0.55)) {
-      DrawV2(*command.mutable_v2());
+      internal::V2Command v2;
+      DrawV2(v2);
+      command = storage::CommandOf(v2);
     } else {
-      internal::ConsulTxn& txn = *command.mutable_consul()->mutable_txn();
+      internal::ConsulTxn& txn = *consul.mutable_txn();
       for (uint64_t count = 1 + Below(2); count > 0; --count) DrawConsul(*txn.add_ops());
+      command = storage::CommandOf(consul);
     }
   }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/tables/consul/consul_records.h"
+#include "storage/tables/consul/consul_rules.h"
 
 namespace cairn::sim {
 namespace {
@@ -73,10 +74,8 @@ void LockClients::OnApplied(const storage::RevisionEvents& revision) {
 void LockClients::Propose(const internal::ConsulCommand& command, Answered answered) {
   auto done = calls_.Once<internal::ConsulResult>(std::move(answered));
   calls_.At([command, done](server::Node& node) {
-    internal::Command proposed;
-    *proposed.mutable_consul() = command;
     const Caller user(std::make_shared<const Login>(Login{.user = kLockUser}), nullptr);
-    node.Propose(user, std::move(proposed), [done](storage::Result&& result) {
+    node.Propose(user, storage::CommandOf(command), [done](storage::Result&& result) {
       internal::ConsulResult parsed;
       if (result.error != ClientError::kOk) return done(absl::UnavailableError("it may have been lost"));
       parsed.ParseFromString(result.body);

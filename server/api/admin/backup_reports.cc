@@ -56,12 +56,12 @@ void FindBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id, OnBackupF
 }
 
 void StartBackup(Kernel& kernel, const rpc::CallPtr& call, const v1::ReportBackupRequest& request) {
-  internal::Command command;
-  internal::BackupRecord& start = *command.mutable_backup()->mutable_start();
+  internal::BackupCommand command;
+  internal::BackupRecord& start = *command.mutable_start();
   start.set_id(request.id());
   start.set_place(request.place());
   start.set_warn_after_s(request.warn_after_s());
-  kernel.Propose(call->caller(), std::move(command), [call](storage::Result&& result) {
+  kernel.Propose(call->caller(), storage::CommandOf(command), [call](storage::Result&& result) {
     AnswerBackupCall(*call, result.error, v1::ReportBackupResponse());
   });
 }
@@ -114,9 +114,9 @@ void EndBackup(Kernel& kernel, const rpc::CallPtr& call, uint64_t id) {
     }
     v1::EndBackupResponse response;
     response.set_place(backup->place());
-    internal::Command command;
-    command.mutable_backup()->set_end(id);
-    kernel.Propose(call->caller(), std::move(command), [call, response](storage::Result&& result) {
+    internal::BackupCommand command;
+    command.set_end(id);
+    kernel.Propose(call->caller(), storage::CommandOf(command), [call, response](storage::Result&& result) {
       AnswerBackupCall(*call, result.error, response);
     });
   });

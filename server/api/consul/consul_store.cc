@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "storage/tables/consul/consul_rules.h"
+
 namespace cairn::server {
 
 void ConsulStore::AddTo(HttpRouter& router) {
@@ -22,9 +24,7 @@ ConsulStoreStats ConsulStore::stats() const {
 
 void ConsulStore::Propose(const Caller& caller, internal::ConsulCommand command, Done done) {
   ++changes_;
-  internal::Command proposed;
-  *proposed.mutable_consul() = std::move(command);
-  options_.kernel->Propose(caller, std::move(proposed),
+  options_.kernel->Propose(caller, storage::CommandOf(command),
                            [done = std::move(done)](storage::Result&& result) mutable {
                              if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
                              Result parsed;

@@ -7,6 +7,7 @@
 #include "common/check.h"
 #include "server/api/v2keys/v2_answer.h"
 #include "server/api/v2keys/v2_watch.h"
+#include "storage/tables/v2keys/v2_rules.h"
 
 namespace cairn::server {
 namespace {
@@ -113,9 +114,7 @@ void V2Door::Change(V2Request request, HttpReply reply) {
         }
         reply(AnswerOfChange(kernel_, result, without_nodes, index));
       });
-  internal::Command command;
-  *command.mutable_v2() = std::move(request.command);
-  kernel_.Propose(reply.caller(), std::move(command), std::move(done));
+  kernel_.Propose(reply.caller(), storage::CommandOf(request.command), std::move(done));
 }
 
 void V2Door::AddTo(HttpRouter& router) {

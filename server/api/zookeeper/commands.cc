@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "server/api/zookeeper/connection.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -50,8 +51,8 @@ std::string_view Connection::NextBatch() {
 
 void Connection::ProposeRequests() {
   const std::string_view batch = NextBatch();
-  internal::Command command;
-  internal::ZooKeeperCommand::Requests& requests = *command.mutable_zookeeper()->mutable_requests();
+  internal::ZooKeeperCommand command;
+  internal::ZooKeeperCommand::Requests& requests = *command.mutable_requests();
   requests.set_session(session_.id);
   requests.set_epoch(session_.epoch);
   *requests.mutable_identities() = access_.identities();
@@ -62,7 +63,7 @@ void Connection::ProposeRequests() {
     requests.set_max_ephemerals(hub_.options().max_ephemerals);
   requests.mutable_frames()->assign(batch);
   kernel().Propose(
-      access_.caller(), std::move(command),
+      access_.caller(), storage::CommandOf(command),
       Await([this, bytes = batch.size(), began = kernel().loop().Now()](const storage::Result& result) {
         const absl::Duration time = kernel().loop().Now() - began;
         hub_.stats().commands.Add(time);

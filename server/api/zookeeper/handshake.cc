@@ -7,6 +7,7 @@
 #include "server/api/zookeeper/identities.h"
 #include "server/services/access/fixed_token.h"
 #include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -27,7 +28,7 @@ void Connection::Handshake(std::string_view frame) {
   if (!first_.synced && (request->session != 0 || is_behind)) return Sync();
 
   const uint64_t cluster = kernel().cluster_id();
-  internal::Command command;
+  internal::ZooKeeperCommand command;
   std::string password(request->password);
   if (request->session != 0) {
     std::optional<StoredSession> session;
@@ -35,7 +36,7 @@ void Connection::Handshake(std::string_view frame) {
       return;
     if (!session.has_value() || session->record.password_digest() != SessionDigest(password, cluster))
       return RefuseSession(request->has_read_only_flag);
-    internal::ZooKeeperCommand::Attach& attach = *command.mutable_zookeeper()->mutable_attach();
+    internal::ZooKeeperCommand::Attach& attach = *command.mutable_attach();
     attach.set_session(request->session);
     attach.set_password_digest(session->record.password_digest());
   } else {
@@ -43,7 +44,7 @@ void Connection::Handshake(std::string_view frame) {
     const absl::Duration timeout =
         std::min(std::max(absl::Milliseconds(request->timeout_ms), hub_.options().min_session_timeout),
                  hub_.options().max_session_timeout);
-    internal::ZooKeeperCommand::Open& open = *command.mutable_zookeeper()->mutable_open();
+    internal::ZooKeeperCommand::Open& open = *command.mutable_open();
     open.set_password_digest(SessionDigest(password, cluster));
     open.set_timeout_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(timeout)));
   }
@@ -53,7 +54,7 @@ void Connection::Handshake(std::string_view frame) {
   } else if (!TakeStrangersPlace(/*resumes=*/request->session != 0)) {
     return Drop("this address has opened too many sessions without a login: its clients must log in");
   }
-  ProposeSession(*request, password, std::move(command));
+  ProposeSession(*request, password, storage::CommandOf(command));
 }
 
 bool Connection::TakeStrangersPlace(bool resumes) {
@@ -114,10 +115,10 @@ void Connection::RefuseSession(bool has_read_only_flag) {
 }
 
 internal::Command Connection::CloseCommand() const {
-  internal::Command command;
-  command.mutable_zookeeper()->mutable_close()->set_session(session_.id);
-  command.mutable_zookeeper()->mutable_close()->set_epoch(session_.epoch);
-  return command;
+  internal::ZooKeeperCommand command;
+  command.mutable_close()->set_session(session_.id);
+  command.mutable_close()->set_epoch(session_.epoch);
+  return storage::CommandOf(command);
 }
 
 void Connection::LeaveSession(bool was_ending) {

@@ -5,6 +5,7 @@
 
 #include "storage/tables/zookeeper/node_writes.h"
 #include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -31,8 +32,8 @@ void Sweeper::SweepSlice(const std::string& from, int disk_waits) {
   // The next sweep also starts if a replaced store never reports its read.
   Pause();
   if (kernel_.leader() != kernel_.self()) return;
-  internal::Command command;
-  internal::ZooKeeperCommand::Sweep& sweep = *command.mutable_zookeeper()->mutable_sweep();
+  internal::ZooKeeperCommand command;
+  internal::ZooKeeperCommand::Sweep& sweep = *command.mutable_sweep();
   sweep.set_unix_ms(unix_ms_());
   std::string next;
   const auto read = [&](storage::TableReader& tables) {
@@ -58,7 +59,7 @@ void Sweeper::SweepSlice(const std::string& from, int disk_waits) {
     timer_ = kernel_.loop().After(kPauseBetweenSlices, [this, next] { SweepSlice(next, 0); });
   });
   if (sweep.paths().empty()) return go_on(storage::Result());
-  kernel_.Propose(member_, std::move(command), std::move(go_on));
+  kernel_.Propose(member_, storage::CommandOf(command), std::move(go_on));
 }
 
 }  // namespace cairn::zookeeper

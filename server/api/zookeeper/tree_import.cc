@@ -8,6 +8,7 @@
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
 #include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -44,8 +45,8 @@ StepResponse::Result ResultOfStep(const internal::ZooKeeperResult& result) {
 
 void ProposeStep(const server::ApiContext& context, const rpc::CallPtr& call, StepCommand::Step step,
                  const StepRequest& request) {
-  internal::Command command;
-  StepCommand* change = command.mutable_zookeeper()->mutable_import();
+  internal::ZooKeeperCommand command;
+  StepCommand* change = command.mutable_import();
   change->set_step(step);
   change->set_id(request.id());
   change->set_last_zxid(request.last_zxid());
@@ -61,7 +62,7 @@ void ProposeStep(const server::ApiContext& context, const rpc::CallPtr& call, St
   // A repeated command stops at its first node, which exists. FINISH counts the nodes, and so finds a command
   // that has stopped there for another reason.
   std::string first = request.is_retry() && !request.nodes().empty() ? request.nodes(0).path() : "";
-  context.kernel.Propose(call->caller(), std::move(command),
+  context.kernel.Propose(call->caller(), storage::CommandOf(command),
                          [&context, call, first = std::move(first)](storage::Result&& applied) {
                            if (applied.error != ClientError::kOk)
                              return server::Fail(*call, server::ServiceStatusOf(applied.error));

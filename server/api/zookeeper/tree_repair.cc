@@ -8,9 +8,10 @@
 #include "common/zookeeper/paths.h"
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
-#include "storage/auth/need_text.h"
+#include "storage/ports/need_text.h"
 #include "storage/tables/zookeeper/node_access.h"
 #include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 
 namespace cairn::zookeeper {
 namespace {
@@ -62,14 +63,14 @@ void RunRepairStep(const server::ApiContext& context, const rpc::CallPtr& call,
                    const RepairRequest& request) {
   if (const std::string fault = FaultOfRepair(request); !fault.empty())
     return call->Finish(GrpcCode::kInvalidArgument, "zookeeper: " + fault);
-  internal::Command command;
-  internal::ZooKeeperCommand::Repair& repair = *command.mutable_zookeeper()->mutable_repair();
+  internal::ZooKeeperCommand command;
+  internal::ZooKeeperCommand::Repair& repair = *command.mutable_repair();
   repair.set_path(request.path());
   repair.set_recursive(request.recursive());
   repair.set_after(request.after());
   if (request.action() == RepairRequest::ACTION_SET_ACL) repair.set_acl(EncodedAclOf(request.acl()));
   context.kernel.Propose(
-      call->caller(), std::move(command),
+      call->caller(), storage::CommandOf(command),
       [call, path = request.path()](storage::Result&& applied) { AnswerRepair(*call, path, applied); });
 }
 

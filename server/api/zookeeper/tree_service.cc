@@ -18,7 +18,7 @@
 #include "server/api/zookeeper/tree_repair.h"
 #include "server/core/kernel/client_status.h"
 #include "server/wire/rpc/server.h"
-#include "storage/auth/need_text.h"
+#include "storage/ports/need_text.h"
 #include "storage/tables/zookeeper/node_access.h"
 #include "storage/tables/zookeeper/records.h"
 

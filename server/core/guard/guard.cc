@@ -50,12 +50,12 @@ void Guard::JudgeVolume() {
             {{"volume_bytes", volume}, {"advised_bytes", advised}});
 }
 
-ClientError Guard::Admit(const internal::Command& command) {
+ClientError Guard::Admit(uint64_t cost) {
+  if (cost == 0) return ClientError::kOk;
   // Until the alarm stands everywhere.
-  const uint64_t cost = SpaceCost(command);
-  if (cost != 0 && !disk_.Admit(cost)) return ClientError::kNoSpace;
-  if (cost != 0) relief_.OnWrite();
-  return quota_.Admit(command);
+  if (!disk_.Admit(cost)) return ClientError::kNoSpace;
+  relief_.OnWrite();
+  return quota_.Admit(cost);
 }
 
 void Guard::Describe(KernelStatus* status) const {

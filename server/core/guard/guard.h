@@ -39,7 +39,7 @@ class Guard final : public Admission {
   // The engine takes no write: perhaps the disk is full.
   void OnWriteRefused() { disk_.Look(); }
 
-  ClientError Admit(const internal::Command& command) override;
+  ClientError Admit(uint64_t cost) override;
   void Describe(KernelStatus* status) const override;
   void Describe(IntegrityStatus* status) const override;
 

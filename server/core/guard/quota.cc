@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/ports/free_space.h"
-#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
@@ -16,22 +15,6 @@ constexpr uint64_t kMostUnwritten = uint64_t{128} << 20;
 // A mark that was reached is left this much below it, so that its line is not written again and again.
 constexpr uint64_t kMarkHysteresis = 5;
 
-uint64_t CostOf(const etcdserverpb::PutRequest& put) {
-  return storage::kPutOverhead + put.key().size() + put.value().size();
-}
-
-uint64_t CostOf(const etcdserverpb::TxnRequest& txn) {
-  const auto branch = [](const auto& ops) {
-    uint64_t sum = 0;
-    for (const etcdserverpb::RequestOp& op : ops) {
-      if (op.has_request_put()) sum += CostOf(op.request_put());
-      if (op.has_request_txn()) sum += CostOf(op.request_txn());
-    }
-    return sum;
-  };
-  return std::max(branch(txn.success()), branch(txn.failure()));
-}
-
 }  // namespace
 
 uint64_t EffectiveQuota(int64_t setting) {
@@ -39,39 +22,8 @@ uint64_t EffectiveQuota(int64_t setting) {
   return setting == 0 ? storage::kDefaultQuotaBytes : static_cast<uint64_t>(setting);
 }
 
-uint64_t SpaceCost(const internal::Command& command) {
-  using internal::Command;
-  if (command.has_put()) return CostOf(command.put());
-  switch (command.request_case()) {
-    case Command::kTxn:
-      return CostOf(command.txn());
-    case Command::kLeaseGrant:
-      return storage::kLeaseOverhead;
-    // These commands free space or keep the cluster manageable, so a full member must accept them.
-    case Command::kDeleteRange:
-    case Command::kCompact:
-    case Command::kLeaseRevoke:
-    case Command::kLeaseExpire:
-    case Command::kLeaseCheckpoint:
-    case Command::kMemberAttributes:
-    case Command::kMemberChange:
-    case Command::kMemberStarted:
-    case Command::kMemberSeen:
-    case Command::kClusterFounding:
-    case Command::kAlarmChange:
-    case Command::kRaiseLevel:
-    case Command::kAuth:
-    case Command::REQUEST_NOT_SET:
-      return 0;
-    default:
-      return storage::SpaceCostByRules(storage::RulesOf(command), command);
-  }
-}
-
-ClientError Quota::Admit(const internal::Command& command) {
+ClientError Quota::Admit(uint64_t cost) {
   if (quota_ == 0) return ClientError::kOk;
-  const uint64_t cost = SpaceCost(command);
-  if (cost == 0) return ClientError::kOk;
   ForgetFullIfDisarmed();
   bool fits = !full_ && used_bytes() + cost <= quota_;
   if (!fits && !full_) {

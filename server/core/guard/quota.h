@@ -30,9 +30,6 @@ inline constexpr uint64_t kSuggestedQuotaBytes = uint64_t{8} << 30;  // etcd war
 // `setting` as etcd takes it: 0 = the default, negative = no quota (0 here).
 uint64_t EffectiveQuota(int64_t setting);
 
-// What a command may add to the state, as etcd counts: both branches of a transaction, nested ones too.
-uint64_t SpaceCost(const internal::Command& command);
-
 class Quota {
  public:
   // `quota_bytes` 0: none.
@@ -40,7 +37,7 @@ class Quota {
       : quota_(quota_bytes), kernel_(kernel), alarm_(alarm), log_(log) {}
 
   // Before a command is proposed: kOk or kNoSpace.
-  ClientError Admit(const internal::Command& command);
+  ClientError Admit(uint64_t cost);
   // Measures; to be called about every second.
   void Tick();
   // Reads the size on the disk again.

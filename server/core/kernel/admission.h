@@ -4,17 +4,23 @@
 #ifndef CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_
 #define CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_
 
+#include <cstdint>
+
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
 #include "server/core/kernel/kernel.h"
 
 namespace cairn::server {
 
+// What a command may add to the state, as etcd counts: both branches of a transaction, nested ones too.
+uint64_t SpaceCost(const internal::Command& command);
+
 class Admission {
  public:
   virtual ~Admission() = default;
   // kOk, or what the caller is told; nothing has happened then.
-  virtual ClientError Admit(const internal::Command& command) = 0;
+  // `cost` is the command's SpaceCost().
+  virtual ClientError Admit(uint64_t cost) = 0;
   // Fill in what only the refuser knows: quota_bytes, problems; scan.
   virtual void Describe(KernelStatus* status) const = 0;
   virtual void Describe(IntegrityStatus* status) const = 0;

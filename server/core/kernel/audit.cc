@@ -1,14 +1,14 @@
 #include "server/core/kernel/audit.h"
 
+#include <memory>
 #include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/zookeeper/requests.h"
-#include "storage/auth/need_text.h"
-#include "storage/tables/zookeeper/node_access.h"
+#include "storage/ports/need_text.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
@@ -84,45 +84,16 @@ std::string TargetOfAuth(const internal::AuthCommand& change) {
   return "";
 }
 
-std::string TargetOfTreeImport(const internal::ZooKeeperCommand::Import& step) {
-  using Import = internal::ZooKeeperCommand::Import;
-  const std::string import = absl::StrCat("ZooKeeper import ", absl::Hex(step.id(), absl::kZeroPad16), ": ");
-  if (step.nodes().empty()) return import + absl::AsciiStrToLower(Import::Step_Name(step.step()));
-  return absl::StrCat(import, "write nodes from ", QuoteName(step.nodes(0).path()), " to ",
-                      QuoteName(step.nodes().rbegin()->path()), ", ", step.nodes_size(), " in all");
-}
-
-std::string TargetOfTreeRepair(const internal::ZooKeeperCommand::Repair& repair) {
-  return absl::StrCat(repair.acl().empty() ? "delete" : "set the ACL of", " ZooKeeper's node ",
-                      QuoteName(repair.path()), repair.recursive() ? " and all nodes below it" : "");
-}
-
-// Returns one line for each write, and the audit log makes an event of each line. A target's size is limited,
-// so a single target would hide most of a pipeline's writes.
-std::string TargetsOfTreeWrites(std::string_view frames) {
-  std::string lines;
-  while (const std::optional<std::string_view> frame = zookeeper::TakeFrame(&frames)) {
-    const std::optional<zookeeper::Request> request = zookeeper::DecodeRequest(*frame);
-    if (!request.has_value() || !zookeeper::IsWrite(request->operation.op)) continue;
-    const auto needs = [&request](storage::NeedVisitor visit) { zookeeper::NeedsOfWrite(*request, visit); };
-    absl::StrAppend(&lines, lines.empty() ? "" : "\n", Audit::TargetOf(needs));
-  }
-  return lines;
-}
-
 }  // namespace
 
 std::string Audit::TargetOf(const internal::Command& command) {
   if (command.has_auth()) return TargetOfAuth(command.auth());
   if (command.has_lease_grant()) return absl::StrCat("lease ", absl::Hex(command.lease_grant().id()));
   if (command.has_compact()) return absl::StrCat("compact at revision ", command.compact().revision());
-  if (command.zookeeper().has_import()) return TargetOfTreeImport(command.zookeeper().import());
-  if (command.zookeeper().has_repair()) return TargetOfTreeRepair(command.zookeeper().repair());
-  if (command.zookeeper().has_requests()) return TargetsOfTreeWrites(command.zookeeper().requests().frames());
-  if (command.has_backup()) {
-    const internal::BackupCommand& backup = command.backup();
-    return absl::StrCat(backup.has_start() ? "start" : "end", " the continuous backup ",
-                        absl::Hex(backup.has_start() ? backup.start().id() : backup.end(), absl::kZeroPad16));
+  if (storage::IsTableCommand(command)) {
+    const std::unique_ptr<storage::TableCommand> table = storage::ParseTableCommand(command);
+    if (table == nullptr) return "a write with text that is not UTF-8";
+    if (std::optional<std::string> target = table->AuditTarget()) return *std::move(target);
   }
   if (command.has_alarm_change()) {
     const internal::AlarmChange& alarm = command.alarm_change();
@@ -130,7 +101,7 @@ std::string Audit::TargetOf(const internal::Command& command) {
                         etcdserverpb::AlarmType_Name(alarm.type()), " of member ",
                         absl::Hex(alarm.member_id()));
   }
-  return TargetOf([&command](storage::NeedVisitor visit) { storage::NeedsOf(command, visit); });
+  return storage::DescribeNeeds([&command](storage::NeedVisitor visit) { storage::NeedsOf(command, visit); });
 }
 
 std::string Audit::TargetOf(const internal::MemberChange& change) {
@@ -138,23 +109,6 @@ std::string Audit::TargetOf(const internal::MemberChange& change) {
       absl::AsciiStrToLower(internal::MemberChange::Kind_Name(change.kind())), " member ",
       absl::Hex(change.member_id()),
       change.peer_urls().empty() ? "" : " at " + QuoteName(absl::StrJoin(change.peer_urls(), ",")));
-}
-
-std::string Audit::TargetOf(storage::NeedSource needs) {
-  constexpr size_t kMaxTargetBytes = 4096;
-  std::string target;
-  size_t left_out = 0;
-  needs([&](const storage::Need& need) {
-    if (need.kind == storage::Need::Kind::kLogin || need.kind == storage::Need::Kind::kEverythingBeforeGrants)
-      return;
-    if (target.size() >= kMaxTargetBytes) {
-      ++left_out;
-      return;
-    }
-    absl::StrAppend(&target, target.empty() ? "" : ", ", storage::DescribeNeed(need));
-  });
-  if (left_out != 0) absl::StrAppend(&target, ", and ", left_out, " more");
-  return target;
 }
 
 }  // namespace cairn::server

@@ -54,7 +54,6 @@ class Audit {
 
   static std::string TargetOf(const internal::Command& command);
   static std::string TargetOf(const internal::MemberChange& change);
-  static std::string TargetOf(storage::NeedSource needs);
 
  private:
   AuditScope scope_ = AuditScope::kNothing;

@@ -9,7 +9,6 @@
 
 namespace cairn::server {
 
-using cairn::v1::ReadOptions;
 using storage::Revision;
 
 FreshReads::FreshReads(Kernel& kernel, const TableFeed& table, Limits limits)
@@ -35,26 +34,26 @@ uint64_t WatchAgeMs(const Kernel& kernel) {
       absl::ToInt64Milliseconds(absl::Ceil(kernel.TimeWithoutLeader(), absl::Seconds(1))));
 }
 
-absl::StatusOr<Freshness> FreshReads::Now(const ReadOptions& read) const {
+absl::StatusOr<Freshness> FreshReads::Now(const WantedFreshness& read) const {
   if (absl::Status status = table_.CheckServing(); !status.ok()) return status;
-  if (!read.stale()) return Freshness{table_.revision()};
+  if (!read.stale) return Freshness{table_.revision()};
   if (absl::Status status = CheckCaughtUp(kernel_); !status.ok()) return status;
   const uint64_t age_ms = StateAgeMs(kernel_);
-  if (read.max_age_ms() != 0 && age_ms > read.max_age_ms()) {
+  if (read.max_age_ms != 0 && age_ms > read.max_age_ms) {
     return absl::UnavailableError(absl::StrCat("this member has not been in step with a leader for ", age_ms,
-                                               " ms, and max_age_ms is ", read.max_age_ms(),
+                                               " ms, and max_age_ms is ", read.max_age_ms,
                                                ": use another member, or allow more"));
   }
   return Freshness{table_.revision(), age_ms};
 }
 
-void FreshReads::Ask(const Caller& caller, const ReadOptions& read, Done done) {
+void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done done) {
   if (absl::Status status = table_.CheckServing(); !status.ok()) return done(status);
-  if (read.min_revision() < 0) {
+  if (read.min_revision < 0) {
     return done(absl::InvalidArgumentError(
-        absl::StrCat("min_revision ", read.min_revision(), " is below 0: give a revision, or 0 for any")));
+        absl::StrCat("min_revision ", read.min_revision, " is below 0: give a revision, or 0 for any")));
   }
-  if (read.stale()) return WaitForRevision(read, std::move(done));
+  if (read.stale) return WaitForRevision(read, std::move(done));
   kernel_.LinearizableBarrier(
       caller, [this, alive = alive_, read, done = std::move(done)](ClientError error) mutable {
         if (error != ClientError::kOk) {
@@ -70,14 +69,14 @@ void FreshReads::Ask(const Caller& caller, const ReadOptions& read, Done done) {
       });
 }
 
-void FreshReads::WaitForRevision(const ReadOptions& read, Done done) {
-  if (table_.ready() && table_.revision() >= Revision(read.min_revision())) return done(Now(read));
+void FreshReads::WaitForRevision(const WantedFreshness& read, Done done) {
+  if (table_.ready() && table_.revision() >= Revision(read.min_revision)) return done(Now(read));
   if (waiting_.size() >= limits_.waiting) {
     return done(absl::ResourceExhaustedError(
         absl::StrCat("this member has ", limits_.waiting,
                      " reads that wait for a revision already: use another member, or ask again later")));
   }
-  const Key key(read.min_revision(), next_++);
+  const Key key(read.min_revision, next_++);
   Waiting& waiting = waiting_[key];
   waiting.read = read;
   waiting.done = std::move(done);
@@ -92,7 +91,7 @@ void FreshReads::OnLate(const Key& key) {
       table_.ready()
           ? absl::UnavailableError(
                 absl::StrCat("this member is at revision ", table_.revision().value(),
-                             " and has not reached min_revision ", waiting.read.min_revision(), " within ",
+                             " and has not reached min_revision ", waiting.read.min_revision, " within ",
                              absl::FormatDuration(limits_.time), ": use another member, or ask again"))
           : absl::UnavailableError(
                 "this member is still reading its data after its start: use another member, or ask again");

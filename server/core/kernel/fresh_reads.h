@@ -19,13 +19,19 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "proto/cairn/v1/registry.pb.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/loop/ports.h"
 #include "storage/ports/types.h"
 
 namespace cairn::server {
+
+// The fields mean the same as in cairn.v1.ReadOptions.
+struct WantedFreshness {
+  bool stale = false;
+  uint64_t max_age_ms = 0;
+  int64_t min_revision = 0;
+};
 
 // Which state an answer shows.
 struct Freshness {
@@ -57,21 +63,21 @@ class FreshReads {
   FreshReads& operator=(const FreshReads&) = delete;
 
   // INVALID_ARGUMENT, UNAVAILABLE, RESOURCE_EXHAUSTED.
-  void Ask(const Caller& caller, const cairn::v1::ReadOptions& read, Done done);
+  void Ask(const Caller& caller, const WantedFreshness& read, Done done);
   // The table has moved on: answers those that waited for it, in a turn of their own.
   void OnAdvanced();
   void FailAll(const absl::Status& why);
 
  private:
   struct Waiting {
-    cairn::v1::ReadOptions read;
+    WantedFreshness read;
     Done done;
     std::unique_ptr<Timer> timer;
   };
   // The revision it waits for first: an apply looks at those that are due, and at no others.
   using Key = std::pair<storage::Revision, uint64_t>;
-  absl::StatusOr<Freshness> Now(const cairn::v1::ReadOptions& read) const;
-  void WaitForRevision(const cairn::v1::ReadOptions& read, Done done);
+  absl::StatusOr<Freshness> Now(const WantedFreshness& read) const;
+  void WaitForRevision(const WantedFreshness& read, Done done);
   void OnLate(const Key& key);
 
   Kernel& kernel_;

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "storage/auth/need_text.h"
+#include "storage/ports/need_text.h"
 
 namespace cairn::server {
 namespace {
@@ -140,7 +140,7 @@ void Rights::NoteReads(const Caller& caller, storage::NeedSource needs) {
     has_new_read |=
         call == nullptr || call->reads.size() >= kMaxKeptReads || call->reads.emplace(need).second;
   });
-  if (audits && has_new_read) audit_.Record({caller, Audit::TargetOf(needs)});
+  if (audits && has_new_read) audit_.Record({caller, storage::DescribeNeeds(needs)});
 }
 
 }  // namespace cairn::server

@@ -1,9 +1,11 @@
 #include "server/core/node/command_queue.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "server/core/node/member_changes.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
@@ -12,9 +14,9 @@ namespace {
 constexpr size_t kMaxQueuedBytes = 64 << 20;
 
 // A learner proposes only reports about itself and its clients.
-bool LearnerMayPropose(const internal::Command& command) {
+bool LearnerMayPropose(const internal::Command& command, const storage::TableCommand* table) {
   return command.has_member_attributes() || command.has_alarm_change() || command.has_lease_expire() ||
-         command.has_lease_checkpoint() || command.config().has_totals();
+         command.has_lease_checkpoint() || (table != nullptr && table->IsMembersReport());
 }
 
 // Protobuf serializes a string that is not UTF-8, but no member could parse it again. Such strings can come
@@ -31,7 +33,8 @@ bool CanBeRead(const internal::Command& command, const std::string& bytes) {
     case internal::Command::kLeaseCheckpoint:
       return true;  // These frequent commands have no string fields.
     default:
-      return internal::Command().ParseFromString(bytes);
+      // Refusal() has parsed a table's command already.
+      return storage::IsTableCommand(command) || internal::Command().ParseFromString(bytes);
   }
 }
 
@@ -56,12 +59,18 @@ ClientError CommandQueue::Refusal(Write& write) {
     return forwarded_bytes_ + write.batch->size() > kMaxQueuedBytes ? kTooManyRequests : kOk;
   }
   internal::Command& command = *write.command;
+  std::unique_ptr<storage::TableCommand> table;
+  if (storage::IsTableCommand(command)) {
+    table = storage::ParseTableCommand(command);
+    if (table == nullptr) return kNotUtf8;
+  }
   if (write.source == Source::kCaller) {
     if (!GateAllows(write)) return kCorrupt;
-    if (learner_ && !LearnerMayPropose(command)) return kNotSupportedForLearner;
-    if (NeedsHigherLevel(command)) return kLevelTooLow;
+    if (learner_ && !LearnerMayPropose(command, table.get())) return kNotSupportedForLearner;
+    if (NeedsHigherLevel(command, table.get())) return kLevelTooLow;
     if (const ClientError alarm = store().CheckAlarms(command); alarm != kOk) return alarm;
-    if (const ClientError full = admission_ ? admission_->Admit(command) : kOk; full != kOk) return full;
+    const uint64_t cost = table != nullptr ? table->Cost() : SpaceCost(command);
+    if (const ClientError full = admission_ ? admission_->Admit(cost) : kOk; full != kOk) return full;
     if (raft_.commit() - store().applied_index() > options_.max_unapplied_entries) return kTooManyRequests;
   }
   if (proposals_.waiting() >= options_.max_waiting) return kTooManyRequests;
@@ -87,12 +96,12 @@ bool CommandQueue::GateAllows(const Write& write) const {
   return batch.ParseFromString(*write.batch) && std::ranges::all_of(batch.commands(), allows);
 }
 
-bool CommandQueue::NeedsHigherLevel(const internal::Command& command) {
+bool CommandQueue::NeedsHigherLevel(const internal::Command& command, const storage::TableCommand* table) {
   const storage::Level level = store().level();
   if (level == storage::kNewestLevel) return false;
   // Reflection costs memory, so only a cluster below the newest level builds this table.
   if (!levels_.has_value()) levels_.emplace(*internal::Command::descriptor());
-  return levels_->Of(command) > level;
+  return levels_->Of(command) > level || (table != nullptr && table->NeededLevel() > level);
 }
 
 bool CommandQueue::NeedsActor(const Caller& caller) const {

@@ -9,11 +9,12 @@
 
 #include "server/core/kernel/admission.h"
 #include "server/core/kernel/member_kernel.h"
-#include "server/core/node/command_level.h"
 #include "server/core/node/entry_pacer.h"
 #include "server/core/node/log_writer.h"
 #include "server/core/node/proposals.h"
 #include "server/core/node/spare_followers.h"
+#include "storage/tables/shared/command_level.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::server {
 
@@ -91,7 +92,8 @@ class CommandQueue : NodePart {
   std::string Serialize(const Caller& caller, internal::Command& command);
   ClientError Refusal(Write& write);
   bool GateAllows(const Write& write) const;
-  bool NeedsHigherLevel(const internal::Command& command);
+  // `table` is the parsed command if it belongs to a table.
+  bool NeedsHigherLevel(const internal::Command& command, const storage::TableCommand* table);
   void AppendQueued();
   void ForwardQueued();
   void RefuseAllForwarded(ClientError error);
@@ -102,7 +104,7 @@ class CommandQueue : NodePart {
   Admission* admission_ = nullptr;
   bool learner_ = false;
   Gate gate_ = Gate::kOpen;
-  std::optional<CommandLevels> levels_;
+  std::optional<storage::CommandLevels> levels_;
 
   Proposals proposals_;
   internal::Actor actor_;  // Each command borrows it, which saves two allocations.

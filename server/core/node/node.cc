@@ -4,6 +4,7 @@
 #include "common/check.h"
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/system_listener.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
@@ -111,6 +112,9 @@ void Node::Stop() {
 void Node::Propose(const Caller& caller, internal::Command command, Done done) {
   if (rights_.Ask(caller, command) == ClientError::kOk)
     return ProposeChecked(caller, command, std::move(done));
+  // A command that does not parse names no rights. The queue refuses it for its text, whoever sends it.
+  if (storage::IsTableCommand(command) && storage::ParseTableCommand(command) == nullptr)
+    return ProposeAudited(caller, command, std::move(done));
   checks_.Run(caller, std::move(command),
               [this, caller, done = std::move(done)](ClientError error, internal::Command& checked) mutable {
                 if (error != ClientError::kOk) return done({.error = error});

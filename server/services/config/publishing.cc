@@ -17,6 +17,7 @@
 #include "server/services/config/release_check.h"
 #include "server/services/config/validation.h"
 #include "server/services/config/warnings.h"
+#include "storage/tables/config/config_rules.h"
 #include "storage/tables/config/content.h"
 #include "storage/tables/config/deletion.h"
 #include "storage/tables/config/limits.h"
@@ -81,9 +82,9 @@ class ConfigService::Publishing : public std::enable_shared_from_this<Publishing
   const Caller& caller() const { return caller_; }
   // The rights that `command` needs. A dry run needs them too.
   std::vector<storage::OwnedNeed> Needs() const {
-    internal::Command proposed;
-    proposed.mutable_config()->set_namespace_(name_);
-    *proposed.mutable_config()->mutable_publish() = command;
+    internal::ConfigCommand proposed;
+    proposed.set_namespace_(name_);
+    *proposed.mutable_publish() = command;
     std::vector<storage::OwnedNeed> needs;
     storage::NeedsOf(proposed, [&needs](const storage::Need& need) { needs.emplace_back(need); });
     return needs;

@@ -61,7 +61,8 @@ absl::Status ConfigService::WhyMissing(const std::string& name, uint64_t number)
 }
 
 void ConfigService::Barrier(const Caller& caller, const ReadOptions& read, Done<ConfigHeader> done) {
-  fresh_reads_.Ask(caller, read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
+  const WantedFreshness wanted{read.stale(), read.max_age_ms(), read.min_revision()};
+  fresh_reads_.Ask(caller, wanted, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
     if (!now.ok()) return done(now.status());
     done(Header(now->revision, now->age_ms));
   });

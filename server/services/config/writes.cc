@@ -9,6 +9,7 @@
 #include "server/services/config/limits.h"
 #include "server/services/config/names.h"
 #include "server/services/config/report_questions.h"
+#include "storage/tables/config/config_rules.h"
 
 namespace cairn::server {
 
@@ -47,13 +48,11 @@ void ConfigService::Propose(const Caller& caller, ConfigCommand command,
                             absl::AnyInvocable<void(absl::StatusOr<ConfigResult>, Revision)> done) {
   command.set_now_ms(options_.wall_clock_ms());
   const std::string name = command.namespace_();
-  internal::Command proposed;
-  *proposed.mutable_config() = std::move(command);
   // The kernel checks the same rights, but its refusal does not name the missing one.
   std::vector<storage::OwnedNeed> needs;
-  storage::NeedsOf(proposed, [&needs](const storage::Need& need) { needs.emplace_back(need); });
+  storage::NeedsOf(command, [&needs](const storage::Need& need) { needs.emplace_back(need); });
   Authorize(caller, std::move(needs),
-            [this, caller, name, proposed = std::move(proposed),
+            [this, caller, name, proposed = storage::CommandOf(command),
              done = std::move(done)](const absl::Status& allowed) mutable {
               if (!allowed.ok()) return done(allowed, Revision());
               kernel_.Propose(
@@ -73,9 +72,7 @@ void ConfigService::Propose(const Caller& caller, ConfigCommand command,
 
 void ConfigService::ProposeUnwaited(ConfigCommand command) {
   command.set_now_ms(options_.wall_clock_ms());
-  internal::Command proposed;
-  *proposed.mutable_config() = std::move(command);
-  kernel_.Propose(kernel_.own(), std::move(proposed), [](storage::Result&&) {});
+  kernel_.Propose(kernel_.own(), storage::CommandOf(command), [](storage::Result&&) {});
 }
 
 // --- Retention ---

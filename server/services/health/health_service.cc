@@ -7,6 +7,7 @@
 #include "common/names/checks.h"
 #include "storage/tables/registry/instance_change.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
 
 namespace cairn::server {
 
@@ -128,10 +129,10 @@ void HealthService::KeepPlan() {
 void HealthService::ProposePlan(internal::HealthPlan plan) {
   proposing_plan_ = true;
   ++counted_.plans;
-  internal::Command command;
-  *command.mutable_registry()->mutable_health_plan() = std::move(plan);
+  internal::RegistryCommand command;
+  *command.mutable_health_plan() = std::move(plan);
   // Whatever became of it: the next tick looks at the plan that there is then.
-  kernel_.Propose(kernel_.own(), std::move(command),
+  kernel_.Propose(kernel_.own(), storage::CommandOf(command),
                   lifetime_.Guard([this](storage::Result&&) { proposing_plan_ = false; }));
 }
 
@@ -312,8 +313,8 @@ void HealthService::Report(const Watched& watched, const std::shared_ptr<Running
   if (recorded.state == running->decided && (recorded.port_closed || !port_closed)) return;
   running->proposing = true;
   ++counted_.reports;
-  internal::Command command;
-  internal::CheckResult* result = command.mutable_registry()->mutable_check_result();
+  internal::RegistryCommand command;
+  internal::CheckResult* result = command.mutable_check_result();
   result->mutable_key()->set_namespace_(watched.name_space);
   result->mutable_key()->set_service(watched.service);
   result->mutable_key()->set_id(watched.id);

@@ -41,13 +41,13 @@ bool CommandPacer::Fits(absl::Duration cost) const {
   return in_flight_ == absl::ZeroDuration() || in_flight_ + cost <= kMaxCostInFlight;
 }
 
-void CommandPacer::Propose(const Caller& caller, internal::Command command, Kernel::Done done) {
+void CommandPacer::Propose(const Caller& caller, internal::RegistryCommand command, Kernel::Done done) {
   Waiting next{caller, std::move(command), std::move(done)};
   if (waiting_.empty()) {
-    const absl::Duration cost = CostOf(next.command.registry());
+    const absl::Duration cost = CostOf(next.command);
     if (Fits(cost)) return Send(std::move(next), cost);
   }
-  const size_t bytes = kWaitingCommandBytes + SpecBytes(next.command.registry());
+  const size_t bytes = kWaitingCommandBytes + SpecBytes(next.command);
   waiting_.Add(TurnOf(caller), bytes, std::move(next));
   while (waiting_.weight() > kMaxWaitingCommandBytes)
     waiting_.TakeExcess().done({.error = ClientError::kTooManyRequests});
@@ -55,7 +55,7 @@ void CommandPacer::Propose(const Caller& caller, internal::Command command, Kern
 
 void CommandPacer::Send(Waiting next, absl::Duration cost) {
   in_flight_ += cost;
-  kernel_.Propose(next.caller, std::move(next.command),
+  kernel_.Propose(next.caller, storage::CommandOf(next.command),
                   [on_result = lifetime_.Guard([this, cost](ClientError error) { OnResult(cost, error); }),
                    done = std::move(next.done)](storage::Result&& result) mutable {
                     on_result(result.error);
@@ -76,7 +76,7 @@ void CommandPacer::SendWaiting() {
   is_scheduled_ = false;
   // A command that the kernel refuses at once frees its cost again, but has also taken time.
   for (absl::Duration sent; !waiting_.empty() && sent < kMaxCostInFlight;) {
-    const absl::Duration cost = CostOf(waiting_.next().command.registry());
+    const absl::Duration cost = CostOf(waiting_.next().command);
     if (!Fits(cost)) return;
     sent += cost;
     Send(waiting_.TakeNext(), cost);

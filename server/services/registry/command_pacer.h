@@ -11,7 +11,7 @@
 
 #include "absl/time/time.h"
 #include "common/lifetime.h"
-#include "proto/internal/command.pb.h"
+#include "proto/internal/registry.pb.h"
 #include "server/access/turns.h"
 #include "server/core/kernel/kernel.h"
 #include "server/services/registry/catalog.h"
@@ -26,12 +26,12 @@ class CommandPacer {
   CommandPacer& operator=(const CommandPacer&) = delete;
 
   // Works like Kernel::Propose. The commands of one caller keep their order.
-  void Propose(const Caller& caller, internal::Command command, Kernel::Done done);
+  void Propose(const Caller& caller, internal::RegistryCommand command, Kernel::Done done);
 
  private:
   struct Waiting {
     Caller caller;
-    internal::Command command;
+    internal::RegistryCommand command;
     Kernel::Done done;
   };
 

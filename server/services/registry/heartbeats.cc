@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "proto/internal/registry.pb.h"
 #include "server/services/registry/registry_service.h"
 
 namespace cairn::server {
@@ -114,8 +115,8 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   // one changes nothing, and would promise more than is left.
   void Report(int i, int64_t generation, bool renew = false) {
     const cairn::v1::Heartbeat& heartbeat = request_.heartbeats(i);
-    internal::Command command;
-    internal::InstanceReport* report = command.mutable_registry()->mutable_report();
+    internal::RegistryCommand command;
+    internal::InstanceReport* report = command.mutable_report();
     report->mutable_key()->set_namespace_(std::string(NamespaceOrDefault(heartbeat.instance().namespace_())));
     report->mutable_key()->set_service(heartbeat.instance().service());
     report->mutable_key()->set_id(heartbeat.instance().id());

@@ -19,7 +19,8 @@ using storage::Revision;
 // --- How fresh ---
 
 void RegistryService::Barrier(const Caller& caller, ReadOptions read, Done<RegistryHeader> done) {
-  fresh_reads_.Ask(caller, read, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
+  const WantedFreshness wanted{read.stale(), read.max_age_ms(), read.min_revision()};
+  fresh_reads_.Ask(caller, wanted, [this, done = std::move(done)](absl::StatusOr<Freshness> now) mutable {
     if (!now.ok()) return done(now.status());
     done(answerer_.Header(now->revision, now->age_ms));
   });

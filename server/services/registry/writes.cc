@@ -92,9 +92,7 @@ void RegistryService::ProposeAll(const Caller& caller, std::vector<RegistryComma
   waiting->left = commands.size();
   waiting->done = std::move(done);
   for (size_t i = 0; i < commands.size(); ++i) {
-    internal::Command command;
-    *command.mutable_registry() = std::move(commands[i]);
-    pacer_.Propose(caller, std::move(command), [waiting, i](Result&& result) {
+    pacer_.Propose(caller, std::move(commands[i]), [waiting, i](Result&& result) {
       waiting->results[i] = std::move(result);
       if (--waiting->left == 0) waiting->done(std::move(waiting->results));
     });
@@ -338,9 +336,7 @@ void RegistryService::Deregister(const Caller& caller, v1::DeregisterRequest req
 template <typename Response>
 void RegistryService::ProposeOne(const Caller& caller, const InstanceId& instance, RegistryCommand command,
                                  Done<Response> done) {
-  internal::Command proposed;
-  *proposed.mutable_registry() = std::move(command);
-  pacer_.Propose(caller, std::move(proposed),
+  pacer_.Propose(caller, std::move(command),
                  [instance, answerer = answerer_, done = std::move(done)](Result&& result) mutable {
                    if (result.error != ClientError::kOk) return done(StatusFor(instance, result.error));
                    Response response;

@@ -1,4 +1,7 @@
 # The list of all tables.
-cairn_library(cairn_tables
-  SOURCES all_tables.cc
-  LINK cairn_backup_rules cairn_config_rules cairn_consul_rules cairn_registry_rules cairn_v2_rules cairn_zookeeper_rules)
+get_property(lines GLOBAL PROPERTY cairn_table_lines)
+list(JOIN lines "" lines)
+file(CONFIGURE OUTPUT tables.def CONTENT "${lines}")
+
+get_property(tables GLOBAL PROPERTY cairn_table_libraries)
+cairn_library(cairn_tables SOURCES all_tables.cc LINK ${tables})

@@ -13,6 +13,7 @@
 
 #include "proto/errors.h"
 #include "proto/internal/backup.pb.h"
+#include "proto/internal/command.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
 
@@ -28,10 +29,13 @@ internal::BackupRecords ParseBackupRecords(const std::optional<TableValue>& valu
 // Returns kTooManyRequests if the list is full.
 ClientError ApplyBackupCommand(const internal::BackupCommand& command, TableTxn* txn);
 
-// TableRules describes these functions.
+// table_rules.h describes these functions.
 void ExpireBackups(std::span<const std::string> keys, TableTxn* txn);
 void NeedsOf(const internal::BackupCommand& command, NeedVisitor visit);
 uint64_t SpaceCost(const internal::BackupCommand& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::BackupCommand& part);
 
 }  // namespace cairn::storage
 

@@ -12,6 +12,7 @@
 #define CAIRN_STORAGE_TABLES_CONFIG_CONFIG_RULES_H_
 
 #include "proto/errors.h"
+#include "proto/internal/command.pb.h"
 #include "proto/internal/config.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
@@ -22,9 +23,12 @@ namespace cairn::storage {
 ClientError ApplyConfigCommand(const cairn::internal::ConfigCommand& command, TableTxn* txn,
                                cairn::internal::ConfigResult* result);
 
-// TableRules describes both functions.
+// TableCommand describes both functions.
 void NeedsOf(const internal::ConfigCommand& command, NeedVisitor visit);
 uint64_t SpaceCost(const internal::ConfigCommand& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::ConfigCommand& part);
 
 }  // namespace cairn::storage
 

@@ -9,6 +9,7 @@
 
 #include <string_view>
 
+#include "proto/internal/command.pb.h"
 #include "proto/internal/consul.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
@@ -22,9 +23,12 @@ cairn::internal::ConsulResult ApplyConsulCommand(const cairn::internal::ConsulCo
 // Whether it takes space: what only reads, ends or deletes has to go through on a full disk, too.
 bool TakesSpace(const cairn::internal::ConsulCommand& command);
 
-// TableRules describes both functions.
+// TableCommand describes both functions.
 void NeedsOf(const internal::ConsulCommand& command, NeedVisitor visit);
 uint64_t SpaceCost(const internal::ConsulCommand& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::ConsulCommand& part);
 
 }  // namespace cairn::storage
 

@@ -23,6 +23,7 @@
 #include <string>
 
 #include "proto/errors.h"
+#include "proto/internal/command.pb.h"
 #include "proto/internal/registry.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
@@ -41,9 +42,12 @@ ClientError ApplyRegistryCommand(const cairn::internal::RegistryCommand& command
 // by expiry.
 void ExpireInstances(std::span<const std::string> keys, TableTxn* txn);
 
-// TableRules describes both functions.
+// TableCommand describes both functions.
 void NeedsOf(const internal::RegistryCommand& command, NeedVisitor visit);
 uint64_t SpaceCost(const internal::RegistryCommand& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::RegistryCommand& part);
 
 }  // namespace cairn::storage
 

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "proto/internal/command.pb.h"
 #include "proto/internal/v2keys.pb.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
@@ -43,9 +44,12 @@ struct V2PathUse {
 };
 void NeedsOf(const V2PathUse& use, NeedVisitor visit);
 
-// TableRules describes both functions.
+// TableCommand describes both functions.
 void NeedsOf(const internal::V2Command& command, NeedVisitor visit);
 uint64_t SpaceCost(const internal::V2Command& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::V2Command& part);
 
 }  // namespace cairn::storage
 

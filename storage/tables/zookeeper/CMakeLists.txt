@@ -1,5 +1,5 @@
 # The rules of ZooKeeper's tree and sessions.
-cairn_library(cairn_zookeeper_rules
+cairn_table(cairn_zookeeper_rules kZooKeeperRules
   SOURCES import_rules.cc node_access.cc node_reads.cc node_writes.cc records.cc repair_rules.cc
-          zookeeper_rules.cc
-  LINK cairn_storage_ports cairn_zookeeper_wire)
+          zookeeper_rules.cc table.cc
+  LINK cairn_zookeeper_wire)

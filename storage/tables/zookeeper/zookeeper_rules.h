@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 
+#include "proto/internal/command.pb.h"
 #include "proto/internal/zookeeper.pb.h"
 #include "proto/internal/zookeeper_records.pb.h"
 #include "storage/ports/need.h"
@@ -28,6 +29,9 @@ void ExpireZooKeeperSession(std::span<const std::string> keys, TableTxn* txn);
 void NeedsOf(const internal::ZooKeeperCommand& command, NeedVisitor visit);
 // Sessions and deletions cost nothing, so clients can free space under the NOSPACE alarm.
 uint64_t SpaceCost(const internal::ZooKeeperCommand& command);
+
+// Returns the command for the log.
+internal::Command CommandOf(const internal::ZooKeeperCommand& part);
 
 }  // namespace cairn::storage
 

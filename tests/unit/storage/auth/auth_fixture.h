@@ -10,6 +10,7 @@
 #include "gtest/gtest.h"
 #include "storage/auth/auth_rules.h"
 #include "storage/auth/authorize.h"
+#include "tests/unit/storage/tables/command_text.h"
 
 namespace cairn::storage {
 
@@ -38,7 +39,7 @@ class AuthFixture : public testing::Test, public AuthTxn, public StoreFacts {
     return ApplyAuthCommand(FromText<internal::AuthCommand>(text), this);
   }
   Verdict Ask(const Actor& actor, const std::string& text) {
-    return Authorize(table_, *this, actor, FromText<internal::Command>(text));
+    return Authorize(table_, *this, actor, CommandFromText(text));
   }
 
   const AuthTable& table() const override { return table_; }

@@ -16,8 +16,7 @@ using AuthorizeTest = AuthFixture;
 TEST_F(AuthorizeTest, EveryCommandHasNeeds) {
   const auto* requests = internal::Command::descriptor()->FindOneofByName("request");
   for (int i = 0; i < requests->field_count(); ++i) {
-    internal::Command command;
-    internal::Command::GetReflection()->MutableMessage(&command, requests->field(i));
+    const internal::Command command = CommandFromText(std::string(requests->field(i)->name()) + " {}");
     EXPECT_EQ(Authorize(table_, *this, {}, command).error, ClientError::kUserEmpty)
         << requests->field(i)->name();
     EXPECT_EQ(Authorize(table_, *this, {.member = true}, command).error, ClientError::kOk);

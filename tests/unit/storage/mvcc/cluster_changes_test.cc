@@ -6,6 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "storage/mvcc/member_table.h"
+#include "storage/tables/config/config_rules.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 
@@ -299,19 +300,19 @@ TEST_P(ClusterChangesTest, WhileSpaceIsShortWhatGivesItBackGoesThrough) {
   Do(PutCommand("a", "1"));
   Do(PutCommand("a", "2"));
   Do(GrantCommand(5, 60));
-  Command publication;
-  publication.mutable_config()->set_namespace_("t/e/a");
-  publication.mutable_config()->mutable_publish()->mutable_edit()->add_set()->set_key("k");
-  EXPECT_EQ(Error(publication), ClientError::kOk);
+  cairn::internal::ConfigCommand publication;
+  publication.set_namespace_("t/e/a");
+  publication.mutable_publish()->mutable_edit()->add_set()->set_key("k");
+  EXPECT_EQ(Error(CommandOf(publication)), ClientError::kOk);
   Do(AlarmCommand(false, 2, NOSPACE));
-  publication.mutable_config()->mutable_publish()->set_base(1);
-  EXPECT_EQ(Error(publication), ClientError::kNoSpace);
-  Command deletion;
-  deletion.mutable_config()->set_namespace_("t/e/a");
-  deletion.mutable_config()->mutable_delete_namespace();
-  EXPECT_EQ(Error(deletion), ClientError::kOk);
-  deletion.mutable_config()->mutable_sweep();
-  EXPECT_EQ(Error(deletion), ClientError::kOk);
+  publication.mutable_publish()->set_base(1);
+  EXPECT_EQ(Error(CommandOf(publication)), ClientError::kNoSpace);
+  cairn::internal::ConfigCommand deletion;
+  deletion.set_namespace_("t/e/a");
+  deletion.mutable_delete_namespace();
+  EXPECT_EQ(Error(CommandOf(deletion)), ClientError::kOk);
+  deletion.mutable_sweep();
+  EXPECT_EQ(Error(CommandOf(deletion)), ClientError::kOk);
   Command txn;
   txn.mutable_txn()->add_success()->mutable_request_delete_range()->set_key("a");
   txn.mutable_txn()->add_success()->mutable_request_range()->set_key("b");

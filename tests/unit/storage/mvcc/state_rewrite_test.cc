@@ -121,9 +121,7 @@ TEST_P(StateRewriteTest, LeasesOfInstancesAreNeverThoseOfClientsHoweverHighRevis
     changes.revision_bump = bump;
     Rewrite(&h_, changes);
     for (const std::string id : {"a", "b"}) {
-      cairn::internal::Command command;
-      *command.mutable_registry() = RegisterCommand(id, /*ttl_s=*/10);
-      h_.Propose({command});
+      h_.Propose({CommandOf(RegisterCommand(id, /*ttl_s=*/10))});
     }
     for (const LeaseInfo& lease : h_.store().AllLeases()) {
       EXPECT_TRUE(lease.id == LeaseId(5) || lease.id < LeaseId(0)) << lease.id.value();

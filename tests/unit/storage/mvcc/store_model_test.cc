@@ -193,7 +193,9 @@ class ModelRun {
     bool changed = false;
     ClientError error = ClientError::kOk;
     if (command.has_registry()) {
-      error = registry_.Apply(command.registry(), model_.revision() + 1, &changed);
+      cairn::internal::RegistryCommand part;
+      EXPECT_TRUE(part.ParseFromString(command.registry()));
+      error = registry_.Apply(part, model_.revision() + 1, &changed);
     } else if (command.lease_expire().term() == 1) {
       const auto& [id, lease] = owners.at(command.lease_expire().ids(0));
       changed = registry_.Expire(id, lease, model_.revision() + 1);

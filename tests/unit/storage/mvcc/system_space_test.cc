@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "storage/mvcc/state_rewrite.h"
 #include "storage/tables/registry/registry_rules.h"
+#include "storage/tables/v2keys/v2_rules.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 #include "tests/unit/storage/tables/registry/registry_commands.h"
@@ -93,11 +94,11 @@ TEST_P(SystemSpaceTest, ADirectoryOfV2GoesWithoutItsValuesBeingRead) {
   for (int i = 0; i < 20; ++i) h.Propose({PutCommand("/jobs/" + std::to_string(i), "v")});
   h.Rot({Revision(12), 0});
   const int reads = h.disk().blocking_reads;
-  Command command;
-  command.mutable_v2()->set_kind(cairn::internal::V2Command::DELETE);
-  command.mutable_v2()->set_path("/jobs");
-  command.mutable_v2()->set_recursive(true);
-  EXPECT_EQ(h.Propose({command}).results.at(0).result.error, ClientError::kOk);
+  cairn::internal::V2Command command;
+  command.set_kind(cairn::internal::V2Command::DELETE);
+  command.set_path("/jobs");
+  command.set_recursive(true);
+  EXPECT_EQ(h.Propose({CommandOf(command)}).results.at(0).result.error, ClientError::kOk);
   EXPECT_LE(h.disk().blocking_reads, reads + 2) << "the first one tells how old the directory is";
   EXPECT_EQ(h.store().key_count(), 0u);
 }

@@ -12,6 +12,7 @@
 #include "gtest/gtest.h"
 #include "proto/internal/zookeeper_records.pb.h"
 #include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 
 namespace cairn::storage {
@@ -31,21 +32,21 @@ class TableReadsTest : public testing::Test {
   }
 
   void OpenSession() {
-    cairn::internal::Command open;
-    open.mutable_zookeeper()->mutable_open()->set_timeout_ms(4000);
-    ASSERT_TRUE(session_.ParseFromString(h_.Propose({open}).results.at(0).result.body));
+    cairn::internal::ZooKeeperCommand open;
+    open.mutable_open()->set_timeout_ms(4000);
+    ASSERT_TRUE(session_.ParseFromString(h_.Propose({CommandOf(open)}).results.at(0).result.body));
   }
 
   // A create makes an ephemeral node.
   cairn::internal::Command Write(zookeeper::Op op, std::string_view path, std::string_view data = "") const {
-    cairn::internal::Command command;
-    auto* requests = command.mutable_zookeeper()->mutable_requests();
+    cairn::internal::ZooKeeperCommand command;
+    auto* requests = command.mutable_requests();
     requests->set_session(session_.session());
     requests->set_epoch(session_.epoch());
     zookeeper::AppendRequest(
         {.operation = {.op = op, .path = path, .data = data, .mode = zookeeper::CreateMode::kEphemeral}},
         requests->mutable_frames());
-    return command;
+    return CommandOf(command);
   }
 
   // Checks the list, the count and the lease against the paths of the root's children.

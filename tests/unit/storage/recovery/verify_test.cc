@@ -13,6 +13,7 @@
 #include "storage/disk/log_record.h"
 #include "storage/disk/member_storage.h"
 #include "storage/mvcc/state_record.h"
+#include "storage/tables/consul/consul_rules.h"
 #include "tests/unit/storage/disk/keeper_test_util.h"
 #include "tests/unit/storage/disk/manual_loop.h"
 #include "tests/unit/storage/disk/storage_test_util.h"
@@ -141,10 +142,12 @@ TEST_F(VerifyTest, AHealthyDirectoryHasNoFindings) {
 
 TEST_F(VerifyTest, AKeyMayBeNamedLikeARecordOfTheServers) {
   internal::CommandBatch batch;
-  internal::ConsulOp* set = batch.add_commands()->mutable_consul()->mutable_txn()->add_ops();
+  internal::ConsulCommand command;
+  internal::ConsulOp* set = command.mutable_txn()->add_ops();
   set->set_verb(internal::CONSUL_VERB_SET);
   set->set_key("a");
   set->set_flags(1);  // they stand under "kka" in the system space
+  *batch.add_commands() = CommandOf(command);
   const std::vector<raft::Entry> entries = {MakeEntry(61, 1, batch.SerializeAsString()),
                                             PutEntry(62, "kka", "v")};
   LogWrite write;

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "gmock/gmock.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/server/api/etcd/door_fixture.h"
 
 namespace cairn::server {
@@ -219,13 +220,13 @@ TEST_F(EtcdDoorTest, LeasesAreListedBehindABarrier) {
 TEST_F(EtcdDoorTest, TheRegistrysRecordsAndLeasesAreNotThereForClients) {
   int64_t own = 0;
   OnLoop([&] {
-    internal::Command command;
-    auto& registration = *command.mutable_registry()->mutable_register_();
+    internal::RegistryCommand command;
+    auto& registration = *command.mutable_register_();
     registration.mutable_key()->set_namespace_("default");
     registration.mutable_key()->set_service("web");
     registration.mutable_key()->set_id("1");
     registration.set_ttl_s(10);
-    kernel_->Propose(Caller::Anonymous(), std::move(command),
+    kernel_->Propose(Caller::Anonymous(), storage::CommandOf(command),
                      [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
     ASSERT_EQ(kernel_->store().AllLeases().size(), 1u);
     own = kernel_->store().AllLeases()[0].id.value();

@@ -1,13 +1,14 @@
 // Every kind of command in the log has needs and a cost. A new kind fails these tests until kExamples has it.
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
-#include "server/core/guard/quota.h"
+#include "server/core/kernel/admission.h"
 #include "storage/auth/needs.h"
 #include "storage/tables/all/all_tables.h"
+#include "tests/unit/storage/tables/command_text.h"
 
 namespace cairn::server {
 namespace {
@@ -49,11 +50,10 @@ TEST(CommandKindsTest, EachKindHasNeedsAndACost) {
     SCOPED_TRACE(name);
     ASSERT_TRUE(kExamples.contains(name));
     const char* example = kExamples.at(name);
-    internal::Command command;
-    auto* request = internal::Command::GetReflection()->MutableMessage(&command, kinds.field(i));
-    if (example != kNeverTakesSpace) {
-      ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(example, request));
-    }
+    const internal::Command command =
+        storage::CommandFromText(name + " {" + (example == kNeverTakesSpace ? "" : example) + "}");
+    EXPECT_EQ(storage::IsTableCommand(command), kinds.field(i)->options().HasExtension(internal::holds));
+    EXPECT_EQ(storage::IsTableCommand(command), storage::ParseTableCommand(command) != nullptr);
     EXPECT_EQ(SpaceCost(command) != 0, example != kNeverTakesSpace);
 
     NeedKinds needs;
@@ -64,25 +64,40 @@ TEST(CommandKindsTest, EachKindHasNeedsAndACost) {
   }
 }
 
-void NameNoNeed(const internal::Command& /*command*/, storage::NeedVisitor /*visit*/) {}
+class CommandWithoutNeeds final : public storage::TableCommand {
+ public:
+  ClientError Apply(std::string_view, storage::TableTxn*, std::string*) const override {
+    return ClientError::kOk;
+  }
+  void VisitNeeds(storage::NeedVisitor) const override {}
+  uint64_t Cost() const override { return 0; }
+  storage::Level NeededLevel() const override { return storage::Level::kFirstRelease; }
+};
+
+internal::Command UnreadableCommand() {
+  internal::Command command;
+  command.set_v2(std::string(1000, '\xff'));
+  return command;
+}
 
 TEST(CommandKindsTest, ACommandWithoutNeedsRequiresRoot) {
-  internal::Command command;
-  command.mutable_v2();
-  const storage::TableRules& v2 = *storage::RulesOf(command);
-  const storage::TableRules silent = {
-      .command = v2.command, .apply = v2.apply, .needs = NameNoNeed, .space_cost = v2.space_cost};
   NeedKinds needs;
   const auto collect = [&](const storage::Need& need) { needs.push_back(need.kind); };
-  storage::NeedsByRules(&silent, command, collect);
-  storage::NeedsByRules(nullptr, command, collect);
+  storage::NeedsOf(CommandWithoutNeeds(), collect);
+  storage::NeedsOf(UnreadableCommand(), collect);
   EXPECT_EQ(needs, NeedKinds(2, storage::Need::Kind::kRoot));
 }
 
-TEST(CommandKindsTest, ACommandWithoutRulesCostsItsFullSize) {
-  internal::Command command;
-  command.mutable_member_attributes()->set_name(std::string(1000, 'n'));
-  EXPECT_GT(storage::SpaceCostByRules(nullptr, command), storage::kPutOverhead + 1000);
+TEST(CommandKindsTest, ACommandThatDoesNotParseCostsItsFullSize) {
+  EXPECT_GT(SpaceCost(UnreadableCommand()), storage::kPutOverhead + 1000);
+}
+
+TEST(CommandKindsTest, ATableKnowsTheLevelOfItsOwnFields) {
+  const auto level = [](const std::string& text) {
+    return storage::ParseTableCommand(storage::CommandFromText(text))->NeededLevel();
+  };
+  EXPECT_EQ(level("registry {register {}}"), storage::Level::kFirstRelease);
+  EXPECT_EQ(level("zookeeper {repair {}}"), storage::Level::kTreeRepairs);
 }
 
 }  // namespace

@@ -4,6 +4,9 @@
 #include "gmock/gmock.h"
 #include "server/core/guard/guard.h"
 #include "storage/ports/free_space.h"
+#include "storage/tables/config/config_rules.h"
+#include "storage/tables/registry/registry_rules.h"
+#include "storage/tables/v2keys/v2_rules.h"
 #include "tests/unit/server/core/guard/guard_kernel.h"
 
 namespace cairn::server {
@@ -62,7 +65,7 @@ TEST_F(SpaceTest, ZeroIsTheDefaultQuotaAndANegativeOneIsNone) {
   EXPECT_EQ(EffectiveQuota(5), 5u);
   Begin(-1);
   Used(100 * kGiB);
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
   EXPECT_FALSE(kernel_.NoSpace());
 }
 
@@ -84,58 +87,57 @@ TEST_F(SpaceTest, CostsAreEtcdsAndNestedTransactionsCount) {
   internal::Command grant;
   grant.mutable_lease_grant()->set_id(1);
   EXPECT_EQ(SpaceCost(grant), 64u);
-  internal::Command registration;
-  registration.mutable_registry()->mutable_register_()->mutable_key()->set_id("i");
-  registration.mutable_registry()->mutable_register_()->set_spec(std::string(100, 's'));
-  EXPECT_EQ(SpaceCost(registration), 256u + 64 + 1 + 100);
+  internal::RegistryCommand registration;
+  registration.mutable_register_()->mutable_key()->set_id("i");
+  registration.mutable_register_()->set_spec(std::string(100, 's'));
+  EXPECT_EQ(SpaceCost(storage::CommandOf(registration)), 256u + 64 + 1 + 100);
   internal::Command free;
   free.mutable_delete_range()->set_key("k");
   EXPECT_EQ(SpaceCost(free), 0u);
-  internal::Command removal;
-  removal.mutable_registry()->mutable_deregister()->mutable_key()->set_id("i");
-  EXPECT_EQ(SpaceCost(removal), 0u);
-  internal::Command edit;
-  edit.mutable_config()->mutable_edit_draft()->mutable_edit()->add_set()->set_value(std::string(1000, 'v'));
-  EXPECT_GT(SpaceCost(edit), 256u + 1000);
-  internal::Command publication;
-  publication.mutable_config()->mutable_publish()->mutable_edit()->add_set()->set_value(
-      std::string(1000, 'v'));
-  EXPECT_GT(SpaceCost(publication), 256u + 1000);
-  internal::Command move;
-  move.mutable_config()->mutable_move_rollout();
-  EXPECT_EQ(SpaceCost(move), 0u);
-  internal::Command deletion;
-  deletion.mutable_config()->mutable_delete_namespace()->set_author(std::string(100, 'a'));
-  EXPECT_EQ(SpaceCost(deletion), 0u);
-  deletion.mutable_config()->mutable_sweep();
-  EXPECT_EQ(SpaceCost(deletion), 0u);
-  internal::Command v2;
-  v2.mutable_v2()->set_path("/k");
-  v2.mutable_v2()->set_value(std::string(100, 'v'));
-  v2.mutable_v2()->set_ttl_s(5);
-  EXPECT_EQ(SpaceCost(v2), 2u * (256 + 2) + 100 + 64);
-  v2.mutable_v2()->set_kind(internal::V2Command::DELETE);
-  EXPECT_EQ(SpaceCost(v2), 0u);
+  internal::RegistryCommand removal;
+  removal.mutable_deregister()->mutable_key()->set_id("i");
+  EXPECT_EQ(SpaceCost(storage::CommandOf(removal)), 0u);
+  internal::ConfigCommand edit;
+  edit.mutable_edit_draft()->mutable_edit()->add_set()->set_value(std::string(1000, 'v'));
+  EXPECT_GT(SpaceCost(storage::CommandOf(edit)), 256u + 1000);
+  internal::ConfigCommand publication;
+  publication.mutable_publish()->mutable_edit()->add_set()->set_value(std::string(1000, 'v'));
+  EXPECT_GT(SpaceCost(storage::CommandOf(publication)), 256u + 1000);
+  internal::ConfigCommand move;
+  move.mutable_move_rollout();
+  EXPECT_EQ(SpaceCost(storage::CommandOf(move)), 0u);
+  internal::ConfigCommand deletion;
+  deletion.mutable_delete_namespace()->set_author(std::string(100, 'a'));
+  EXPECT_EQ(SpaceCost(storage::CommandOf(deletion)), 0u);
+  deletion.mutable_sweep();
+  EXPECT_EQ(SpaceCost(storage::CommandOf(deletion)), 0u);
+  internal::V2Command v2;
+  v2.set_path("/k");
+  v2.set_value(std::string(100, 'v'));
+  v2.set_ttl_s(5);
+  EXPECT_EQ(SpaceCost(storage::CommandOf(v2)), 2u * (256 + 2) + 100 + 64);
+  v2.set_kind(internal::V2Command::DELETE);
+  EXPECT_EQ(SpaceCost(storage::CommandOf(v2)), 0u);
 }
 
 TEST_F(SpaceTest, RefusesWhatWouldNotFitAndRaisesTheAlarmOfItself) {
   Begin();
   Used(kQuota - 1000);
-  EXPECT_EQ(guard_->Admit(Put(500)), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(500))), ClientError::kOk);
   EXPECT_FALSE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put(500)), ClientError::kNoSpace);  // together they would not
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(500))), ClientError::kNoSpace);  // together they would not
   EXPECT_TRUE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put(1)), ClientError::kNoSpace);  // nor a smaller one now
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(1))), ClientError::kNoSpace);  // nor a smaller one now
   internal::Command compact;
   compact.mutable_compact()->set_revision(5);
-  EXPECT_EQ(guard_->Admit(compact), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(compact)), ClientError::kOk);
   EXPECT_EQ(kernel_.proposed.size(), 2u);  // at the start there was a clearing
 }
 
 TEST_F(SpaceTest, CountsWhatWasAdmittedUntilTheDiskShowsIt) {
   Begin();
   Used(kQuota / 2);
-  for (int i = 0; i < 100; ++i) ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+  for (int i = 0; i < 100; ++i) ASSERT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kOk);
   EXPECT_GT(guard_->quota().used_bytes(), kQuota / 2 + 100 * kMiB);
   Used(kQuota / 2 + kMiB);  // flushed, and compressed well
   EXPECT_EQ(guard_->quota().used_bytes(), kQuota / 2 + kMiB);
@@ -144,15 +146,15 @@ TEST_F(SpaceTest, CountsWhatWasAdmittedUntilTheDiskShowsIt) {
 // Clients try again and again while there is no leader, and nothing comes of it.
 TEST_F(SpaceTest, WhatNeverHappensDoesNotFillTheStore) {
   Begin();
-  for (int i = 0; i < 2000; ++i) ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+  for (int i = 0; i < 2000; ++i) ASSERT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kOk);
   Pass();
   EXPECT_FALSE(kernel_.NoSpace());
 }
 
 TEST_F(SpaceTest, WhatWasAdmittedAndRemovedBeforeItWasFlushedDoesNotCount) {
   Begin(1000);
-  EXPECT_EQ(guard_->Admit(Put(600)), ClientError::kOk);
-  EXPECT_EQ(guard_->Admit(Put(600)), ClientError::kNoSpace);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(600))), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(600))), ClientError::kNoSpace);
   Pass();
   EXPECT_FALSE(kernel_.NoSpace());  // 857 of 1000
   kernel_.fake_store().live = 1000;
@@ -168,10 +170,10 @@ TEST_F(SpaceTest, WhatWasAdmittedAndRemovedBeforeItWasFlushedDoesNotCount) {
 
 TEST_F(SpaceTest, WhatIsInMemoryCountsOnce) {
   Begin(1000);
-  EXPECT_EQ(guard_->Admit(Put(300)), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(300))), ClientError::kOk);
   kernel_.fake_store().live = 301;  // it has been applied
   Pass();
-  EXPECT_EQ(guard_->Admit(Put(100)), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(100))), ClientError::kOk);
   EXPECT_EQ(guard_->quota().used_bytes(), 2u * (256 + 1) + 400);
 }
 
@@ -193,10 +195,10 @@ TEST_F(SpaceTest, TheAlarmGoesBelowNinetyPercentAndNotBefore) {
   Used(kQuota);
   Used(kQuota / 100 * 90);
   EXPECT_TRUE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
   Used(kQuota / 100 * 90 - 1);
   EXPECT_FALSE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
   Used(kQuota / 100 * 95);
   EXPECT_FALSE(kernel_.NoSpace());
 }
@@ -211,13 +213,13 @@ TEST_F(SpaceTest, APutAfterCompactionAndDisarmDoesNotWaitForTheDisk) {
   Pass();
   EXPECT_TRUE(kernel_.NoSpace());
   store.alarms.clear();
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
   Pass();
   EXPECT_FALSE(kernel_.NoSpace());
   // The space returns between two ticks.
   store.frees_space = false;
   store.disk = kQuota / 2;
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
 }
 
 TEST_F(SpaceTest, TheAlarmReturnsIfACompactionFreesTooLittle) {
@@ -235,7 +237,7 @@ TEST_F(SpaceTest, EndlessCompactionDoesNotLiftTheQuota) {
   kernel_.fake_store().frees_space = true;
   Used(10 * kMiB);
   int admitted = 0;
-  for (; admitted < 100 && guard_->Admit(Put(kMiB)) == ClientError::kOk; ++admitted) Pass();
+  for (; admitted < 100 && guard_->Admit(SpaceCost(Put(kMiB))) == ClientError::kOk; ++admitted) Pass();
   EXPECT_EQ(admitted, 4);
   EXPECT_TRUE(kernel_.NoSpace());
 }
@@ -245,19 +247,19 @@ TEST_F(SpaceTest, CompactionAndDisarmAllowAnotherHalfQuota) {
   GuardStore& store = kernel_.fake_store();
   store.frees_space = true;
   Used(10 * kMiB);
-  for (int i = 0; i < 4; ++i) ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
-  ASSERT_EQ(guard_->Admit(Put(kMiB)), ClientError::kNoSpace);
+  for (int i = 0; i < 4; ++i) ASSERT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kOk);
+  ASSERT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kNoSpace);
   Pass();
   store.compacted = storage::Revision(5);
   store.alarms.clear();
-  EXPECT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kOk);
 }
 
 TEST_F(SpaceTest, ADisarmWithoutCompactionChangesNothing) {
   Begin();
   Used(kQuota);
   kernel_.fake_store().alarms.clear();
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
   EXPECT_TRUE(kernel_.NoSpace());
 }
 
@@ -330,7 +332,7 @@ TEST_F(SpaceTest, NothingIsProposedBeforeTheStateHasCaughtUpOrWithoutALeader) {
   kernel_.leader_is = raft::NodeId(0);
   Pass();
   EXPECT_TRUE(kernel_.proposed.empty());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);  // it refuses all the same
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);  // it refuses all the same
   kernel_.leader_is = raft::NodeId(2);
   Pass();
   EXPECT_TRUE(kernel_.NoSpace());
@@ -422,7 +424,7 @@ TEST_F(SpaceTest, PutsStopWhileThereIsStillRoomForTheLog) {
   EXPECT_FALSE(kernel_.NoSpace());
   Free(mark - 1);
   EXPECT_TRUE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
   EXPECT_EQ(volume_->space.reserve_bytes, 32 * kMiB);
   EXPECT_EQ(Problems().size(), 1u);
   EXPECT_EQ(log_.Count("nearly full"), 1);
@@ -435,11 +437,11 @@ TEST_F(SpaceTest, WhatWasAdmittedSinceTheLastLookCountsAsWritten) {
   const uint64_t mark = FreeSpaceMark(volume_->space.total_bytes);
   Free(mark + 100 * kMiB);
   uint64_t admitted = 0;
-  while (guard_->Admit(Put(kMiB)) == ClientError::kOk) admitted += kMiB;
+  while (guard_->Admit(SpaceCost(Put(kMiB))) == ClientError::kOk) admitted += kMiB;
   EXPECT_GE(2 * admitted, mark / 2 + 90 * kMiB);
   EXPECT_LE(2 * admitted, mark / 2 + 100 * kMiB);
   kernel_.fake_loop().Settle();  // the look that this has begun: nothing of it is on the disk
-  EXPECT_EQ(guard_->Admit(Put(kMiB)), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put(kMiB))), ClientError::kOk);
   EXPECT_FALSE(kernel_.NoSpace());
 }
 
@@ -463,7 +465,7 @@ TEST_F(SpaceTest, TheDisksAlarmGoesAtFiveQuartersOfTheMark) {
   EXPECT_THAT(Problems(), ElementsAre(HasSubstr(std::to_string(mark / 4 * 5) + " are needed")));
   Free(mark / 4 * 5);
   EXPECT_FALSE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
   EXPECT_EQ(log_.Count("has room again"), 1);
 }
 
@@ -511,11 +513,11 @@ TEST_F(SpaceTest, AFullDiskOfAMemberWithoutAVoteStopsNobody) {
   Free(0);
   EXPECT_FALSE(kernel_.NoSpace());
   EXPECT_EQ(Problems().size(), 1u);
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
   kernel_.fake_store().members.voters = with;  // promoted
   Pass();
   EXPECT_TRUE(kernel_.NoSpace());
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kNoSpace);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
   kernel_.fake_store().members.voters = without;
   Pass();
   EXPECT_FALSE(kernel_.NoSpace());
@@ -528,7 +530,7 @@ TEST_F(SpaceTest, ADiskThatCannotBeAskedIsToldOnce) {
   Begin();
   Pass(absl::Seconds(5));
   EXPECT_EQ(log_.Count("cannot tell"), 1);
-  EXPECT_EQ(guard_->Admit(Put()), ClientError::kOk);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
 }
 
 TEST_F(SpaceTest, AnswersThatComeAfterTheGuardHasGoneAreDropped) {

@@ -1,4 +1,4 @@
-#include "server/core/node/command_level.h"
+#include "storage/tables/shared/command_level.h"
 
 #include <memory>
 #include <string>
@@ -57,7 +57,7 @@ uint32_t LevelOfText(const std::string& text) {
   google::protobuf::DynamicMessageFactory factory;
   const std::unique_ptr<google::protobuf::Message> message(factory.GetPrototype(&type)->New());
   EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text, message.get()));
-  return storage::NumberOf(CommandLevels(type).Of(*message));
+  return storage::NumberOf(storage::CommandLevels(type).Of(*message));
 }
 
 TEST(CommandLevelTest, OnlyPartsInUseCount) {
@@ -75,7 +75,7 @@ TEST(CommandLevelTest, HighestLevelOfNestedPartsWins) {
 }
 
 TEST(CommandLevelTest, ReleasedCommandsNeedLevelOne) {
-  const CommandLevels levels(*internal::Command::descriptor());
+  const storage::CommandLevels levels(*internal::Command::descriptor());
   internal::Command command;
   command.mutable_put()->set_key("k");
   EXPECT_EQ(levels.Of(command), storage::Level::kFirstRelease);

@@ -1,3 +1,4 @@
+#include "storage/tables/v2keys/v2_rules.h"
 #include "tests/unit/server/core/node/parts_fixture.h"
 
 namespace cairn::server {
@@ -45,12 +46,12 @@ TEST_F(CommandQueueTest, RefusesACommandThatIsTooLarge) {
 
 // Such a command would end every member that applies it, and again at each start.
 TEST_F(CommandQueueTest, RefusesAStringThatNoMemberCouldParse) {
-  internal::Command command;
-  command.mutable_v2()->set_path("/\xff");
-  EXPECT_EQ(*Propose(command), ClientError::kNotUtf8);
+  internal::V2Command command;
+  command.set_path("/\xff");
+  EXPECT_EQ(*Propose(storage::CommandOf(command)), ClientError::kNotUtf8);
   EXPECT_FALSE(commands_.proposals().has_queued());
-  command.mutable_v2()->set_path("/\xc3\xa4");
-  EXPECT_FALSE(Propose(command)->has_value());
+  command.set_path("/\xc3\xa4");
+  EXPECT_FALSE(Propose(storage::CommandOf(command))->has_value());
 }
 
 TEST_F(CommandQueueTest, RefusalsComeInAFixedOrder) {

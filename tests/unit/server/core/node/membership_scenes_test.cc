@@ -9,6 +9,7 @@
 #include "gtest/gtest.h"
 #include "raft/conf_change.h"
 #include "server/core/node/node.h"
+#include "storage/tables/config/config_rules.h"
 #include "tests/unit/server/core/node/scenes_fixture.h"
 
 namespace cairn::server {
@@ -237,11 +238,11 @@ TEST_F(MembershipScenesTest, ALearnerTakesNoCommandsButSaysWhatItsClientsReporte
   learner.Start();
   ASSERT_TRUE(RunUntil([&] { return learner.node().is_learner(); }));
   const auto propose = [&](const std::function<void(internal::ConfigCommand * command)>& fill) {
-    internal::Command command;
-    command.mutable_config()->set_namespace_("a/b/c");
-    fill(command.mutable_config());
+    internal::ConfigCommand command;
+    command.set_namespace_("a/b/c");
+    fill(&command);
     std::optional<ClientError> answer;
-    learner.node().Propose(Caller::Anonymous(), std::move(command),
+    learner.node().Propose(Caller::Anonymous(), storage::CommandOf(command),
                            [&](storage::Result&& result) { answer = result.error; });
     EXPECT_TRUE(RunUntil([&] { return answer.has_value(); }));
     return answer;

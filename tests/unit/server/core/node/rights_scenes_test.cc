@@ -6,10 +6,10 @@
 
 #include "common/check.h"
 #include "gmock/gmock.h"
-#include "google/protobuf/text_format.h"
 #include "gtest/gtest.h"
 #include "tests/unit/server/core/node/scenes_fixture.h"
 #include "tests/unit/server/core/watch/fake_sink.h"
+#include "tests/unit/storage/tables/command_text.h"
 
 namespace cairn::server {
 namespace {
@@ -18,11 +18,7 @@ Caller UserCalled(const std::string& name) {
   return {std::make_shared<const Login>(Login{.user = name}), nullptr};
 }
 
-internal::Command CommandFromText(const std::string& text) {
-  internal::Command command;
-  CAIRN_CHECK(google::protobuf::TextFormat::ParseFromString(text, &command)) << text;
-  return command;
-}
+using storage::CommandFromText;
 
 // User `ann` gains and loses a right on key "k". Root writes secrets to that key only while she lacks the
 // right, and overwrites them before she regains it. She must never see a secret, and never overwrite one.
@@ -107,6 +103,12 @@ TEST_P(RightsScenesTest, ApplyRefusesAWriteWhoseRightEndedAfterTheProposal) {
   const raft::LogIndex before = Leader()->store().applied_index();
   EXPECT_EQ(Await(Send(Follower(), "", "put {key: 'k'}")).error, ClientError::kUserEmpty);
   EXPECT_EQ(Leader()->store().applied_index(), before) << "a stranger's write has entered the log";
+}
+
+TEST_P(RightsScenesTest, ATablesCommandWithBadTextIsRefusedForThatText) {
+  for (const char* user : {"ann", "root"})
+    EXPECT_EQ(Await(Send(*members_[0], user, R"(v2 {path: '/\377'})")).error, ClientError::kNotUtf8) << user;
+  EXPECT_EQ(Await(Send(*members_[0], "ann", "v2 {path: '/a'}")).error, ClientError::kPermissionDenied);
 }
 
 TEST_P(RightsScenesTest, AMemberThatIsBehindHonoursANewRight) {

@@ -7,6 +7,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "server/core/node/node.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/server/core/node/integrity_scenes.h"
 
 namespace cairn::server {
@@ -63,13 +64,13 @@ class UpgradeScenesTest : public IntegrityScenesTest {
   }
 
   void Register(const std::string& id) {
-    internal::Command command;
-    internal::InstanceRegistration& registration = *command.mutable_registry()->mutable_register_();
+    internal::RegistryCommand command;
+    internal::InstanceRegistration& registration = *command.mutable_register_();
     registration.mutable_key()->set_namespace_("default");
     registration.mutable_key()->set_service("web");
     registration.mutable_key()->set_id(id);
     registration.set_ttl_s(2);
-    ASSERT_EQ(Propose(*Leader(), command), ClientError::kOk);
+    ASSERT_EQ(Propose(*Leader(), storage::CommandOf(command)), ClientError::kOk);
   }
   int64_t LongestLease() {
     int64_t longest = 0;
@@ -100,10 +101,10 @@ TEST_F(UpgradeScenesTest, ClusterWithAnOldFounderWaitsAfterThatFounderIsUpgraded
 
 TEST_F(UpgradeScenesTest, MixedBuildsKeepTheOldRegistryRuleUntilTheLevelRises) {
   Found({kOld, kNew, kNew}, absl::InfiniteDuration());
-  internal::Command plan;
-  plan.mutable_registry()->mutable_health_plan()->set_epoch(1);
-  plan.mutable_registry()->mutable_health_plan()->set_floor_percent(50);
-  ASSERT_EQ(Propose(*Leader(), plan), ClientError::kOk);
+  internal::RegistryCommand plan;
+  plan.mutable_health_plan()->set_epoch(1);
+  plan.mutable_health_plan()->set_floor_percent(50);
+  ASSERT_EQ(Propose(*Leader(), storage::CommandOf(plan)), ClientError::kOk);
   for (const char* id : {"a", "b", "c", "d"}) Register(id);
   // No instance sends a heartbeat, so the service is degraded and the removals are postponed in growing
   // steps.

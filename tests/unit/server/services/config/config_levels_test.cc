@@ -68,7 +68,9 @@ TEST_F(ConfigLevelsTest, AStoredSchemaKeepsItsMeaningUntilItIsSetAgain) {
   ASSERT_TRUE(flat.ok()) << flat.status();
   EXPECT_THAT(flat->warnings(), testing::ElementsAre(testing::HasSubstr("matches no item"),
                                                      testing::HasSubstr("finish the upgrade")));
-  EXPECT_FALSE(kernel_.last_command().config().publish().nested_schema());
+  internal::ConfigCommand proposed;
+  ASSERT_TRUE(proposed.ParseFromString(kernel_.last_command().config()));
+  EXPECT_FALSE(proposed.publish().nested_schema());
 
   RaiseLevel();
   const auto unchecked = Publish(Port("\"banana\""));

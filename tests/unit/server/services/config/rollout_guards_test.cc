@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "storage/tables/config/config_rules.h"
 #include "tests/unit/server/services/config/config_fixture.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
 
@@ -19,14 +20,14 @@ using testing::Pair;
 
 // What another member says of its clients.
 internal::Command TotalsOfMember99(const cairn::v1::Rollout& rollout, uint64_t selected, uint64_t applied) {
-  internal::Command said;
-  said.mutable_config()->set_namespace_(kShop);
-  internal::ConfigTotals* totals = said.mutable_config()->mutable_totals();
+  internal::ConfigCommand said;
+  said.set_namespace_(kShop);
+  internal::ConfigTotals* totals = said.mutable_totals();
   totals->set_rollout(rollout.id());
   totals->set_member_id(99);
   totals->set_selected(selected);
   totals->set_applied(applied);
-  return said;
+  return storage::CommandOf(said);
 }
 
 TEST_F(ConfigServiceTest, TheGuardAbortsWhenTooManyRejectIt) {

@@ -6,6 +6,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "storage/tables/config/config_rules.h"
 #include "tests/unit/server/services/config/config_fixture.h"
 
 namespace cairn::server {
@@ -164,12 +165,12 @@ TEST_F(ConfigServiceTest, AClientThatWatchesElsewhereByNowIsNotGone) {
   EXPECT_EQ(Rollout().gone(), 0u);
   // The other way round: member 99 lacks one that is here.
   kernel_.set_leader(raft::NodeId(8));  // which reaches that member, as far as this one knows
-  internal::Command said;
-  said.mutable_config()->set_namespace_(kShop);
-  said.mutable_config()->mutable_totals()->set_rollout(id);
-  said.mutable_config()->mutable_totals()->set_member_id(99);
-  said.mutable_config()->mutable_totals()->add_leaving(ConfigClientHash(ConfigClientKey(kShop, "comes")));
-  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
+  internal::ConfigCommand said;
+  said.set_namespace_(kShop);
+  said.mutable_totals()->set_rollout(id);
+  said.mutable_totals()->set_member_id(99);
+  said.mutable_totals()->add_leaving(ConfigClientHash(ConfigClientKey(kShop, "comes")));
+  kernel_.Propose(Caller::Anonymous(), storage::CommandOf(said), [](const auto&) {});
   Pass(absl::Seconds(1));
   EXPECT_THAT(queries_.asked, ElementsAre(99u));
 }
@@ -200,15 +201,15 @@ TEST_F(ConfigServiceTest, ARejectionIsTakenBackWhereverTheClientIsByThen) {
   Client back;
   Watch(back, Identity("one", "early"));
   kernel_.set_leader(raft::NodeId(8));  // which reaches that member, as far as this one knows
-  internal::Command said;
-  said.mutable_config()->set_namespace_(kShop);
-  internal::ConfigTotals* totals = said.mutable_config()->mutable_totals();
+  internal::ConfigCommand said;
+  said.set_namespace_(kShop);
+  internal::ConfigTotals* totals = said.mutable_totals();
   totals->set_rollout(id);
   totals->set_member_id(99);
   totals->set_selected(1);
   totals->set_rejected(1);
   totals->add_rejected_by(ConfigClientHash(ConfigClientKey(kShop, "one")));
-  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
+  kernel_.Propose(Caller::Anonymous(), storage::CommandOf(said), [](const auto&) {});
   EXPECT_TRUE(Report("one", back.version, /*rejected=*/true));
   Pass(absl::Seconds(2));
   EXPECT_EQ(Rollout().rejected(), 1u) << "one client, though two members name it";
@@ -228,15 +229,15 @@ TEST_F(ConfigServiceTest, ARejectionElsewhereIsTakenBackAsLongAsItStands) {
   EXPECT_TRUE(Report("one", client.version));
   kernel_.set_leader(raft::NodeId(8));  // which reaches member 99, as far as this one knows
   const auto say = [&](uint32_t rejected) {
-    internal::Command said;
-    said.mutable_config()->set_namespace_(kShop);
-    internal::ConfigTotals* totals = said.mutable_config()->mutable_totals();
+    internal::ConfigCommand said;
+    said.set_namespace_(kShop);
+    internal::ConfigTotals* totals = said.mutable_totals();
     totals->set_rollout(id);
     totals->set_member_id(99);
     totals->set_selected(rejected);
     totals->set_rejected(rejected);
     if (rejected > 0) totals->add_rejected_by(ConfigClientHash(ConfigClientKey(kShop, "one")));
-    kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
+    kernel_.Propose(Caller::Anonymous(), storage::CommandOf(said), [](const auto&) {});
   };
   say(1);
   Pass(absl::Seconds(5));
@@ -312,15 +313,15 @@ TEST_F(ConfigServiceTest, WhatAMemberSaidWhomTheLeaderDoesNotReachIsForgotten) {
   Watch(client, Identity("one", "early"));
   const int64_t id = StartRollout(Set({{"a", "2"}}), ByLabel({"early"})).rollout().id();
   Pass(absl::Seconds(2));
-  internal::Command said;
-  said.mutable_config()->set_namespace_(kShop);
-  internal::ConfigTotals* totals = said.mutable_config()->mutable_totals();
+  internal::ConfigCommand said;
+  said.set_namespace_(kShop);
+  internal::ConfigTotals* totals = said.mutable_totals();
   totals->set_rollout(id);
   totals->set_member_id(99);
   totals->set_selected(2);
   totals->set_applied(2);
   kernel_.set_leader(raft::NodeId(8));  // which reaches that member, as far as this one knows
-  kernel_.Propose(Caller::Anonymous(), said, [](const auto&) {});
+  kernel_.Propose(Caller::Anonymous(), storage::CommandOf(said), [](const auto&) {});
   Pass(absl::Seconds(2));
   EXPECT_EQ(Rollout().selected(), 3u);
   EXPECT_EQ(Rollout().applied(), 2u);

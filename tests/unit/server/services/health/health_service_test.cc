@@ -9,6 +9,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "storage/tables/registry/registry_rules.h"
 #include "tests/unit/server/api/etcd/local_kernel.h"
 #include "tests/unit/server/services/registry/registry_fixture.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
@@ -114,11 +115,11 @@ class HealthServiceTest : public testing::Test {
     ASSERT_EQ(kernel_.store().level(), storage::Level::kClientHabits);
   }
   void TakePlan(const std::vector<uint64_t>& members) {
-    internal::Command command;
-    internal::HealthPlan* plan = command.mutable_registry()->mutable_health_plan();
+    internal::RegistryCommand command;
+    internal::HealthPlan* plan = command.mutable_health_plan();
     plan->set_epoch(health_->stats().epoch + 1);
     for (const uint64_t member : members) plan->add_member_ids(member);
-    kernel_.Propose(Caller::Anonymous(), std::move(command),
+    kernel_.Propose(Caller::Anonymous(), storage::CommandOf(command),
                     [](storage::Result&& result) { EXPECT_EQ(result.error, ClientError::kOk); });
     kernel_.Settle();
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "proto/internal/command.pb.h"
+#include "storage/tables/consul/consul_rules.h"
 
 namespace cairn::storage {
 
@@ -80,11 +81,7 @@ inline ConsulCommand EndSessionCommand(const std::string& id) {
   return command;
 }
 
-inline cairn::internal::Command Replicated(const ConsulCommand& command) {
-  cairn::internal::Command replicated;
-  *replicated.mutable_consul() = command;
-  return replicated;
-}
+inline cairn::internal::Command Replicated(const ConsulCommand& command) { return CommandOf(command); }
 
 }  // namespace cairn::storage
 

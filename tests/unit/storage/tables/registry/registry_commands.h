@@ -8,6 +8,7 @@
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/internal/command.pb.h"
 #include "storage/tables/registry/instance_record.h"
+#include "storage/tables/registry/registry_rules.h"
 
 namespace cairn::storage {
 
@@ -98,11 +99,7 @@ inline RegistryCommand ResultCommand(const std::string& id, const std::string& c
   return command;
 }
 
-inline cairn::internal::Command Replicated(const RegistryCommand& change) {
-  cairn::internal::Command command;
-  *command.mutable_registry() = change;
-  return command;
-}
+inline cairn::internal::Command Replicated(const RegistryCommand& change) { return CommandOf(change); }
 inline cairn::internal::Command ExpireCommand(int64_t lease, uint64_t term = 1) {
   cairn::internal::Command command;
   command.mutable_lease_expire()->set_term(term);

@@ -2,8 +2,8 @@
 // it uses (proto/internal/options.proto).
 //
 // Thread safety: immutable after construction.
-#ifndef CAIRN_SERVER_CORE_NODE_COMMAND_LEVEL_H_
-#define CAIRN_SERVER_CORE_NODE_COMMAND_LEVEL_H_
+#ifndef CAIRN_STORAGE_TABLES_SHARED_COMMAND_LEVEL_H_
+#define CAIRN_STORAGE_TABLES_SHARED_COMMAND_LEVEL_H_
 
 #include <vector>
 
@@ -12,25 +12,25 @@
 #include "google/protobuf/message.h"
 #include "storage/ports/level.h"
 
-namespace cairn::server {
+namespace cairn::storage {
 
 class CommandLevels {
  public:
   // `type` is the type of the messages that Of() receives.
   explicit CommandLevels(const google::protobuf::Descriptor& type);
 
-  storage::Level Of(const google::protobuf::Message& message) const;
+  Level Of(const google::protobuf::Message& message) const;
 
  private:
   using Field = google::protobuf::FieldDescriptor;
 
-  storage::Level OfElement(const google::protobuf::Message& message, const Field& field, int index) const;
+  Level OfElement(const google::protobuf::Message& message, const Field& field, int index) const;
 
   // For each type, the fields that have an option or can contain a field with an option. Of() visits no
   // others.
   absl::flat_hash_map<const google::protobuf::Descriptor*, std::vector<const Field*>> gated_;
 };
 
-}  // namespace cairn::server
+}  // namespace cairn::storage
 
-#endif  // CAIRN_SERVER_CORE_NODE_COMMAND_LEVEL_H_
+#endif  // CAIRN_STORAGE_TABLES_SHARED_COMMAND_LEVEL_H_

@@ -1,4 +1,4 @@
-#include "storage/auth/need_text.h"
+#include "storage/ports/need_text.h"
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -74,6 +74,22 @@ std::string DescribeNeed(const Need& need) {
       break;
   }
   return "the rights of a member";
+}
+
+std::string DescribeNeeds(NeedSource needs) {
+  constexpr size_t kMaxTargetBytes = 4096;
+  std::string target;
+  size_t left_out = 0;
+  needs([&](const Need& need) {
+    if (need.kind == Need::Kind::kLogin || need.kind == Need::Kind::kEverythingBeforeGrants) return;
+    if (target.size() >= kMaxTargetBytes) {
+      ++left_out;
+      return;
+    }
+    absl::StrAppend(&target, target.empty() ? "" : ", ", DescribeNeed(need));
+  });
+  if (left_out != 0) absl::StrAppend(&target, ", and ", left_out, " more");
+  return target;
 }
 
 }  // namespace cairn::storage

@@ -1,17 +1,17 @@
-#include "server/core/node/command_level.h"
+#include "storage/tables/shared/command_level.h"
 
 #include <algorithm>
 
 #include "absl/container/flat_hash_set.h"
 #include "proto/internal/options.pb.h"
 
-namespace cairn::server {
+namespace cairn::storage {
 namespace {
 
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
 
-storage::Level LevelOfOption(uint32_t option) { return static_cast<storage::Level>(std::max(option, 1U)); }
+Level LevelOfOption(uint32_t option) { return static_cast<Level>(std::max(option, 1U)); }
 
 bool HasLevelOption(const FieldDescriptor& field) {
   if (field.options().HasExtension(internal::since)) return true;
@@ -51,8 +51,8 @@ CommandLevels::CommandLevels(const Descriptor& type) {
   }
 }
 
-storage::Level CommandLevels::Of(const google::protobuf::Message& message) const {
-  storage::Level level = storage::Level::kFirstRelease;
+Level CommandLevels::Of(const google::protobuf::Message& message) const {
+  Level level = Level::kFirstRelease;
   const auto fields = gated_.find(message.GetDescriptor());
   if (fields == gated_.end()) return level;
   const google::protobuf::Reflection& reflection = *message.GetReflection();
@@ -64,10 +64,10 @@ storage::Level CommandLevels::Of(const google::protobuf::Message& message) const
   return level;
 }
 
-storage::Level CommandLevels::OfElement(const google::protobuf::Message& message, const Field& field,
-                                        int index) const {
+Level CommandLevels::OfElement(const google::protobuf::Message& message, const Field& field,
+                               int index) const {
   const google::protobuf::Reflection& reflection = *message.GetReflection();
-  const storage::Level own = LevelOfOption(field.options().GetExtension(internal::since));
+  const Level own = LevelOfOption(field.options().GetExtension(internal::since));
   if (field.message_type() != nullptr) {
     return std::max(own, Of(field.is_repeated() ? reflection.GetRepeatedMessage(message, &field, index)
                                                 : reflection.GetMessage(message, &field)));
@@ -80,4 +80,4 @@ storage::Level CommandLevels::OfElement(const google::protobuf::Message& message
   return std::max(own, LevelOfOption(value->options().GetExtension(internal::value_since)));
 }
 
-}  // namespace cairn::server
+}  // namespace cairn::storage

@@ -1,0 +1,36 @@
+// Connects the configuration's tables to the store.
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/tables/config/config_rules.h"
+#include "storage/tables/shared/table_rules.h"
+
+namespace cairn::storage {
+namespace {
+
+class ParsedConfigCommand final : public TableCommandOf<internal::ConfigCommand, &internal::Command::config> {
+ public:
+  ClientError Apply(std::string_view /*user*/, TableTxn* txn, std::string* body) const override {
+    return WithResult<internal::ConfigResult>(
+        body, [&](internal::ConfigResult* result) { return ApplyConfigCommand(message(), txn, result); });
+  }
+  void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
+  uint64_t Cost() const override { return SpaceCost(message()); }
+  bool IsMembersReport() const override { return message().has_totals(); }
+};
+
+}  // namespace
+
+extern const TableRules kConfigRules = {
+    .field = internal::Command::kConfig,
+    .parse = ParsedConfigCommand::Parse<ParsedConfigCommand>,
+};
+
+internal::Command CommandOf(const internal::ConfigCommand& part) {
+  internal::Command command;
+  part.SerializeToString(command.mutable_config());
+  return command;
+}
+
+}  // namespace cairn::storage

@@ -1,0 +1,107 @@
+// What the store and the member's core know of a replicated table. Each table implements this in its
+// table.cc.
+//
+// Thread safety: immutable after parsing. Apply runs on the store's thread.
+
+#ifndef CAIRN_STORAGE_TABLES_SHARED_TABLE_RULES_H_
+#define CAIRN_STORAGE_TABLES_SHARED_TABLE_RULES_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "proto/errors.h"
+#include "proto/internal/command.pb.h"
+#include "storage/ports/level.h"
+#include "storage/ports/need.h"
+#include "storage/ports/tables.h"
+#include "storage/tables/shared/command_level.h"
+
+namespace cairn::storage {
+
+// A parsed command of a table.
+class TableCommand {
+ public:
+  virtual ~TableCommand() = default;
+
+  // `user` is the command's actor. Appends the result to `body`, which is null if nobody waits for it.
+  virtual ClientError Apply(std::string_view user, TableTxn* txn, std::string* body) const = 0;
+  // Names the rights that the command needs. The store checks them, so a change needs a feature level.
+  virtual void VisitNeeds(NeedVisitor visit) const = 0;
+  // The bytes that the command may add to the state. Under the NOSPACE alarm, the store refuses every command
+  // that has a cost. A change from or to 0 therefore needs a feature level.
+  virtual uint64_t Cost() const = 0;
+  // No member proposes the command below this level.
+  virtual Level NeededLevel() const = 0;
+  // Words the command for the audit log, which otherwise lists the needs.
+  virtual std::optional<std::string> AuditTarget() const { return std::nullopt; }
+  // True for a member's report about its own clients, which a learner may propose too.
+  virtual bool IsMembersReport() const { return false; }
+};
+
+// The base of a table's command. `Field` is the accessor of the table's bytes in internal::Command.
+template <typename Message, auto Field>
+class TableCommandOf : public TableCommand {
+ public:
+  template <typename Derived>
+  static std::unique_ptr<TableCommand> Parse(const internal::Command& command) {
+    auto parsed = std::make_unique<Derived>();
+    if (!parsed->message_.ParseFromString((command.*Field)())) return nullptr;
+    return parsed;
+  }
+
+  Level NeededLevel() const final {
+    // Reflection costs memory, and only a cluster below the newest level asks.
+    static const CommandLevels levels(*Message::descriptor());
+    return levels.Of(message_);
+  }
+
+ protected:
+  const Message& message() const { return message_; }
+
+  // Calls `apply` with a result to fill, or with null if nobody waits.
+  template <typename Result, typename Function>
+  static ClientError WithResult(std::string* body, Function apply) {
+    if (body == nullptr) return apply(nullptr);
+    Result result;
+    const ClientError error = apply(&result);
+    result.AppendToString(body);
+    return error;
+  }
+
+ private:
+  Message message_;
+};
+
+// Where a table keeps the sessions that Need::kEndSession and its like name. Each function returns the prefix
+// of system keys that end with a held key, or with the name of the session's creator.
+struct SessionKeys {
+  std::string (*held)(std::string_view session) = nullptr;
+  std::string (*creator)(std::string_view session) = nullptr;
+};
+
+struct TableRules {
+  internal::Command::RequestCase field;
+  // Returns null if the bytes do not parse.
+  std::unique_ptr<TableCommand> (&parse)(const internal::Command& command);
+  // The first bytes of the keys that these rules attach to leases.
+  std::string leased_tables = {};
+  // Called with the keys of a lease that has ended. A lease holds keys of one TableRules only.
+  void (*expire)(std::span<const std::string> keys, TableTxn* txn) = nullptr;
+  // Returns the key of the record that the expiry of `key` rewrites, if that can be another and a large one.
+  std::string (*rewritten_by_expiry)(std::string_view key) = nullptr;
+  // After another table's command or expiry, on_changed gets each changed key that begins with
+  // followed_table. A table has one follower at most.
+  char followed_table = 0;
+  void (*on_changed)(std::string_view key, TableTxn* txn) = nullptr;
+  // Removes what the table knows about a key of etcd's space. It must not grant or end a lease.
+  void (*on_etcd_key_deleted)(std::string_view key, TableTxn* txn) = nullptr;
+  SessionKeys sessions = {};
+};
+
+}  // namespace cairn::storage
+
+#endif  // CAIRN_STORAGE_TABLES_SHARED_TABLE_RULES_H_

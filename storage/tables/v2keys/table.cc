@@ -1,0 +1,40 @@
+// Connects the table of etcd's v2 keys to the store.
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "storage/tables/shared/table_rules.h"
+#include "storage/tables/v2keys/v2_record.h"
+#include "storage/tables/v2keys/v2_rules.h"
+
+namespace cairn::storage {
+namespace {
+
+class ParsedV2Command final : public TableCommandOf<internal::V2Command, &internal::Command::v2> {
+ public:
+  ClientError Apply(std::string_view /*user*/, TableTxn* txn, std::string* body) const override {
+    internal::V2Result result;
+    ApplyV2Command(message(), txn, &result);
+    if (body != nullptr) result.AppendToString(body);
+    return ClientError::kOk;
+  }
+  void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
+  uint64_t Cost() const override { return SpaceCost(message()); }
+};
+
+}  // namespace
+
+extern const TableRules kV2Rules = {
+    .field = internal::Command::kV2,
+    .parse = ParsedV2Command::Parse<ParsedV2Command>,
+    .leased_tables = {kV2Table},
+    .expire = ExpireV2Records,
+};
+
+internal::Command CommandOf(const internal::V2Command& part) {
+  internal::Command command;
+  part.SerializeToString(command.mutable_v2());
+  return command;
+}
+
+}  // namespace cairn::storage

@@ -1,0 +1,79 @@
+// Connects ZooKeeper's table to the store.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/zookeeper/requests.h"
+#include "storage/ports/need_text.h"
+#include "storage/tables/shared/table_rules.h"
+#include "storage/tables/zookeeper/node_access.h"
+#include "storage/tables/zookeeper/records.h"
+#include "storage/tables/zookeeper/zookeeper_rules.h"
+
+namespace cairn::storage {
+namespace {
+
+std::string TargetOfTreeImport(const internal::ZooKeeperCommand::Import& step) {
+  using Import = internal::ZooKeeperCommand::Import;
+  const std::string import = absl::StrCat("ZooKeeper import ", absl::Hex(step.id(), absl::kZeroPad16), ": ");
+  if (step.nodes().empty()) return import + absl::AsciiStrToLower(Import::Step_Name(step.step()));
+  return absl::StrCat(import, "write nodes from ", QuoteName(step.nodes(0).path()), " to ",
+                      QuoteName(step.nodes().rbegin()->path()), ", ", step.nodes_size(), " in all");
+}
+
+std::string TargetOfTreeRepair(const internal::ZooKeeperCommand::Repair& repair) {
+  return absl::StrCat(repair.acl().empty() ? "delete" : "set the ACL of", " ZooKeeper's node ",
+                      QuoteName(repair.path()), repair.recursive() ? " and all nodes below it" : "");
+}
+
+// Returns one line for each write, and the audit log makes an event of each line. A target's size is limited,
+// so a single target would hide most of a pipeline's writes.
+std::string TargetsOfTreeWrites(std::string_view frames) {
+  std::string lines;
+  while (const std::optional<std::string_view> frame = zookeeper::TakeFrame(&frames)) {
+    const std::optional<zookeeper::Request> request = zookeeper::DecodeRequest(*frame);
+    if (!request.has_value() || !zookeeper::IsWrite(request->operation.op)) continue;
+    const auto needs = [&request](NeedVisitor visit) { zookeeper::NeedsOfWrite(*request, visit); };
+    absl::StrAppend(&lines, lines.empty() ? "" : "\n", DescribeNeeds(needs));
+  }
+  return lines;
+}
+
+class ParsedZooKeeperCommand final
+    : public TableCommandOf<internal::ZooKeeperCommand, &internal::Command::zookeeper> {
+ public:
+  ClientError Apply(std::string_view /*user*/, TableTxn* txn, std::string* body) const override {
+    return WithResult<internal::ZooKeeperResult>(body, [&](internal::ZooKeeperResult* result) {
+      ApplyZooKeeperCommand(message(), txn, result);
+      return ClientError::kOk;
+    });
+  }
+  void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
+  uint64_t Cost() const override { return SpaceCost(message()); }
+  std::optional<std::string> AuditTarget() const override {
+    if (message().has_import()) return TargetOfTreeImport(message().import());
+    if (message().has_repair()) return TargetOfTreeRepair(message().repair());
+    if (message().has_requests()) return TargetsOfTreeWrites(message().requests().frames());
+    return std::nullopt;
+  }
+};
+
+}  // namespace
+
+extern const TableRules kZooKeeperRules = {
+    .field = internal::Command::kZookeeper,
+    .parse = ParsedZooKeeperCommand::Parse<ParsedZooKeeperCommand>,
+    .leased_tables = {zookeeper::kTable},
+    .expire = ExpireZooKeeperSession,
+};
+
+internal::Command CommandOf(const internal::ZooKeeperCommand& part) {
+  internal::Command command;
+  part.SerializeToString(command.mutable_zookeeper());
+  return command;
+}
+
+}  // namespace cairn::storage
