@@ -20,9 +20,8 @@
 #include "common/timer_queue.h"
 #include "server/wire/rpc/call.h"
 #include "server/wire/rpc/framing.h"
-#include "server/wire/rpc/http_call.h"
 #include "server/wire/rpc/output_queue.h"
-#include "server/wire/rpc/request_rules.h"
+#include "server/wire/rpc/request_headers.h"
 #include "server/wire/rpc/router.h"
 #include "server/wire/rpc/server_core.h"
 
@@ -43,9 +42,9 @@ class Stream final : public Call, private TimerEntry {
   // --- Call ---
   std::string_view path() const override { return method_ == nullptr ? std::string_view() : method_->path; }
   std::string_view peer() const override { return peer_ == nullptr ? std::string_view() : *peer_; }
-  const Metadata& metadata() const override { return metadata_; }
+  const Metadata& metadata() const override { return request_.metadata(); }
   absl::Duration TimeRemaining() const override;
-  bool cancelled() const override { return cancelled_; }
+  bool cancelled() const override { return state_.outcome == Outcome::kCancelled; }
   void SetOnCancel(absl::AnyInvocable<void(CancelReason)> on_cancel) override;
   void AddHeader(std::string_view key, std::string_view value) override;
   void AddTrailer(std::string_view key, std::string_view value) override;
@@ -63,7 +62,11 @@ class Stream final : public Call, private TimerEntry {
 
   // --- What the connection's HTTP/2 session tells ---
   // False: more header bytes than any client has reason to send; end the connection.
-  bool OnHeader(std::string_view name, std::string_view value);
+  bool OnHeader(std::string_view name, std::string_view value) {
+    const RequestHeaders::Field field = request_.OnField(name, value);
+    if (field == RequestHeaders::Field::kMalformed) ResetMalformed();
+    return field != RequestHeaders::Field::kFlood;
+  }
   void OnHeadersComplete(bool end_stream);
   // `chunk` may be used until KeepChunk. OnEndStream follows when it was the last.
   void OnData(std::string_view chunk);
@@ -85,31 +88,58 @@ class Stream final : public Call, private TimerEntry {
   void MoveOutput(size_t bytes, std::string* out);
 
   int32_t id() const { return id_; }
-  bool remote_ended() const { return remote_ended_; }
+  bool remote_ended() const { return state_.input != Input::kOpen; }
 
   ListHook connection_hook;
   mutable ListHook blocked_hook;  // in the connection's list while someone waits for OnWritable
 
  private:
-  enum class Encoding : uint8_t { kIdentity, kGzip, kUnknown };
+  // Each of the five states changes independently of the others.
+  enum class Stage : uint8_t {
+    kReadingHeaders,
+    kHeadersRead,  // Ordinary HTTP stays here, and so does a call that its headers have refused.
+    kAdmitting,    // The request waits until the gate is prepared.
+    kStarted,      // The method counts the call.
+  };
+  enum class Outcome : uint8_t { kOpen, kFinished, kCancelled };
+  enum class Input : uint8_t { kOpen, kEnded, kEndDelivered };
+  enum class Reading : uint8_t {
+    kFlowing,
+    kPaused,
+    kResuming,  // Paused until a later turn delivers, so that messages keep their order.
+  };
+  enum class Output : uint8_t {
+    kNothingSent,
+    kFlowing,
+    kAwaited,  // The HTTP/2 session has sent everything, and must be told of more.
+  };
+  struct State {
+    Stage stage = Stage::kReadingHeaders;
+    Outcome outcome = Outcome::kOpen;
+    Input input = Input::kOpen;
+    Reading reading = Reading::kFlowing;
+    Output output = Output::kNothingSent;
+  };
+
+  bool admitting() const { return state_.stage == Stage::kAdmitting; }
+  bool started() const { return state_.stage == Stage::kStarted; }
+  bool finished() const { return state_.outcome != Outcome::kOpen; }
+  bool paused() const { return state_.reading != Reading::kFlowing; }
+  bool headers_sent() const { return state_.output != Output::kNothingSent; }
+  // Returns false if the call had ended before.
+  bool End() {
+    if (finished()) return false;
+    state_.outcome = Outcome::kFinished;
+    return true;
+  }
 
   void Release() override;
   void Reset();
   void OnTimer() override;  // the deadline
 
   // --- Request ---
-  struct Refusal {
-    std::string_view http_status;
-    GrpcCode code;
-    std::string message;
-  };
-  void Refuse(std::string_view http_status, GrpcCode code, std::string message);
-  void OnGrpcHeader(std::string_view name, std::string_view value);
-  void RefuseUnknownPath(std::string_view path);
-  // Collects the headers in `http_`. Returns false if the request cannot be for the HTTP service.
-  bool ExpectHttp();
-  // Returns false if the request is a gRPC call after all. That call has a refusal.
-  bool BeginHttp(bool end_stream);
+  void BeginGrpc(bool end_stream);
+  void BeginHttp(bool end_stream);
   // The request is no HTTP: resets the stream, without an answer.
   void ResetMalformed();
   // Of a call that is not begun.
@@ -131,6 +161,7 @@ class Stream final : public Call, private TimerEntry {
   // --- Answer ---
   bool MayQueue(size_t message_bytes);
   void Queued(size_t bytes_before);
+  void ResumeOutput();
   void SubmitHeaders();
   void SubmitStatusOnly(std::string_view http_status);
   void SubmitTrailer();
@@ -141,53 +172,29 @@ class Stream final : public Call, private TimerEntry {
   void TellCancelled(CancelReason reason);
   void DropOutput();
   bool Compresses(size_t message_bytes) const;
-  bool uses_gzip() const { return encoding_ == Encoding::kGzip && accepts_gzip_; }
   bool is_stream() const { return method_ != nullptr && method_->factory != nullptr; }
 
   StreamPool* const pool_;
   Connection* connection_ = nullptr;
   int32_t id_ = 0;
-  Method* method_ = nullptr;
+  Method* method_ = nullptr;  // null until the headers are read
   std::shared_ptr<const std::string> peer_;
 
-  // --- From the request's headers ---
-  RequestRules rules_;
-  Metadata metadata_;
-  std::string token_;
-  std::unique_ptr<HttpCall> http_;
-  std::unique_ptr<Refusal> refusal_;  // the first reason found not to serve this call
-  std::string encoding_name_;         // set when it is unknown
-  uint32_t header_bytes_ = 0;
-  size_t metadata_bytes_ = 0;  // of metadata_, while the stream is open
-  absl::Duration timeout_ = absl::InfiniteDuration();
-  Encoding encoding_ = Encoding::kIdentity;
-  bool accepts_gzip_ = false;
-  bool has_content_type_ = false;
-  bool headers_complete_ = false;
-  bool malformed_ = false;  // reset; what else comes of it is ignored
+  State state_;
+  RequestHeaders request_;
 
   // --- Reading ---
   FrameReader reader_;
   size_t counted_kept_ = 0;     // what the connection's and the server's sums have of this stream
   size_t withheld_window_ = 0;  // bytes received and not given back to the client's window
-  bool paused_ = false;
-  bool resuming_ = false;   // a later turn will deliver
-  bool admitting_ = false;  // The request waits until the gate is prepared.
-  bool remote_ended_ = false;
-  bool half_close_delivered_ = false;
 
   // --- Writing ---
   OutputQueue output_;
   Metadata headers_;
   Metadata trailers_;
-  bool headers_sent_ = false;
-  bool deferred_ = false;  // the session waits for output of this stream
-  bool started_ = false;   // the handler has been called
-  bool finished_ = false;
-  bool cancelled_ = false;
   GrpcCode code_ = GrpcCode::kOk;
   std::string message_;                                          // percent-encoded
-  CancelReason cancel_reason_ = CancelReason::kClientCancelled;  // valid when cancelled_
+  CancelReason cancel_reason_ = CancelReason::kClientCancelled;  // valid if cancelled
 
   std::optional<CallTimes::Clock::time_point> began_;  // until the call's time is recorded
   std::unique_ptr<StreamHandler> handler_;
