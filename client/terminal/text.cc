@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstddef>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/shown_text.h"
@@ -90,17 +91,20 @@ absl::StatusOr<absl::Duration> ParseTimeout(std::string_view text) {
   return time;
 }
 
+absl::Duration PeriodOrZero(std::string_view text) {
+  const absl::string_view view(text.data(), text.size());
+  if (uint32_t days = 0; text.ends_with('d') && absl::SimpleAtoi(view.substr(0, view.size() - 1), &days))
+    return absl::Hours(24) * days;
+  absl::Duration time;
+  return absl::ParseDuration(view, &time) ? time : absl::ZeroDuration();
+}
+
 std::string FormatBytes(int64_t bytes) {
   constexpr std::array<const char*, 5> kUnits = {"B", "KiB", "MiB", "GiB", "TiB"};
   auto amount = static_cast<double>(bytes);
   size_t unit = 0;
   for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
   return unit == 0 ? absl::StrCat(bytes, " B") : absl::StrFormat("%.1f %s", amount, kUnits[unit]);
-}
-
-std::string FormatElapsed(absl::Duration time) {
-  if (time < absl::Seconds(1)) return absl::StrFormat("%.1f ms", absl::ToDoubleMilliseconds(time));
-  return absl::StrFormat("%.1f s", absl::ToDoubleSeconds(time));
 }
 
 std::string PrefixEnd(std::string_view prefix) {

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/format_elapsed.h"
 #include "common/format_id.h"
 
 namespace cairn::client {
@@ -29,10 +30,11 @@ absl::StatusOr<uint64_t> ParseId(std::string_view text);  // 1 to 16 digits, 0x 
 
 absl::StatusOr<absl::Duration> ParseTimeout(std::string_view text);  // "500ms", "5s", "1m"
 
+// "90d", or what ParseTimeout takes, without its limits. Returns zero for any other text.
+absl::Duration PeriodOrZero(std::string_view text);
+
 // "17.2 MiB"
 std::string FormatBytes(int64_t bytes);
-// "3.4 ms"
-std::string FormatElapsed(absl::Duration time);
 
 // The keys a command is about, as the API says it.
 struct KeyRange {

@@ -39,13 +39,7 @@ struct BackupForgetArguments {
 
 absl::StatusOr<absl::Duration> ParseBackupPeriod(const char* option, const std::string& text,
                                                  absl::Duration least, int most_days) {
-  absl::Duration time;
-  uint32_t days = 0;
-  if (text.ends_with('d') && absl::SimpleAtoi(text.substr(0, text.size() - 1), &days)) {
-    time = absl::Hours(24) * days;
-  } else if (!absl::ParseDuration(text, &time)) {
-    time = absl::ZeroDuration();
-  }
+  const absl::Duration time = PeriodOrZero(text);
   if (time >= least && time <= absl::Hours(24) * most_days) return time;
   return absl::InvalidArgumentError(absl::StrCat(option, " ", Quoted(text), " is not a time from ",
                                                  absl::FormatDuration(least), " to ", most_days,

@@ -242,20 +242,13 @@ struct RetentionArguments {
 // "90d", "12h", "30m", "45s"; "0": no limit.
 absl::StatusOr<uint64_t> ParseAge(const std::string& text) {
   if (text == "0") return 0;
-  constexpr uint64_t kMost = 100ull * 366 * 86'400;
-  const uint64_t unit = text.empty()         ? 0
-                        : text.back() == 'd' ? 86'400
-                        : text.back() == 'h' ? 3'600
-                        : text.back() == 'm' ? 60
-                        : text.back() == 's' ? 1
-                                             : 0;
-  uint64_t count = 0;
-  if (unit == 0 || !absl::SimpleAtoi(absl::string_view(text.data(), text.size() - 1), &count) || count == 0 ||
-      count > kMost / unit) {
+  const absl::Duration age = PeriodOrZero(text);
+  if (age < absl::Seconds(1) || age > absl::Hours(100 * 366 * 24) ||
+      age % absl::Seconds(1) != absl::ZeroDuration()) {
     return absl::InvalidArgumentError(
         absl::StrCat("age '", text, "': write it like 90d, 12h, 30m or 45s, or 0 for any age"));
   }
-  return count * unit;
+  return absl::ToInt64Seconds(age);
 }
 
 int Retention(Session& session, const RetentionArguments& arguments) {

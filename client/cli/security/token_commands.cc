@@ -24,13 +24,7 @@ struct TokenArguments {
 };
 
 absl::StatusOr<int64_t> ParseTokenLifetime(const std::string& text) {
-  absl::Duration time;
-  uint32_t days = 0;
-  if (text.ends_with('d') && absl::SimpleAtoi(text.substr(0, text.size() - 1), &days)) {
-    time = absl::Hours(24) * days;
-  } else if (!absl::ParseDuration(text, &time)) {
-    time = absl::ZeroDuration();
-  }
+  const absl::Duration time = PeriodOrZero(text);
   if (time >= absl::Seconds(1)) return absl::ToInt64Seconds(time);
   return absl::InvalidArgumentError("--ttl " + Quoted(text) +
                                     " is not a time of at least a second: write it like 30m, 12h or 90d");

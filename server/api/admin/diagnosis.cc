@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/format_elapsed.h"
 #include "server/wire/transport/identity.h"
 #include "storage/ports/free_space.h"
 
@@ -25,13 +26,6 @@ constexpr double kQuotaWarning = 0.90;
 
 std::string Mebibytes(uint64_t bytes) {
   return absl::StrFormat("%.1f MiB", static_cast<double>(bytes) / (1 << 20));
-}
-
-// Drops the digits that nobody reads: "1.51ms" instead of "1.513613ms".
-std::string Brief(absl::Duration time) {
-  absl::Duration step = absl::Nanoseconds(1);
-  while (step < absl::Seconds(1) && time >= step * 1000) step *= 10;
-  return absl::FormatDuration(absl::Trunc(time, step));
 }
 
 std::string NameOf(const Measurements& measured, raft::NodeId id) {
@@ -106,7 +100,10 @@ void Findings::JudgeQuorum() {
       reachable, " of ", voters, " voting members are reachable from here, ", quorum, " are needed");
   if (!measured_.status.leader) {
     Add(Finding::CRITICAL, "quorum", {},
-        absl::StrCat("no leader has been known for ", Brief(measured_.time_without_leader), "; ", counted),
+        absl::StrCat(
+            "no leader has been known for ",
+            absl::FormatDuration(absl::Trunc(measured_.time_without_leader, absl::Milliseconds(100))), "; ",
+            counted),
         "start the members that are down, or mend the network between them; if their disks are lost, see "
         "`cairn recover`");
     return;
@@ -195,9 +192,9 @@ void Findings::JudgeProgress() {
 
 void Findings::JudgeSyncs() {
   if (measured_.syncs == 0) return Add(Finding::OK, "disk-sync", measured_.self, "no syncs yet");
-  const std::string text =
-      absl::StrCat("the last ", measured_.syncs, " syncs of the log took ", Brief(measured_.sync_median),
-                   " in the median, ", Brief(measured_.sync_longest), " at worst");
+  const std::string text = absl::StrCat("the last ", measured_.syncs, " syncs of the log took ",
+                                        FormatElapsed(measured_.sync_median), " in the median, ",
+                                        FormatElapsed(measured_.sync_longest), " at worst");
   if (measured_.sync_longest > measured_.election_timeout / 2) {
     return Add(Finding::WARNING, "disk-sync", measured_.self, text + ": long enough to lose the leadership",
                "use a disk of its own for the data directory, a faster one, or a larger --election-timeout");

@@ -46,6 +46,10 @@ TEST(FormatTest, ShowsBytesAndTimesInFittingUnits) {
   EXPECT_EQ(FormatBytes(17), "17 B");
   EXPECT_EQ(FormatBytes(1536), "1.5 KiB");
   EXPECT_EQ(FormatBytes(int64_t{5} << 40), "5.0 TiB");
+  EXPECT_EQ(PeriodOrZero("7d"), absl::Hours(168));
+  EXPECT_EQ(PeriodOrZero("1h30m"), absl::Minutes(90));
+  EXPECT_EQ(PeriodOrZero("d"), absl::ZeroDuration());
+  EXPECT_EQ(FormatElapsed(absl::Microseconds(40)), "0.04 ms");
   EXPECT_EQ(FormatElapsed(absl::Microseconds(1240)), "1.2 ms");
   EXPECT_EQ(FormatElapsed(absl::Milliseconds(1500)), "1.5 s");
 }

@@ -192,11 +192,11 @@ TEST(DiagnosisTest, SlowSyncsAreJudgedByMedianAndByTheElectionTimeout) {
   EXPECT_EQ(Worst(measured, "disk-sync").severity(), Finding::WARNING);
 }
 
-TEST(DiagnosisTest, TimesHaveThreeDigits) {
+TEST(DiagnosisTest, TimesAreRounded) {
   Measurements measured = Healthy(3);
   measured.sync_median = absl::Nanoseconds(1'513'613);
   measured.sync_longest = absl::Nanoseconds(508'616'457);
-  EXPECT_THAT(Worst(measured, "disk-sync").text(), HasSubstr("1.51ms in the median, 508ms at worst"));
+  EXPECT_THAT(Worst(measured, "disk-sync").text(), HasSubstr("1.5 ms in the median, 508.6 ms at worst"));
 }
 
 TEST(DiagnosisTest, SpaceIsJudgedByItsShareAndByWhatASnapshotNeeds) {
