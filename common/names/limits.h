@@ -31,6 +31,16 @@ inline constexpr size_t kMetadataValueBytes = 32 << 10;
 inline constexpr size_t kAllMetadataBytes = 72 << 10;  // of keys and values, without the reserved ones
 // Consul's API keeps its own fields in metadata, under keys with this prefix. They have separate limits.
 inline constexpr std::string_view kReservedKeyPrefix = "consul-";
+// Eureka's API and the mirror of ZooKeeper's nodes keep their fields under these, within the usual limits.
+inline constexpr std::string_view kEurekaKeyPrefix = "eureka-";
+inline constexpr std::string_view kZooKeeperKeyPrefix = "zookeeper-";
+inline constexpr std::string_view kApiKeyPrefixes[] = {kReservedKeyPrefix, kEurekaKeyPrefix,
+                                                       kZooKeeperKeyPrefix};
+// These keys can name a node, its address or a virtual address, so a registration checks further rights for
+// them.
+constexpr bool IsPrivilegedKey(std::string_view key) {
+  return key.starts_with(kReservedKeyPrefix) || key.starts_with(kEurekaKeyPrefix);
+}
 inline constexpr size_t kReservedPairs = 1024;
 inline constexpr size_t kReservedValueBytes = 64 << 10;
 // The encoded registration. With the results of its checks, it must fit into one part of a watch.

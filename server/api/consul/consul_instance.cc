@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/address.hpp"
 #include "common/absl_view.h"
+#include "common/names/limits.h"
 #include "common/peer_host.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
@@ -20,7 +21,7 @@ namespace {
 
 using cairn::v1::Instance;
 
-constexpr std::string_view kReserved = "consul-";
+constexpr std::string_view kReserved = registry_limits::kReservedKeyPrefix;
 constexpr char kTagOverride[] = "consul-enable-tag-override";
 constexpr char kDescription[] = "consul-service";  // DescriptiveFieldsOf, as JSON
 constexpr char kWarningWeight[] = "consul-warning-weight";

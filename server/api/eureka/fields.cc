@@ -54,10 +54,7 @@ std::optional<InstanceStatus> OverrideOf(const v1::Instance& instance) {
 }
 
 // Java's clients read "@class" as the name of a type.
-bool IsHiddenKey(std::string_view key) {
-  return key.starts_with("eureka-") || key.starts_with(registry_limits::kReservedKeyPrefix) ||
-         key == "@class";
-}
+bool IsHiddenKey(std::string_view key) { return registry_limits::IsPrivilegedKey(key) || key == "@class"; }
 
 std::string_view StoredText(const v1::Instance& instance, const std::string& key, std::string_view fallback) {
   const auto found = instance.metadata().find(key);

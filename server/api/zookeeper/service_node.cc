@@ -70,8 +70,7 @@ void ReadServicePorts(const formats::Node& root, v1::Instance* instance) {
 // Keys of other APIs could give the instance another service's calls, or give a Consul node its address.
 bool IsMirroredPair(const formats::Node& pair) {
   const std::string& key = pair.key;
-  const bool is_reserved = key == kSourceNodeKey || key.starts_with("eureka-") ||
-                           key.starts_with(registry_limits::kReservedKeyPrefix);
+  const bool is_reserved = key == kSourceNodeKey || registry_limits::IsPrivilegedKey(key);
   return !is_reserved && !key.empty() && pair.IsScalar() &&
          server::CheckText("key", key, registry_limits::kMetadataKeyBytes).ok() &&
          pair.text.size() <= registry_limits::kMetadataValueBytes;

@@ -12,9 +12,9 @@ namespace {
 // Some of these keys name a node, its address or a virtual address. A registration checks further rights for
 // them, and an edit must not be a way around those checks.
 absl::Status CheckEditedKey(const std::string& key) {
-  for (const char* prefix : {"consul-", "eureka-", "zookeeper-"}) {
+  for (const std::string_view prefix : registry_limits::kApiKeyPrefixes) {
     if (!key.starts_with(prefix)) continue;
-    return absl::InvalidArgumentError(absl::StrCat("metadata keys that begin with \"", prefix,
+    return absl::InvalidArgumentError(absl::StrCat("metadata keys that begin with \"", std::string(prefix),
                                                    "\" belong to that API: change them by a registration"));
   }
   return absl::OkStatus();
