@@ -185,28 +185,6 @@ int PrintDraft(Session& session, const v1::EditDraftResponse& response) {
   return kExitOk;
 }
 
-int CarryOut(Session& session, const EditArguments& arguments, v1::ConfigEdit edit) {
-  ConfigClient config(session.client());
-  const PublicationArguments& publication = arguments.publication;
-  if (!arguments.draft.empty()) {
-    v1::EditDraftRequest request;
-    request.set_namespace_(publication.name_space);
-    request.set_draft(arguments.draft);
-    request.set_author(publication.author);
-    request.mutable_edit()->Swap(&edit);
-    const auto response = config.EditDraft(request);
-    return response.ok() ? PrintDraft(session, *response) : session.Fail(response.status());
-  }
-  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
-    return session.Fail(confirmed);
-  v1::PublishRequest request;
-  FillIn(publication, &request);
-  request.mutable_edit()->Swap(&edit);
-  const auto response = config.Publish(request);
-  return response.ok() ? PrintPublished(session, *response, publication.dry_run)
-                       : FailPublication(session, publication, "", response.status());
-}
-
 void AddConfigCommands(CLI::App& app, Action* action) {
   CLI::App* config = app.add_subcommand(
       "config", "Dynamic configuration: publish releases, follow them, roll them out, go back");

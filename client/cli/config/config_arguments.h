@@ -76,8 +76,6 @@ int PrintPublished(Session& session, const v1::PublishResponse& response, bool d
 int FailPublication(Session& session, const PublicationArguments& arguments, const std::string& draft,
                     const absl::Status& status);
 int PrintDraft(Session& session, const v1::EditDraftResponse& response);
-// Publishes the edit, or adds it to the draft.
-int CarryOut(Session& session, const EditArguments& arguments, v1::ConfigEdit edit);
 
 // The commands, a file each.
 void AddConfigReads(CLI::App& config, Action* action);     // get, list, describe, history, diff, clients

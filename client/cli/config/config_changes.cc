@@ -10,6 +10,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/config/config_arguments.h"
 #include "client/cli/config/config_text.h"
+#include "client/cli/config/large_edits.h"
 #include "client/cli/positional_list.h"
 #include "client/config_client.h"
 #include "client/terminal/runs.h"
@@ -154,7 +155,7 @@ int Set(Session& session, const SetArguments& arguments) {
   // As when the command that should have written it has failed.
   if (*is_secret && item->value().empty())
     return session.FailUsage(absl::InvalidArgumentError("the secret is empty: give it a value"));
-  return CarryOut(session, arguments.edit, std::move(edit));
+  return ApplyEdit(session, arguments.edit, edit);
 }
 
 void AddSet(CLI::App& config, Action* action) {
@@ -207,7 +208,7 @@ int RemoveItems(Session& session, const RemoveArguments& arguments) {
     const absl::Status known = ConfigClient(session.client()).Describe(request).status();
     if (!known.ok()) return session.FailOrNo(known);
   }
-  return CarryOut(session, arguments.edit, std::move(edit));
+  return ApplyEdit(session, arguments.edit, edit);
 }
 
 void AddRemove(CLI::App& config, Action* action) {
@@ -275,7 +276,7 @@ int Parents(Session& session, const ParentsArguments& arguments) {
     if (!parent.ok()) return session.FailUsage(parent.status());
     *edit.mutable_parents()->add_parents() = *std::move(parent);
   }
-  return CarryOut(session, arguments.edit, std::move(edit));
+  return ApplyEdit(session, arguments.edit, edit);
 }
 
 void AddParents(CLI::App& config, Action* action) {
@@ -333,13 +334,13 @@ int SetSchema(Session& session, const SchemaArguments& arguments) {
         absl::InvalidArgumentError("the schema is empty: to have none, use cairn config schema remove"));
   }
   edit.set_schema(*std::move(schema));
-  return CarryOut(session, arguments.edit, std::move(edit));
+  return ApplyEdit(session, arguments.edit, edit);
 }
 
 int RemoveSchema(Session& session, const SchemaArguments& arguments) {
   v1::ConfigEdit edit;
   edit.set_schema("");
-  return CarryOut(session, arguments.edit, std::move(edit));
+  return ApplyEdit(session, arguments.edit, edit);
 }
 
 void AddSchema(CLI::App& config, Action* action) {

@@ -5,8 +5,16 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
+#include "client/error.h"
 
 namespace cairn::client {
+namespace {
+
+bool NeedsParts(const v1::ConfigEdit& edit) {
+  return edit.set_size() > 1 && edit.ByteSizeLong() > kCallBytes;
+}
+
+}  // namespace
 
 absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::EditDraftRequest request,
                                                   const v1::ConfigEdit& edit) {
@@ -20,7 +28,9 @@ absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::Edit
     request.set_restart(false);
     bytes = 0;
   };
-  for (const std::string& key : edit.remove()) request.mutable_edit()->add_remove(key);
+  // The first call takes all but the items.
+  *request.mutable_edit() = edit;
+  request.mutable_edit()->clear_set();
   for (const v1::ConfigItem& item : edit.set()) {
     const size_t more = item.ByteSizeLong();
     if (bytes > 0 && bytes + more > kCallBytes) {
@@ -40,7 +50,7 @@ absl::StatusOr<v1::PublishResponse> PublishEdit(Session& session, const Publicat
   ConfigClient config(session.client());
   v1::PublishRequest request;
   FillIn(publication, &request);
-  if (edit.ByteSizeLong() <= kCallBytes) {
+  if (!NeedsParts(edit)) {
     *request.mutable_edit() = edit;
     return config.Publish(request);
   }
@@ -62,6 +72,26 @@ absl::StatusOr<v1::PublishResponse> PublishEdit(Session& session, const Publicat
                               publication.name_space, " ", request.draft()));
   }
   return published;
+}
+
+int ApplyEdit(Session& session, const EditArguments& arguments, const v1::ConfigEdit& edit) {
+  const PublicationArguments& publication = arguments.publication;
+  if (!arguments.draft.empty()) {
+    v1::EditDraftRequest request;
+    request.set_namespace_(publication.name_space);
+    request.set_draft(arguments.draft);
+    request.set_author(publication.author);
+    ConfigClient config(session.client());
+    const auto response = EditInParts(config, request, edit);
+    if (response.ok()) return PrintDraft(session, *response);
+    // The first of several parts may be in the draft.
+    return session.Fail(NeedsParts(edit) ? WithUnknownOutcome(response.status()) : response.status());
+  }
+  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
+    return session.Fail(confirmed);
+  const absl::StatusOr<v1::PublishResponse> published = PublishEdit(session, publication, edit);
+  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
+                        : FailPublication(session, publication, "", published.status());
 }
 
 }  // namespace cairn::client

@@ -23,6 +23,9 @@ absl::StatusOr<v1::EditDraftResponse> EditInParts(ConfigClient& config, v1::Edit
 absl::StatusOr<v1::PublishResponse> PublishEdit(Session& session, const PublicationArguments& publication,
                                                 const v1::ConfigEdit& edit);
 
+// Publishes the edit, or adds it to the draft, and prints the answer. Returns the exit code.
+int ApplyEdit(Session& session, const EditArguments& arguments, const v1::ConfigEdit& edit);
+
 }  // namespace cairn::client
 
 #endif  // CAIRN_CLIENT_CLI_CONFIG_LARGE_EDITS_H_

@@ -81,25 +81,9 @@ int PrintUnchanged(Session& session, const StoredItems& target, const std::strin
 
 int ApplyEdit(Session& session, const EditArguments& arguments, const StoredItems& target,
               const v1::ConfigEdit& edit) {
-  PublicationArguments publication = arguments.publication;
-  if (!arguments.draft.empty()) {
-    v1::EditDraftRequest request;
-    request.set_namespace_(publication.name_space);
-    request.set_draft(arguments.draft);
-    request.set_author(publication.author);
-    ConfigClient config(session.client());
-    const auto response = EditInParts(config, request, edit);
-    if (response.ok()) return PrintDraft(session, *response);
-    // The first of several parts may be in the draft.
-    return session.Fail(edit.ByteSizeLong() > kCallBytes ? WithUnknownOutcome(response.status())
-                                                         : response.status());
-  }
-  if (!publication.base.has_value()) publication.base = target.release;
-  if (absl::Status confirmed = ConfirmForce(session, publication); !confirmed.ok())
-    return session.Fail(confirmed);
-  const absl::StatusOr<v1::PublishResponse> published = PublishEdit(session, publication, edit);
-  return published.ok() ? PrintPublished(session, *published, publication.dry_run)
-                        : FailPublication(session, publication, "", published.status());
+  EditArguments based = arguments;
+  if (!based.publication.base.has_value()) based.publication.base = target.release;
+  return ApplyEdit(session, based, edit);
 }
 
 }  // namespace cairn::client
