@@ -108,9 +108,9 @@ void Announcer::Tick() {
   }
   for (const auto& [name, link] : links_) link->SendDue();
   timer_.expires_after(kTickInterval);
-  timer_.async_wait([this, alive = std::weak_ptr<bool>(alive_)](const boost::system::error_code& error) {
-    if (!error && !alive.expired()) Tick();
-  });
+  timer_.async_wait(lifetime_.Guard([this](const boost::system::error_code& error) {
+    if (!error) Tick();
+  }));
 }
 
 std::string Announcer::UpdateLinks() {

@@ -14,6 +14,7 @@
 
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/steady_timer.hpp"
+#include "common/lifetime.h"
 #include "common/log.h"
 #include "common/mdns/interfaces.h"
 #include "common/mdns/responder.h"
@@ -48,7 +49,7 @@ class Announcer {
   Time next_update_;
   std::string trouble_;
   // A handler may run after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::mdns

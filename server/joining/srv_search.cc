@@ -79,9 +79,7 @@ SrvSearch::SrvSearch(Options options, AsioLoop& loop, Logger& log, Done done)
 void SrvSearch::Ask() {
   const auto found = std::make_shared<absl::StatusOr<Members>>();
   loop_.Offload([found, options = options_] { *found = FindMembers(options); },
-                [this, found, alive = std::weak_ptr<bool>(alive_)] {
-                  if (!alive.expired()) Take(std::move(*found));
-                });
+                lifetime_.Guard([this, found] { Take(std::move(*found)); }));
 }
 
 void SrvSearch::Take(absl::StatusOr<Members> members) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "common/lifetime.h"
 #include "server/loop/asio_loop.h"
 #include "server/settings/options.h"
 #include "server/telemetry/log.h"
@@ -35,7 +36,7 @@ class SrvSearch {
   std::string last_reason_;
   std::unique_ptr<Timer> timer_;
   // A lookup may end after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

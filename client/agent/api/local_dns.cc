@@ -61,19 +61,15 @@ absl::Status LocalDns::Listen() {
 }
 
 void LocalDns::Accept() {
-  const std::weak_ptr<bool> alive = alive_;
   acceptor_.async_accept(
-      [this, alive](const boost::system::error_code& error, boost::asio::ip::tcp::socket socket) {
-        if (alive.expired()) return;
+      lifetime_.Guard([this](const boost::system::error_code& error, boost::asio::ip::tcp::socket socket) {
         if (!error) {
           server_.ServeTcp(std::move(socket));
           return Accept();
         }
         pause_.expires_after(kDnsAcceptPause);
-        pause_.async_wait([this, alive](const boost::system::error_code&) {
-          if (!alive.expired()) Accept();
-        });
-      });
+        pause_.async_wait(lifetime_.Guard([this](const boost::system::error_code&) { Accept(); }));
+      }));
 }
 
 bool LocalDns::Knows(const server::DnsSubject& subject) const {

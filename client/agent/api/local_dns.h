@@ -17,6 +17,7 @@
 #include "client/agent/shared/settings.h"
 #include "common/dns/dns_responder.h"
 #include "common/dns/dns_server.h"
+#include "common/lifetime.h"
 
 namespace cairn::agent {
 
@@ -45,7 +46,7 @@ class LocalDns final : private server::DnsSource {
   boost::asio::ip::tcp::acceptor acceptor_;
   boost::asio::steady_timer pause_;
   // A handler may run after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::agent

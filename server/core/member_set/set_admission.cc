@@ -92,9 +92,7 @@ void SetAdmission::Review() {
   if (change.member_id() == 0) return;
   is_changing_ = true;
   kernel_.ChangeMembers(MemberKernel::own(), change,
-                        [this, alive = std::weak_ptr<bool>(alive_)](ClientError) {
-                          if (!alive.expired()) is_changing_ = false;
-                        });
+                        lifetime_.Guard([this](ClientError) { is_changing_ = false; }));
 }
 
 // A second pod of one name has asked for the place while the member restarted.
@@ -166,15 +164,13 @@ std::string SetAdmission::Admit(const internal::SetQuery::Join& join, const inte
   std::string problem = ExplainRefusal(last_errors_[join.peer_url()]);
   if (std::exchange(is_changing_, true)) return problem;
   const internal::MemberChange change = ChangeFor(join.peer_url(), holder, random_.Next() | 1);
-  kernel_.ChangeMembers(
-      MemberKernel::own(), change,
-      [this, change, url = join.peer_url(), alive = std::weak_ptr<bool>(alive_)](ClientError error) {
-        if (alive.expired()) return;
-        is_changing_ = false;
-        last_errors_[url] = error;
-        if (error == ClientError::kOk && change.kind() != internal::MemberChange::REMOVE)
-          on_admitted_(change);
-      });
+  kernel_.ChangeMembers(MemberKernel::own(), change,
+                        lifetime_.Guard([this, change, url = join.peer_url()](ClientError error) {
+                          is_changing_ = false;
+                          last_errors_[url] = error;
+                          if (error == ClientError::kOk && change.kind() != internal::MemberChange::REMOVE)
+                            on_admitted_(change);
+                        }));
   return problem;
 }
 

@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "common/lifetime.h"
 #include "common/member_set.h"
 #include "proto/internal/member_set.pb.h"
 #include "server/core/kernel/member_kernel.h"
@@ -58,7 +59,7 @@ class SetAdmission {
   absl::Duration silent_since_;
   std::unique_ptr<Timer> timer_;
   // A change may end after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server

@@ -89,13 +89,12 @@ void SetJoiner::AskAll() {
   if (unanswered_ == 0) return Decide();
   query_.set_number(static_cast<uint32_t>(set_.own));
   for (const size_t number : numbers) {
-    host_.AskMember(
-        number, query_,
-        [this, number, alive = std::weak_ptr<bool>(alive_)](absl::StatusOr<internal::SetAnswer> answer) {
-          if (alive.expired() || is_restarting_) return;
-          answers_[number] = std::move(answer);
-          if (--unanswered_ == 0) Decide();
-        });
+    host_.AskMember(number, query_,
+                    lifetime_.Guard([this, number](absl::StatusOr<internal::SetAnswer> answer) {
+                      if (is_restarting_) return;
+                      answers_[number] = std::move(answer);
+                      if (--unanswered_ == 0) Decide();
+                    }));
   }
 }
 

@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 
+#include "common/lifetime.h"
 #include "server/core/member_set/set_rivals.h"
 #include "server/core/member_set/set_rules.h"
 #include "server/loop/ports.h"
@@ -95,7 +96,7 @@ class SetJoiner {
   absl::Duration reported_at_;
   std::unique_ptr<Timer> timer_;
   // An answer may come after the destructor.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace cairn::server
