@@ -2,12 +2,15 @@
 
 import json
 import subprocess
+import time
 
 import pytest
 from assignments import shares
 from harness import wait_until
 from harness.auth import ask_http, metric_total, outcome
 from harness.xds import CDS, EDS, LDS, PATIENCE_SECONDS, configure, discovery_request, instance, register, register_all
+
+LINES_PER_SECOND = 10
 
 
 def status(root, **request):
@@ -57,13 +60,17 @@ def test_a_nack_is_counted_logged_and_listed_first_until_an_ack(single, root, co
     assert member.rejecting_count == 0 and member.clients[0].HasField("last_nack")
 
 
-def test_many_nacks_write_few_log_lines(single, connect, name):
+def test_many_nacks_write_few_log_lines(single, root, connect, name):
     stream = connect(id=name)
     stream.ask(EDS, [name])
+    began = time.monotonic()
     for _ in range(1000):
         stream.reject(EDS, "no")
     stream.pending()
-    assert single.members[0].log(1 << 24).count(f"client={name} ") < 1000
+    # The limit is for each second, and the first and the last one count in full.
+    most = LINES_PER_SECOND * (int(time.monotonic() - began) + 2)
+    assert status(root, service=name).clients[0].nacks == 1000
+    assert single.members[0].log(1 << 24).count(f"client={name} ") <= most
 
 
 def test_texts_of_a_client_are_cut_and_made_valid(root, connect, name):

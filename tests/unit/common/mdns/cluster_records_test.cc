@@ -80,7 +80,10 @@ TEST(ClusterRecordsTest, GeneratedResponsesGiveOnlyHostsOfTheCluster) {
     }
     if (random() % 4 == 0) packet.resize(random() % (2 * packet.size()));
     const std::set<Record> parsed = RecordsIn(packet);
-    ASSERT_LE(AddressesOf(parsed, NameOfMember("m1", "prod")).size(), parsed.size());
+    for (const auto& address : AddressesOf(parsed, NameOfMember("m1", "prod"))) {
+      const auto bytes = address.to_bytes();
+      ASSERT_TRUE(parsed.contains({NameOfMember("m1", "prod"), DnsType::kA, {bytes.begin(), bytes.end()}}));
+    }
     const std::vector<server::Url> urls = ClientUrlsIn(parsed, "prod", true);
     with_urls += urls.empty() ? 0 : 1;
     for (const server::Url& url : urls)
