@@ -34,6 +34,12 @@ def releases() -> list[str]:
     return sorted(path.parent.name for path in HERE.glob("*/expected.json"))
 
 
+def newest_release() -> str:
+    """Returns the release that knows the most feature levels."""
+    lists = {commit: HERE / commit / "interface" / "levels.txt" for commit in releases()}
+    return max((path.read_text().splitlines()[-1], commit) for commit, path in lists.items() if path.exists())[1]
+
+
 def released_programs(commit: str = FIRST_RELEASE) -> pathlib.Path | None:
     """Returns a folder with the programs of a release, or None if none can run here.
 
