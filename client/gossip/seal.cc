@@ -71,8 +71,9 @@ std::string BoundBytesOf(std::string_view datagram, std::string_view receiver) {
 bool Decrypt(const Key& subkey, std::string_view datagram, std::string_view receiver, std::string* message) {
   std::optional<std::string> text = GcmDecrypt(
       BytesOfKey(subkey), NonceOf(datagram), BoundBytesOf(datagram, receiver), datagram.substr(kPrefixBytes));
-  if (text) *message = *std::move(text);
-  return text.has_value();
+  if (!text) return false;
+  *message = *std::move(text);
+  return true;
 }
 
 }  // namespace

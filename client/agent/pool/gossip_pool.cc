@@ -71,7 +71,9 @@ void GossipPool::LogState(const std::string& id, gossip::State state) {
 void GossipPool::Index(const std::string& id, const Peer& peer, bool add) {
   if (!peer.IsServed()) return;
   for (const uint64_t death : peer.content.deaths) {
-    if (!peer.is_self && (announced_deaths_[death] += add ? 1 : -1) == 0) announced_deaths_.erase(death);
+    if (peer.is_self) break;
+    announced_deaths_[death] += add ? 1 : -1;
+    if (announced_deaths_[death] == 0) announced_deaths_.erase(death);
   }
   for (const v1::Instance& instance : peer.content.instances) {
     const auto service = services_.try_emplace(ServiceOf(instance)).first;

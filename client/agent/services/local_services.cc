@@ -158,12 +158,12 @@ void LocalServices::BeginChecks(Service* service) {
   service->checks.clear();
   for (const CheckConfig& check : service->config.checks) {
     service->checks.push_back(
-        std::make_unique<CheckRunner>(io_, check, random_, [this, name] { Judge(name); }));
+        std::make_unique<CheckRunner>(io_, check, random_, [this, name] { OnCheckChanged(name); }));
   }
   if (service->checks.empty()) service->state = v1::INSTANCE_STATE_PASSING;
 }
 
-void LocalServices::Judge(const Name& name) {
+void LocalServices::OnCheckChanged(const Name& name) {
   const auto found = services_.find(name);
   if (found == services_.end()) return;
   Service& service = found->second;

@@ -83,7 +83,7 @@ class LocalServices {
   client::RegistrationKeeper::Callbacks Callbacks();
   static Name NameOf(const v1::Instance& instance);
   void BeginChecks(Service* service);
-  void Judge(const Name& name);
+  void OnCheckChanged(const Name& name);
   void Registered(const Name& name, v1::InstanceState state, const v1::RegisterResult& result);
   void Refused(const Name& name, const absl::Status& status);
   void Trouble(const absl::Status& status);
