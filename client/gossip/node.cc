@@ -324,6 +324,8 @@ void Node::Merge(const Entry& entry, const std::string& sender, Source source) {
     return;
   }
   if (known != nullptr && claim.state == DEAD) return MergeDeath(*known, entry, sender, source);
+  // A suspicion is no sign of life. Otherwise agents would pass a crashed member to each other for minutes.
+  if (known != nullptr && !known->IsLive() && claim.state == SUSPECT) return;
   // A newcomer learns the whole pool by repair, which is no news to the others.
   const bool spread = source == Source::kRumour || (known != nullptr && claim.state != SUSPECT);
   const Member* member = Store(entry, claim, sender, spread);

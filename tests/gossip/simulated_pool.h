@@ -44,6 +44,8 @@ class SimulatedPool {
   void Move(int agent, int to);
   // Like Start, but the agent has no `join`. It remembers all others.
   void StartWithMemory(int agent);
+  // Gives the agent a message at once.
+  void Send(int agent, Message message) { Deliver({agent, std::move(message)}); }
   // Datagrams wait in the agent's socket meanwhile.
   void Pause(int agent, Millis time) { agents_[agent].paused_until = now_ + time; }
   void SetRecord(int agent, std::string record);

@@ -129,6 +129,26 @@ TEST_P(Traps, ANewcomerIsReadyOnlyWithEveryRecord) {
   }
 }
 
+TEST_P(Traps, ASuspicionDoesNotReviveADeadAgent) {
+  pool_.Crash(last_);
+  ASSERT_TRUE(AgreeWithin(kMinute));
+  // Agent 1 has heard of a later version before the crash.
+  const auto tell = [this](State state) {
+    Message message;
+    message.set_from(SimulatedPool::IdOf(1));
+    message.set_from_run(pool_.node(1).table().self().run);
+    message.set_to_run(pool_.node(0).table().self().run);
+    auto& entry = *message.add_rumours();
+    entry = EntryOf(*Entry(0, last_), /*with_record=*/false);
+    entry.set_version(entry.version() + 1);
+    entry.set_state(state);
+    pool_.Send(0, std::move(message));
+    return Entry(0, last_)->state;
+  };
+  EXPECT_EQ(tell(SUSPECT), DEAD);
+  EXPECT_EQ(tell(ALIVE), ALIVE);
+}
+
 TEST_P(Traps, AnAgentTakesTheAddressOfACrashedOneAndMovesBack) {
   pool_.Crash(last_);
   for (const auto& [from, to] : {std::pair(1, last_), std::pair(last_, 1)}) {
