@@ -1,4 +1,4 @@
-# The simulator on production code with planted bugs (README.md).
+# The simulator and the server, on production code with planted bugs (README.md).
 set(catalogue ${CMAKE_CURRENT_SOURCE_DIR}/mutations.toml)
 set(script ${CMAKE_CURRENT_SOURCE_DIR}/mutate.py)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
@@ -33,14 +33,21 @@ foreach(target ${targets})
   endif()
 endforeach()
 
-cairn_program(simulate_mutated COLD
-  SEPARATE simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc ${sources}
-           ${generated}/mutation_list.cc
-  LINK cairn_simulation CLI11::CLI11)
+add_library(cairn_mutated OBJECT ${sources} ${generated}/mutation_list.cc)
+target_link_libraries(cairn_mutated PRIVATE cairn_flags cairn_simulation CLI11::CLI11)
+cairn_optimise(cairn_mutated COLD)
 
-# The program takes minutes to compile, so only the test that runs it builds it. cpack runs ninja in this folder too.
-set_target_properties(simulate_mutated PROPERTIES EXCLUDE_FROM_ALL ON)
-add_test(NAME mutations_build COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target simulate_mutated)
+cairn_program(simulate_mutated COLD
+  SEPARATE simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc
+  LINK cairn_mutated cairn_simulation CLI11::CLI11)
+cairn_program(cairnd_mutated COLD
+  SEPARATE bug_from_environment.cc ${CMAKE_SOURCE_DIR}/server/protocols.cc
+  LINK cairn_mutated cairn_malloc cairn_member)
+
+# The programs take minutes to compile, so only the tests that run them build them. cpack runs ninja in this folder too.
+set_target_properties(cairn_mutated simulate_mutated cairnd_mutated PROPERTIES EXCLUDE_FROM_ALL ON)
+add_test(NAME mutations_build
+         COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target simulate_mutated cairnd_mutated)
 add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
 set_tests_properties(mutations_build PROPERTIES FIXTURES_SETUP mutations RESOURCE_LOCK cpack)
 set_tests_properties(mutations_are_found PROPERTIES FIXTURES_REQUIRED mutations)

@@ -1,4 +1,4 @@
-// Which planted bug is at work in this process; only in build/simulate_mutated (README.md).
+// Which planted bug is at work in this process; only in simulate_mutated and cairnd_mutated (README.md).
 #ifndef CAIRN_TESTS_MUTATIONS_ACTIVE_H_
 #define CAIRN_TESTS_MUTATIONS_ACTIVE_H_
 

@@ -18,8 +18,8 @@ import sys
 HERE = pathlib.Path(__file__).resolve().parent
 
 
-def pinned(pattern):
-    return re.search(pattern, (HERE / "go.mod").read_text(), flags=re.M)[1]
+def pinned(pattern, module=HERE):
+    return re.search(pattern, (module / "go.mod").read_text(), flags=re.M)[1]
 
 
 def go(*arguments):
@@ -31,8 +31,8 @@ def numbers(version):
     return [int(number) for number in re.findall(r"\d+", version)[:2]]
 
 
-def missing_go() -> str | None:
-    needed = pinned(r"^go (\S+)")
+def missing_go(module: pathlib.Path = HERE) -> str | None:
+    needed = pinned(r"^go (\S+)", module)
     if shutil.which("go") is None or numbers(go("version").stdout) < numbers(needed):
         return f"it needs Go {needed} or later in PATH"
     return None
