@@ -8,10 +8,11 @@ add_test(NAME tree_folder-order COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_
 add_test(NAME tree_local-names COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/local_names.py ${CMAKE_BINARY_DIR})
 set_tests_properties(tree_folder-order tree_local-names PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
-foreach(tool clang-tidy ruff shellcheck mypy)
+foreach(tool clang-tidy ruff shellcheck mypy gofmt)
   add_test(NAME lint_${tool} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
   set_tests_properties(lint_${tool} PROPERTIES LABELS lint TIMEOUT 4800 COST 200)
 endforeach()
+set_tests_properties(lint_gofmt PROPERTIES SKIP_RETURN_CODE 77)
 # With a cold cache, this test is the longest, so it starts first.
 set_tests_properties(lint_clang-tidy PROPERTIES COST 5000)
 

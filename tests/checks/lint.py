@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Lints every file that lint_exempt.txt does not list.
 
-usage: lint.py clang-tidy|ruff|shellcheck|mypy BUILD_DIRECTORY
+usage: lint.py clang-tidy|ruff|shellcheck|mypy|gofmt BUILD_DIRECTORY
 
 With CAIRN_LINT=changed, it lints only the files that differ from the last commit, and those that may use them.
 With CAIRN_LINT=unreleased, it lints only the files that differ from the newest release, if git has that commit.
@@ -12,6 +12,7 @@ import fcntl
 import os
 import pathlib
 import platform
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -22,8 +23,9 @@ import tidy
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXEMPT = pathlib.Path(__file__).with_name("lint_exempt.txt")
 RUFF_VERSION = "0.14.0"  # Debian has no package of ruff.
-SUFFIXES = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
-LANGUAGES = {"clang-tidy": "c++", "ruff": "python", "shellcheck": "shell", "mypy": "python"}
+SKIPPED = 77
+SUFFIXES = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell", ".go": "go"}
+LANGUAGES = {"clang-tidy": "c++", "ruff": "python", "shellcheck": "shell", "mypy": "python", "gofmt": "go"}
 # A change of a tool's settings affects every file.
 SETTINGS = {"clang-tidy": ".clang-tidy", "ruff": "ruff.toml"}
 # These tools follow includes or imports, so a change of such a file can cause a finding in another file.
@@ -95,6 +97,16 @@ def shellcheck(files: list[str], _build: pathlib.Path) -> int:
     return run("shellcheck", *files)
 
 
+def gofmt(files: list[str], _build: pathlib.Path) -> int:
+    if shutil.which("gofmt") is None:
+        print("gofmt is not installed. ./test installs it.")
+        return SKIPPED
+    # gofmt also exits with 0 if it prints differences.
+    done = subprocess.run(["gofmt", "-d", *files], cwd=ROOT, check=False, stdout=subprocess.PIPE, text=True)
+    print(done.stdout, end="")
+    return done.returncode or int(bool(done.stdout))
+
+
 def mypy(files: list[str], build: pathlib.Path) -> int:
     # Exempt modules have no annotations, so mypy neither checks them nor objects to calls into them.
     options = ["--strict", "--follow-imports=silent", "--allow-untyped-calls", "--ignore-missing-imports"]
@@ -117,7 +129,7 @@ def main(arguments: list[str]) -> int:
     if tool == "clang-tidy" and files:
         return tidy.check(files, changed, ROOT, build, with_users=mode == "changed")
     print(f"{tool} checks {len(files)} files: {' '.join(files)}", flush=True)
-    return {"ruff": ruff, "shellcheck": shellcheck, "mypy": mypy}[tool](files, build) if files else 0
+    return {"ruff": ruff, "shellcheck": shellcheck, "mypy": mypy, "gofmt": gofmt}[tool](files, build) if files else 0
 
 
 if __name__ == "__main__":
