@@ -1,4 +1,4 @@
-# cairn agent: the services of one machine. docs/agent.md describes every setting; `cairn agent --check` reads the
+# cairn agent: the services of one machine. docs/agent.md explains the settings; `cairn agent --check` reads the
 # file and says what is wrong with it. The members to talk to: CAIRN_ENDPOINTS or --endpoints.
 
 # Where programs of this machine ask: loopback only; `none` for no endpoint.

@@ -17,13 +17,14 @@ quick_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
   clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv
   python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux
+  bind9-dnsutils
 )
 test_packages=(
   etcd-server etcd-client nghttp2-client haproxy python3-h2
   python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
   python3-kazoo python3-zeroconf
   chromium chromium-driver python3-selenium fonts-dejavu-core
-  bind9-dnsutils strace faketime iproute2 nftables mount
+  strace faketime iproute2 nftables mount
 )
 toolchain_packages=(debootstrap systemd zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon
   podman podman-compose runc netavark aardvark-dns iptables 'promtool | prometheus')

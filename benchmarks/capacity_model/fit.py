@@ -7,7 +7,7 @@ What the members together need a second is, for k members,
 `once` is done by one member, `each` by every one. Memory has the same form, of what there is instead of what happens.
 """
 
-# What a coefficient stands for; `cairn plan` and docs/capacity.md use the same names.
+# What a coefficient stands for; `cairn plan` and docs/capacity.json use the same names.
 WORK = {
     "changes": "registrations, deregistrations and changes of state",
     "heartbeat_calls": "calls that bring heartbeats",
