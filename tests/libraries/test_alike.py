@@ -32,6 +32,7 @@ from projects import (
 )
 
 CRITICAL = 4
+APPLIED = 1
 ALL = dict.fromkeys(NAMES, True)
 
 
@@ -207,6 +208,12 @@ def test_watches_resume_when_a_revoked_right_is_granted_again(guarded, start):
     drivers = start(guarded, CAIRN_USER=f"{login['user']}:{login['password']}")
     drivers("watch", service="again")
     drivers("follow", namespace=name)
+
+    def states():
+        return [each.state for each in root.Config.ListConfigClients(namespace=name).clients]
+
+    # A report that is still under way would be refused too, and would rightly log a line of its own.
+    wait_until(lambda: states() == [APPLIED] * 3, PATIENCE, "the first reports")
     for right in rights:
         revoke(root, "again", *right)
     drivers.expect_log("needs config read")
