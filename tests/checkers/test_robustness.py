@@ -16,7 +16,8 @@ from log_copy import LogCopy
 PROGRAM = go_tests.build("robustness")
 TRAFFICS = ["etcd-puts", "etcd-leases", "kubernetes"]
 FLAGS = ["--heartbeat-interval=50", "--election-timeout=500", "--watch-progress-notify-interval=100ms"]
-# Members then store their state and cut their logs within a run. The log must still outlast a break in its copy.
+# With this count, members store their state and cut their logs within a run. With a lower one, a restarted member
+# could drop entries before LogCopy has read them.
 SHORT_LOG = "--snapshot-count=400"
 # `needs_relay` puts the links between members under the test's control. The members' logs must match `logged`.
 # More faults in one run would lengthen the search for an order steeply, so add runs instead.

@@ -12,7 +12,7 @@
 
 namespace cairn::server {
 
-// What a command may add to the state, as etcd counts: both branches of a transaction, nested ones too.
+// Returns the bytes that a command may add to the state. Like etcd, it counts all branches of a transaction.
 uint64_t SpaceCost(const internal::Command& command);
 
 class Admission {

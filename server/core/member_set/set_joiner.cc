@@ -19,7 +19,8 @@ constexpr absl::Duration kPauseWhileYielding = absl::Seconds(1);
 // A member that has yielded runs again if it does not find its rival within this time.
 constexpr absl::Duration kTimeToFindRival = absl::Seconds(15);
 
-// A member outside the set is always asked, because it may be taking over.
+// The joiner skips these numbers when it looks for a second cluster. The result omits members outside the
+// set, because such a member may be taking over.
 std::set<size_t> ConnectedNumbers(const MemberSet& set, const OwnDirectory& own) {
   std::set<size_t> numbers;
   for (const internal::SetMember& row : own.table.members()) {
@@ -73,7 +74,7 @@ void SetJoiner::AskLater(absl::Duration pause) {
 
 void SetJoiner::AskAll() {
   round_has_leader_ = host_.TimeWithoutLeader().value_or(absl::InfiniteDuration()) < kPauseWhileRunning;
-  // A member that has yielded has forgotten where its rival is.
+  // A member that has yielded does not remember the address of the winning cluster.
   const size_t count =
       start_ == SetStart::kYield && answers_.empty() ? kMaxSetSize : NumbersToAsk(set_, answers_);
   answers_.assign(std::max(count, std::exchange(highest_asker_, 0) + 1), absl::UnavailableError("no answer"));

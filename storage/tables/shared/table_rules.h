@@ -54,7 +54,7 @@ class TableCommandOf : public TableCommand {
   }
 
   Level NeededLevel() const final {
-    // Reflection costs memory, and only a cluster below the newest level asks.
+    // Reflection costs memory. The command queue calls this only below the newest level.
     static const CommandLevels levels(*Message::descriptor());
     return levels.Of(message_);
   }
