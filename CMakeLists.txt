@@ -21,6 +21,7 @@ cmake_dependent_option(CAIRN_BENCHMARKS "Build the benchmarks" ON PROJECT_IS_TOP
 option(CAIRN_CONSOLE "Build the web console into cairnd; this needs Node and npm" ${PROJECT_IS_TOP_LEVEL})
 option(CAIRN_WERROR "Treat compiler warnings as errors" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=: address,undefined or thread")
+option(CAIRN_FUZZ "Instrument the code for libFuzzer; this needs clang (tests/fuzz/run)" OFF)
 option(CAIRN_UNITY_BUILD "Compile many files as one (cmake/CairnUnits.cmake)" ON)
 option(CAIRN_PRECOMPILED_HEADERS "Precompile the headers that most files include" ON)
 

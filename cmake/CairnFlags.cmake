@@ -41,6 +41,19 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 endif()
 
+# Hardening. A project that builds only the client library chooses its own.
+set(cairn_unoptimised_flags -O0)
+if(CAIRN_PROGRAMS)
+  add_compile_options(-fstack-protector-strong -fstack-clash-protection)
+  add_compile_definitions(_GLIBCXX_ASSERTIONS)
+  add_link_options(LINKER:-z,relro,-z,now,-z,noexecstack)
+  if(NOT CAIRN_SANITIZE)
+    # Some compilers and package builders define another level. glibc can fortify only optimised code.
+    add_compile_options("$<$<NOT:$<CONFIG:Debug>>:SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3>")
+    list(APPEND cairn_unoptimised_flags -U_FORTIFY_SOURCE)
+  endif()
+endif()
+
 # The flags of COLD libraries (CairnTargets.cmake). On x86, -O2 implies two machine flags in GCC 13 and later. GCC
 # rejects the precompiled headers unless -O1 comes with these flags too.
 set(cairn_cold_flags -O1)
@@ -92,9 +105,15 @@ if(CAIRN_SANITIZE)
   target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
 endif()
 
+if(CAIRN_FUZZ)
+  add_compile_options(-w) # GCC and clang-tidy report the warnings.
+  target_compile_options(cairn_flags INTERFACE -fsanitize=fuzzer-no-link -fprofile-instr-generate -fcoverage-mapping)
+  target_link_options(cairn_flags INTERFACE -fprofile-instr-generate)
+endif()
+
 # The tests' own files are not optimised, which saves two thirds of their compile time. Link this target last.
 add_library(cairn_test_flags INTERFACE)
-target_compile_options(cairn_test_flags INTERFACE -O0)
+target_compile_options(cairn_test_flags INTERFACE ${cairn_unoptimised_flags})
 if(CAIRN_SANITIZE MATCHES undefined)
   target_compile_options(cairn_test_flags INTERFACE -fno-sanitize=undefined)
 endif()

@@ -13,7 +13,7 @@ endfunction()
 # header. The variable `cairn_precompiled` of the folder says whether an optimised target gets a header.
 function(cairn_optimise target level)
   if(level STREQUAL "UNOPTIMISED")
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
+    target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${cairn_unoptimised_flags}>")
     return()
   endif()
   if(level STREQUAL "COLD")

@@ -30,7 +30,8 @@ add_subdirectory(names)
 add_subdirectory(probe)
 add_subdirectory(zookeeper)
 cairn_library(cairn_log SOURCES log.cc LINK cairn_common nlohmann_json::nlohmann_json)
-cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_common Threads::Threads)
+cairn_library(cairn_crash_report SOURCES crash_report.cc LINK cairn_common absl::symbolize)
+cairn_library(cairn_workers SOURCES worker_pool.cc LINK cairn_crash_report Threads::Threads)
 
 # Everything that uses Boost links this library. The client library does not.
 cairn_library(cairn_net

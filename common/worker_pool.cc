@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "common/crash_report.h"
+
 namespace cairn {
 
 void WorkerPool::Post(absl::AnyInvocable<void()> work) {
@@ -27,6 +29,7 @@ void WorkerPool::Stop() {
 }
 
 void WorkerPool::Run() {
+  ReportStackOverflows();
   // On Linux, this call changes only the calling thread.
   if (niceness_ != 0) (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness_);
   for (;;) {

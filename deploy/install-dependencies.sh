@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
 # adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd, Avahi, podman,
-# promtool and ZooKeeper for ./test --all. The script prints nothing if all packages are installed.
+# promtool and ZooKeeper for ./test --all. `fuzz` adds clang to `quick`, for tests/fuzz/run. The script prints nothing if
+# all packages are installed.
 set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
@@ -36,10 +37,11 @@ command -v npm >/dev/null || build_packages+=(npm)
 case "${1:-}" in
   build) wanted=("${build_packages[@]}") ;;
   quick) wanted=("${build_packages[@]}" "${quick_packages[@]}") ;;
+  fuzz) wanted=("${build_packages[@]}" "${quick_packages[@]}" clang-19 libclang-rt-19-dev llvm-19) ;;
   test) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}") ;;
   all) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
   *)
-    echo "usage: $0 build|quick|test|all" >&2
+    echo "usage: $0 build|quick|fuzz|test|all" >&2
     exit 2
     ;;
 esac

@@ -20,7 +20,7 @@ unset(cairn_unit)
 cairn_library(cairn_member COLD
   SOURCES access_control.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc secret_key_file.cc
           server.cc systemd.cc
-  LINK cairn_access_api cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
+  LINK cairn_access_api cairn_crash_report cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
        cairn_storage)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
 cairn_link_first(cairnd cairn_messages cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage

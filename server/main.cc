@@ -23,6 +23,7 @@
 #include <string_view>
 #include <thread>
 
+#include "common/crash_report.h"
 #include "common/file.h"
 #include "server/loop/asio_loop.h"
 #include "server/loop/system_random.h"
@@ -158,6 +159,7 @@ int Run(const Options& options, std::unique_ptr<Logger>& log, std::optional<SetS
 }
 
 int Main(int argc, char** argv) {
+  ReportCrashes("cairnd");
   signal(SIGPIPE, SIG_IGN);
   const sigset_t hangup = HangupSignal();
   pthread_sigmask(SIG_BLOCK, &hangup, nullptr);

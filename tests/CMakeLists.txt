@@ -12,6 +12,7 @@ target_link_libraries(cairn_test_main PRIVATE cairn_flags GTest::gmock cairn_tes
 add_subdirectory(unit)
 add_subdirectory(simulation)
 add_subdirectory(gossip)
+add_subdirectory(fuzz)
 if(CAIRN_SANITIZE)
   cairn_finish_test_units()
   # ctest builds the tests of a sanitizer first, at the lowest priority. The compiler thus uses the time in which

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "client/cairn/cli.h"
+#include "common/crash_report.h"
 #include "grpc/support/log.h"
 
 namespace {
@@ -31,6 +32,7 @@ void LogUnlessNoise(gpr_log_func_args* line) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  cairn::ReportCrashes("cairn");
   std::ios::sync_with_stdio(false);
   if (std::getenv("GRPC_VERBOSITY") == nullptr) gpr_set_log_function(LogUnlessNoise);
   const bool err_is_terminal = isatty(STDERR_FILENO) == 1;

@@ -108,6 +108,7 @@ set_tests_properties(integration_auth_differential PROPERTIES FIXTURES_REQUIRED 
 integration_test(grants access/test_grants.py TIMEOUT 300)
 integration_test(json_gateway apis/test_json_gateway.py TIMEOUT 300)
 set_tests_properties(integration_json_gateway PROPERTIES FIXTURES_REQUIRED reference)
+integration_test(crashes cluster/test_crashes.py)
 integration_test(overview cluster/test_overview.py TIMEOUT 300)
 integration_test(auth_setup access/test_auth_setup.py TIMEOUT 400)
 integration_test(audit access/test_audit.py TIMEOUT 300)

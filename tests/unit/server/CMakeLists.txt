@@ -15,3 +15,4 @@ cairn_test(server_base_test
   LINK cairn_options cairn_protocols
   LABELS unit sanitized threads)
 cairn_test(joining_test SOURCES joining_test.cc LINK cairn_joining LABELS unit)
+cairn_test(crash_report_test SOURCES ${unit}/common/crash_report_test.cc LINK cairn_workers LABELS unit)

@@ -1,0 +1,55 @@
+#include "common/crash_report.h"
+
+#include <csignal>
+#include <future>
+#include <stdexcept>
+#include <string_view>
+
+#include "common/check.h"
+#include "common/worker_pool.h"
+#include "gtest/gtest.h"
+
+namespace cairn {
+namespace {
+
+class CrashReportDeathTest : public testing::Test {
+ protected:
+  CrashReportDeathTest() { GTEST_FLAG_SET(death_test_style, "threadsafe"); }
+
+  static void Crash(void (*fault)()) noexcept {
+    ReportCrashes("program");
+    fault();
+  }
+};
+
+void FailACheck() { CAIRN_CHECK(std::string_view("text").empty()) << "the reason"; }
+void ReadBeyondAText() { (void)std::string_view("text")[9]; }
+void ThrowAnError() { throw std::runtime_error("the reason"); }
+int Recurse(int depth) { return depth < 0 ? 0 : Recurse(depth + 1) + 1; }
+
+void OverflowAWorkersStack() {
+  WorkerPool pool(1);
+  std::promise<int> never;
+  pool.Post([&never] { never.set_value(Recurse(0)); });
+  never.get_future().wait();
+}
+
+TEST_F(CrashReportDeathTest, AFailedCheckGivesItsReasonTheVersionAndTheStack) {
+  EXPECT_EXIT(Crash(FailACheck), testing::KilledBySignal(SIGABRT),
+              "the reason\nprogram 0\\.[^ ]+ crashed with SIGABRT.* program\\+0x[0-9a-f]+ [^\n]*FailACheck");
+}
+
+TEST_F(CrashReportDeathTest, TheStandardLibraryChecksBounds) {
+  EXPECT_EXIT(Crash(ReadBeyondAText), testing::KilledBySignal(SIGABRT), "Assertion.*ReadBeyondAText");
+}
+
+TEST_F(CrashReportDeathTest, AnUncaughtExceptionShowsWhereItWasThrown) {
+  EXPECT_EXIT(Crash(ThrowAnError), testing::KilledBySignal(SIGABRT), "the reason.*SIGABRT.*ThrowAnError");
+}
+
+TEST_F(CrashReportDeathTest, AWorkersStackOverflowIsReported) {
+  EXPECT_EXIT(Crash(OverflowAWorkersStack), testing::KilledBySignal(SIGSEGV), "SIGSEGV.*#0 [^\n]*Recurse");
+}
+
+}  // namespace
+}  // namespace cairn
