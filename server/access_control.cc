@@ -31,7 +31,7 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
       hashes_(kernel_.loop(), std::thread::hardware_concurrency() >= 8 ? 2 : 1),
       logins_(kernel_, catch_ups_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
       token_ends_(kernel_, [this] { kernel_.watches().RecheckRights(); }),
-      gate_(kernel_, catch_ups_, logins_, token_ends_, options.security.token_ttl,
+      gate_(kernel_, catch_ups_, logins_, token_ends_, usage_, options.security.token_ttl,
             options.security.plain_needs_login),
       accounts_(kernel_, catch_ups_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
       callers_(kernel_, dependencies.queries, kernel_.rights().callers(),

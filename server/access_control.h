@@ -42,6 +42,7 @@ class AccessControl {
   void RegisterServices(const ApiContext& context, rpc::Server& server);
 
   Gate& gate() { return gate_; }
+  UsageTable& usage() { return usage_; }
   SecurityState State() const;
   void AddMetrics(MetricFamilies* out) const;
 
@@ -58,6 +59,7 @@ class AccessControl {
   HashQueue hashes_;
   Logins logins_;
   TokenEnds token_ends_;
+  UsageTable usage_{kernel_.loop()};
   Gatekeeper gate_;
   Accounts accounts_;
   CallerLists callers_;

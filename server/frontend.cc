@@ -65,6 +65,7 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .users = [&kernel = member.kernel]() -> const storage::AuthTable& {
                  return kernel.rights().table();
                },
+               .usage = access_.usage(),
                .queries = member.queries,
                .upgrades = member.upgrades,
                .syncs = member.syncs,

@@ -97,6 +97,22 @@ class WholeRange final : public Operation {
   etcdserverpb::RangeRequest request_;
 };
 
+// All keys with their values. Parsing the answers would slow the load generator down.
+class ListAll final : public Operation {
+ public:
+  explicit ListAll(const Options& options) : least_bytes_(options.keys * options.key_bytes) {
+    request_.set_key("key/");
+    request_.set_range_end("key0");
+  }
+  std::string_view path() const override { return kRange; }
+  bool Next(size_t, std::string* message) override { return request_.SerializeToString(message); }
+  bool Check(size_t, std::string_view reply) override { return reply.size() > least_bytes_; }
+
+ private:
+  const size_t least_bytes_;
+  etcdserverpb::RangeRequest request_;
+};
+
 // kPage consecutive keys, from a random key on.
 class BoundedRange final : public Operation {
  public:
@@ -219,6 +235,7 @@ std::unique_ptr<Operation> MakeOperation(const Options& options) {
   if (name == "count") return std::make_unique<WholeRange>(options, true);
   if (name == "page") return std::make_unique<WholeRange>(options, false);
   if (name == "range") return std::make_unique<BoundedRange>(options);
+  if (name == "list") return std::make_unique<ListAll>(options);
   if (name == "fill") return std::make_unique<Fill>(options);
   if (name == "txn") return std::make_unique<CompareAndPut>(options);
   return std::make_unique<LeaseGrant>();

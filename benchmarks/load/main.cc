@@ -11,6 +11,7 @@
 
 #include "CLI/CLI.hpp"
 #include "benchmarks/load/workload.h"
+#include "benchmarks/load/tcp.h"
 
 namespace {
 
@@ -42,6 +43,7 @@ int main(int argc, char** argv) {
       {"count", RunCalls},
       {"page", RunCalls},
       {"range", RunCalls},
+      {"list", RunCalls},
       {"keep-alive", RunKeepAlive},
       {"watch", RunWatch},
       {"failover", RunFailover},
@@ -109,6 +111,8 @@ int main(int argc, char** argv) {
   app.add_option("--timeline", options.timeline, "paced: a file, a line a put: when due, when answered");
   app.add_flag("--tolerate-errors", options.tolerate_errors, "paced: lost puts are counted, not an error");
   app.add_option("--peer-url", options.peer_url, "member-add: of the new member");
+  app.add_option_function<std::string>("--from", SetSourceAddress, "The IPv4 address from which to connect")
+      ->check(CLI::ValidIPV4);
   std::string cacert;
   std::string cert;
   std::string key;

@@ -13,6 +13,15 @@
 #include "absl/strings/str_cat.h"
 
 namespace cairn::load {
+namespace {
+
+sockaddr_in source_address{};
+
+}  // namespace
+
+void SetSourceAddress(const std::string& address) {
+  if (inet_pton(AF_INET, address.c_str(), &source_address.sin_addr) == 1) source_address.sin_family = AF_INET;
+}
 
 absl::StatusOr<FileDescriptor> ConnectTcp(const std::string& endpoint) {
   const size_t colon = endpoint.rfind(':');
@@ -26,6 +35,9 @@ absl::StatusOr<FileDescriptor> ConnectTcp(const std::string& endpoint) {
   address.sin_port = htons(static_cast<uint16_t>(port));
   FileDescriptor fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
   if (!fd.valid()) return absl::ErrnoToStatus(errno, "socket");
+  if (source_address.sin_family == AF_INET &&
+      bind(fd.get(), reinterpret_cast<sockaddr*>(&source_address), sizeof(source_address)) != 0)
+    return absl::ErrnoToStatus(errno, "binding to the address of --from");
   if (connect(fd.get(), reinterpret_cast<sockaddr*>(&address), sizeof(address)) != 0) {
     const int error = errno;
     return absl::ErrnoToStatus(error, absl::StrCat("connecting to ", endpoint));

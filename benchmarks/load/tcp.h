@@ -1,6 +1,6 @@
 // Opens the load generator's TCP connections.
 //
-// Thread safety: a free function.
+// Thread safety: the main thread.
 #ifndef CAIRN_BENCHMARKS_LOAD_TCP_H_
 #define CAIRN_BENCHMARKS_LOAD_TCP_H_
 
@@ -10,6 +10,9 @@
 #include "common/file.h"
 
 namespace cairn::load {
+
+// All later connections come from this IPv4 address, so that a member takes them for another caller's.
+void SetSourceAddress(const std::string& address);
 
 // `endpoint` is an IPv4 address with a port. The socket blocks, and has TCP_NODELAY.
 absl::StatusOr<FileDescriptor> ConnectTcp(const std::string& endpoint);

@@ -248,6 +248,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddMigrateCommands(app, &action);
   AddUpgradeCommands(app, &action);
   AddDoctorCommand(app, &action);
+  AddTopCommand(app, &action);
   AddVerifyCommand(app, &action);
   AddRecoverCommand(app, &action);
   AddPlanCommand(app, &action);

@@ -140,6 +140,7 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
       if ((header.msg_flags & MSG_TRUNC) != 0) continue;  // longer than any query
       sources_[i].resize(header.msg_namelen);
       const std::string_view answer = AnswerTo(i, now);
+      if (core_->options.on_query) core_->options.on_query(sources_[i].address(), answer.size());
       if (answer.empty()) continue;
       sent_[answers].assign(answer);
       sent_parts_[answers] = {sent_[answers].data(), sent_[answers].size()};
@@ -247,6 +248,8 @@ class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnecti
     core_->connections.splice(core_->connections.end(), core_->connections, place_);
     ++core_->stats.tcp_queries;
     const std::string_view answer = core_->responder.Respond(message_, DnsTransport::kTcp);
+    ErrorCode ignored;
+    if (core_->options.on_query) core_->options.on_query(socket_.remote_endpoint(ignored).address(), answer.size());
     if (answer.empty()) return Close();
     answer_.clear();
     answer_.push_back(static_cast<char>(answer.size() >> 8));

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <functional>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -28,6 +29,8 @@ struct DnsServerOptions {
   // Over TCP. One more closes the one that has been quiet for longest.
   size_t max_connections = 1'000;
   absl::Duration idle_timeout = absl::Seconds(10);  // between two queries, and for a client to take an answer
+  // Hears of each query, also of one that gets no answer. May be unset.
+  std::function<void(const boost::asio::ip::address& source, size_t answer_bytes)> on_query = nullptr;
 };
 
 struct DnsServerStats {

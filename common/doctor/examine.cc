@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "common/format_id.h"
 #include "common/member_set.h"
+#include "common/doctor/usage.h"
 
 namespace cairn::doctor {
 namespace {
@@ -59,6 +60,7 @@ class Examination {
     RejectedReleases();
     Connections();
     Lag();
+    Load();
     Integrity();
     Alarms();
     WhatMembersFound();
@@ -502,6 +504,14 @@ class Examination {
     Add(Finding::CRITICAL, "integrity", b.member.id(),
         absl::StrCat("the data of ", NameOf(a.member), " and ", NameOf(b.member), " differs ", where),
         "save a snapshot of each at once; then replace the member that differs from the majority");
+  }
+
+  void Load() {
+    std::vector<v1::ListUsageResponse> usage;
+    for (const MemberFacts& member : facts_.members) {
+      if (member.diagnosis.has_value()) usage.push_back(member.diagnosis->usage());
+    }
+    if (const std::optional<Finding> finding = JudgeUsage(usage)) findings_.push_back(*finding);
   }
 
   void Alarms() {

@@ -13,6 +13,8 @@
 #include <string_view>
 #include <utility>
 
+#include "server/access/usage.h"
+
 namespace cairn {
 
 namespace server {
@@ -33,6 +35,7 @@ struct Login {
   std::string fixed_token = {};                        // as in internal::Actor
   std::shared_ptr<server::CallRights> call = nullptr;  // only for a route with `keeps_rights`
   std::function<bool()> has_hung_up = nullptr;         // only after Caller::WithHangUpCheck()
+  std::shared_ptr<Usage> usage = nullptr;
 };
 
 class Caller {
@@ -64,6 +67,22 @@ class Caller {
   }
   server::CallRights* call_rights() const { return login_ == nullptr ? nullptr : login_->call.get(); }
   const Route* route() const { return route_; }
+
+  // Null for the member itself, and for a caller that has passed no gate. Equal for calls of one caller.
+  Usage* usage() const { return login_ == nullptr ? nullptr : login_->usage.get(); }
+  void Count(uint64_t Usage::* counter, uint64_t amount = 1) const {
+    if (Usage* own = usage()) own->*counter += amount;
+  }
+  Holding Hold(size_t Usage::* count, size_t amount = 1) const {
+    return login_ == nullptr ? Holding() : Holding(login_->usage, count, amount);
+  }
+  // True if the caller may take one more of the `ceiling` places that all callers share. A further tenth is
+  // reserved for callers that hold fewer than 100, so that no caller locks the others out.
+  bool HasRoom(size_t Usage::* count, size_t taken, size_t ceiling) const {
+    if (taken < ceiling) return true;
+    const bool holds_few = usage() == nullptr ? member_ : usage()->*count < 100;
+    return holds_few && taken < ceiling + ceiling / 10;
+  }
 
   // Returns the same caller for a call whose work may wait in a queue. `check` runs on the core loop.
   Caller WithHangUpCheck(std::function<bool()> check) const {

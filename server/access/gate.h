@@ -31,6 +31,7 @@ struct Origin {
   std::string token = {};
   std::shared_ptr<const Login> login = nullptr;
   uint64_t valid_in = 0;
+  Holding connection = {};  // in the usage of that login
 };
 
 class Gate {

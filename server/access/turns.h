@@ -33,7 +33,8 @@ inline std::string TurnOf(const Caller& caller, std::string_view topic = {}) {
   return NetworkOf(caller.address()).insert(0, "address ").append(" ").append(topic);
 }
 
-template <typename Job>
+// `Key` tells callers apart: the result of TurnOf(), or the cheaper Caller::usage().
+template <typename Job, typename Key = std::string>
 class Turns {
  public:
   bool empty() const { return order_.empty(); }
@@ -41,7 +42,7 @@ class Turns {
   size_t weight() const { return weight_; }
 
   // The jobs of one caller keep their order.
-  void Add(const std::string& caller, size_t weight, Job job) {
+  void Add(const Key& caller, size_t weight, Job job) {
     const auto [place, is_new] = places_.try_emplace(caller);
     if (is_new) place->second = order_.insert(order_.end(), Backlog{caller});
     place->second->jobs.emplace_back(weight, std::move(job));
@@ -67,7 +68,7 @@ class Turns {
  private:
   using Jobs = std::deque<std::pair<size_t, Job>>;  // each with its weight
   struct Backlog {
-    std::string caller;
+    Key caller;
     Jobs jobs = {};
     size_t weight = 0;
   };
@@ -86,7 +87,7 @@ class Turns {
   }
 
   Order order_;  // The first caller has the next turn.
-  std::map<std::string, typename Order::iterator> places_;
+  std::map<Key, typename Order::iterator> places_;
   size_t weight_ = 0;
 };
 

@@ -113,7 +113,7 @@ void Client::Propose(Member& member, internal::Command command,
       member,
       [this, command = std::move(command)](Member& member, server::Kernel::Done done) mutable {
         member.node().Propose(
-            Caller::Anonymous(), std::move(command),
+            caller_, std::move(command),
             [this, &member, done = std::move(done)](storage::Result&& result) mutable {
               if (result.error == ClientError::kOk && result.revision > member.store().revision()) {
                 history_.Violate("member " + std::to_string(member.id().value()) + " answers with revision " +
@@ -163,8 +163,8 @@ void Client::PutLarge(Member& member, size_t bytes) {
     history_.Add(std::move(*shared));
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
-  member.loop().Schedule(absl::Microseconds(50), [&member, command = std::move(command), finish]() mutable {
-    member.node().Propose(Caller::Anonymous(), std::move(command),
+  member.loop().Schedule(absl::Microseconds(50), [this, &member, command = std::move(command), finish]() mutable {
+    member.node().Propose(caller_, std::move(command),
                           [finish](storage::Result&& result) { finish(&result); });
   });
 }
@@ -331,8 +331,8 @@ void Client::Range(Member& member) {
   if (dice_.Chance(0.15)) request.set_revision(RecentRevision());
   Ask(
       member,
-      [request](Member& member, server::Kernel::Done done) mutable {
-        member.node().Range(Caller::Anonymous(), std::move(request), std::move(done));
+      [this, request](Member& member, server::Kernel::Done done) mutable {
+        member.node().Range(caller_, std::move(request), std::move(done));
       },
       [this, request, read](const storage::Result* result) mutable {
         if (OutcomeOf(result) != Outcome::kOk) return;
@@ -350,8 +350,8 @@ void Client::ReadMany(Member& member) {
   const int64_t floor = history_.seen();
   Ask(
       member,
-      [request](Member& member, server::Kernel::Done done) mutable {
-        member.node().ReadTxn(Caller::Anonymous(), std::move(request), std::move(done));
+      [this, request](Member& member, server::Kernel::Done done) mutable {
+        member.node().ReadTxn(caller_, std::move(request), std::move(done));
       },
       [this, request, floor](const storage::Result* result) {
         if (OutcomeOf(result) != Outcome::kOk) return;

@@ -13,6 +13,7 @@
 #include "tests/simulation/history.h"
 #include "tests/simulation/member.h"
 #include "tests/simulation/scheduler.h"
+#include "tests/unit/callers.h"
 
 namespace cairn::sim {
 
@@ -120,6 +121,8 @@ class Client {
   static Outcome OutcomeOf(const storage::Result* result);
 
   const int number_;
+  // With a usage of its own, each client gets its own turns.
+  const Caller caller_ = NewCaller();
   Scheduler& scheduler_;
   Dice dice_;
   History& history_;

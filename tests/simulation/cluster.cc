@@ -85,6 +85,7 @@ Cluster::Cluster(const RunOptions& options)
   node_options_.watch.max_fragment_bytes = 256;
   node_options_.watch.progress_notify_interval = absl::Seconds(2);
   if (profile_.max_waiting > 0) node_options_.max_waiting = profile_.max_waiting;
+  if (profile_.write_window > 0) node_options_.write_window = profile_.write_window;
   if (profile_.has(FaultKind::kLogCut)) {
     node_options_.log_cut = profile_.log_cut;
     node_options_.snapshot_sending = profile_.snapshot_sending;

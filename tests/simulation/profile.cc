@@ -138,6 +138,7 @@ void Profile::DrawLimits(const RunOptions& options) {
   enabled[static_cast<size_t>(FaultKind::kFailedSync)] = dice.Chance(0.1);
   const bool services = registry || config || health || locks;
   if (!services && dice.Chance(0.2)) max_waiting = 3 + dice.Below(20);
+  if (dice.Chance(0.25)) write_window = 1 + dice.Below(3);
 }
 
 void Profile::DrawBuilds(const RunOptions& options) {
@@ -172,6 +173,7 @@ std::string Profile::Describe() const {
     if (enabled[i]) absl::StrAppend(&text, " ", NameOf(static_cast<FaultKind>(i)));
   }
   if (max_waiting > 0) absl::StrAppend(&text, "; ", max_waiting, " calls may wait");
+  if (write_window > 0) absl::StrAppend(&text, "; callers take turns beyond ", write_window, " writes");
   if (certificates) absl::StrAppend(&text, "; with certificates");
   if (registry) absl::StrAppend(&text, "; with a registry");
   if (health) absl::StrAppend(&text, "; with health checks");

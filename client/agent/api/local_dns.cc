@@ -13,7 +13,7 @@ namespace cairn::agent {
 namespace {
 
 // The rate is a member's default. The connections stay well below the usual limit of 1,024 open files.
-constexpr server::DnsServerOptions kDnsLimits{.answers_per_second = 1000, .max_connections = 128};
+server::DnsServerOptions DnsLimits() { return {.answers_per_second = 1000, .max_connections = 128}; }
 // An accept fails when no descriptor is free, and an immediate retry would spin.
 constexpr std::chrono::milliseconds kDnsAcceptPause{100};
 
@@ -36,7 +36,7 @@ LocalDns::LocalDns(boost::asio::io_context& io, const DnsConfig& config, const W
     : address_(config.listen),
       watched_(watched),
       responder_(ResponderOptionsOf(config), *this, std::random_device{}()),
-      server_(io, kDnsLimits, responder_),
+      server_(io, DnsLimits(), responder_),
       acceptor_(io),
       pause_(io) {}
 

@@ -1,4 +1,4 @@
-// The command `cairn doctor`.
+// The commands `cairn doctor` and `cairn top`.
 #ifndef CAIRN_CLIENT_CLI_DOCTOR_COMMANDS_H_
 #define CAIRN_CLIENT_CLI_DOCTOR_COMMANDS_H_
 
@@ -8,6 +8,7 @@
 namespace cairn::client {
 
 void AddDoctorCommand(CLI::App& app, Action* action);
+void AddTopCommand(CLI::App& app, Action* action);
 
 }  // namespace cairn::client
 

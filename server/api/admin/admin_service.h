@@ -22,6 +22,7 @@
 #include "server/services/registry/registry.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/rpc/server.h"
+#include "server/core/kernel/usage_table.h"
 
 namespace cairn::server {
 
@@ -39,6 +40,7 @@ struct AdminOptions {
   std::string leader_settings = {};                             // as in DiagnoseResponse
   const Config* config = nullptr;                               // may be null
   AutoCompaction compaction = {};
+  const UsageTable* usage = nullptr;  // may be null
 };
 
 // The message lacks what only the leader knows.

@@ -7,6 +7,7 @@
 #include "server/api/admin/log_stream.h"
 #include "server/api/admin/overview_service.h"
 #include "server/api/admin/upgrade_service.h"
+#include "server/api/admin/usage_lists.h"
 
 namespace cairn::server {
 namespace {
@@ -28,7 +29,8 @@ class AdminApi final : public Api {
  public:
   AdminApi(const ApiContext& context, rpc::Server& server)
       : log_streams_(RegisterLogStream(server, context.kernel)),
-        backup_ages_(context.kernel, context.member) {}
+        backup_ages_(context.kernel, context.member),
+        usage_lists_(server, context.kernel, context.queries, context.usage) {}
 
   void AddMetrics(MetricFamilies* out) const override { backup_ages_.AddMetrics(out); }
   void Stop() override { log_streams_->Stop(); }
@@ -36,6 +38,7 @@ class AdminApi final : public Api {
  private:
   const std::unique_ptr<Api> log_streams_;
   BackupAges backup_ages_;
+  UsageLists usage_lists_;
 };
 
 std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners) {
@@ -56,7 +59,8 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .backups = judge_backups,
                            .leader_settings = LeaderSettingsOf(context.options),
                            .config = &context.config,
-                           .compaction = context.options.auto_compaction};
+                           .compaction = context.options.auto_compaction,
+                           .usage = &context.usage};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(

@@ -35,6 +35,7 @@ class ConsulDoor::EventWait final : public std::enable_shared_from_this<EventWai
  private:
   const std::shared_ptr<ConsulDoor> door_;
   HttpReply reply_;
+  const Holding watch_ = reply_.caller().Hold(&Usage::watches);
   std::unique_ptr<Timer> timer_;
 };
 
@@ -44,7 +45,8 @@ void ConsulDoor::ListEvents(const HttpRequest& request, HttpReply reply) {
   if (index == nullptr || index->empty() || *index == "0") return reply(NoEvents());
   absl::Duration wait;
   if (auto refused = ParseConsulWait(request, *options_.random, &wait)) return reply(*std::move(refused));
-  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries(options_.max_blocking));
+  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
+    return reply(TooManyBlockingQueries(options_.max_blocking));
   std::make_shared<EventWait>(shared_from_this(), std::move(reply))->Begin(wait);
 }
 

@@ -63,7 +63,7 @@ struct ConsulDoor::Read {
 class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
  public:
   Held(std::shared_ptr<ConsulDoor> door, std::shared_ptr<Read> read, HttpReply reply)
-      : door_(std::move(door)), read_(std::move(read)), reply_(std::move(reply)) {
+      : door_(std::move(door)), read_(std::move(read)), watch_(reply.caller().Hold(&Usage::watches)), reply_(std::move(reply)) {
     ++door_->blocking_;
   }
   ~Held() { --door_->blocking_; }
@@ -108,6 +108,7 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
 
   const std::shared_ptr<ConsulDoor> door_;
   const std::shared_ptr<Read> read_;
+  const Holding watch_;
   std::optional<HttpReply> reply_;
   std::unique_ptr<Registry::Wait> services_;
   std::unique_ptr<Registry::Wait> nodes_;
@@ -165,7 +166,7 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
-  if (blocking_ >= options_.max_blocking) return reply(TooManyBlockingQueries(options_.max_blocking));
+  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking)) return reply(TooManyBlockingQueries(options_.max_blocking));
   // The call remembers what its list may show, and the server ends the call when that narrows.
   if (read->scope.service.empty()) options_.visible_services(reply.caller());
   std::make_shared<Held>(shared_from_this(), read, std::move(reply))->Begin(wait);

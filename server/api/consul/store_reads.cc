@@ -46,7 +46,7 @@ struct StoreReads::Answered {
 class StoreReads::Held final : public std::enable_shared_from_this<Held> {
  public:
   Held(std::shared_ptr<StoreReads> reads, std::shared_ptr<Read> read, HttpReply reply)
-      : reads_(std::move(reads)), read_(std::move(read)), reply_(std::move(reply)) {
+      : reads_(std::move(reads)), read_(std::move(read)), watch_(reply.caller().Hold(&Usage::watches)), reply_(std::move(reply)) {
     ++reads_->blocking_;
   }
   ~Held() { Drop(); }
@@ -136,6 +136,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
 
   const std::shared_ptr<StoreReads> reads_;
   const std::shared_ptr<Read> read_;
+  const Holding watch_;
   std::optional<HttpReply> reply_;
   std::unique_ptr<ScopeWaits::Wait> wait_;
   std::unique_ptr<Timer> timer_;
@@ -210,7 +211,7 @@ void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
                              [self = shared_from_this(), read = std::move(read),
                               reply = std::move(reply)](const absl::Status& status) mutable {
                                if (!status.ok()) return reply(ConsulError(status));
-                               if (self->blocking_ >= self->options_.max_blocking)
+                               if (!reply.caller().HasRoom(&Usage::long_polls, self->blocking_, self->options_.max_blocking))
                                  return reply(TooManyBlockingQueries(self->options_.max_blocking));
                                std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
                              });

@@ -5,6 +5,7 @@
 #include "common/dns/dns_responder.h"
 #include "common/dns/dns_server.h"
 #include "server/api/dns/registry_source.h"
+#include "server/core/kernel/usage_table.h"
 
 namespace cairn::server {
 namespace {
@@ -106,11 +107,13 @@ const char* NameOfDnsCode(DnsCode code) {
 class DnsApi final : public Api {
  public:
   DnsApi(const ApiContext& context, Listeners& listeners)
-      : source_(context.registry),
+      : usage_(context.usage),
+        source_(context.registry),
         responder_(ResponderOptions(context.options, context.kernel), source_, context.random.Next()),
         server_(
             listeners.loop().io(),
-            {.answers_per_second = static_cast<double>(context.options.of_protocols.Integer(kDnsRateLimit))},
+            {.answers_per_second = static_cast<double>(context.options.of_protocols.Integer(kDnsRateLimit)),
+             .on_query = std::bind_front(&DnsApi::CountQuery, this)},
             responder_) {
     listeners.AddPublicPort(
         kDnsPort, [this](wire::Socket socket) { server_.ServeTcp(std::move(socket.tcp())); },
@@ -121,6 +124,17 @@ class DnsApi final : public Api {
   void Stop() override { server_.Stop(); }
 
  private:
+  // Most queries come from a few resolvers, so remembering the last one saves most lookups.
+  void CountQuery(const boost::asio::ip::address& source, size_t answer_bytes) {
+    if (last_usage_ == nullptr || source != last_source_) last_usage_ = usage_.OfUnproven(source.to_string());
+    last_source_ = source;
+    ++last_usage_->calls;
+    last_usage_->sent_bytes += answer_bytes;
+  }
+
+  UsageTable& usage_;
+  boost::asio::ip::address last_source_;
+  std::shared_ptr<Usage> last_usage_;
   RegistryDnsSource source_;
   DnsResponder responder_;
   DnsServer server_;

@@ -90,6 +90,10 @@ class UnaryCall {
   DoorContext& door() { return *door_; }
   const Caller& caller() const { return caller_; }
   bool cancelled() const { return call_->cancelled(); }
+  // For work that may wait long, and can be dropped when the client has left.
+  Caller WaitingCaller() const {
+    return caller_.WithHangUpCheck([call = call_] { return call->cancelled(); });
+  }
 
   // The error, or the header of `result.revision` and the body.
   void Answer(storage::Result&& result);

@@ -44,7 +44,8 @@ void Range(DoorContext& door, UnaryCall call, RangeRequest& request) {
     return call.Fail(ClientError::kNotSupportedForLearner);
   }
   if (Refused(door, call, request)) return;
-  door.kernel().Range(call.caller(), std::move(request), AnswerTo(std::move(call)));
+  const Caller caller = request.range_end().empty() ? call.caller() : call.WaitingCaller();
+  door.kernel().Range(caller, std::move(request), AnswerTo(std::move(call)));
 }
 
 // A transaction that cannot write is a read. One with a transaction inside goes through the log whatever it

@@ -59,8 +59,8 @@ HttpResponse AnswerOfKey(const KvRead& read, const mvccpb::KeyValue* kv, int64_t
   return response;
 }
 
-std::shared_ptr<void> KvDoor::BeginWaiting() {
-  if (*waiting_ >= options_.max_waiting) return nullptr;
+std::shared_ptr<void> KvDoor::BeginWaiting(const Caller& caller) {
+  if (!caller.HasRoom(&Usage::long_polls, *waiting_, options_.max_waiting)) return nullptr;
   ++*waiting_;
   return {waiting_.get(), [waiting = waiting_](void*) { --*waiting; }};
 }
@@ -91,7 +91,7 @@ void KvDoor::Watch(KvRead read, HttpReply reply) {
                      [self = shared_from_this(), read = std::move(read),
                       reply = std::move(reply)](const absl::Status& status) mutable {
                        if (!status.ok()) return reply(JsonError(status));
-                       auto place = self->BeginWaiting();
+                       auto place = self->BeginWaiting(reply.caller());
                        if (!place) return reply(TooManyWaiting(self->options().max_waiting));
                        ServeKvEvents(self->kernel(), read, std::move(place), std::move(reply));
                      });
@@ -112,7 +112,7 @@ void KvDoor::Read(KvRead read, HttpReply reply) {
         const mvccpb::KeyValue* kv = found.kvs().empty() ? nullptr : &found.kvs(0);
         const int64_t revision = result.revision.value();
         if (read.kind == KvRead::Kind::kValue) return reply(AnswerOfKey(read, kv, revision));
-        auto place = self->BeginWaiting();
+        auto place = self->BeginWaiting(reply.caller());
         if (!place) return reply(TooManyWaiting(self->options().max_waiting));
         WaitForKey(self->kernel(), std::move(read), kv, revision, std::move(place), std::move(reply));
       });

@@ -44,7 +44,7 @@ class KvDoor final : public std::enable_shared_from_this<KvDoor> {
   const KvDoorOptions& options() const { return options_; }
 
   // What counts as waiting while it lives; nullptr: too many do.
-  std::shared_ptr<void> BeginWaiting();
+  std::shared_ptr<void> BeginWaiting(const Caller& caller);
 
  private:
   void Get(const HttpRequest& request, HttpReply reply);

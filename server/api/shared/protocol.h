@@ -22,6 +22,7 @@ class Config;
 class MemberQueries;
 class Registry;
 class Upgrades;
+class UsageTable;
 struct SecurityState;
 struct SyncStats;
 
@@ -43,6 +44,7 @@ struct ApiContext {
   // client's rights itself.
   Caller member;
   std::function<const storage::AuthTable&()> users;  // The result is valid in this iteration of the loop.
+  UsageTable& usage;  // The gate counts calls. Only a public port must find its callers' rows itself.
 
   // Only the APIs that describe the member itself need these fields.
   MemberQueries& queries;

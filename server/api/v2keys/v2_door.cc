@@ -75,7 +75,7 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
 
 void V2Door::Wait(const V2Request& request, HttpReply reply) {
   if (!events_.in_service()) return reply(V2ErrorAnswer(kernel_, ClientError::kCorrupt));
-  if (events_.watchers() >= options_.max_waiting) {
+  if (!reply.caller().HasRoom(&Usage::long_polls, events_.watchers(), options_.max_waiting)) {
     return reply(V2ErrorAnswer(kernel_, ClientError::kTooManyRequests));
   }
   ServeV2Watch(kernel_, events_, request, std::move(reply));

@@ -159,6 +159,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 
   Kernel& kernel_;
   const Caller caller_;
+  const Holding watch_ = caller_.Hold(&Usage::watches);
   V2Events& events_;
   const std::string path_;
   const std::vector<storage::OwnedNeed> needs_;

@@ -141,6 +141,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
 
   XdsServer& server_;
   const rpc::CallPtr call_;
+  const Holding watch_ = call_->caller().Hold(&Usage::watches);
   const int64_t connected_unix_ms_;
   const absl::Duration connected_at_;  // by the loop's clock
   const XdsCallerBytes::iterator caller_bytes_;

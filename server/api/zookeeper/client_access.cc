@@ -23,6 +23,7 @@ bool ClientAccess::AddDigest(std::string_view credentials) {
 
 void ClientAccess::SetCaller(const Caller& caller) {
   peer_.caller = caller;
+  watches_ = caller.Hold(&Usage::watches, watches_.amount());
   KeepGrants();
 }
 

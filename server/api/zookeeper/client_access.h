@@ -26,6 +26,12 @@ class ClientAccess {
   bool AddDigest(std::string_view credentials);
   void SetCaller(const Caller& caller);
 
+  // Both count in the caller's usage, if there is a caller.
+  void Count(uint64_t Usage::* counter, uint64_t amount = 1) const {
+    if (peer_.caller.has_value()) peer_.caller->Count(counter, amount);
+  }
+  void SetWatches(size_t count) { watches_.Set(count); }
+
   // --- These calls need a caller ---
   const Caller& caller() const;
   const server::Visible& readable() const { return readable_; }
@@ -43,6 +49,7 @@ class ClientAccess {
   Peer peer_;
   Identities identities_;
   server::Visible readable_;
+  Holding watches_ = peer_.caller.value_or(Caller::Anonymous()).Hold(&Usage::watches, 0);
 };
 
 }  // namespace cairn::zookeeper

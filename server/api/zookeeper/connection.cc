@@ -69,6 +69,7 @@ void Connection::Resume() {
   turn_.is_running = false;
   if (is_closed()) return;
   inbox_.Shrink();
+  access_.SetWatches(hub_.watches().PathsOf(id_).size());
   const bool was_full = Unsent() >= kEnoughOutputBytes;
   Flush();
   if (!is_closed()) hub_.CountUnsent(id_, Unsent());
@@ -160,6 +161,7 @@ void Connection::Consume() {
     stats_.last_op = static_cast<Op>(header.Int());
   }
   ++stats_.sent;
+  access_.Count(&Usage::calls);
   ++hub_.stats().received;
   ++hub_.stats().sent;
 }
@@ -173,6 +175,7 @@ void Connection::Answer(int32_t xid, Code code) {
 void Connection::Flush() {
   // The answer to closeSession needs no lease.
   if (!output_.empty() && (!session_.lease.has_value() || session_.lease->MaySend())) {
+    access_.Count(&Usage::sent_bytes, output_.size());
     link_.Send(&output_);
     stats_.sent_at = kernel().loop().Now();
     stats_.last_zxid = hub_.zxid();

@@ -53,9 +53,9 @@ void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done don
     return done(absl::InvalidArgumentError(
         absl::StrCat("min_revision ", read.min_revision, " is below 0: give a revision, or 0 for any")));
   }
-  if (read.stale) return WaitForRevision(read, std::move(done));
+  if (read.stale) return WaitForRevision(caller, read, std::move(done));
   kernel_.LinearizableBarrier(
-      caller, [this, alive = alive_, read, done = std::move(done)](ClientError error) mutable {
+      caller, [this, alive = alive_, caller, read, done = std::move(done)](ClientError error) mutable {
         if (error != ClientError::kOk) {
           absl::Status status = StatusOf(error);
           if (absl::IsUnavailable(status)) {
@@ -65,13 +65,13 @@ void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done don
           return done(std::move(status));
         }
         if (!*alive) return done(TableFeed::Stopping());
-        WaitForRevision(read, std::move(done));
+        WaitForRevision(caller, read, std::move(done));
       });
 }
 
-void FreshReads::WaitForRevision(const WantedFreshness& read, Done done) {
+void FreshReads::WaitForRevision(const Caller& caller, const WantedFreshness& read, Done done) {
   if (table_.ready() && table_.revision() >= Revision(read.min_revision)) return done(Now(read));
-  if (waiting_.size() >= limits_.waiting) {
+  if (!caller.HasRoom(&Usage::waiting_reads, waiting_.size(), limits_.waiting)) {
     return done(absl::ResourceExhaustedError(
         absl::StrCat("this member has ", limits_.waiting,
                      " reads that wait for a revision already: use another member, or ask again later")));
@@ -79,6 +79,8 @@ void FreshReads::WaitForRevision(const WantedFreshness& read, Done done) {
   const Key key(read.min_revision, next_++);
   Waiting& waiting = waiting_[key];
   waiting.read = read;
+  waiting.caller = caller;
+  waiting.holding = caller.Hold(&Usage::waiting_reads);
   waiting.done = std::move(done);
   waiting.timer = kernel_.loop().After(limits_.time, [this, key] { OnLate(key); });
 }
@@ -112,7 +114,7 @@ void FreshReads::OnAdvanced() {
     for (Waiting& read : due) {
       if (*alive) {
         // The table may have been emptied for another state meanwhile.
-        WaitForRevision(read.read, std::move(read.done));
+        WaitForRevision(read.caller, read.read, std::move(read.done));
       } else {
         read.done(TableFeed::Stopping());
       }

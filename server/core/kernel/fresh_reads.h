@@ -73,11 +73,13 @@ class FreshReads {
     WantedFreshness read;
     Done done;
     std::unique_ptr<Timer> timer;
+    Caller caller = Caller::Anonymous();
+    Holding holding;
   };
   // The revision it waits for first: an apply looks at those that are due, and at no others.
   using Key = std::pair<storage::Revision, uint64_t>;
   absl::StatusOr<Freshness> Now(const WantedFreshness& read) const;
-  void WaitForRevision(const WantedFreshness& read, Done done);
+  void WaitForRevision(const Caller& caller, const WantedFreshness& read, Done done);
   void OnLate(const Key& key);
 
   Kernel& kernel_;

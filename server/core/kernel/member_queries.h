@@ -35,6 +35,7 @@ enum class QueryKind : uint32_t {
   kConfigClientCounts = 13,  // a cairn.v1.ListConfigsResponse with names; the same with that member's counts
   kZooKeeperSessions =
       14,  // a cairn.v1.ListZooKeeperSessionsRequest; the response with that member's clients
+  kUsage = 15,  // a cairn.v1.ListUsageRequest; the response of that member alone
 };
 
 class MemberQueries {

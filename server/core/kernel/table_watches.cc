@@ -59,6 +59,7 @@ std::unique_ptr<TableWatch> TableWatches::Open(const std::shared_ptr<Watcher>& w
 
 void TableWatches::Remove(Watcher& watcher, bool client_left) {
   watcher.ended = true;
+  watcher.holding = {};
   ++removals_;
   waiting_.erase(watcher.number);
   watcher.group->watchers.erase(watcher.number);

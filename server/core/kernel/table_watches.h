@@ -54,6 +54,7 @@ class TableWatches {
     uint64_t number = 0;  // in order of arrival
     std::shared_ptr<Group> group;
     TableWatchSink* sink = nullptr;
+    Holding holding;
     std::string client_name;
     std::string peer_address;
     absl::Duration since;

@@ -19,6 +19,13 @@ bool LearnerMayPropose(const internal::Command& command, const storage::TableCom
          command.has_lease_checkpoint() || (table != nullptr && table->IsMembersReport());
 }
 
+// These commands end what a caller holds, or let an operator log in and repair an overloaded cluster.
+bool IsUrgentCommand(const internal::Command& command, const storage::TableCommand* table) {
+  if (table != nullptr) return table->IsUrgent();
+  return !command.has_put() && !command.has_txn() && !command.has_delete_range() &&
+         !command.has_lease_grant();
+}
+
 // Protobuf serializes a string that is not UTF-8, but no member could parse it again. Such strings can come
 // from URLs.
 bool CanBeRead(const internal::Command& command, const std::string& bytes) {
@@ -46,7 +53,8 @@ CommandQueue::CommandQueue(NodeContext& context, Peers& peers, const LogWriter& 
       peers_(peers),
       log_writer_(log_writer),
       upgrades_(upgrades),
-      proposals_(self(), first_request_id, {.time_limit = options_.time_limit()}) {}
+      proposals_(self(), first_request_id,
+                 {.time_limit = options_.time_limit(), .window_commands = options_.write_window}) {}
 
 ClientError CommandQueue::Refusal(Write& write) {
   using enum ClientError;
@@ -73,8 +81,11 @@ ClientError CommandQueue::Refusal(Write& write) {
     if (const ClientError full = admission_ ? admission_->Admit(cost) : kOk; full != kOk) return full;
     if (raft_.commit() - store().applied_index() > options_.max_unapplied_entries) return kTooManyRequests;
   }
-  if (proposals_.waiting() >= options_.max_waiting) return kTooManyRequests;
-  if (proposals_.queued_bytes() >= kMaxQueuedBytes) return kTooManyRequests;
+  // If commands are held, Add() makes room instead.
+  const bool is_full =
+      proposals_.waiting() >= options_.max_waiting || proposals_.queued_bytes() >= kMaxQueuedBytes;
+  if (is_full && !proposals_.has_held()) return kTooManyRequests;
+  write.is_urgent = IsUrgentCommand(command, table.get()) || write.caller->is_member();
   write.bytes = Serialize(*write.caller, command);
   // The actor does not count, so that a login never makes a request too large.
   if (write.bytes.size() > options_.max_request_bytes && command.ByteSizeLong() > options_.max_request_bytes)
@@ -124,8 +135,13 @@ std::string CommandQueue::Serialize(const Caller& caller, internal::Command& com
 void CommandQueue::Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done) {
   Write write{.source = source, .command = &command, .caller = &caller};
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
-  proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now());
+  caller.Count(&Usage::written_bytes, write.bytes.size());
+  proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now(), caller,
+                 write.is_urgent ? Proposals::Urgency::kUrgent : Proposals::Urgency::kOrdinary);
   context_.ScheduleDrive();
+  while ((proposals_.waiting() > options_.max_waiting || proposals_.queued_bytes() > kMaxQueuedBytes) &&
+         proposals_.has_held())
+    proposals_.RefuseExcess();
 }
 
 bool CommandQueue::AppendNow(internal::Command command) {
@@ -167,6 +183,7 @@ void CommandQueue::RefuseAllForwarded(ClientError error) {
 
 void CommandQueue::Drive() {
   spare_followers_.Drive();
+  proposals_.FillWindows();
   if (!proposals_.has_queued() && forwarded_.empty()) return;
   if (raft_.leader() != self()) return ForwardQueued();
   if (raft_.transferring()) return;

@@ -75,6 +75,7 @@ class CommandQueue : NodePart {
     raft::Payload batch = nullptr;         // only for kFollower
     raft::Term term = {};                  // only for kFollower
     std::string bytes = {};                // Refusal() serializes an accepted command into this field.
+    bool is_urgent = false;                // Refusal() sets this too.
   };
   struct Forwarded {
     raft::NodeId from;

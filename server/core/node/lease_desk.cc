@@ -4,15 +4,15 @@
 
 namespace cairn::server {
 
-void LeaseDesk::Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now) {
-  if (calls_.size() >= limits_.max_waiting) {
+void LeaseDesk::Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now, const Caller& caller) {
+  if (!caller.HasRoom(&Usage::waiting_renewals, calls_.size(), limits_.max_waiting)) {
     done({.error = ClientError::kTooManyRequests});
     return;
   }
   const uint64_t call_id = next_call_id_++;
   calls_.emplace_hint(
       calls_.end(), call_id,
-      Call{id, keep_alive, false, absl::Duration(), now + limits_.time_limit, std::move(done)});
+      Call{id, keep_alive, false, absl::Duration(), now + limits_.time_limit, std::move(done), caller.Hold(&Usage::waiting_renewals)});
   unsent_.push_back(call_id);
 }
 

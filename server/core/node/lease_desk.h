@@ -28,7 +28,8 @@ class LeaseDesk {
   LeaseDesk(uint64_t first_call_id, const Limits& limits) : limits_(limits), next_call_id_(first_call_id) {}
 
   // At the limit `done` is called at once with kTooManyRequests.
-  void Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now);
+  void Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now,
+ const Caller& caller = Caller::Anonymous());
 
   bool has_unsent() const { return !unsent_.empty(); }
 
@@ -56,6 +57,7 @@ class LeaseDesk {
     absl::Duration sent_at;
     absl::Duration deadline;
     Kernel::LeaseDone done;
+    Holding holding;
   };
 
   const Limits limits_;

@@ -25,10 +25,10 @@ Leases::Leases(NodeContext& context, Peers& peers, CommandQueue& commands, Reads
       reads_(reads),
       calls_(first_call_id, {options_.max_waiting, options_.time_limit(), options_.election_timeout}) {}
 
-void Leases::Ask(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done) {
+void Leases::Ask(const Caller& caller, storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done) {
   if (const ClientError error = reads_.BarrierRefusal(); error != ClientError::kOk)
     return done({.error = error});
-  calls_.Add(id, keep_alive, std::move(done), loop_.Now());
+  calls_.Add(id, keep_alive, std::move(done), loop_.Now(), caller);
   context_.ScheduleDrive();
 }
 

@@ -17,7 +17,7 @@ class Leases : NodePart {
 
   Leases(NodeContext& context, Peers& peers, CommandQueue& commands, Reads& reads, uint64_t first_call_id);
 
-  void Ask(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done);
+  void Ask(const Caller& caller, storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done);
   // Sends the calls that wait to the leader.
   void Drive();
   void AnswerAtLeader(const LeaseCall& call, Answer answer);

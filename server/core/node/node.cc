@@ -161,9 +161,9 @@ Kernel::ErrorDone Node::Audited(const Caller& caller, std::string target, ErrorD
 }
 
 void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
-  auto renew = [this, id, done = std::move(done)](ClientError error, const auto&) mutable {
+  auto renew = [this, caller, id, done = std::move(done)](ClientError error, const auto&) mutable {
     if (error != ClientError::kOk) return done({.error = error});
-    leases_.Ask(id, /*keep_alive=*/true, std::move(done));
+    leases_.Ask(caller, id, /*keep_alive=*/true, std::move(done));
   };
   // The store's own leases belong to instances, sessions and tokens.
   if (IsInternal(id))
@@ -173,9 +173,9 @@ void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone d
 
 void Node::LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
   checks_.Run(caller, storage::Need{storage::Need::Kind::kLogin},
-              [this, id, done = std::move(done)](ClientError error, const auto&) mutable {
+              [this, caller, id, done = std::move(done)](ClientError error, const auto&) mutable {
                 if (error != ClientError::kOk) return done({.error = error});
-                leases_.Ask(id, /*keep_alive=*/false, std::move(done));
+                leases_.Ask(caller, id, /*keep_alive=*/false, std::move(done));
               });
 }
 

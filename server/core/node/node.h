@@ -78,7 +78,9 @@ class Node final : public MemberKernel, public NetEvents {
   void ReadTxn(const Caller& caller, etcdserverpb::TxnRequest request, Done done) override {
     reads_.Txn(caller, std::move(request), std::move(done));
   }
-  void LinearizableBarrier(const Caller&, ErrorDone done) override { reads_.Barrier(std::move(done)); }
+  void LinearizableBarrier(const Caller& caller, ErrorDone done) override {
+    reads_.Barrier(caller, std::move(done));
+  }
   void HashKv(const Caller& caller, storage::Revision at, Done done) override {
     reads_.HashKv(caller, at, std::move(done));
   }

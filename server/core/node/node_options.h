@@ -37,6 +37,7 @@ struct NodeOptions {
 
   size_t max_request_bytes = 1536 << 10;
   size_t max_waiting = 50'000;             // calls of each kind
+  size_t write_window = 2'000;             // Callers take turns beyond so many unanswered commands.
   uint64_t max_unapplied_entries = 5'000;  // committed, not applied; above it: kTooManyRequests
   WatchHubOptions watch;                   // ids and term are filled in here
   LogCutOptions log_cut;

@@ -10,6 +10,8 @@
 namespace cairn::server {
 namespace {
 
+// A held command takes about this much memory beside its bytes.
+constexpr size_t kHeldCommandBytes = 1 << 10;
 constexpr uint8_t kCommandsTag = (internal::CommandBatch::kCommandsFieldNumber << 3) | 2;
 
 void AppendCommand(std::string_view command, std::string* batch) {
@@ -31,11 +33,47 @@ std::string Proposals::Serialize(internal::Command& command) const {
   return command.SerializeAsString();
 }
 
-void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now) {
+void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, const Caller& caller,
+                    Urgency urgency) {
   queued_bytes_ += bytes.size();
-  queued_.push_back({first_id_ + waiters_.size(), std::move(bytes)});
-  waiters_.push_back({State::kQueued, raft::Term(), now + limits_.time_limit, std::move(done)});
+  Queued command{first_id_ + waiters_.size(), std::move(bytes)};
+  waiters_.push_back({State::kQueued, raft::Term(), now + limits_.time_limit, std::move(done), urgency});
   ++waiting_;
+  Lane& lane = LaneOf(urgency);
+  if (lane.held.empty() && HasRoom(lane)) return Queue(&waiters_.back(), std::move(command));
+  const size_t weight = kHeldCommandBytes + command.bytes.size();
+  lane.held.Add(caller.usage(), weight, {std::move(command), caller});
+}
+
+void Proposals::Queue(Waiter* waiter, Queued&& command) {
+  Lane& lane = LaneOf(waiter->urgency);
+  waiter->window_bytes = static_cast<uint32_t>(command.bytes.size());
+  lane.bytes += waiter->window_bytes;
+  ++lane.commands;
+  queued_.push_back(std::move(command));
+}
+
+void Proposals::QueueHeld() {
+  for (const Urgency urgency : {Urgency::kUrgent, Urgency::kOrdinary}) {
+    for (Lane& lane = LaneOf(urgency); !lane.held.empty();) {
+      Waiter* waiter = Find(lane.held.next().command.request_id);
+      if (waiter != nullptr && !HasRoom(lane)) break;
+      Held next = lane.held.TakeNext();
+      if (waiter != nullptr) {
+        Queue(waiter, std::move(next.command));
+      } else {
+        queued_bytes_ -= next.command.bytes.size();  // Its time has run out.
+      }
+    }
+  }
+}
+
+void Proposals::RefuseExcess() {
+  const Held excess = std::ranges::max_element(lanes_, {}, [](const Lane& lane) {
+                        return lane.held.weight();
+                      })->held.TakeExcess();
+  queued_bytes_ -= excess.command.bytes.size();
+  Complete(excess.command.request_id, {.error = ClientError::kTooManyRequests});
 }
 
 raft::Payload Proposals::TakeBatch(raft::Term term, bool forwarded) {
@@ -79,9 +117,7 @@ void Proposals::Refused(uint64_t request_id, ClientError error) {
 Kernel::Done Proposals::Take(uint64_t request_id) {
   Waiter* waiter = Find(request_id);
   if (waiter == nullptr) return nullptr;
-  Kernel::Done done = std::move(waiter->done);
-  waiter->state = State::kAnswered;
-  --waiting_;
+  Kernel::Done done = Retire(waiter);
   DropAnswered();
   return done;
 }
@@ -112,10 +148,8 @@ void Proposals::Expire(absl::Duration now, bool leader_known) {
     if (waiter.deadline > now) break;
     if (waiter.state == State::kAnswered) continue;
     const bool never_sent = waiter.state == State::kQueued;
-    late.emplace_back(std::move(waiter.done),
+    late.emplace_back(Retire(&waiter),
                       never_sent && !leader_known ? ClientError::kNoLeader : ClientError::kTimeout);
-    waiter.state = State::kAnswered;
-    --waiting_;
   }
   DropAnswered();
   // Without a leader nobody takes them: what nobody waits for must not fill the queue.
@@ -125,9 +159,11 @@ void Proposals::Expire(absl::Duration now, bool leader_known) {
 }
 
 void Proposals::FailAll(ClientError error) {
-  FailIf([](const Waiter&) { return true; }, error);
+  // A callback may add a command, which must then stay queued.
+  for (Lane& lane : lanes_) lane.held = {};
   queued_.clear();
   queued_bytes_ = 0;
+  FailIf([](const Waiter&) { return true; }, error);
 }
 
 Proposals::Waiter* Proposals::Find(uint64_t request_id) {
@@ -139,10 +175,17 @@ Proposals::Waiter* Proposals::Find(uint64_t request_id) {
 
 void Proposals::Answer(Waiter* waiter, storage::Result result) {
   // `done` may add a command, which moves the deque: take it out first.
-  Kernel::Done done = std::move(waiter->done);
+  Kernel::Done done = Retire(waiter);
+  done(std::move(result));
+}
+
+Kernel::Done Proposals::Retire(Waiter* waiter) {
+  Lane& lane = LaneOf(waiter->urgency);
+  lane.commands -= waiter->window_bytes > 0 ? 1 : 0;
+  lane.bytes -= waiter->window_bytes;
   waiter->state = State::kAnswered;
   --waiting_;
-  done(std::move(result));
+  return std::move(waiter->done);
 }
 
 void Proposals::DropAnswered() {
@@ -157,9 +200,7 @@ void Proposals::FailIf(Predicate predicate, ClientError error) {
   std::vector<Kernel::Done> failed;
   for (Waiter& waiter : waiters_) {
     if (waiter.state == State::kAnswered || !predicate(waiter)) continue;
-    failed.push_back(std::move(waiter.done));
-    waiter.state = State::kAnswered;
-    --waiting_;
+    failed.push_back(Retire(&waiter));
   }
   DropAnswered();
   failed_ += failed.size();

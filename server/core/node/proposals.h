@@ -3,12 +3,17 @@
 // A command is serialized once, when it comes in. TakeBatch() strings queued ones together as one
 // CommandBatch, which is both an entry's payload and what a follower forwards.
 //
+// Only a window of commands is queued or sent at a time, because nothing can overtake those. Further commands
+// are held, and their callers take turns. Urgent commands have a window of their own. The commands of one
+// caller keep their order, except that urgent ones can overtake.
+//
 // Thread safety: none; belongs to the core loop.
 // Invariants:    every `done` is called exactly once, here or by who took it. A command that was answered
 //                before it was sent is never sent. Time limits run out in the order of arrival.
 #ifndef CAIRN_SERVER_CORE_NODE_PROPOSALS_H_
 #define CAIRN_SERVER_CORE_NODE_PROPOSALS_H_
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -18,6 +23,7 @@
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
 #include "server/core/kernel/kernel.h"
+#include "server/access/turns.h"
 
 namespace cairn::server {
 
@@ -27,14 +33,26 @@ class Proposals {
     size_t max_batch_bytes = 256 << 10;  // of one entry; a single command may be larger
     size_t max_batch_commands = 1000;    // so that applying one entry takes a few milliseconds at most
     absl::Duration time_limit = absl::Seconds(7);
+    size_t window_commands = 2000;
+    size_t window_bytes = 4 << 20;
   };
+  enum class Urgency : uint8_t { kOrdinary, kUrgent };
 
   // `first_request_id`: random, so that a command of an earlier life of this process wakes nobody.
   Proposals(raft::NodeId self, uint64_t first_request_id, const Limits& limits);
 
   // Fills in the origin and the next request id. The result must go to the next call of Add().
   std::string Serialize(internal::Command& command) const;
-  void Add(std::string bytes, Kernel::Done done, absl::Duration now);
+  void Add(std::string bytes, Kernel::Done done, absl::Duration now,
+           const Caller& caller = Caller::Anonymous(), Urgency urgency = Urgency::kOrdinary);
+
+  // Queues held commands while their window has room.
+  void FillWindows() {
+    if (has_held()) QueueHeld();
+  }
+  bool has_held() const { return !lanes_[0].held.empty() || !lanes_[1].held.empty(); }
+  // Refuses the newest held command of the caller that has the most. has_held() must be true.
+  void RefuseExcess();
 
   bool has_queued() const { return !queued_.empty(); }
 
@@ -76,7 +94,7 @@ class Proposals {
 
   size_t waiting() const { return waiting_; }
   size_t queued() const { return queued_.size(); }
-  size_t queued_bytes() const { return queued_bytes_; }
+  size_t queued_bytes() const { return queued_bytes_; }  // includes the held commands
   uint64_t failed() const { return failed_; }  // ended by something else than Complete
 
  private:
@@ -86,12 +104,33 @@ class Proposals {
     raft::Term term;  // in which it was sent
     absl::Duration deadline;
     Kernel::Done done;
+    Urgency urgency = Urgency::kOrdinary;
+    uint32_t window_bytes = 0;  // 0 while the command is held
   };
   struct Queued {
     uint64_t request_id;
     std::string bytes;  // serialized Command
   };
 
+  struct Held {
+    Queued command;
+    Caller caller;  // keeps the key of its turns alive
+  };
+  struct Lane {
+    Turns<Held, const Usage*> held;
+    // Both count the commands that are queued or sent, and not answered.
+    size_t commands = 0;
+    size_t bytes = 0;
+  };
+
+  Lane& LaneOf(Urgency urgency) { return lanes_[static_cast<size_t>(urgency)]; }
+  bool HasRoom(const Lane& lane) const {
+    return lane.commands < limits_.window_commands && lane.bytes < limits_.window_bytes;
+  }
+  void Queue(Waiter* waiter, Queued&& command);
+  void QueueHeld();
+  // Marks the command as answered, and returns its callback.
+  Kernel::Done Retire(Waiter* waiter);
   Waiter* Find(uint64_t request_id);
   void PopQueued();
   // Answers and forgets; `waiter` may dangle afterwards.
@@ -109,6 +148,7 @@ class Proposals {
   uint64_t failed_ = 0;
   raft::Term resigned_in_;
 
+  std::array<Lane, 2> lanes_;  // by urgency
   std::deque<Queued> queued_;
   size_t queued_bytes_ = 0;
 };

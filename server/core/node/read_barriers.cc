@@ -6,12 +6,13 @@
 
 namespace cairn::server {
 
-void ReadBarriers::Add(Kernel::ErrorDone done, absl::Duration now) {
-  if (waiting_ >= limits_.max_waiting) {
+void ReadBarriers::Add(Kernel::ErrorDone done, absl::Duration now, const Caller& caller) {
+  if (caller.is_member() ? waiting_ >= 2 * limits_.max_waiting
+ : !caller.HasRoom(&Usage::waiting_reads, waiting_, limits_.max_waiting)) {
     done(ClientError::kTooManyRequests);
     return;
   }
-  arrived_.push_back({std::move(done), now + limits_.time_limit});
+  arrived_.push_back({std::move(done), now + limits_.time_limit, caller.Hold(&Usage::waiting_reads)});
   ++waiting_;
 }
 

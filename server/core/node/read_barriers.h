@@ -29,8 +29,9 @@ class ReadBarriers {
 
   explicit ReadBarriers(const Limits& limits) : limits_(limits) {}
 
-  // At the limit `done` is called at once with kTooManyRequests.
-  void Add(Kernel::ErrorDone done, absl::Duration now);
+  // At the limit `done` is called at once with kTooManyRequests. The member's own barriers have twice the
+  // limit, because they renew leases.
+  void Add(Kernel::ErrorDone done, absl::Duration now, const Caller& caller = Caller::Anonymous());
 
   // Somebody waits and no round is under way.
   bool wants_round() const { return !arrived_.empty() && round_id_ == 0; }
@@ -67,6 +68,7 @@ class ReadBarriers {
   struct Waiter {
     Kernel::ErrorDone done;
     absl::Duration deadline;
+    Holding holding;
   };
   struct Confirmation {
     raft::LogIndex index;

@@ -3,34 +3,45 @@
 #include <utility>
 
 namespace cairn::server {
+namespace {
 
-void ReadRunner::Range(etcdserverpb::RangeRequest request, Kernel::Done done) {
+// A caller with so many parked reads gets no more first slices, which take time and memory too.
+constexpr size_t kParkedAfterTrying = 64;
+// New reads wait for a turn once reads have taken this long since the last one.
+constexpr absl::Duration kMaxReadingAtOnce = absl::Milliseconds(10);
+// A read that waits for the disk after each batch never uses up a slice. Its size makes it long.
+constexpr size_t kLongAnswerBytes = 256 << 10;
+
+}  // namespace
+
+void ReadRunner::Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
   job->range.Swap(&request);
   job->run = store_->StartRange(job->range);
+  job->is_one_key = job->range.range_end().empty();
   ++operations_.ranges;
-  Begin(job);
+  job->is_one_key ? Resume(job, kSlice) : Begin(caller, job);
 }
 
-void ReadRunner::RangeChunk(etcdserverpb::RangeRequest request, Kernel::Done done) {
+void ReadRunner::RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
   job->range.Swap(&request);
   job->run = store_->StartRangeChunk(job->range);
   ++operations_.ranges;
-  Begin(job);
+  Begin(caller, job);
 }
 
-void ReadRunner::Txn(etcdserverpb::TxnRequest request, Kernel::Done done) {
+void ReadRunner::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
   job->txn.Swap(&request);
   job->run = store_->StartReadTxn(job->txn);
-  Begin(job);
+  Begin(caller, job);
 }
 
-void ReadRunner::Run(std::unique_ptr<storage::ReadRun> run, Kernel::Done done) {
+void ReadRunner::Run(const Caller& caller, std::unique_ptr<storage::ReadRun> run, Kernel::Done done) {
   Job* job = NewJob(std::move(done));
   job->run = std::move(run);
-  Begin(job);
+  Begin(caller, job);
 }
 
 ReadRunner::Job* ReadRunner::NewJob(Kernel::Done done) {
@@ -45,33 +56,98 @@ ReadRunner::Job* ReadRunner::NewJob(Kernel::Done done) {
   return job;
 }
 
+void ReadRunner::Begin(const Caller& caller, Job* job) {
+  job->is_one_key = false;
+  job->caller = caller;
+  job->holding = caller.Hold(&Usage::waiting_reads);
+  if (ParksUntried(job)) return;
+  if (spent_ >= kMaxReadingAtOnce) return AwaitTurn(job);
+  Resume(job, waiting_.empty() && spent_ < kSlice ? kSlice : kShortSlice);
+}
+
+bool ReadRunner::ParksUntried(Job* job) {
+  const auto found = long_reads_.find(job->caller.usage());
+  if (found == long_reads_.end() || found->second.parked.size() < kParkedAfterTrying) return false;
+  found->second.parked.push_back(job);
+  return true;
+}
+
 void ReadRunner::Resume(Job* job, absl::Duration slice) {
   if (!HasRoom(job)) return Finish(job, {.error = ClientError::kTooManyRequests});
+  const absl::Duration began = job->is_one_key ? absl::ZeroDuration() : loop_.Now();
   // The runner may be gone when a disk read comes back; then the job is, too.
-  auto wake = lifetime_.Guard([this, job] { waiting_.empty() ? Resume(job, kSlice) : AwaitTurn(job); });
-  switch (job->run->Resume(slice, std::move(wake))) {
-    case storage::ReadRun::Step::kWait:
-      return;
-    case storage::ReadRun::Step::kYield:
-      return AwaitTurn(job);
-    case storage::ReadRun::Step::kDone:
-      break;
+  const storage::ReadRun::Step step = job->run->Resume(slice, lifetime_.Guard([this, job] { OnWake(job); }));
+  if (!job->is_one_key) {
+    const absl::Duration took = loop_.Now() - began;
+    job->caller.Count(&Usage::reading_us, absl::ToInt64Microseconds(took));
+    spent_ += took;
+    if (spent_ >= kSlice) PostTurn();
   }
-  Finish(job, job->run->TakeResult());
+  if (step == storage::ReadRun::Step::kDone) return Finish(job, job->run->TakeResult());
+  if (step == storage::ReadRun::Step::kYield && MakeLong(job)) AwaitTurn(job);
+}
+
+void ReadRunner::OnWake(Job* job) {
+  if (job->is_one_key) return Resume(job, kSlice);
+  if (job->run->answer_bytes() > kLongAnswerBytes && !MakeLong(job)) return;
+  waiting_.empty() && spent_ < kSlice ? Resume(job, kSlice) : AwaitTurn(job);
+}
+
+bool ReadRunner::MakeLong(Job* job) {
+  if (job->is_long) return true;
+  LongReads& reads = long_reads_[job->caller.usage()];
+  job->is_long = reads.active < kActiveLongReads;
+  if (job->is_long) {
+    ++reads.active;
+  } else {
+    reads.parked.push_back(job);
+  }
+  return job->is_long;
+}
+
+void ReadRunner::EndLongRead(const Usage* caller) {
+  LongReads& reads = long_reads_.at(caller);
+  if (reads.parked.empty()) {
+    if (--reads.active == 0) long_reads_.erase(caller);
+    return;
+  }
+  Job* const next = reads.parked.front();
+  reads.parked.pop_front();
+  next->is_long = true;
+  AwaitTurn(next);
 }
 
 void ReadRunner::AwaitTurn(Job* job) {
-  waiting_.push_back(job);
-  if (waiting_.size() == 1) PostTurn();
+  waiting_.Add(job->caller.usage(), /*weight=*/0, job);
+  PostTurn();
 }
 
 void ReadRunner::PostTurn() {
-  loop_.Post(lifetime_.Guard([this] {
-    Job* const job = waiting_.front();
-    waiting_.pop_front();
+  if (!std::exchange(turn_is_posted_, true)) loop_.Post(lifetime_.Guard([this] { RunTurn(); }));
+}
+
+void ReadRunner::RunTurn() {
+  turn_is_posted_ = false;
+  spent_ = absl::ZeroDuration();
+  while (!waiting_.empty() && spent_ < kSlice) {
+    Job* const job = waiting_.TakeNext();
     if (!waiting_.empty()) PostTurn();
-    Resume(job, kSlice);
-  }));
+    if (job->caller.HasHungUp()) {
+      Finish(job, {.error = ClientError::kTimeout});
+    } else if (job->is_long) {
+      return Resume(job, kSlice);
+    } else if (!ParksUntried(job)) {
+      Resume(job, kShortSlice);
+    }
+  }
+}
+
+void ReadRunner::DropTurns() {
+  waiting_ = {};
+  long_reads_.clear();
+  turn_is_posted_ = false;
+  spent_ = absl::ZeroDuration();
+  lifetime_.Restart();  // Wake-ups under way are for jobs that have ended.
 }
 
 bool ReadRunner::HasRoom(Job* job) {
@@ -90,6 +166,11 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
   if (const uint64_t ranges = job->run->txn_ranges(); ranges > 0) operations_.AddPass({.ranges = ranges});
   Kernel::Done done = std::move(job->done);
   job->run.reset();
+  if (std::exchange(job->is_long, false)) EndLongRead(job->caller.usage());
+  if (!job->is_one_key) {
+    job->holding = {};
+    job->caller = Caller::Anonymous();
+  }
   if (spare_.empty()) {
     spare_.splice(spare_.begin(), jobs_, job->self);
   } else {
@@ -100,8 +181,7 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
 
 void ReadRunner::LetGo() {
   for (Job& job : jobs_) job.run.reset();
-  waiting_.clear();
-  lifetime_.Restart();
+  DropTurns();
 }
 
 void ReadRunner::Use(storage::Store& store) {
@@ -112,9 +192,8 @@ void ReadRunner::Use(storage::Store& store) {
 void ReadRunner::FailAll(ClientError error) {
   std::list<Job> failed;
   failed.swap(jobs_);
-  waiting_.clear();
   answer_bytes_ = 0;
-  lifetime_.Restart();  // wake-ups under way are for jobs that are no more
+  DropTurns();
   for (Job& job : failed) job.done({.error = error});
 }
 

@@ -1,5 +1,9 @@
 // Runs reads of the store in slices, so that long ones do not hold the core loop, however many there are.
 //
+// A read of one key runs at once. Any other read gets a first slice, and is long if it needs more. Callers
+// take turns for further slices. Only a few long reads of one caller are active, because each holds its growing
+// answer. The others are parked in the order of their arrival.
+//
 // Thread safety: none; belongs to the core loop.
 #ifndef CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_
 #define CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_
@@ -7,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -15,6 +20,7 @@
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/store.h"
+#include "server/access/turns.h"
 
 namespace cairn::server {
 
@@ -27,16 +33,17 @@ class ReadRunner {
   // Of answers that are being put together, in all. Beyond it those are refused that have more than their
   // share of it: kTooManyRequests.
   static constexpr size_t kMaxAnswerBytes = size_t{1} << 30;
+  static constexpr size_t kActiveLongReads = 8;  // of one caller
 
   // `on_damage` is called, in a later turn, when a read has found what the store holds damaged, unless the
   // store has been let go by then.
   ReadRunner(Loop& loop, storage::Store& store, std::function<void()> on_damage)
       : loop_(loop), store_(&store), on_damage_(std::move(on_damage)) {}
 
-  void Range(etcdserverpb::RangeRequest request, Kernel::Done done);
-  void RangeChunk(etcdserverpb::RangeRequest request, Kernel::Done done);
-  void Txn(etcdserverpb::TxnRequest request, Kernel::Done done);
-  void Run(std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
+  void Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
+  void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
+  void Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done);
+  void Run(const Caller& caller, std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
 
   // The store is about to be replaced, in two steps: LetGo() leaves nothing that refers to it, Use() names
   // the new one and answers what was under way with kTimeoutWaitApplied, upon which a client asks again.
@@ -57,14 +64,30 @@ class ReadRunner {
     std::unique_ptr<storage::ReadRun> run;
     size_t answer_bytes = 0;  // when it was last left
     std::list<Job>::iterator self;
+    bool is_one_key = false;
+    bool is_long = false;                 // It counts among its caller's active long reads.
+    Caller caller = Caller::Anonymous();  // These two are unset for a read of one key.
+    Holding holding;
+  };
+  struct LongReads {
+    size_t active = 0;
+    std::deque<Job*> parked;
   };
 
   Job* NewJob(Kernel::Done done);
-  void Begin(Job* job) { Resume(job, waiting_.empty() ? kSlice : kShortSlice); }
+  void Begin(const Caller& caller, Job* job);
+  // Parks a read that is not long yet, if its caller has many parked reads.
+  bool ParksUntried(Job* job);
   void Resume(Job* job, absl::Duration slice);
-  // Each turn of the loop is one job's.
+  void OnWake(Job* job);
+  // Returns false if the read has been parked instead.
+  bool MakeLong(Job* job);
+  void EndLongRead(const Usage* caller);
   void AwaitTurn(Job* job);
   void PostTurn();
+  // A turn is one slice of a long read, or the first slices of several reads.
+  void RunTurn();
+  void DropTurns();
   // False: there is no room for what its answer has become. Counts it.
   bool HasRoom(Job* job);
   void Finish(Job* job, storage::Result result);
@@ -73,7 +96,10 @@ class ReadRunner {
   storage::Store* store_;
   const std::function<void()> on_damage_;
   std::list<Job> jobs_;
-  std::deque<Job*> waiting_;  // for their turn; it is posted while there are any
+  Turns<Job*, const Usage*> waiting_;
+  std::map<const Usage*, LongReads> long_reads_;
+  bool turn_is_posted_ = false;
+  absl::Duration spent_;  // on slices since the last turn began
   size_t answer_bytes_ = 0;   // of all that were left
   std::list<Job> spare_;      // at most one: the common read is done in its first slice and allocates nothing
   storage::OperationCounts operations_;

@@ -14,11 +14,12 @@ Reads::Reads(NodeContext& context, const Peers& peers, Integrity& integrity, con
       rights_(rights),
       runner_(loop_, store(), [&integrity] { integrity.OnDamagedRead(); }) {}
 
-bool Reads::RefusesLocalRead(Kernel::Done& done) {
-  const ClientError error = context_.stopped                            ? ClientError::kStopped
-                            : integrity_.quarantined()                  ? ClientError::kCorrupt
-                            : runner_.running() >= options_.max_waiting ? ClientError::kTooManyRequests
-                                                                        : ClientError::kOk;
+bool Reads::RefusesLocalRead(const Caller& caller, Kernel::Done& done) {
+  const bool has_room = caller.HasRoom(&Usage::waiting_reads, runner_.running(), options_.max_waiting);
+  const ClientError error = context_.stopped           ? ClientError::kStopped
+                            : integrity_.quarantined() ? ClientError::kCorrupt
+                            : !has_room                ? ClientError::kTooManyRequests
+                                                       : ClientError::kOk;
   if (error != ClientError::kOk) done({.error = error});
   return error != ClientError::kOk;
 }
@@ -32,30 +33,32 @@ bool Reads::RefusesCaller(const Caller& caller, const Request& request, Kernel::
 
 void Reads::Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done) {
   if (request.serializable()) {
-    if (RefusesLocalRead(done) || RefusesCaller(caller, request, done)) return;
-    return runner_.Range(std::move(request), std::move(done));
+    if (RefusesLocalRead(caller, done) || RefusesCaller(caller, request, done)) return;
+    return runner_.Range(caller, std::move(request), std::move(done));
   }
-  Barrier([this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
-    if (error != ClientError::kOk) return done({.error = error});
-    if (!RefusesCaller(caller, request, done)) runner_.Range(std::move(request), std::move(done));
-  });
+  Barrier(caller,
+          [this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
+            if (error != ClientError::kOk) return done({.error = error});
+            if (RefusesLocalRead(caller, done) || RefusesCaller(caller, request, done)) return;
+            runner_.Range(caller, std::move(request), std::move(done));
+          });
 }
 
 void Reads::RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, std::string after,
                        Kernel::Done done) {
   const bool is_local = request.serializable();
-  if (is_local && RefusesLocalRead(done)) return;
   auto read = [this, caller, request = std::move(request), after = std::move(after),
                done = std::move(done)](ClientError error) mutable {
     if (error != ClientError::kOk) return done({.error = error});
+    if (RefusesLocalRead(caller, done)) return;
     // The audit log gets a line for the first chunk and for a refusal, but not for each chunk.
     const bool may_go_on = !after.empty() && rights_.Ask(caller, request) == ClientError::kOk;
     if (!may_go_on && RefusesCaller(caller, request, done)) return;
     if (!after.empty()) request.set_key(after + '\0');
-    runner_.RangeChunk(std::move(request), std::move(done));
+    runner_.RangeChunk(caller, std::move(request), std::move(done));
   };
   if (is_local) return read(ClientError::kOk);
-  Barrier(std::move(read));
+  Barrier(caller, std::move(read));
 }
 
 void Reads::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done) {
@@ -66,31 +69,33 @@ void Reads::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::
   if (request.success_size() + request.failure_size() > 0 &&
       std::ranges::all_of(request.success(), serializable) &&
       std::ranges::all_of(request.failure(), serializable)) {
-    if (RefusesLocalRead(done) || RefusesCaller(caller, request, done)) return;
-    return runner_.Txn(std::move(request), std::move(done));
+    if (RefusesLocalRead(caller, done) || RefusesCaller(caller, request, done)) return;
+    return runner_.Txn(caller, std::move(request), std::move(done));
   }
-  Barrier([this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
-    if (error != ClientError::kOk) return done({.error = error});
-    if (!RefusesCaller(caller, request, done)) runner_.Txn(std::move(request), std::move(done));
-  });
+  Barrier(caller,
+          [this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
+            if (error != ClientError::kOk) return done({.error = error});
+            if (RefusesLocalRead(caller, done) || RefusesCaller(caller, request, done)) return;
+            runner_.Txn(caller, std::move(request), std::move(done));
+          });
 }
 
 void Reads::HashKv(const Caller& caller, storage::Revision at, Kernel::Done done) {
-  if (RefusesLocalRead(done) ||
+  if (RefusesLocalRead(caller, done) ||
       RefusesCaller(caller, storage::Need::Cluster(internal::CLUSTER_OPERATE), done))
     return;
-  runner_.Run(store().StartHashKv(at), std::move(done));
+  runner_.Run(caller, store().StartHashKv(at), std::move(done));
 }
 
 void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                  storage::Store::ScanVisitor visit, Kernel::Done done) {
-  if (RefusesLocalRead(done)) return;
+  if (RefusesLocalRead(caller, done)) return;
   for (const storage::ScanScope& scope : scopes) {
     const storage::Need need{scope.single ? storage::Need::Kind::kRead : storage::Need::Kind::kReadPrefix,
                              scope.prefix};
     if (scope.space == storage::Space::kEtcd && RefusesCaller(caller, need, done)) return;
   }
-  runner_.Run(store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
+  runner_.Run(caller, store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
 }
 
 ClientError Reads::BarrierRefusal() const {
@@ -99,9 +104,9 @@ ClientError Reads::BarrierRefusal() const {
   return membership_.is_learner() ? ClientError::kNotSupportedForLearner : ClientError::kOk;
 }
 
-void Reads::Barrier(Kernel::ErrorDone done) {
+void Reads::Barrier(const Caller& caller, Kernel::ErrorDone done) {
   if (const ClientError error = BarrierRefusal(); error != ClientError::kOk) return done(error);
-  barriers_.Add(std::move(done), loop_.Now());
+  barriers_.Add(std::move(done), loop_.Now(), caller);
   context_.ScheduleDrive();
 }
 

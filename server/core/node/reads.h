@@ -4,6 +4,7 @@
 #define CAIRN_SERVER_CORE_NODE_READS_H_
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/core/kernel/rights.h"
@@ -27,7 +28,8 @@ class Reads : NodePart {
   void HashKv(const Caller& caller, storage::Revision at, Kernel::Done done);
   void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
             Kernel::Done done);
-  void Barrier(Kernel::ErrorDone done);
+  void Barrier(const Caller& caller, Kernel::ErrorDone done);
+  void Barrier(Kernel::ErrorDone done) { Barrier(MemberKernel::own(), std::move(done)); }
   // Returns why this member cannot ask the leader on behalf of a caller, or kOk.
   ClientError BarrierRefusal() const;
 
@@ -51,7 +53,7 @@ class Reads : NodePart {
   const StateLag& lag() const { return lag_; }
 
  private:
-  bool RefusesLocalRead(Kernel::Done& done);
+  bool RefusesLocalRead(const Caller& caller, Kernel::Done& done);
   template <typename Request>
   bool RefusesCaller(const Caller& caller, const Request& request, Kernel::Done& done);
 

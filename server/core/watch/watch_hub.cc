@@ -133,6 +133,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     stream->id = ++last_stream_id_;
     stream->sink = sink;
     stream->caller = caller;
+    stream->watches = caller.Hold(&Usage::watches, 0);
     stream->rights_version = position_.rights_version;
     const WatchStreamId id = stream->id;
     if (!out_of_service_.empty()) {
@@ -219,7 +220,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on one stream (limit ",
                                                options_.max_watchers_per_stream, "): open another stream"));
     }
-    if (watchers_ >= options_.max_watchers) {
+    if (!stream.caller.HasRoom(&Usage::watches, watchers_, options_.max_watchers)) {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on this member (limit ",
                                                options_.max_watchers, "): use another member"));
     }
@@ -261,6 +262,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     watcher.progress_notify = request.progress_notify();
     stream.watchers.emplace(id, std::move(owned));
     ++watchers_;
+    stream.watches.Set(stream.watches.amount() + 1);
     if (start > position_.revision) {
       PushFront(watcher.group->synced, &watcher);
     } else {
@@ -354,6 +356,7 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
     long_bytes_ -= LongBytes(watcher.group->bytes.size());
     index_.Release(watcher.group);
     --watchers_;
+    watcher.stream->watches.Set(watcher.stream->watches.amount() - 1);
   }
 
   void Remove(Watcher& watcher) {

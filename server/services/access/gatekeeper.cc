@@ -65,13 +65,18 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
   if (origin.valid_in != version() || origin.token != token) {
     const ClientError error = Identify(origin, route, token, prepared);
     if (error != ClientError::kOk) {
-      if (!prepared) return error;
-      *caller = CallerWith({.address = origin.address, .kind = LoginKind::kBadToken}, route);
+      std::shared_ptr<Usage> usage = usage_.Of({}, origin.address);
+      if (!prepared) {
+        ++usage->calls;
+        return error;
+      }
+      *caller = CallerWith({.address = origin.address, .kind = LoginKind::kBadToken, .usage = usage}, route);
       if (route.Has(kOutlivesBadToken)) return ClientError::kOk;
       rights_.Refuse(*caller, {error}, "a login");
       return error;
     }
   }
+  if (!prepared) ++origin.login->usage->calls;
   if (route.keeps_rights) {
     Login login = *origin.login;
     login.call = std::make_shared<CallRights>();
@@ -94,6 +99,8 @@ ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string
                                                        route, prepared, &login);
     if (error != ClientError::kOk) return error;
   }
+  login.usage = usage_.Of(login.user, login.address);
+  origin.connection = Holding(login.usage, &Usage::connections);
   origin.token = token;
   origin.login = std::make_shared<const Login>(std::move(login));
   origin.valid_in = version();

@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "server/access/gate.h"
 #include "server/core/kernel/member_kernel.h"
+#include "server/core/kernel/usage_table.h"
 #include "server/services/access/catch_ups.h"
 #include "server/services/access/logins.h"
 #include "server/services/access/presented_login.h"
@@ -24,12 +25,13 @@ namespace cairn::server {
 class Gatekeeper final : public Gate {
  public:
   Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, TokenEnds& token_ends,
-             absl::Duration token_ttl, bool plain_needs_login = false)
+             UsageTable& usage, absl::Duration token_ttl, bool plain_needs_login = false)
       : kernel_(kernel),
         rights_(kernel.rights()),
         catch_ups_(catch_ups),
         logins_(logins),
         token_ends_(token_ends),
+        usage_(usage),
         token_ttl_(token_ttl),
         plain_needs_login_(plain_needs_login) {}
 
@@ -57,6 +59,7 @@ class Gatekeeper final : public Gate {
   CatchUps& catch_ups_;
   Logins& logins_;
   TokenEnds& token_ends_;
+  UsageTable& usage_;
   const absl::Duration token_ttl_;
   const bool plain_needs_login_;          // It also holds for loopback, where a proxy may sit.
   absl::flat_hash_set<int64_t> renewed_;  // in this round

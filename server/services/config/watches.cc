@@ -75,7 +75,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
                                                                const Caller& caller, bool counts_by_user,
                                                                std::string peer_address,
                                                                TableWatchSink* sink) {
-  if (watchers().size() >= config_limits::kWatches) {
+  if (!caller.HasRoom(&Usage::watches, watchers().size(), config_limits::kWatches)) {
     return absl::ResourceExhaustedError(
         absl::StrCat("this member has ", config_limits::kWatches,
                      " watches of configurations already: use another member"));
@@ -90,6 +90,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
       ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? caller.user() : "");
   watcher->client = ConfigClientHash(watcher->key);
   watcher->sink = sink;
+  watcher->holding = caller.Hold(&Usage::watches);
   watcher->client_name = request.client_name();
   watcher->peer_address = std::move(peer_address);
   watcher->after_version = request.after_version();

@@ -156,7 +156,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryService::Watch(const Caller&
                      " is below 0: give the revision of the last response seen, or 0 for the full state"));
   }
   if (!status.ok()) return status;
-  return watches_.Add(request, std::move(peer_address), sink);
+  return watches_.Add(request, caller, std::move(peer_address), sink);
 }
 
 RegistryStats RegistryService::stats() const {

@@ -78,10 +78,10 @@ RegistryWatches::RegistryWatches(Ports ports, Catalog& catalog, const Answerer& 
 
 RegistryWatches::~RegistryWatches() { EndAll(TableFeed::Stopping()); }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1::WatchRequest& request,
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1::WatchRequest& request, const Caller& caller,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
-  if (watchers().size() >= registry_limits::kWatches) {
+  if (!caller.HasRoom(&Usage::watches, watchers().size(), registry_limits::kWatches)) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "this member has ", registry_limits::kWatches,
         " watches of the registry already: use another member, or one watch for each service and "
@@ -106,6 +106,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1
   const auto watcher = std::make_shared<Subscriber>();
   watcher->group = group;
   watcher->sink = sink;
+  watcher->holding = caller.Hold(&Usage::watches);
   watcher->client_name = request.client_name();
   watcher->peer_address = std::move(peer_address);
   watcher->after = Revision(request.after_revision());

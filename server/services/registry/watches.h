@@ -39,7 +39,7 @@ class RegistryWatches final : public TableWatches {
   ~RegistryWatches() override;
 
   // The request has been checked. RESOURCE_EXHAUSTED.
-  absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchRequest& request,
+  absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchRequest& request, const Caller& caller,
                                                   std::string peer_address, TableWatchSink* sink);
 
   // --- From whoever keeps the catalog ---

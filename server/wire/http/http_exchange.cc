@@ -182,8 +182,12 @@ bool HttpExchange::Drained(size_t bytes) {
 void HttpExchange::WhenGone(HttpResponder::Callback gone) {
   gone_ = std::move(gone);
   WatchClient();
-  if (aborted_ || std::exchange(counts_as_waiting_, true)) return;
-  if (++core_->stats.waiting <= core_->options.max_waiting && !core_->stopping) return;
+  if (aborted_ || long_poll_.has_value()) return;
+  const Caller caller = caller_.value_or(Caller::Anonymous());
+  const bool has_room =
+      caller.HasRoom(&Usage::long_polls, core_->stats.waiting++, core_->options.max_waiting);
+  long_poll_ = caller.Hold(&Usage::long_polls);
+  if (has_room && !core_->stopping) return;
   // The refusal is posted, because the handler may still answer at once.
   boost::asio::post(core_->loop, [self = shared_from_this(), request = request_] {
     if (self->aborted_ || request != self->request_ || !self->is_waiting()) return;
@@ -244,6 +248,7 @@ void HttpExchange::Answer(HttpResponse answer) {
 void HttpExchange::Write(HttpResponse answer) {
   ++request_;
   answered_ = true;
+  if (caller_.has_value() && !head_) caller_->Count(&Usage::sent_bytes, answer.body.size());
   caller_.reset();
   // Assigning would keep the memory of a refused body.
   const HttpRequest dropped = std::exchange(pending_, HttpRequest());
@@ -300,6 +305,7 @@ bool HttpExchange::SendPart(std::string part) {
     return false;
   }
   blocked_ = blocked_ || before + part.size() >= core_->options.stream_high_water_bytes;
+  if (caller_.has_value()) caller_->Count(&Usage::sent_bytes, part.size());
   WritePart(std::move(part));
   if (before == 0) SetStreamLimit();
   return !blocked_;
@@ -358,7 +364,8 @@ void HttpExchange::OnTimer() {
 HttpResponder::Callback HttpExchange::Finish() {
   serving_ = answered_ = head_ = false;
   if (std::exchange(streaming_, false)) --core_->stats.streams;
-  if (std::exchange(counts_as_waiting_, false)) --core_->stats.waiting;
+  if (long_poll_.has_value()) --core_->stats.waiting;
+  long_poll_.reset();
   Reserve(0);
   writable_ = nullptr;
   return std::exchange(gone_, nullptr);

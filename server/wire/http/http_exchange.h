@@ -129,8 +129,8 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange>, private 
   bool refused_ = false;      // The request was refused before its end.
   bool serving_ = false;
   bool answered_ = false;
-  bool counts_as_waiting_ = false;
-  std::optional<Caller> caller_;  // set while a handler owes its answer, or feeds a stream
+  std::optional<Holding> long_poll_;  // set while the request counts as waiting
+  std::optional<Caller> caller_;      // set while a handler owes its answer, or feeds a stream
   HttpResponder::Callback gone_;
 
   // --- Its stream, which is the exchange's last answer ---

@@ -315,6 +315,7 @@ void Stream::Deliver() {
     }
     ++connection_->core().stats.messages_received;
     ++method_->stats.messages_received;
+    caller_.Count(&Usage::calls);
     if (handler_ != nullptr) handler_->OnMessage(*message);
   }
   if (state_.input != Input::kEnded || paused() || finished()) return;
@@ -484,6 +485,7 @@ bool Stream::MayQueue(size_t message_bytes) {
 void Stream::Queued(size_t bytes_before) {
   ++connection_->core().stats.messages_sent;
   ++method_->stats.messages_sent;
+  caller_.Count(&Usage::sent_bytes, output_.size() - bytes_before);
   connection_->AddQueued(static_cast<ptrdiff_t>(output_.size() - bytes_before), is_stream());
   headers_sent() ? ResumeOutput() : SubmitHeaders();
   connection_->FlushSoon();

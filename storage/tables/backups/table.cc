@@ -18,6 +18,7 @@ class ParsedBackupCommand final : public TableCommandOf<internal::BackupCommand,
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  bool IsUrgent() const override { return true; }
   std::optional<std::string> AuditTarget() const override {
     const bool starts = message().has_start();
     return absl::StrCat(starts ? "start" : "end", " the continuous backup ",

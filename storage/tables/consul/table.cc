@@ -22,6 +22,7 @@ class ParsedConsulCommand final : public TableCommandOf<internal::ConsulCommand,
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  bool IsUrgent() const override { return message().has_end_session(); }
 };
 
 }  // namespace

@@ -19,6 +19,8 @@ class ParsedRegistryCommand final
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  // All of these commands have taken their turns in the registry's CommandPacer.
+  bool IsUrgent() const override { return true; }
 };
 
 }  // namespace

@@ -40,6 +40,8 @@ class TableCommand {
   virtual std::optional<std::string> AuditTarget() const { return std::nullopt; }
   // True for a member's report about its own clients, which a learner may propose too.
   virtual bool IsMembersReport() const { return false; }
+  // True for a command that keeps something alive or ends it. It does not wait behind ordinary writes.
+  virtual bool IsUrgent() const { return false; }
 };
 
 // The base of a table's command. `Field` is the accessor of the table's bytes in internal::Command.

@@ -20,6 +20,7 @@ class ParsedV2Command final : public TableCommandOf<internal::V2Command, &intern
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  bool IsUrgent() const override { return message().refresh(); }
 };
 
 }  // namespace

@@ -12,6 +12,7 @@ import { DependenciesPage } from "./pages/dependencies";
 import { DraftPage } from "./pages/draft";
 import { KeysPage } from "./pages/keys";
 import { LeasesPage } from "./pages/leases";
+import { LoadPage } from "./pages/load";
 import { LoginPage } from "./pages/login";
 import { OverviewPage } from "./pages/overview";
 import { RolloutPage } from "./pages/rollout";
@@ -33,6 +34,7 @@ import { Toasts } from "./ui/toast";
 
 const PAGES = new Map<string, FunctionComponent<{ params: Params }>>([
   ["overview", OverviewPage],
+  ["load", LoadPage],
   ["services", ServicesPage],
   ["service", ServicePage],
   ["graph", DependenciesPage],

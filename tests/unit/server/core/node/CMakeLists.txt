@@ -1,6 +1,7 @@
 cairn_test(proposals_test SOURCES proposals_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(read_barriers_test SOURCES read_barriers_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(read_runner_test SOURCES read_runner_test.cc LINK mvcc_store_disk cairn_node LABELS unit sanitized)
+cairn_test(turns_test SOURCES turns_test.cc LINK mvcc_store_disk cairn_node LABELS unit sanitized)
 cairn_test(lease_desk_test SOURCES lease_desk_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(peer_queries_test SOURCES peer_queries_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(log_cutter_test SOURCES log_cutter_test.cc LINK cairn_node LABELS unit sanitized)

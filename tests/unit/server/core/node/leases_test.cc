@@ -26,7 +26,8 @@ TEST_F(LeasesTest, ALeaseExpiresUnlessItIsRenewed) {
   LeadWithLease();
   int64_t ttl_s = 0;
   for (int i = 0; i < 4; ++i) {
-    leases_.Ask(storage::LeaseId(7), /*keep_alive=*/true, [&](LeaseTime time) { ttl_s += time.ttl_s; });
+    leases_.Ask(Caller::Anonymous(), storage::LeaseId(7), /*keep_alive=*/true,
+                [&](LeaseTime time) { ttl_s += time.ttl_s; });
     PassSeconds(1);
   }
   EXPECT_EQ(ttl_s, 8);
@@ -46,7 +47,7 @@ TEST_F(LeasesTest, TimeWithoutAQuorumDoesNotCount) {
 
 TEST_F(LeasesTest, AFollowerSendsItsCallsToTheLeaderAndAnswersNone) {
   Follow(kThree);
-  leases_.Ask(storage::LeaseId(7), /*keep_alive=*/true, [](LeaseTime) {});
+  leases_.Ask(Caller::Anonymous(), storage::LeaseId(7), /*keep_alive=*/true, [](LeaseTime) {});
   Settle();
   ASSERT_EQ(peers_.OutboxOf(kThree).lease_calls.size(), 1U);
   ClientError error = ClientError::kOk;

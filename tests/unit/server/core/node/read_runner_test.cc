@@ -26,6 +26,7 @@ TEST(ReadRunnerTest, ATurnOfTheLoopIsOneLongReads) {
   int done = 0;
   for (int i = 0; i < kReads; ++i) {
     runner.Run(
+        Caller::Anonymous(),
         store.store().StartScan({{.space = storage::Space::kEtcd, .prefix = ""}},
                                 [&worked, i](storage::Space, std::string_view, const storage::TableValue&) {
                                   worked.insert(i);

@@ -55,7 +55,7 @@ class WatchesTest : public testing::Test {
 
   std::unique_ptr<TableWatch> Watch(FakeWatchSink& sink, cairn::v1::WatchRequest request = {}) {
     request.set_service("web");
-    auto watch = watches_.Add(request, "10.0.0.9:4000", &sink);
+    auto watch = watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink);
     EXPECT_TRUE(watch.ok()) << watch.status();
     return *std::move(watch);
   }
@@ -119,9 +119,9 @@ TEST_F(WatchesTest, AServiceIsWatchedWithSoManyDifferentSelectorsAtMost) {
   watches.push_back(Watch(sink, request));  // one that is known
   request.set_service("web");
   request.mutable_selector()->set_zone("another");
-  EXPECT_TRUE(absl::IsResourceExhausted(watches_.Add(request, "10.0.0.9:4000", &sink).status()));
+  EXPECT_TRUE(absl::IsResourceExhausted(watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink).status()));
   request.set_service("api");
-  EXPECT_TRUE(watches_.Add(request, "10.0.0.9:4000", &sink).ok());
+  EXPECT_TRUE(watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink).ok());
 }
 
 TEST_F(WatchesTest, TheEndOfADegradationThatStoodWhenTheCatalogWasReadIsTold) {
@@ -403,7 +403,7 @@ TEST_F(WatchesTest, AServiceThatChangesAllTheTimeHoldsUpNoOther) {
   cairn::v1::WatchRequest of_another;
   of_another.set_service("db");
   FakeWatchSink other;
-  const auto watch = watches_.Add(of_another, "10.0.0.9:4001", &other);
+  const auto watch = watches_.Add(of_another, Caller::Anonymous(), "10.0.0.9:4001", &other);
   ASSERT_TRUE(watch.ok()) << watch.status();
   loop_.RunUntilIdle();
   // More than one turn's work each time.
@@ -505,7 +505,7 @@ TEST_F(WatchesTest, ListTellsWhoWatchesAndHowFarTheyAre) {
   watches_.List("default", "web", 10, &response);
   ASSERT_EQ(response.subscribers_size(), 1);
   EXPECT_EQ(response.subscribers(0).client_name(), "billing");
-  EXPECT_EQ(response.subscribers(0).peer_address(), "10.0.0.9:4000");
+  EXPECT_EQ(response.subscribers(0).peer_address(), Caller::Anonymous(), "10.0.0.9:4000");
   EXPECT_EQ(response.subscribers(0).member_id(), 8u);
   EXPECT_EQ(response.subscribers(0).revision(), 2);
   EXPECT_EQ(response.subscribers(0).watching_ms(), 3000u);

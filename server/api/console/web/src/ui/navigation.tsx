@@ -9,6 +9,7 @@ import { Icon, State } from "./parts";
 /** `key` opens the page after g. `below` lists the pages that the entry stands for too. */
 export const MENU = [
   { page: "overview", label: "Overview", key: "o", icon: "cairn" },
+  { page: "load", label: "Load", key: "l" },
   { page: "services", label: "Services", key: "s", icon: "service", below: ["service"] },
   { page: "graph", label: "Dependencies", key: "g" },
   { page: "xds", label: "xDS", key: "x" },

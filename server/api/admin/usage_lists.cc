@@ -1,0 +1,73 @@
+#include "server/api/admin/usage_lists.h"
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "common/doctor/usage.h"
+#include "common/utf8.h"
+#include "proto/parse.h"
+#include "server/core/kernel/ask_members.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kListedCallers = 100;
+constexpr absl::Duration kUsageAnswerLimit = absl::Seconds(2);
+
+v1::ListUsageResponse JoinUsage(const MemberAnswers& answers, v1::ListUsageRequest::Order order) {
+  std::vector<v1::ListUsageResponse> parts;
+  v1::ListUsageResponse all;
+  for (const auto& [member, answer] : answers) {
+    if (answer.ok() && parts.emplace_back().ParseFromString(*answer)) continue;
+    v1::ListUsageResponse::Unanswered& silent = *all.add_unanswered();
+    silent.set_member_id(member);
+    silent.set_reason(answer.ok() ? "its answer does not parse" : std::string(answer.status().message()));
+  }
+  all.MergeFrom(doctor::SumUsage(parts, order, kListedCallers));
+  return all;
+}
+
+}  // namespace
+
+v1::ListUsageResponse OwnUsage(const UsageTable& table, v1::ListUsageRequest::Order order, size_t limit) {
+  v1::ListUsageResponse own;
+  for (const UsageTable::Rates& rates : table.Active()) {
+    v1::CallerUsage& caller = *own.add_callers();
+    // The name of a certificate can be anything, and no client could parse an answer with bad UTF-8.
+    caller.set_user(IsUtf8(rates.user) ? rates.user : absl::CHexEscape(rates.user));
+    caller.set_address(rates.address);
+    caller.set_calls_per_s(rates.calls);
+    caller.set_written_bytes_per_s(rates.written_bytes);
+    caller.set_sent_bytes_per_s(rates.sent_bytes);
+    caller.set_reading(rates.reading);
+    caller.set_watches(static_cast<uint32_t>(rates.watches));
+    caller.set_connections(static_cast<uint32_t>(rates.connections));
+    doctor::AddUsage(caller, own.mutable_total());
+  }
+  return doctor::SumUsage({&own, 1}, order, limit);
+}
+
+UsageLists::UsageLists(rpc::Server& server, Kernel& kernel, MemberQueries& queries, const UsageTable& table)
+    : kernel_(kernel), queries_(queries), table_(table) {
+  queries_.SetHandler(QueryKind::kUsage, [this](std::string_view question) {
+    v1::ListUsageRequest request;
+    return ParseRequest(question, &request)
+               ? OwnUsage(table_, request.order(), kListedCallers).SerializeAsString()
+               : std::string();
+  });
+  server.AddUnary<v1::ListUsageRequest>("/cairn.v1.Admin/ListUsage", Rule::kClusterRead,
+                                        std::bind_front(&UsageLists::List, this));
+}
+
+void UsageLists::List(const rpc::CallPtr& call, const v1::ListUsageRequest& request) {
+  AskMembers(kernel_, queries_, QueryKind::kUsage, request.SerializeAsString(),
+             OwnUsage(table_, request.order(), kListedCallers).SerializeAsString(), kUsageAnswerLimit,
+             [call, order = request.order()](const MemberAnswers& answers) {
+               call->Respond(JoinUsage(answers, order));
+             });
+}
+
+}  // namespace cairn::server

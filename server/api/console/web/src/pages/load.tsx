@@ -1,0 +1,82 @@
+// The busiest callers of all members. proto/cairn/v1/admin.proto describes the fields.
+import { call } from "../api/http";
+import { useQuery } from "../api/query";
+import type { Unanswered } from "../api/registry";
+import { cairn } from "../command";
+import { count, size } from "../format";
+import type { Params } from "../route";
+import { Choice, Head, Loaded, MissingMembers } from "../ui/parts";
+import { type Column, Table } from "../ui/table";
+
+interface Usage {
+  user: string;
+  address: string;
+  callsPerS: number;
+  writtenBytesPerS: number;
+  sentBytesPerS: number;
+  reading: number;
+  watches: number;
+  connections: number;
+}
+
+interface UsageList {
+  callers: Usage[];
+  total: Usage;
+  unanswered: Unanswered[];
+}
+
+const ORDERS = {
+  "": "Load",
+  calls: "Calls",
+  written: "Written",
+  sent: "Sent",
+  reading: "Reading",
+  watches: "Watches",
+  connections: "Connections",
+};
+
+const nameOf = ({ user, address }: Usage) => (user ? `user ${user}` : address || "further callers");
+const calls = ({ callsPerS }: Usage) => (callsPerS < 10 ? callsPerS.toFixed(1) : count(Math.round(callsPerS)));
+const bytes = (rate: number) => size(Math.round(rate));
+
+const COLUMNS: Column<Usage>[] = [
+  { head: "Caller", class: "m", cell: nameOf },
+  { head: "Calls/s", class: "n", width: 80, cell: calls },
+  { head: "Written/s", class: "n", width: 96, cell: (row) => bytes(row.writtenBytesPerS) },
+  { head: "Sent/s", class: "n s", width: 96, cell: (row) => bytes(row.sentBytesPerS) },
+  { head: "Reading", class: "n s", width: 84, cell: (row) => `${Math.round(100 * row.reading)} %` },
+  { head: "Watches", class: "n s", width: 88, cell: (row) => count(row.watches) },
+  { head: "Connections", class: "n l", width: 108, cell: (row) => count(row.connections) },
+];
+
+export function LoadPage({ params }: { params: Params }) {
+  const sort = params.sort && Object.keys(ORDERS).includes(params.sort) ? params.sort : "load";
+  const query = useQuery([sort], () => call<UsageList>("/cairn.v1.Admin/ListUsage", { order: sort.toUpperCase() }));
+  return (
+    <>
+      <Head
+        title="Load"
+        lead="The busiest callers of all members in the last five seconds. A caller is a user, or an address without a login."
+        command={cairn(sort === "load" ? "top" : `top --sort ${sort}`)}
+      />
+      <section class="sec">
+        <div class="filter">
+          <Choice param="sort" choices={ORDERS} />
+        </div>
+        <Loaded query={query}>
+          {({ callers, total, unanswered }) => (
+            <>
+              <MissingMembers members={unanswered} />
+              <Table rows={callers} columns={COLUMNS} id={nameOf} empty="Nobody calls." />
+              <p class="two">
+                Each second, all callers make {calls(total)} calls, write {bytes(total.writtenBytesPerS)} and receive{" "}
+                {bytes(total.sentBytesPerS)}. Reading is the time spent on ranges of keys, and 100 % is one member's
+                whole time.
+              </p>
+            </>
+          )}
+        </Loaded>
+      </section>
+    </>
+  );
+}
