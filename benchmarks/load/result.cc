@@ -87,7 +87,6 @@ std::string Meter::Json(const std::string& workload) {
                          {"seconds", seconds_},
                          {"per_second", seconds_ > 0 ? static_cast<double>(operations_) / seconds_ : 0.0},
                          {"p50_us", Percentile(times_, 0.50)},
-                         {"p90_us", Percentile(times_, 0.90)},
                          {"p99_us", Percentile(times_, 0.99)},
                          {"client_cpu_us", 1e6 * own_cpu_ / operations}};
   if (!pids_.empty()) {

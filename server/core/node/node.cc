@@ -331,6 +331,8 @@ void Node::OnApplied(storage::Outcome outcome) {
   if (outcome.auth_changed) OnRightsChanged(outcome.rights_narrowed);
   // After a crash, a member answers serializable reads from its flushed state, with the rights of that state.
   if (outcome.rights_narrowed) store().Flush();
+  // The results are those of this member's commands, and most commands make one revision.
+  if (outcome.events.size() > outcome.results.size()) commands_.proposals().OnOtherWriter(loop().Now());
   if (!outcome.events.empty()) {
     for (SystemListener* listener : listeners_) listener->OnApplied(outcome.events);
   }

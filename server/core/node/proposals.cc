@@ -12,6 +12,8 @@ namespace {
 
 // A held command takes about this much memory beside its bytes.
 constexpr size_t kHeldCommandBytes = 1 << 10;
+// A caller counts as alone once nobody else has written for this long.
+constexpr absl::Duration kAloneAfter = absl::Seconds(10);
 constexpr uint8_t kCommandsTag = (internal::CommandBatch::kCommandsFieldNumber << 3) | 2;
 
 void AppendCommand(std::string_view command, std::string* batch) {
@@ -39,6 +41,9 @@ void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, co
   Queued command{first_id_ + waiters_.size(), std::move(bytes)};
   waiters_.push_back({State::kQueued, raft::Term(), now + limits_.time_limit, std::move(done), urgency});
   ++waiting_;
+  if (const Usage* writer = caller.usage(); writer != nullptr && writer != last_writer_) {
+    if (std::exchange(last_writer_, writer) != nullptr) OnOtherWriter(now);
+  }
   Lane& lane = LaneOf(urgency);
   if (lane.held.empty() && HasRoom(lane)) return Queue(&waiters_.back(), std::move(command));
   const size_t weight = kHeldCommandBytes + command.bytes.size();
@@ -47,7 +52,7 @@ void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, co
 
 void Proposals::Queue(Waiter* waiter, Queued&& command) {
   Lane& lane = LaneOf(waiter->urgency);
-  waiter->window_bytes = static_cast<uint32_t>(command.bytes.size());
+  waiter->window_bytes = static_cast<uint32_t>(std::min(command.bytes.size(), limits_.max_batch_bytes));
   lane.bytes += waiter->window_bytes;
   ++lane.commands;
   queued_.push_back(std::move(command));
@@ -143,6 +148,7 @@ void Proposals::FailSent(ClientError error) {
 }
 
 void Proposals::Expire(absl::Duration now, bool leader_known) {
+  if (now - shared_at_ >= kAloneAfter) windows_ = limits_.lone_windows;
   std::vector<std::pair<Kernel::Done, ClientError>> late;
   for (Waiter& waiter : waiters_) {
     if (waiter.deadline > now) break;

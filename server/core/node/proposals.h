@@ -33,8 +33,11 @@ class Proposals {
     size_t max_batch_bytes = 256 << 10;  // of one entry; a single command may be larger
     size_t max_batch_commands = 1000;    // so that applying one entry takes a few milliseconds at most
     absl::Duration time_limit = absl::Seconds(7);
+    // The window while several callers write. A command counts as one full entry at most.
     size_t window_commands = 2000;
-    size_t window_bytes = 4 << 20;
+    size_t window_bytes = 1 << 20;
+    // A caller that writes alone gets so many times more, which it needs at a follower with slow disks.
+    size_t lone_windows = 4;
   };
   enum class Urgency : uint8_t { kOrdinary, kUrgent };
 
@@ -46,6 +49,11 @@ class Proposals {
   void Add(std::string bytes, Kernel::Done done, absl::Duration now,
            const Caller& caller = Caller::Anonymous(), Urgency urgency = Urgency::kOrdinary);
 
+  // Another caller has written through another member.
+  void OnOtherWriter(absl::Duration now) {
+    windows_ = 1;
+    shared_at_ = now;
+  }
   // Queues held commands while their window has room.
   void FillWindows() {
     if (has_held()) QueueHeld();
@@ -125,7 +133,7 @@ class Proposals {
 
   Lane& LaneOf(Urgency urgency) { return lanes_[static_cast<size_t>(urgency)]; }
   bool HasRoom(const Lane& lane) const {
-    return lane.commands < limits_.window_commands && lane.bytes < limits_.window_bytes;
+    return lane.commands < windows_ * limits_.window_commands && lane.bytes < windows_ * limits_.window_bytes;
   }
   void Queue(Waiter* waiter, Queued&& command);
   void QueueHeld();
@@ -148,6 +156,9 @@ class Proposals {
   uint64_t failed_ = 0;
   raft::Term resigned_in_;
 
+  size_t windows_ = limits_.lone_windows;
+  absl::Duration shared_at_;            // when a second caller last wrote
+  const Usage* last_writer_ = nullptr;  // only for comparing
   std::array<Lane, 2> lanes_;  // by urgency
   std::deque<Queued> queued_;
   size_t queued_bytes_ = 0;

@@ -39,8 +39,10 @@ void Reads::Range(const Caller& caller, etcdserverpb::RangeRequest request, Kern
   Barrier(caller,
           [this, caller, request = std::move(request), done = std::move(done)](ClientError error) mutable {
             if (error != ClientError::kOk) return done({.error = error});
-            if (RefusesLocalRead(caller, done) || RefusesCaller(caller, request, done)) return;
-            runner_.Range(caller, std::move(request), std::move(done));
+            // Reads of one key cannot pile up.
+            if (!request.range_end().empty() && RefusesLocalRead(caller, done)) return;
+            if (!RefusesCaller(caller, request, done))
+              runner_.Range(caller, std::move(request), std::move(done));
           });
 }
 

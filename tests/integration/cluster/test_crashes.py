@@ -34,7 +34,7 @@ def test_the_program_is_hardened(request, name):
 def test_a_member_reports_its_crash_and_starts_again(server):
     with Cluster(server, members=1) as cluster:
         member = cluster.members[0]
-        cluster.connect(member).KV.Put(key=b"kept", value=b"1")
+        cluster.connect(0).KV.Put(key=b"kept", value=b"1")
         os.kill(member.pid, signal.SIGSEGV)
         assert member.process.wait(30) == -signal.SIGSEGV
         log = member.log(100_000)
@@ -45,7 +45,7 @@ def test_a_member_reports_its_crash_and_starts_again(server):
         assert re.search("Main|Run", output_of("addr2line", "--functions", "--exe", server, offset))
         member.start()
         cluster.wait_until_ready()
-        assert cluster.connect(member).KV.Range(key=b"kept").kvs[0].value == b"1"
+        assert cluster.connect(0).KV.Range(key=b"kept").kvs[0].value == b"1"
 
 
 @pytest.mark.parametrize("reader", ["reads", "has stopped", "has gone"])

@@ -56,7 +56,7 @@ class WriteTurnsTest : public testing::Test {
 
   const Caller flood_ = NewCaller(), quiet_ = NewCaller();
   absl::Duration now_;
-  Proposals proposals_{raft::NodeId(1), 100, {.window_commands = 2, .window_bytes = 1000}};
+  Proposals proposals_{raft::NodeId(1), 100, {.window_commands = 2, .window_bytes = 1000, .lone_windows = 1}};
   std::vector<std::pair<std::string, ClientError>> failed_;
 };
 
@@ -68,6 +68,24 @@ TEST_F(WriteTurnsTest, AQuietCallerOvertakesHeldCommands) {
   EXPECT_THAT(ApplyQueued(), ElementsAre("f3", "q"));
   EXPECT_THAT(ApplyQueued(), ElementsAre("f4", "f5"));
   EXPECT_THAT(ApplyQueued(), ElementsAre("f6"));
+}
+
+TEST(WriteWindowTest, IsWiderWhileOneCallerWritesAlone) {
+  Proposals proposals(raft::NodeId(1), 100, {.window_commands = 2});
+  const auto window_of = [&proposals](const Caller& caller, int second) {
+    proposals.Expire(absl::Seconds(second), /*leader_known=*/true);
+    for (int i = 0; i < 20; ++i) proposals.Add("command", [](auto&&) {}, absl::Seconds(second), caller);
+    const size_t queued = proposals.queued();
+    proposals.FailAll(ClientError::kStopped);
+    return queued;
+  };
+  const Caller first = NewCaller(), second = NewCaller();
+  EXPECT_EQ(window_of(first, 0), 8U);
+  EXPECT_EQ(window_of(second, 1), 2U);
+  EXPECT_EQ(window_of(second, 10), 2U);
+  EXPECT_EQ(window_of(second, 11), 8U);
+  proposals.OnOtherWriter(absl::Seconds(12));
+  EXPECT_EQ(window_of(second, 13), 2U);
 }
 
 TEST_F(WriteTurnsTest, BytesFillTheWindowTooAndOneCommandAlwaysFits) {
