@@ -1,17 +1,20 @@
 #include "common/crash_report.h"
 
-#include <execinfo.h>
 #include <link.h>
 #include <pthread.h>
+#include <ucontext.h>
 #include <unistd.h>
+#include <unwind.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <bit>
 #include <csignal>
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <span>
 #include <string_view>
 
 #include "absl/debugging/symbolize.h"
@@ -45,9 +48,9 @@ void PrintCrashLine(std::initializer_list<std::string_view> parts) {
 std::string_view Digits(const absl::AlphaNum& number) { return {number.data(), number.size()}; }
 
 // Prints the file and the offset for addr2line, and the function's name if the file has symbols.
-void PrintFrame(int number, char* address) {
+void PrintFrame(int number, uintptr_t offset) {
+  void* const address = std::bit_cast<void*>(offset);
   std::string_view file = "?";
-  auto offset = reinterpret_cast<uintptr_t>(address);
   dl_find_object object{};
   if (_dl_find_object(address, &object) == 0) {
     file = object.dlfo_link_map->l_name;
@@ -60,6 +63,43 @@ void PrintFrame(int number, char* address) {
                   has_name ? name.data() : ""});
 }
 
+// Prints each frame at once, because the unwinder crashes at a smashed one. `count` is negative for the
+// handler's frames.
+_Unwind_Reason_Code PrintNextFrame(_Unwind_Context* frame, void* count) {
+  int& number = *static_cast<int*>(count);
+  int is_interrupted = 0;
+  const uintptr_t address = _Unwind_GetIPInfo(frame, &is_interrupted);
+  // A return address may already belong to the next function.
+  if (number >= 0 && address != 0) PrintFrame(number, is_interrupted != 0 ? address : address - 1);
+  return ++number < kMaxCrashFrames ? _URC_NO_REASON : _URC_END_OF_STACK;
+}
+
+// The unwinder cannot leave an address without code. This makes it start at the call that led there.
+void UndoCallOfBadPointer([[maybe_unused]] ucontext_t* context) {
+#ifdef __x86_64__
+  greg_t* const registers = context->uc_mcontext.gregs;
+  dl_find_object object{};
+  if (_dl_find_object(std::bit_cast<void*>(registers[REG_RIP]), &object) == 0) return;
+  PrintCrashLine({"  There is no code at 0x", Digits(absl::Hex(registers[REG_RIP])), "."});
+  registers[REG_RIP] = *std::bit_cast<const greg_t*>(registers[REG_RSP]) - 1;
+  registers[REG_RSP] += sizeof(greg_t);
+#endif
+}
+
+// An upgrade replaces the program's file while the program runs. /proc/self/exe still opens the old file.
+int UseSymbolsOfRunningFile(dl_phdr_info* program, size_t /*size*/, void* /*data*/) {
+  const auto page = static_cast<uintptr_t>(getpagesize());
+  for (const ElfW(Phdr) & segment : std::span(program->dlpi_phdr, program->dlpi_phnum)) {
+    if (segment.p_type != PT_LOAD || (segment.p_flags & PF_X) == 0) continue;
+    const uintptr_t begin = program->dlpi_addr + segment.p_vaddr;
+    const uintptr_t end = begin + segment.p_memsz + page - 1;
+    absl::debugging_internal::RegisterFileMappingHint(std::bit_cast<void*>(begin / page * page),
+                                                      std::bit_cast<void*>(end / page * page),
+                                                      segment.p_offset / page * page, "/proc/self/exe");
+  }
+  return 1;  // The program comes first, and its libraries follow.
+}
+
 [[noreturn]] void EndByReportedSignal(int /*cause*/) {
   const int number = reported_signal;
   (void)std::signal(number, SIG_DFL);
@@ -67,7 +107,7 @@ void PrintFrame(int number, char* address) {
   _exit(128 + number);  // The first process of a container cannot kill itself.
 }
 
-void OnCrash(int number) {
+void OnCrash(int number, siginfo_t* /*info*/, void* context) {
   if (pid_t first = 0; !reporting_thread.compare_exchange_strong(first, gettid())) {
     if (first == gettid()) EndByReportedSignal(number);  // The report has crashed too.
     for (;;) pause();
@@ -83,13 +123,9 @@ void OnCrash(int number) {
 
   PrintCrashLine({crashing_program, " ", server::kVersion, " crashed with SIG", sigabbrev_np(number),
                   ". Please report this bug with the following lines and the end of the log."});
-  std::array<void*, kMaxCrashFrames> frames{};
-  const int count = backtrace(frames.data(), kMaxCrashFrames);
-  // The first two frames are this handler and its way back. The third has the interrupted instruction. All
-  // later ones have return addresses, which may already belong to the next function.
-  constexpr int kInterrupted = 2;
-  for (int i = kInterrupted; i < count; ++i)
-    PrintFrame(i - kInterrupted, static_cast<char*>(frames[i]) - (i == kInterrupted ? 0 : 1));
+  UndoCallOfBadPointer(static_cast<ucontext_t*>(context));
+  int frame = -2;  // The first two frames are this handler and its way back.
+  _Unwind_Backtrace(PrintNextFrame, &frame);
   EndByReportedSignal(number);
 }
 
@@ -113,12 +149,11 @@ class CrashStack {
 
 void ReportCrashes(const char* program) {
   crashing_program = program;
-  void* frame = nullptr;
-  (void)backtrace(&frame, 1);  // The first call loads the unwinder, which allocates.
+  dl_iterate_phdr(UseSymbolsOfRunningFile, nullptr);
   ReportStackOverflows();
   struct sigaction action = {};
-  action.sa_handler = OnCrash;
-  action.sa_flags = SA_ONSTACK | SA_NODEFER;
+  action.sa_sigaction = OnCrash;
+  action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER;
   for (const int number : kCrashSignals) {
     // A sanitizer's handler gives a better report.
     struct sigaction present = {};

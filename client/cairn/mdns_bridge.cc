@@ -122,6 +122,8 @@ absl::Status StartMdnsBridge(const std::string& cluster) {
     // Commands wait for signals on threads of their own.
     sigset_t all;
     sigfillset(&all);
+    for (const int fault : {SIGSEGV, SIGBUS, SIGILL, SIGFPE})
+      sigdelset(&all, fault);  // A crash needs its report.
     pthread_sigmask(SIG_BLOCK, &all, nullptr);
     bridge->Run();
   }).detach();

@@ -84,6 +84,15 @@ class Caller {
     return holds_few && taken < ceiling + ceiling / 10;
   }
 
+  // For the member or an anonymous caller that works for `client`: the result has its own rights, and the
+  // client's turns and reserves.
+  Caller OnBehalfOf(const Caller& client) const {
+    Caller copy(member_);
+    if (client.usage() != nullptr)
+      copy.login_ = std::make_shared<const Login>(Login{.usage = client.login_->usage});
+    return copy;
+  }
+
   // Returns the same caller for a call whose work may wait in a queue. `check` runs on the core loop.
   Caller WithHangUpCheck(std::function<bool()> check) const {
     Login login = login_ == nullptr ? Login() : *login_;

@@ -123,6 +123,13 @@ std::string Wrapped(std::string_view text) {
   return out;
 }
 
+// CLI11 would throw an exception that names no flag.
+std::string ProblemOfSwitchValue(const std::string& text) {
+  bool value = false;
+  const bool is_valid = text.size() < 19 && CLI::detail::lexical_cast(text, value);
+  return is_valid ? "" : "give true or false";
+}
+
 absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings* settings) {
   CLI::App app("cairnd: a configuration and service-discovery server that speaks etcd's v3 API.", "cairnd");
   app.footer(
@@ -145,6 +152,7 @@ absl::Status CollectFlags(const std::vector<std::string>& arguments, RawSettings
       option = app.add_flag_function(
           "--" + name, [&texts, name](int64_t count) { texts[name] = count > 0 ? "true" : "false"; },
           Wrapped(description));
+      option->check(ProblemOfSwitchValue);
     } else {
       if (!setting.default_value.empty())
         absl::StrAppend(&description, " [", ToAbsl(setting.default_value), "]");

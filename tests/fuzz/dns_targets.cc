@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/dns/dns_responder.h"
+#include "common/dns/dns_sd.h"
 #include "common/mdns/cluster_records.h"
 #include "common/mdns/lookup.h"
 #include "common/mdns/responder.h"
@@ -84,6 +85,8 @@ Inputs DnsSeeds() {
     seeds.push_back(server::MakeQuery(name, DnsType::kA));
     seeds.push_back(server::MakeQuery(name, DnsType::kSrv, {.udp_bytes = 1232}));
   }
+  seeds.push_back(server::MakeQuery("_web._tcp.service.cairn", DnsType::kPtr));
+  seeds.push_back(server::MakeQuery(server::DnsSdLabel("w2") + "._web._tcp.service.cairn", DnsType::kTxt));
   return seeds;
 }
 

@@ -35,7 +35,7 @@ std::string QueueBeyondItsLimit(Member& member, const server::NodeOptions& optio
   } queues[] = {
       {"commands without an answer", stats.commands_waiting, options.max_waiting},
       {"reads without an answer", stats.reads_waiting, 2 * options.max_waiting},
-      {"calls about leases without an answer", stats.lease_calls_waiting, options.max_waiting + options.max_waiting / 10},
+      {"calls about leases without an answer", stats.lease_calls_waiting, 2 * options.max_waiting},
       {"bytes of entries handed out and not applied", BytesToApply(member, stats.entries_to_apply),
        raft.max_apply_bytes},
       // A follower takes what its leader may have under way; a change of term writes beside it.

@@ -55,7 +55,8 @@ void Txn(DoorContext& door, UnaryCall call, TxnRequest& request) {
     return Write<TxnRequest, &internal::Command::mutable_txn>(door, std::move(call), request);
   }
   if (Refused(door, call, request)) return;
-  door.kernel().ReadTxn(call.caller(), std::move(request), AnswerTo(std::move(call)));
+  const Caller caller = call.WaitingCaller();
+  door.kernel().ReadTxn(caller, std::move(request), AnswerTo(std::move(call)));
 }
 
 }  // namespace

@@ -28,8 +28,8 @@ HttpResponse JsonResponse(int status, const Json& json) {
 // Called back with why the read failed; empty if it did not.
 using ReadDone = absl::AnyInvocable<void(std::string_view)>;
 
-void TryRead(Kernel& kernel, bool serializable, ReadDone done) {
-  const Caller caller = Caller::Anonymous();
+void TryRead(Kernel& kernel, const Caller& prober, bool serializable, ReadDone done) {
+  const Caller caller = Caller::Anonymous().OnBehalfOf(prober);
   auto finish = [done = std::move(done)](storage::Result&& result) mutable {
     const bool works = result.error == ClientError::kOk || storage::IsRefusal(result.error);
     done(works ? std::string_view() : InfoOf(result.error).text);
@@ -67,7 +67,8 @@ void Health(Kernel& kernel, const std::shared_ptr<HealthStats>& stats, const Htt
   const bool serializable =
       request.Query("serializable") != nullptr && *request.Query("serializable") == "true";
   if (!serializable && !kernel.leader()) return AnswerHealth(reply, *stats, "RAFT NO LEADER");
-  TryRead(kernel, serializable, [stats, reply = std::move(reply)](std::string_view problem) mutable {
+  const Caller prober = reply.caller();
+  TryRead(kernel, prober, serializable, [stats, reply = std::move(reply)](std::string_view problem) mutable {
     AnswerHealth(reply, *stats, problem.empty() ? "" : "RANGE ERROR:" + std::string(problem));
   });
 }
@@ -76,17 +77,17 @@ void Health(Kernel& kernel, const std::shared_ptr<HealthStats>& stats, const Htt
 
 struct Check {
   std::string_view name;
-  void (*run)(Kernel& kernel, ReadDone done);
+  void (*run)(Kernel& kernel, const Caller& prober, ReadDone done);
 };
 
-constexpr Check kDataCorruption = {"data_corruption", [](Kernel& kernel, ReadDone done) {
+constexpr Check kDataCorruption = {"data_corruption", [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
                                      done(kernel.store_status().corrupt() ? "alarm activated: CORRUPT" : "");
                                    }};
-constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, ReadDone done) {
-                                       TryRead(kernel, /*serializable=*/true, std::move(done));
+constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, const Caller& prober, ReadDone done) {
+                                       TryRead(kernel, prober, /*serializable=*/true, std::move(done));
                                      }};
-constexpr Check kLinearizableRead = {"linearizable_read", [](Kernel& kernel, ReadDone done) {
-                                       TryRead(kernel, /*serializable=*/false, std::move(done));
+constexpr Check kLinearizableRead = {"linearizable_read", [](Kernel& kernel, const Caller& prober, ReadDone done) {
+                                       TryRead(kernel, prober, /*serializable=*/false, std::move(done));
                                      }};
 // A member that is meant to vote is a learner in Raft until it has caught up.
 bool IsLearning(Kernel& kernel) {
@@ -96,7 +97,7 @@ bool IsLearning(Kernel& kernel) {
   return kernel.is_learner() || (has_begun && (self == members.end() || !self->votes));
 }
 
-constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, ReadDone done) {
+constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
                                  done(IsLearning(kernel) ? "not supported for learner" : "");
                                }};
 
@@ -108,7 +109,7 @@ class Round : public std::enable_shared_from_this<Round> {
 
   void RunNext() {
     if (next_ == checks_.size()) return Answer();
-    checks_[next_].run(kernel_, [self = shared_from_this()](std::string_view problem) {
+    checks_[next_].run(kernel_, reply_.caller(), [self = shared_from_this()](std::string_view problem) {
       const std::string name(self->checks_[self->next_++].name);
       if (problem.empty()) {
         self->lines_ += "[+]" + name + " ok\n";

@@ -31,6 +31,10 @@ class ClientAccess {
     if (peer_.caller.has_value()) peer_.caller->Count(counter, amount);
   }
   void SetWatches(size_t count) { watches_.Set(count); }
+  // The member opens, renews and closes a session with its own rights, and in the client's turn.
+  Caller member() const {
+    return hub_.dependencies().member.OnBehalfOf(peer_.caller.value_or(Caller::Anonymous()));
+  }
 
   // --- These calls need a caller ---
   const Caller& caller() const;

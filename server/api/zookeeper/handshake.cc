@@ -70,7 +70,7 @@ bool Connection::TakeStrangersPlace(bool resumes) {
 void Connection::ProposeSession(const ConnectRequest& request, const std::string& password,
                                 internal::Command command) {
   kernel().Propose(
-      hub_.dependencies().member, std::move(command),
+      access_.member(), std::move(command),
       Await([this, password, has_flag = request.has_read_only_flag, is_new = request.session == 0,
              proposed = kernel().loop().Now()](const storage::Result& applied) {
         const std::optional<internal::ZooKeeperResult> result = ResultOf(applied);
@@ -90,8 +90,8 @@ void Connection::OnSession(const internal::ZooKeeperResult& result, const Connec
   session_.origin = is_new ? Session::Origin::kOpenedHere : Session::Origin::kResumed;
   hub_.Bind(id_, session_.id);
   // Only a new lease is known to last. An attached one may be about to expire.
-  session_.lease.emplace(kernel(), hub_.dependencies().member, storage::LeaseId(result.lease()),
-                         session_.timeout, is_new ? proposed : -absl::InfiniteDuration(),
+  session_.lease.emplace(kernel(), access_.member(), storage::LeaseId(result.lease()), session_.timeout,
+                         is_new ? proposed : -absl::InfiniteDuration(),
                          SessionLease::Callbacks{.on_renewed =
                                                      [this] {
                                                        if (!output_.empty()) Wake();
@@ -140,8 +140,7 @@ void Connection::LeaveSession(bool was_ending) {
 
 void Connection::CloseSession(int32_t xid) {
   session_.is_closing = true;
-  kernel().Propose(hub_.dependencies().member, CloseCommand(),
-                   Await([this, xid](const storage::Result& applied) {
+  kernel().Propose(access_.member(), CloseCommand(), Await([this, xid](const storage::Result& applied) {
                      const std::optional<internal::ZooKeeperResult> result = ResultOf(applied);
                      if (!result.has_value()) return;
                      if (result->status() != internal::ZooKeeperResult::OK) return Close();

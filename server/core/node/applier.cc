@@ -42,7 +42,8 @@ bool Applier::ApplySome() {
       // A small entry can hold many commands, so only the clock shows its cost.
       if (loop_.Now() - began > kApplySlice) break;
     }
-    apply_times_.Add(loop_.Now() - batch_began);
+    batch_time_ = loop_.Now() - batch_began;
+    apply_times_.Add(batch_time_);
     if (!Commit()) break;
   }
   return true;

@@ -27,6 +27,8 @@ class Applier : NodePart {
   bool ApplySome();
   // When the engine took the last batch, on the loop's clock.
   absl::Duration committed_at() const { return committed_at_; }
+  // How long the store took to apply that batch.
+  absl::Duration batch_time() const { return batch_time_; }
   void RunBackground();
   // True if the engine has refused writes for `limit`.
   bool Stalls(absl::Duration limit, absl::Duration now) const {
@@ -56,6 +58,7 @@ class Applier : NodePart {
   bool blocked_ = false;  // The engine has refused the batch, or the state is damaged.
   std::optional<absl::Duration> refused_since_;
   absl::Duration committed_at_;
+  absl::Duration batch_time_;
   bool stall_reported_ = false;
   std::unique_ptr<Timer> retry_timer_;
   bool background_due_ = false;

@@ -12,6 +12,10 @@ namespace {
 
 // The limit for unsent commands of this member, and again for those that followers have forwarded.
 constexpr size_t kMaxQueuedBytes = 64 << 20;
+// A key in a command's ranges takes about as long as so many bytes of puts.
+constexpr size_t kWorkOfKey = 16;
+// From so many keys on, the time of applying a command counts in its caller's usage.
+constexpr uint64_t kTimedKeys = 100;
 
 // A learner proposes only reports about itself and its clients.
 bool LearnerMayPropose(const internal::Command& command, const storage::TableCommand* table) {
@@ -72,6 +76,7 @@ ClientError CommandQueue::Refusal(Write& write) {
     table = storage::ParseTableCommand(command);
     if (table == nullptr) return kNotUtf8;
   }
+  write.is_urgent = IsUrgentCommand(command, table.get()) || write.caller->is_member();
   if (write.source == Source::kCaller) {
     if (!GateAllows(write)) return kCorrupt;
     if (learner_ && !LearnerMayPropose(command, table.get())) return kNotSupportedForLearner;
@@ -79,13 +84,13 @@ ClientError CommandQueue::Refusal(Write& write) {
     if (const ClientError alarm = store().CheckAlarms(command); alarm != kOk) return alarm;
     const uint64_t cost = table != nullptr ? table->Cost() : SpaceCost(command);
     if (const ClientError full = admission_ ? admission_->Admit(cost) : kOk; full != kOk) return full;
-    if (raft_.commit() - store().applied_index() > options_.max_unapplied_entries) return kTooManyRequests;
+    const uint64_t unapplied = raft_.commit() - store().applied_index();
+    if (unapplied > (write.is_urgent ? 2 : 1) * options_.max_unapplied_entries) return kTooManyRequests;
   }
   // If commands are held, Add() makes room instead.
   const bool is_full =
       proposals_.waiting() >= options_.max_waiting || proposals_.queued_bytes() >= kMaxQueuedBytes;
   if (is_full && !proposals_.has_held()) return kTooManyRequests;
-  write.is_urgent = IsUrgentCommand(command, table.get()) || write.caller->is_member();
   write.bytes = Serialize(*write.caller, command);
   // The actor does not count, so that a login never makes a request too large.
   if (write.bytes.size() > options_.max_request_bytes && command.ByteSizeLong() > options_.max_request_bytes)
@@ -136,8 +141,17 @@ void CommandQueue::Add(Source source, const Caller& caller, internal::Command& c
   Write write{.source = source, .command = &command, .caller = &caller};
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
   caller.Count(&Usage::written_bytes, write.bytes.size());
+  const uint64_t keys = command.has_put() ? 0 : store().KeysInRanges(command);
+  if (keys >= kTimedKeys) {
+    done = [this, caller, done = std::move(done)](storage::Result&& result) mutable {
+      if (result.error == ClientError::kOk)
+        caller.Count(&Usage::reading_us, absl::ToInt64Microseconds(apply_time_ / answered_));
+      done(std::move(result));
+    };
+  }
   proposals_.Add(std::move(write.bytes), std::move(done), loop_.Now(), caller,
-                 write.is_urgent ? Proposals::Urgency::kUrgent : Proposals::Urgency::kOrdinary);
+                 write.is_urgent ? Proposals::Urgency::kUrgent : Proposals::Urgency::kOrdinary,
+                 keys * kWorkOfKey);
   context_.ScheduleDrive();
   while ((proposals_.waiting() > options_.max_waiting || proposals_.queued_bytes() > kMaxQueuedBytes) &&
          proposals_.has_held())
@@ -248,7 +262,9 @@ void CommandQueue::OnLeadershipChanged() {
   if (!is_leader()) RefuseAllForwarded(ClientError::kLeaderChanged);
 }
 
-bool CommandQueue::OnApplied(std::vector<storage::CommandResult> results) {
+bool CommandQueue::OnApplied(std::vector<storage::CommandResult> results, absl::Duration took) {
+  apply_time_ = took;
+  answered_ = std::max<int64_t>(std::ssize(results), 1);
   const storage::Revision compacted = store().physically_compacted_revision();
   for (storage::CommandResult& applied : results) {
     if (applied.wait_for_physical_compaction <= compacted) {

@@ -53,8 +53,9 @@ class CommandQueue : NodePart {
   // Moves queued commands into the log, or into the outbox for the leader.
   void Drive();
   void OnLeadershipChanged();
-  // Answers the callers. Returns true if the store has applied the first entry of a term.
-  bool OnApplied(std::vector<storage::CommandResult> results);
+  // Answers the callers of a batch whose apply `took` so long. Returns true if the store has applied the
+  // first entry of a term.
+  bool OnApplied(std::vector<storage::CommandResult> results, absl::Duration took = {});
   void AnswerCompactions();
   void OnStateReplaced();
   void OnQuarantined();
@@ -112,6 +113,9 @@ class CommandQueue : NodePart {
   std::deque<Forwarded> forwarded_;
   size_t forwarded_bytes_ = 0;
   std::vector<Compaction> compactions_;
+  // The last batch that was applied: its time, and the number of this member's commands in it.
+  absl::Duration apply_time_;
+  int64_t answered_ = 1;
   raft::Term applied_term_ = store().applied_term();
 
   EntryPacer pacer_{context_, log_writer_};

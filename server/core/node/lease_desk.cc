@@ -5,7 +5,10 @@
 namespace cairn::server {
 
 void LeaseDesk::Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now, const Caller& caller) {
-  if (!caller.HasRoom(&Usage::waiting_renewals, calls_.size(), limits_.max_waiting)) {
+  // One call may carry 10,000 heartbeats, so the usual reserve would be too small.
+  const Usage* usage = caller.usage();
+  const bool holds_few = usage == nullptr ? caller.is_member() : usage->waiting_renewals < limits_.max_waiting / 5;
+  if (calls_.size() >= (holds_few ? 2 : 1) * limits_.max_waiting) {
     done({.error = ClientError::kTooManyRequests});
     return;
   }

@@ -35,38 +35,41 @@ void Leases::Ask(const Caller& caller, storage::LeaseId id, bool keep_alive, Ker
 void Leases::Drive() {
   const raft::NodeId leader = raft_.leader();
   if (!calls_.has_unsent() || !peers_.IsSelfOrUp(leader)) return;
-  const std::vector<LeaseCall> calls = calls_.TakeUnsent(loop_.Now());
+  std::vector<LeaseCall> calls = calls_.TakeUnsent(loop_.Now());
   if (leader != self()) {
     std::vector<LeaseCall>& outbox = peers_.OutboxOf(leader).lease_calls;
     outbox.insert(outbox.end(), calls.begin(), calls.end());
     return;
   }
-  for (const LeaseCall& call : calls) {
-    AnswerAtLeader(call,
-                   context_.lifetime.Guard([this](const LeaseAnswer& answer) { calls_.OnAnswer(answer); }));
-  }
+  AnswerAtLeader(std::move(calls),
+                 context_.lifetime.Guard([this](const LeaseAnswer& answer) { calls_.OnAnswer(answer); }));
   reads_.StartRound();
 }
 
-void Leases::AnswerAtLeader(const LeaseCall& call, Answer answer) {
-  if (!is_leader()) return answer({.call_id = call.call_id, .error = ClientError::kNotLeader});
-  reads_.Barrier([this, call, answer = std::move(answer)](ClientError error) mutable {
-    LeaseAnswer result{.call_id = call.call_id};
-    const storage::LeaseId id(call.lease_id);
-    // The term can end in the same turn that confirms the round.
-    if (error != ClientError::kOk || !CountsTime()) {
-      result.error = error != ClientError::kOk ? ForLeaseCallers(error) : ClientError::kNotLeader;
-      return answer(result);
+void Leases::AnswerAtLeader(std::vector<LeaseCall> calls, Answer answer) {
+  if (calls.empty()) return;
+  if (!is_leader()) {
+    for (const LeaseCall& call : calls) answer({.call_id = call.call_id, .error = ClientError::kNotLeader});
+    return;
+  }
+  reads_.Barrier([this, calls = std::move(calls), answer = std::move(answer)](ClientError error) {
+    for (const LeaseCall& call : calls) {
+      const storage::LeaseId id(call.lease_id);
+      // The term can end in the same turn that confirms the round.
+      if (error != ClientError::kOk || !CountsTime()) {
+        answer({.call_id = call.call_id,
+                .error = error != ClientError::kOk ? ForLeaseCallers(error) : ClientError::kNotLeader});
+      } else if (call.keep_alive) {
+        KeepAliveAtLeader(call.call_id, id, answer);
+      } else {
+        const Lessor::Time time = lessor_.TimeToLive(id);
+        answer({.call_id = call.call_id, .ttl_s = time.ttl_s, .granted_ttl_s = time.granted_ttl_s});
+      }
     }
-    if (call.keep_alive) return KeepAliveAtLeader(call.call_id, id, std::move(answer));
-    const Lessor::Time time = lessor_.TimeToLive(id);
-    result.ttl_s = time.ttl_s;
-    result.granted_ttl_s = time.granted_ttl_s;
-    answer(result);
   });
 }
 
-void Leases::KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer answer) {
+void Leases::KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, const Answer& answer) {
   const Lessor::Renewal renewal = lessor_.Renew(id);
   if (renewal.ttl_s > 0 && !IsInternal(id)) ++renewed_;
   LeaseAnswer result{.call_id = call_id, .ttl_s = renewal.ttl_s, .granted_ttl_s = renewal.ttl_s};
@@ -76,8 +79,7 @@ void Leases::KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer ans
   internal::Command command;
   command.mutable_lease_checkpoint()->set_term(term.value());
   command.mutable_lease_checkpoint()->add_leases()->set_id(id.value());
-  commands_.Propose(std::move(command), [this, term, result,
-                                         answer = std::move(answer)](storage::Result&& applied) mutable {
+  commands_.Propose(std::move(command), [this, term, result, answer](storage::Result&& applied) mutable {
     // Stopped writes affect every leader.
     const bool everywhere =
         applied.error == ClientError::kCorrupt && commands_.gate() == CommandQueue::Gate::kWritesStopped;

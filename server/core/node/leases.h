@@ -2,8 +2,10 @@
 #ifndef CAIRN_SERVER_CORE_NODE_LEASES_H_
 #define CAIRN_SERVER_CORE_NODE_LEASES_H_
 
+#include <functional>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "server/core/lease/lessor.h"
 #include "server/core/node/lease_desk.h"
@@ -13,14 +15,15 @@ namespace cairn::server {
 
 class Leases : NodePart {
  public:
-  using Answer = absl::AnyInvocable<void(const LeaseAnswer&)>;
+  using Answer = std::function<void(const LeaseAnswer&)>;
 
   Leases(NodeContext& context, Peers& peers, CommandQueue& commands, Reads& reads, uint64_t first_call_id);
 
   void Ask(const Caller& caller, storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done);
   // Sends the calls that wait to the leader.
   void Drive();
-  void AnswerAtLeader(const LeaseCall& call, Answer answer);
+  // The calls share one barrier, so that they cannot fill the queue of reads.
+  void AnswerAtLeader(std::vector<LeaseCall> calls, Answer answer);
   LeaseDesk& calls() { return calls_; }
 
   // Proposes the expiries and checkpoints that are due. Called at each tick.
@@ -37,7 +40,7 @@ class Leases : NodePart {
   void AddTo(KernelStats* stats) const;
 
  private:
-  void KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, Answer answer);
+  void KeepAliveAtLeader(uint64_t call_id, storage::LeaseId id, const Answer& answer);
   // Returns false if Raft refuses an entry.
   bool ProposeExpiries();
 

@@ -339,7 +339,7 @@ void Node::OnApplied(storage::Outcome outcome) {
   watches_.OnApplied(std::move(outcome.events));
   if (outcome.compacted) watches_.OnCompacted(outcome.compacted);
   leases_.OnApplied(outcome.leases, leadership_.led_until());
-  const bool first_of_term = commands_.OnApplied(std::move(outcome.results));
+  const bool first_of_term = commands_.OnApplied(std::move(outcome.results), applier_.batch_time());
   if (members_changed) membership_.changes().OnConfiguration(store().configuration());
   if (members_changed || first_of_term) membership_.Reconcile();
   reads_.OnApplied();
@@ -414,11 +414,12 @@ void Node::OnPeerBatch(raft::NodeId from, PeerBatch batch) {
   peers_.Receive(from, std::move(batch.raft));
   commands_.OnForwarded(from, batch.forward_term, std::move(batch.forward));
   for (const ForwardRefused& one : batch.refused) commands_.proposals().Refused(one.request_id, one.error);
-  for (const LeaseCall& call : batch.lease_calls) {
-    leases_.AnswerAtLeader(call, context_.WhileRunning([this, from](const LeaseAnswer& answer) {
-      peers_.OutboxOf(from).lease_answers.push_back(answer);
-      context_.ScheduleDrive();
-    }));
+  if (!batch.lease_calls.empty()) {
+    leases_.AnswerAtLeader(std::move(batch.lease_calls),
+                           context_.WhileRunning([this, from](const LeaseAnswer& answer) {
+                             peers_.OutboxOf(from).lease_answers.push_back(answer);
+                             context_.ScheduleDrive();
+                           }));
   }
   for (const LeaseAnswer& answer : batch.lease_answers) leases_.calls().OnAnswer(answer);
   for (const SnapshotMessage& message : batch.snapshots) transfer_.OnMessage(from, message);

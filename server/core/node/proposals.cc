@@ -36,9 +36,9 @@ std::string Proposals::Serialize(internal::Command& command) const {
 }
 
 void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, const Caller& caller,
-                    Urgency urgency) {
+                    Urgency urgency, size_t work) {
   queued_bytes_ += bytes.size();
-  Queued command{first_id_ + waiters_.size(), std::move(bytes)};
+  Queued command{first_id_ + waiters_.size(), std::move(bytes), work};
   waiters_.push_back({State::kQueued, raft::Term(), now + limits_.time_limit, std::move(done), urgency});
   ++waiting_;
   if (const Usage* writer = caller.usage(); writer != nullptr && writer != last_writer_) {
@@ -52,7 +52,7 @@ void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, co
 
 void Proposals::Queue(Waiter* waiter, Queued&& command) {
   Lane& lane = LaneOf(waiter->urgency);
-  waiter->window_bytes = static_cast<uint32_t>(std::min(command.bytes.size(), limits_.max_batch_bytes));
+  waiter->window_bytes = static_cast<uint32_t>(std::min(command.bytes.size(), limits_.max_batch_bytes) + std::min(command.work, limits_.lone_windows * limits_.window_bytes));
   lane.bytes += waiter->window_bytes;
   ++lane.commands;
   queued_.push_back(std::move(command));
@@ -84,15 +84,17 @@ void Proposals::RefuseExcess() {
 raft::Payload Proposals::TakeBatch(raft::Term term, bool forwarded) {
   std::string batch;
   size_t commands = 0;
+  size_t work = 0;
   while (!queued_.empty() && commands < limits_.max_batch_commands) {
     Queued& next = queued_.front();
-    if (!batch.empty() && batch.size() + next.bytes.size() > limits_.max_batch_bytes) break;
+    if (!batch.empty() && batch.size() + work + next.bytes.size() + next.work > limits_.max_batch_bytes) break;
     Waiter* waiter = Find(next.request_id);
     if (waiter != nullptr) {  // else: answered meanwhile (its time ran out), so it must not happen any more
       waiter->state = forwarded ? State::kForwarded : State::kAppended;
       waiter->term = term;
       AppendCommand(next.bytes, &batch);
       ++commands;
+      work += next.work;
     }
     PopQueued();
   }

@@ -33,7 +33,7 @@ class Proposals {
     size_t max_batch_bytes = 256 << 10;  // of one entry; a single command may be larger
     size_t max_batch_commands = 1000;    // so that applying one entry takes a few milliseconds at most
     absl::Duration time_limit = absl::Seconds(7);
-    // The window while several callers write. A command counts as one full entry at most.
+    // The window while several callers write. A command's own bytes count as one full entry at most.
     size_t window_commands = 2000;
     size_t window_bytes = 1 << 20;
     // A caller that writes alone gets so many times more, which it needs at a follower with slow disks.
@@ -46,8 +46,9 @@ class Proposals {
 
   // Fills in the origin and the next request id. The result must go to the next call of Add().
   std::string Serialize(internal::Command& command) const;
+  // `work` counts like so many more bytes in a window and in an entry, for a command that is slow to apply.
   void Add(std::string bytes, Kernel::Done done, absl::Duration now,
-           const Caller& caller = Caller::Anonymous(), Urgency urgency = Urgency::kOrdinary);
+           const Caller& caller = Caller::Anonymous(), Urgency urgency = Urgency::kOrdinary, size_t work = 0);
 
   // Another caller has written through another member.
   void OnOtherWriter(absl::Duration now) {
@@ -118,6 +119,7 @@ class Proposals {
   struct Queued {
     uint64_t request_id;
     std::string bytes;  // serialized Command
+    size_t work = 0;
   };
 
   struct Held {

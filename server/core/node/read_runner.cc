@@ -1,6 +1,8 @@
 #include "server/core/node/read_runner.h"
 
 #include <utility>
+#include <algorithm>
+#include <string>
 
 namespace cairn::server {
 namespace {
@@ -11,6 +13,17 @@ constexpr size_t kParkedAfterTrying = 64;
 constexpr absl::Duration kMaxReadingAtOnce = absl::Milliseconds(10);
 // A read that waits for the disk after each batch never uses up a slice. Its size makes it long.
 constexpr size_t kLongAnswerBytes = 256 << 10;
+// A read of at most so many single keys is treated like a read of one key.
+constexpr size_t kFewKeys = 8;
+
+bool ReadsFewKeys(const etcdserverpb::TxnRequest& txn) {
+  const auto is_one_key = [](const etcdserverpb::RequestOp& op) {
+    return op.has_request_range() && op.request_range().range_end().empty();
+  };
+  return static_cast<size_t>(txn.compare_size() + std::max(txn.success_size(), txn.failure_size())) <= kFewKeys &&
+         std::ranges::all_of(txn.compare(), &std::string::empty, &etcdserverpb::Compare::range_end) &&
+         std::ranges::all_of(txn.success(), is_one_key) && std::ranges::all_of(txn.failure(), is_one_key);
+}
 
 }  // namespace
 
@@ -18,9 +31,8 @@ void ReadRunner::Range(const Caller& caller, etcdserverpb::RangeRequest request,
   Job* job = NewJob(std::move(done));
   job->range.Swap(&request);
   job->run = store_->StartRange(job->range);
-  job->is_one_key = job->range.range_end().empty();
   ++operations_.ranges;
-  job->is_one_key ? Resume(job, kSlice) : Begin(caller, job);
+  job->range.range_end().empty() ? BeginAtOnce(job) : Begin(caller, job);
 }
 
 void ReadRunner::RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done) {
@@ -35,7 +47,15 @@ void ReadRunner::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Ker
   Job* job = NewJob(std::move(done));
   job->txn.Swap(&request);
   job->run = store_->StartReadTxn(job->txn);
-  Begin(caller, job);
+  ReadsFewKeys(job->txn) ? BeginAtOnce(job) : Begin(caller, job);
+}
+
+void ReadRunner::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
+                      storage::Store::ScanVisitor visit, Kernel::Done done) {
+  const bool has_few_keys = scopes.size() <= kFewKeys && std::ranges::all_of(scopes, &storage::ScanScope::single);
+  Job* job = NewJob(std::move(done));
+  job->run = store_->StartScan(std::move(scopes), std::move(visit));
+  has_few_keys ? BeginAtOnce(job) : Begin(caller, job);
 }
 
 void ReadRunner::Run(const Caller& caller, std::unique_ptr<storage::ReadRun> run, Kernel::Done done) {
@@ -56,8 +76,13 @@ ReadRunner::Job* ReadRunner::NewJob(Kernel::Done done) {
   return job;
 }
 
+void ReadRunner::BeginAtOnce(Job* job) {
+  job->is_small = true;
+  Resume(job, kSlice);
+}
+
 void ReadRunner::Begin(const Caller& caller, Job* job) {
-  job->is_one_key = false;
+  job->is_small = false;
   job->caller = caller;
   job->holding = caller.Hold(&Usage::waiting_reads);
   if (ParksUntried(job)) return;
@@ -74,10 +99,10 @@ bool ReadRunner::ParksUntried(Job* job) {
 
 void ReadRunner::Resume(Job* job, absl::Duration slice) {
   if (!HasRoom(job)) return Finish(job, {.error = ClientError::kTooManyRequests});
-  const absl::Duration began = job->is_one_key ? absl::ZeroDuration() : loop_.Now();
+  const absl::Duration began = job->is_small ? absl::ZeroDuration() : loop_.Now();
   // The runner may be gone when a disk read comes back; then the job is, too.
   const storage::ReadRun::Step step = job->run->Resume(slice, lifetime_.Guard([this, job] { OnWake(job); }));
-  if (!job->is_one_key) {
+  if (!job->is_small) {
     const absl::Duration took = loop_.Now() - began;
     job->caller.Count(&Usage::reading_us, absl::ToInt64Microseconds(took));
     spent_ += took;
@@ -88,7 +113,7 @@ void ReadRunner::Resume(Job* job, absl::Duration slice) {
 }
 
 void ReadRunner::OnWake(Job* job) {
-  if (job->is_one_key) return Resume(job, kSlice);
+  if (job->is_small) return Resume(job, kSlice);
   if (job->run->answer_bytes() > kLongAnswerBytes && !MakeLong(job)) return;
   waiting_.empty() && spent_ < kSlice ? Resume(job, kSlice) : AwaitTurn(job);
 }
@@ -167,7 +192,7 @@ void ReadRunner::Finish(Job* job, storage::Result result) {
   Kernel::Done done = std::move(job->done);
   job->run.reset();
   if (std::exchange(job->is_long, false)) EndLongRead(job->caller.usage());
-  if (!job->is_one_key) {
+  if (!job->is_small) {
     job->holding = {};
     job->caller = Caller::Anonymous();
   }

@@ -1,6 +1,6 @@
 // Runs reads of the store in slices, so that long ones do not hold the core loop, however many there are.
 //
-// A read of one key runs at once. Any other read gets a first slice, and is long if it needs more. Callers
+// A small read, of a few single keys, runs at once. Any other read gets a first slice, and is long if it needs more. Callers
 // take turns for further slices. Only a few long reads of one caller are active, because each holds its growing
 // answer. The others are parked in the order of their arrival.
 //
@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "common/lifetime.h"
 #include "proto/etcd/rpc.pb.h"
@@ -43,6 +44,7 @@ class ReadRunner {
   void Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
   void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
   void Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done);
+  void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
   void Run(const Caller& caller, std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
 
   // The store is about to be replaced, in two steps: LetGo() leaves nothing that refers to it, Use() names
@@ -64,9 +66,9 @@ class ReadRunner {
     std::unique_ptr<storage::ReadRun> run;
     size_t answer_bytes = 0;  // when it was last left
     std::list<Job>::iterator self;
-    bool is_one_key = false;
+    bool is_small = false;
     bool is_long = false;                 // It counts among its caller's active long reads.
-    Caller caller = Caller::Anonymous();  // These two are unset for a read of one key.
+    Caller caller = Caller::Anonymous();  // These two are unset for a small read.
     Holding holding;
   };
   struct LongReads {
@@ -75,6 +77,7 @@ class ReadRunner {
   };
 
   Job* NewJob(Kernel::Done done);
+  void BeginAtOnce(Job* job);
   void Begin(const Caller& caller, Job* job);
   // Parks a read that is not long yet, if its caller has many parked reads.
   bool ParksUntried(Job* job);

@@ -97,7 +97,7 @@ void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                              scope.prefix};
     if (scope.space == storage::Space::kEtcd && RefusesCaller(caller, need, done)) return;
   }
-  runner_.Run(caller, store().StartScan(std::move(scopes), std::move(visit)), std::move(done));
+  runner_.Scan(caller, std::move(scopes), std::move(visit), std::move(done));
 }
 
 ClientError Reads::BarrierRefusal() const {

@@ -95,7 +95,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
   void KeepAlive(int i, int64_t lease, int64_t generation) {
     Begin();
     // The caller has service write on the instance, and needs no right on the lease.
-    service_.kernel_.LeaseKeepAlive(MemberKernel::own(), LeaseId(lease),
+    service_.kernel_.LeaseKeepAlive(member_, LeaseId(lease),
                                     [self = shared_from_this(), i, generation](LeaseTime time) {
                                       const bool gone = time.error == ClientError::kLeaseNotFound ||
                                                         (time.error == ClientError::kOk && time.ttl_s <= 0);
@@ -170,6 +170,7 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
 
   RegistryService& service_;
   const Caller caller_;
+  const Caller member_ = MemberKernel::own().OnBehalfOf(caller_);
   const std::shared_ptr<bool> alive_;
   const cairn::v1::HeartbeatRequest request_;
   Done<HeartbeatResponse> done_;

@@ -43,9 +43,9 @@ def top(cli, cluster, *arguments):
 
 
 @contextlib.contextmanager
-def flood(endpoints, *arguments):
-    """Puts from 127.0.0.2."""
-    command = [find_build_directory() / "cairn-load", "put", "--endpoints", ",".join(endpoints), "--from=127.0.0.2"]
+def flood(endpoints, *arguments, workload="put"):
+    """Calls from 127.0.0.2."""
+    command = [find_build_directory() / "cairn-load", workload, "--endpoints", ",".join(endpoints), "--from=127.0.0.2"]
     with subprocess.Popen([*command, *arguments], stdout=subprocess.DEVNULL) as process:
         try:
             yield process
@@ -92,6 +92,40 @@ def test_a_full_queue_refuses_the_flood_and_not_the_quiet_caller(server):
                 other.resume()
             assert put.result().header.revision > 0
             assert load.wait(PATIENCE_SECONDS) == 1
+
+
+def test_a_flood_of_heartbeats_leaves_room_for_keep_alives(server):
+    with AuthCluster(server, 3, PATIENT) as cluster:
+        follower = (cluster.leader() + 1) % 3
+        quiet = cluster.caller(follower)
+        lease = quiet.Lease.LeaseGrant(TTL=600).ID
+        member = cluster.members[follower]
+        arguments = ["--batch=1000", "--keys=1000", "--outstanding=400", "--seconds=300", "--tolerate-errors"]
+        with flood([member.endpoint], *arguments, workload="registry-heartbeat"):
+            wait_until(lambda: metric_total(member, "cairn_registry_heartbeats_total") > 500_000, 120, "the flood")
+            assert [quiet.Lease.LeaseKeepAlive(ID=lease).TTL for _ in range(10)] == [600] * 10
+
+
+def test_a_quiet_write_overtakes_transactions_with_large_ranges(server, cli):
+    with AuthCluster(server, 3, PATIENT) as cluster:
+        leader = cluster.leader()
+        member, others = cluster.members[leader], cluster.members[:leader] + cluster.members[leader + 1 :]
+        caller = cluster.caller(leader)
+        for first in range(0, 20_000, 125):
+            caller.KV.Txn(success=[{"request_put": {"key": b"k%d" % key}} for key in range(first, first + 125)])
+        before = caller.KV.Put(key=b"a").header.revision
+        for other in others:
+            other.pause()
+        compare = [{"key": b"k", "range_end": b"l", "target": "MOD", "result": "GREATER", "mod_revision": 0}]
+        txns = [caller.KV.Txn.future(compare=compare, success=[{"request_put": {"key": b"a"}}]) for _ in range(200)]
+        wait_until(lambda: metric_total(member, PENDING) == 200, PATIENCE_SECONDS, "the transactions")
+        with contextlib.closing(send_http(member.endpoint, "PUT", "/kv/quiet", source=3)) as quiet:
+            wait_until(lambda: metric_total(member, PENDING) == 201, PATIENCE_SECONDS, "the quiet put")
+            for other in others:
+                other.resume()
+            assert int(quiet.getresponse().headers["X-Cairn-Revision"]) - before < 20
+        assert all(txn.result().succeeded for txn in txns)
+        assert top(cli, cluster)["127.0.0.1"]["reading"] > 0
 
 
 def test_top_adds_up_all_members_and_doctor_names_the_caller(server, cli):

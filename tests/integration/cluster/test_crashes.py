@@ -4,6 +4,7 @@ import contextlib
 import os
 import re
 import resource
+import shutil
 import signal
 import subprocess
 
@@ -46,6 +47,16 @@ def test_a_member_reports_its_crash_and_starts_again(server):
         member.start()
         cluster.wait_until_ready()
         assert cluster.connect(0).KV.Range(key=b"kept").kvs[0].value == b"1"
+
+
+def test_a_report_names_functions_after_an_upgrade_has_replaced_the_file(server, tmp_path):
+    program = shutil.copy(server, tmp_path / "cairnd")
+    with Cluster(program, members=1) as cluster:
+        member = cluster.members[0]
+        os.remove(program)
+        os.kill(member.pid, signal.SIGSEGV)
+        assert member.process.wait(30) == -signal.SIGSEGV
+        assert re.search(r"cairnd\+0x\w+ cairn::server::", member.log(100_000))
 
 
 @pytest.mark.parametrize("reader", ["reads", "has stopped", "has gone"])

@@ -1,6 +1,8 @@
 #include "common/crash_report.h"
 
+#include <array>
 #include <csignal>
+#include <cstring>
 #include <future>
 #include <stdexcept>
 #include <string_view>
@@ -25,6 +27,15 @@ class CrashReportDeathTest : public testing::Test {
 void FailACheck() { CAIRN_CHECK(std::string_view("text").empty()) << "the reason"; }
 void ReadBeyondAText() { (void)std::string_view("text")[9]; }
 void ThrowAnError() { throw std::runtime_error("the reason"); }
+[[maybe_unused]] void CallNowhere() {
+  void (*volatile nowhere)() = nullptr;
+  nowhere();  // NOLINT(clang-analyzer-core.CallAndMessage)
+}
+void SmashTheStack() {
+  std::array<char, 16> buffer{};
+  volatile size_t size = 200;
+  std::memset(buffer.data(), 'x', size);
+}
 int Recurse(int depth) { return depth < 0 ? 0 : Recurse(depth + 1) + 1; }
 
 void OverflowAWorkersStack() {
@@ -46,6 +57,16 @@ TEST_F(CrashReportDeathTest, TheStandardLibraryChecksBounds) {
 TEST_F(CrashReportDeathTest, AnUncaughtExceptionShowsWhereItWasThrown) {
   EXPECT_EXIT(Crash(ThrowAnError), testing::KilledBySignal(SIGABRT), "the reason.*SIGABRT.*ThrowAnError");
 }
+
+TEST_F(CrashReportDeathTest, ASmashedStackShowsTheFramesAboveTheDamage) {
+  EXPECT_EXIT(Crash(SmashTheStack), testing::KilledBySignal(SIGABRT), "SIGABRT.*SmashTheStack");
+}
+
+#ifdef __x86_64__
+TEST_F(CrashReportDeathTest, ACallOfANullPointerShowsTheCaller) {
+  EXPECT_EXIT(Crash(CallNowhere), testing::KilledBySignal(SIGSEGV), "no code at 0x0.*#0 [^\n]*CallNowhere");
+}
+#endif
 
 TEST_F(CrashReportDeathTest, AWorkersStackOverflowIsReported) {
   EXPECT_EXIT(Crash(OverflowAWorkersStack), testing::KilledBySignal(SIGSEGV), "SIGSEGV.*#0 [^\n]*Recurse");

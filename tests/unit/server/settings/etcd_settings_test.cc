@@ -110,6 +110,12 @@ TEST(EtcdSettingsTest, FlagsAreReadAsGoReadsThem) {
   EXPECT_THAT(World{{"--max-wals=many"}}.Refusal(), HasSubstr("not a whole number"));
 }
 
+TEST(EtcdSettingsTest, ASwitchWithAnotherValueIsRefusedByName) {
+  for (const std::string value : {"maybe", "true,", "x", "99999999999999999999"})
+    EXPECT_THAT(World{{"--auto-tls=" + value}}.Refusal(), HasSubstr("--auto-tls: give true or false"))
+        << value;
+}
+
 TEST(EtcdSettingsTest, OnlyTheValueThatWinsIsJudged) {
   EXPECT_THAT(NotesOf({{"--pre-vote=true"}, {{"ETCD_PRE_VOTE", "false"}}}), ElementsAre("info --pre-vote"));
 }

@@ -34,6 +34,34 @@ TEST_F(CommandQueueTest, WaitingCommandsShareOneEntry) {
   EXPECT_EQ(*second, ClientError::kOk);
 }
 
+TEST_F(CommandQueueTest, TheKeysInRangesEstimateTheWorkOfACommand) {
+  Lead();
+  for (const char* key : {"a", "b", "c"}) {
+    internal::Command put;
+    put.mutable_put()->set_key(key);
+    Propose(put);
+    Settle();
+  }
+  const auto cover_all = [](auto* request) {
+    request->set_key("a");
+    request->set_range_end("z");
+  };
+  internal::Command command;
+  cover_all(command.mutable_delete_range());
+  EXPECT_EQ(store().KeysInRanges(command), 3U);
+  etcdserverpb::TxnRequest& txn = *command.mutable_txn();
+  txn.add_compare()->set_key("a");
+  EXPECT_EQ(store().KeysInRanges(command), 0U);
+  cover_all(txn.add_compare());
+  etcdserverpb::RangeRequest& range =
+      *txn.add_failure()->mutable_request_txn()->add_success()->mutable_request_range();
+  cover_all(&range);
+  range.set_limit(1);
+  EXPECT_EQ(store().KeysInRanges(command), 3U + 1);
+  range.set_sort_order(etcdserverpb::RangeRequest::DESCEND);
+  EXPECT_EQ(store().KeysInRanges(command), 3U + 3);
+}
+
 TEST_F(CommandQueueTest, RefusesAboveTheLimitOfWaitingCallers) {
   for (int i = 0; i < 4; ++i) EXPECT_FALSE(Propose(Put())->has_value());
   EXPECT_EQ(*Propose(Put()), ClientError::kTooManyRequests);

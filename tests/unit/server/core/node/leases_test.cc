@@ -45,13 +45,24 @@ TEST_F(LeasesTest, TimeWithoutAQuorumDoesNotCount) {
   EXPECT_EQ(store().lease_count(), 1U);
 }
 
+TEST_F(LeasesTest, TheCallsOfOneBatchShareABarrier) {
+  LeadWithLease();
+  int answered = 0;
+  leases_.AnswerAtLeader(std::vector<LeaseCall>(100, {1, 7, true}), [&](const LeaseAnswer& answer) {
+    answered += answer.error == ClientError::kOk ? 1 : 0;
+  });
+  EXPECT_EQ(reads_.barriers().waiting(), 1U);
+  Settle();
+  EXPECT_EQ(answered, 100);
+}
+
 TEST_F(LeasesTest, AFollowerSendsItsCallsToTheLeaderAndAnswersNone) {
   Follow(kThree);
   leases_.Ask(Caller::Anonymous(), storage::LeaseId(7), /*keep_alive=*/true, [](LeaseTime) {});
   Settle();
   ASSERT_EQ(peers_.OutboxOf(kThree).lease_calls.size(), 1U);
   ClientError error = ClientError::kOk;
-  leases_.AnswerAtLeader({1, 7, true}, [&](const LeaseAnswer& answer) { error = answer.error; });
+  leases_.AnswerAtLeader({LeaseCall{1, 7, true}}, [&](const LeaseAnswer& answer) { error = answer.error; });
   EXPECT_EQ(error, ClientError::kNotLeader);
 }
 

@@ -88,6 +88,17 @@ TEST(WriteWindowTest, IsWiderWhileOneCallerWritesAlone) {
   EXPECT_EQ(window_of(second, 13), 2U);
 }
 
+TEST(WriteWindowTest, CommandsThatAreSlowToApplyFillItAndGetAnEntryEach) {
+  Proposals proposals(raft::NodeId(1), 100, {.lone_windows = 1});
+  const Caller caller = NewCaller();
+  for (int i = 0; i < 20; ++i)
+    proposals.Add(
+        "txn", [](auto&&) {}, absl::ZeroDuration(), caller, Proposals::Urgency::kOrdinary, 400 << 10);
+  EXPECT_EQ(proposals.queued(), 3U);
+  EXPECT_NE(proposals.TakeBatch(raft::Term(1), /*forwarded=*/false), nullptr);
+  EXPECT_EQ(proposals.queued(), 2U);
+}
+
 TEST_F(WriteTurnsTest, BytesFillTheWindowTooAndOneCommandAlwaysFits) {
   Add(flood_, "large", Urgency::kOrdinary, 5000);
   Add(flood_, "small");
@@ -203,6 +214,18 @@ TEST_F(ReadTurnsTest, FewLongReadsOfOneCallerAreActiveAndItsShortReadsPassThem) 
   EXPECT_EQ(slices_, "aaaaaaaapsaaaaaaaaaaaaaaaap");
 }
 
+TEST_F(ReadTurnsTest, ReadsOfSingleKeysPassTheParkedReadsOfTheirCaller) {
+  for (int i = 0; i < 300; ++i) Read(flood_, 'f', 20);
+  const auto note = [this](const storage::Result& /*result*/) { answered_ += 's'; };
+  runner_.Scan(flood_, {{.prefix = "session", .single = true}}, [](auto&&...) { return true; }, note);
+  etcdserverpb::TxnRequest txn;
+  txn.add_success()->mutable_request_range()->set_key("lock");
+  runner_.Txn(flood_, txn, note);
+  txn.add_compare()->set_range_end("z");
+  runner_.Txn(flood_, txn, note);
+  EXPECT_EQ(answered_, "ss");
+}
+
 TEST_F(ReadTurnsTest, ManyShortReadsDoNotHoldTheLoopAndCountAsReading) {
   for (int i = 0; i < 1000; ++i) Read(flood_, 'f', 1, absl::Microseconds(100));
   Read(quiet_, 'q', 1);
@@ -251,13 +274,14 @@ TEST(ReserveTest, AFloodOfReadsLeavesRoomForSmallCallersAndForRenewals) {
 
 TEST(ReserveTest, AFloodOfKeepAlivesLeavesRoomForOthers) {
   LeaseDesk desk(1, {.max_waiting = 1000});
-  for (const int places : {1000, 100}) {
-    const Caller caller = NewCaller();
-    const auto add = [&](auto done) {
-      desk.Add(storage::LeaseId(1), true, done, absl::ZeroDuration(), caller);
-    };
-    EXPECT_EQ(PlacesTaken(2000, add), places);
-  }
+  const auto places_of = [&desk](const Caller& caller) {
+    return PlacesTaken(
+        2000, [&](auto done) { desk.Add(storage::LeaseId(1), true, done, absl::ZeroDuration(), caller); });
+  };
+  EXPECT_EQ(places_of(MemberKernel::own().OnBehalfOf(NewCaller())), 1000);
+  EXPECT_EQ(places_of(NewCaller()), 200);
+  EXPECT_EQ(places_of(MemberKernel::own().OnBehalfOf(NewCaller())), 200);
+  EXPECT_EQ(places_of(MemberKernel::own()), 600);
 }
 
 TEST(UsageTableTest, RatesCoverTheLastSecondsAndAnIdleRowIsDropped) {

@@ -153,6 +153,7 @@ class FakeStore : public storage::Store {
   std::vector<storage::LeaseInfo> AllLeases() const override { return {}; }
   size_t lease_count() const override { return 0; }
   absl::Duration EstimateExpiry(storage::LeaseId) const override { return {}; }
+  uint64_t KeysInRanges(const internal::Command&) const override { return 0; }
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }
   bool AllKeysOfLease(int64_t, absl::FunctionRef<bool(std::string_view)>) const override { return true; }

@@ -505,7 +505,7 @@ TEST_F(WatchesTest, ListTellsWhoWatchesAndHowFarTheyAre) {
   watches_.List("default", "web", 10, &response);
   ASSERT_EQ(response.subscribers_size(), 1);
   EXPECT_EQ(response.subscribers(0).client_name(), "billing");
-  EXPECT_EQ(response.subscribers(0).peer_address(), Caller::Anonymous(), "10.0.0.9:4000");
+  EXPECT_EQ(response.subscribers(0).peer_address(), "10.0.0.9:4000");
   EXPECT_EQ(response.subscribers(0).member_id(), 8u);
   EXPECT_EQ(response.subscribers(0).revision(), 2);
   EXPECT_EQ(response.subscribers(0).watching_ms(), 3000u);
