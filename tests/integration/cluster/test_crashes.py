@@ -9,7 +9,8 @@ import signal
 import subprocess
 
 import pytest
-from harness import Cluster, wait_until
+from harness import wait_until
+from harness.auth import AuthCluster
 
 resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
 
@@ -33,9 +34,9 @@ def test_the_program_is_hardened(request, name):
 
 
 def test_a_member_reports_its_crash_and_starts_again(server):
-    with Cluster(server, members=1) as cluster:
+    with AuthCluster(server) as cluster:
         member = cluster.members[0]
-        cluster.connect(0).KV.Put(key=b"kept", value=b"1")
+        cluster.caller(0).KV.Put(key=b"kept", value=b"1")
         os.kill(member.pid, signal.SIGSEGV)
         assert member.process.wait(30) == -signal.SIGSEGV
         log = member.log(100_000)
@@ -46,12 +47,12 @@ def test_a_member_reports_its_crash_and_starts_again(server):
         assert re.search("Main|Run", output_of("addr2line", "--functions", "--exe", server, offset))
         member.start()
         cluster.wait_until_ready()
-        assert cluster.connect(0).KV.Range(key=b"kept").kvs[0].value == b"1"
+        assert cluster.caller(0).KV.Range(key=b"kept").kvs[0].value == b"1"
 
 
 def test_a_report_names_functions_after_an_upgrade_has_replaced_the_file(server, tmp_path):
     program = shutil.copy(server, tmp_path / "cairnd")
-    with Cluster(program, members=1) as cluster:
+    with AuthCluster(program) as cluster:
         member = cluster.members[0]
         os.remove(program)
         os.kill(member.pid, signal.SIGSEGV)
