@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "CLI/CLI.hpp"
-#include "benchmarks/load/workload.h"
 #include "benchmarks/load/tcp.h"
+#include "benchmarks/load/workload.h"
 
 namespace {
 

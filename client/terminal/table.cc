@@ -20,7 +20,7 @@ size_t Width(const std::string& text) {
 Table::Table(std::initializer_list<std::string> headers) {
   std::vector<std::string> row;
   for (const std::string& header : headers) {
-    right_.push_back(header.front() == '>');
+    right_.push_back(header.starts_with('>'));
     row.push_back(right_.back() ? header.substr(1) : header);
   }
   rows_.push_back(std::move(row));

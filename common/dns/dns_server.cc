@@ -249,7 +249,8 @@ class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnecti
     ++core_->stats.tcp_queries;
     const std::string_view answer = core_->responder.Respond(message_, DnsTransport::kTcp);
     ErrorCode ignored;
-    if (core_->options.on_query) core_->options.on_query(socket_.remote_endpoint(ignored).address(), answer.size());
+    if (core_->options.on_query)
+      core_->options.on_query(socket_.remote_endpoint(ignored).address(), answer.size());
     if (answer.empty()) return Close();
     answer_.clear();
     answer_.push_back(static_cast<char>(answer.size() >> 8));

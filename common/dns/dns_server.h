@@ -10,9 +10,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
-#include <functional>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"

@@ -11,9 +11,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "common/doctor/usage.h"
 #include "common/format_id.h"
 #include "common/member_set.h"
-#include "common/doctor/usage.h"
 
 namespace cairn::doctor {
 namespace {

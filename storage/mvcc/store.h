@@ -241,8 +241,8 @@ class Store : public StoreStatus, public StoreFacts {
   // only the answer needs is not read. Without this all have results.
   virtual void SetIsAwaited(std::function<bool(uint64_t request_id)> is_awaited) = 0;
 
-  // Estimates how many keys the ranges of a transaction or a range delete would visit now. Reading a value for a
-  // comparison counts as several keys. It reads only the index, and returns 0 for other commands.
+  // Estimates how many keys the ranges of a transaction or a range delete would visit now. Reading a value
+  // for a comparison counts as several keys. It reads only the index, and returns 0 for other commands.
   virtual uint64_t KeysInRanges(const cairn::internal::Command& command) const = 0;
 
   // Hands the pending batch to the engine. UNAVAILABLE: refused for now, call again later, and Apply nothing

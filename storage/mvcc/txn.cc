@@ -38,7 +38,8 @@ uint64_t KeysInRangeOf(const Request& request, const KeyIndex& index) {
 
 uint64_t KeysReadBy(const etcdserverpb::RangeRequest& request, const KeyIndex& index) {
   const uint64_t keys = KeysInRangeOf(request, index);
-  const bool visits_all = request.revision() > 0 || request.sort_order() != etcdserverpb::RangeRequest::NONE ||
+  const bool visits_all = request.revision() > 0 ||
+                          request.sort_order() != etcdserverpb::RangeRequest::NONE ||
                           request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
                           request.min_create_revision() != 0 || request.max_create_revision() != 0;
   if (visits_all) return keys;
@@ -49,7 +50,8 @@ uint64_t KeysReadBy(const etcdserverpb::RangeRequest& request, const KeyIndex& i
 uint64_t KeysInRangesOf(const TxnRequest& request, const KeyIndex& index) {
   uint64_t compared = 0;
   for (const auto& compare : request.compare())
-    compared += KeysInRangeOf(compare, index) * (compare.target() == etcdserverpb::Compare::VALUE ? kValueCost : 1);
+    compared +=
+        KeysInRangeOf(compare, index) * (compare.target() == etcdserverpb::Compare::VALUE ? kValueCost : 1);
   uint64_t in_larger_branch = 0;
   for (const auto* branch : {&request.success(), &request.failure()}) {
     uint64_t keys = 0;

@@ -163,10 +163,11 @@ void Client::PutLarge(Member& member, size_t bytes) {
     history_.Add(std::move(*shared));
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
-  member.loop().Schedule(absl::Microseconds(50), [this, &member, command = std::move(command), finish]() mutable {
-    member.node().Propose(caller_, std::move(command),
-                          [finish](storage::Result&& result) { finish(&result); });
-  });
+  member.loop().Schedule(absl::Microseconds(50),
+                         [this, &member, command = std::move(command), finish]() mutable {
+                           member.node().Propose(caller_, std::move(command),
+                                                 [finish](storage::Result&& result) { finish(&result); });
+                         });
 }
 
 void Client::Delete(Member& member) {

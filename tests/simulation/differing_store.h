@@ -132,7 +132,9 @@ class DifferingStore final : public storage::Store {
   std::vector<storage::LeaseInfo> Leases() const override { return real_.Leases(); }
   std::vector<storage::LeaseInfo> AllLeases() const override { return real_.AllLeases(); }
   size_t lease_count() const override { return real_.lease_count(); }
-  uint64_t KeysInRanges(const internal::Command& command) const override { return real_.KeysInRanges(command); }
+  uint64_t KeysInRanges(const internal::Command& command) const override {
+    return real_.KeysInRanges(command);
+  }
   absl::Duration EstimateExpiry(storage::LeaseId id) const override { return real_.EstimateExpiry(id); }
   bool FindLease(storage::LeaseId id, storage::LeaseInfo* info) const override {
     return real_.FindLease(id, info);

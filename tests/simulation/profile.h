@@ -101,7 +101,7 @@ struct Profile {
   absl::Duration finish_upgrades_after;  // kBuilds
   uint64_t quota_bytes = 0;              // kQuota
   size_t max_waiting = 0;                // calls of each kind at a member; 0: as usual
-  size_t write_window = 0;  // 0: as usual
+  size_t write_window = 0;               // 0: as usual
   bool registry = false;                 // services register, and somebody looks for them
   uint32_t registry_remove_after_s = 0;
   bool config = false;                  // operators publish configurations, and services follow them

@@ -36,7 +36,7 @@ absl::StatusOr<v1::ListUsageResponse> AskUsage(Client& client, const TopArgument
   v1::ListUsageRequest request;
   request.set_order(order);
   v1::ListUsageResponse response;
-  const absl::Status status =
+  absl::Status status =
       client.Run(CallKind::kRead, [&](grpc::ClientContext& context, const Endpoint& endpoint) {
         response.Clear();
         return v1::Admin::NewStub(endpoint.channel())->ListUsage(&context, request, &response);

@@ -14,10 +14,10 @@
 #include "server/api/admin/diagnosis.h"
 #include "server/api/admin/move_to_tls.h"
 #include "server/api/admin/secret_findings.h"
+#include "server/api/admin/usage_lists.h"
 #include "server/api/metrics/process_stats.h"
 #include "server/core/kernel/member_requests.h"
 #include "server/wire/transport/identity.h"
-#include "server/api/admin/usage_lists.h"
 
 namespace cairn::server {
 namespace {
@@ -226,7 +226,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());
   response.set_rejecting_clients(config.rejecting_clients);
   if (options.usage != nullptr)
- *response.mutable_usage() = OwnUsage(*options.usage, v1::ListUsageRequest::LOAD, /*limit=*/10);
+    *response.mutable_usage() = OwnUsage(*options.usage, v1::ListUsageRequest::LOAD, /*limit=*/10);
   response.set_member_id(measured.self.value());
   response.set_name(options.name);
   response.set_version(kVersion);

@@ -17,12 +17,12 @@
 #include "server/api/metrics/process_stats.h"
 #include "server/core/guard/auto_compaction.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/usage_table.h"
 #include "server/loop/ports.h"
 #include "server/services/config/config.h"
 #include "server/services/registry/registry.h"
 #include "server/telemetry/sync_stats.h"
 #include "server/wire/rpc/server.h"
-#include "server/core/kernel/usage_table.h"
 
 namespace cairn::server {
 

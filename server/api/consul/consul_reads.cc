@@ -63,7 +63,10 @@ struct ConsulDoor::Read {
 class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
  public:
   Held(std::shared_ptr<ConsulDoor> door, std::shared_ptr<Read> read, HttpReply reply)
-      : door_(std::move(door)), read_(std::move(read)), watch_(reply.caller().Hold(&Usage::watches)), reply_(std::move(reply)) {
+      : door_(std::move(door)),
+        read_(std::move(read)),
+        watch_(reply.caller().Hold(&Usage::watches)),
+        reply_(std::move(reply)) {
     ++door_->blocking_;
   }
   ~Held() { --door_->blocking_; }
@@ -166,7 +169,8 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
-  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking)) return reply(TooManyBlockingQueries(options_.max_blocking));
+  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
+    return reply(TooManyBlockingQueries(options_.max_blocking));
   // The call remembers what its list may show, and the server ends the call when that narrows.
   if (read->scope.service.empty()) options_.visible_services(reply.caller());
   std::make_shared<Held>(shared_from_this(), read, std::move(reply))->Begin(wait);

@@ -46,7 +46,10 @@ struct StoreReads::Answered {
 class StoreReads::Held final : public std::enable_shared_from_this<Held> {
  public:
   Held(std::shared_ptr<StoreReads> reads, std::shared_ptr<Read> read, HttpReply reply)
-      : reads_(std::move(reads)), read_(std::move(read)), watch_(reply.caller().Hold(&Usage::watches)), reply_(std::move(reply)) {
+      : reads_(std::move(reads)),
+        read_(std::move(read)),
+        watch_(reply.caller().Hold(&Usage::watches)),
+        reply_(std::move(reply)) {
     ++reads_->blocking_;
   }
   ~Held() { Drop(); }
@@ -207,14 +210,15 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
 void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
   std::vector<storage::OwnedNeed> needs;
   if (const std::optional<storage::Need> need = read->need()) needs.emplace_back(*need);
-  options_.kernel->Authorize(reply.caller(), std::move(needs),
-                             [self = shared_from_this(), read = std::move(read),
-                              reply = std::move(reply)](const absl::Status& status) mutable {
-                               if (!status.ok()) return reply(ConsulError(status));
-                               if (!reply.caller().HasRoom(&Usage::long_polls, self->blocking_, self->options_.max_blocking))
-                                 return reply(TooManyBlockingQueries(self->options_.max_blocking));
-                               std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
-                             });
+  options_.kernel->Authorize(
+      reply.caller(), std::move(needs),
+      [self = shared_from_this(), read = std::move(read),
+       reply = std::move(reply)](const absl::Status& status) mutable {
+        if (!status.ok()) return reply(ConsulError(status));
+        if (!reply.caller().HasRoom(&Usage::long_polls, self->blocking_, self->options_.max_blocking))
+          return reply(TooManyBlockingQueries(self->options_.max_blocking));
+        std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
+      });
 }
 
 void StoreReads::Ask(const std::shared_ptr<Held>& held) {

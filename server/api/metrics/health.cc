@@ -80,13 +80,16 @@ struct Check {
   void (*run)(Kernel& kernel, const Caller& prober, ReadDone done);
 };
 
-constexpr Check kDataCorruption = {"data_corruption", [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
+constexpr Check kDataCorruption = {"data_corruption",
+                                   [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
                                      done(kernel.store_status().corrupt() ? "alarm activated: CORRUPT" : "");
                                    }};
-constexpr Check kSerializableRead = {"serializable_read", [](Kernel& kernel, const Caller& prober, ReadDone done) {
+constexpr Check kSerializableRead = {"serializable_read",
+                                     [](Kernel& kernel, const Caller& prober, ReadDone done) {
                                        TryRead(kernel, prober, /*serializable=*/true, std::move(done));
                                      }};
-constexpr Check kLinearizableRead = {"linearizable_read", [](Kernel& kernel, const Caller& prober, ReadDone done) {
+constexpr Check kLinearizableRead = {"linearizable_read",
+                                     [](Kernel& kernel, const Caller& prober, ReadDone done) {
                                        TryRead(kernel, prober, /*serializable=*/false, std::move(done));
                                      }};
 // A member that is meant to vote is a learner in Raft until it has caught up.

@@ -4,18 +4,20 @@
 
 namespace cairn::server {
 
-void LeaseDesk::Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now, const Caller& caller) {
+void LeaseDesk::Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now,
+                    const Caller& caller) {
   // One call may carry 10,000 heartbeats, so the usual reserve would be too small.
   const Usage* usage = caller.usage();
-  const bool holds_few = usage == nullptr ? caller.is_member() : usage->waiting_renewals < limits_.max_waiting / 5;
+  const bool holds_few =
+      usage == nullptr ? caller.is_member() : usage->waiting_renewals < limits_.max_waiting / 5;
   if (calls_.size() >= (holds_few ? 2 : 1) * limits_.max_waiting) {
     done({.error = ClientError::kTooManyRequests});
     return;
   }
   const uint64_t call_id = next_call_id_++;
-  calls_.emplace_hint(
-      calls_.end(), call_id,
-      Call{id, keep_alive, false, absl::Duration(), now + limits_.time_limit, std::move(done), caller.Hold(&Usage::waiting_renewals)});
+  calls_.emplace_hint(calls_.end(), call_id,
+                      Call{id, keep_alive, false, absl::Duration(), now + limits_.time_limit, std::move(done),
+                           caller.Hold(&Usage::waiting_renewals)});
   unsent_.push_back(call_id);
 }
 

@@ -27,10 +27,10 @@ class LeaseDesk {
 
   LeaseDesk(uint64_t first_call_id, const Limits& limits) : limits_(limits), next_call_id_(first_call_id) {}
 
-  // At the limit `done` is called at once with kTooManyRequests. Callers that hold less than a fifth of the limit
-  // may fill twice the limit.
+  // At the limit `done` is called at once with kTooManyRequests. Callers that hold less than a fifth of the
+  // limit may fill twice the limit.
   void Add(storage::LeaseId id, bool keep_alive, Kernel::LeaseDone done, absl::Duration now,
- const Caller& caller = Caller::Anonymous());
+           const Caller& caller = Caller::Anonymous());
 
   bool has_unsent() const { return !unsent_.empty(); }
 

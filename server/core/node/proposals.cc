@@ -52,7 +52,9 @@ void Proposals::Add(std::string bytes, Kernel::Done done, absl::Duration now, co
 
 void Proposals::Queue(Waiter* waiter, Queued&& command) {
   Lane& lane = LaneOf(waiter->urgency);
-  waiter->window_bytes = static_cast<uint32_t>(std::min(command.bytes.size(), limits_.max_batch_bytes) + std::min(command.work, limits_.lone_windows * limits_.window_bytes));
+  waiter->window_bytes =
+      static_cast<uint32_t>(std::min(command.bytes.size(), limits_.max_batch_bytes) +
+                            std::min(command.work, limits_.lone_windows * limits_.window_bytes));
   lane.bytes += waiter->window_bytes;
   ++lane.commands;
   queued_.push_back(std::move(command));
@@ -87,7 +89,8 @@ raft::Payload Proposals::TakeBatch(raft::Term term, bool forwarded) {
   size_t work = 0;
   while (!queued_.empty() && commands < limits_.max_batch_commands) {
     Queued& next = queued_.front();
-    if (!batch.empty() && batch.size() + work + next.bytes.size() + next.work > limits_.max_batch_bytes) break;
+    if (!batch.empty() && batch.size() + work + next.bytes.size() + next.work > limits_.max_batch_bytes)
+      break;
     Waiter* waiter = Find(next.request_id);
     if (waiter != nullptr) {  // else: answered meanwhile (its time ran out), so it must not happen any more
       waiter->state = forwarded ? State::kForwarded : State::kAppended;

@@ -22,8 +22,8 @@
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
 #include "raft/types.h"
-#include "server/core/kernel/kernel.h"
 #include "server/access/turns.h"
+#include "server/core/kernel/kernel.h"
 
 namespace cairn::server {
 
@@ -104,7 +104,7 @@ class Proposals {
   size_t waiting() const { return waiting_; }
   size_t queued() const { return queued_.size(); }
   size_t queued_bytes() const { return queued_bytes_; }  // includes the held commands
-  uint64_t failed() const { return failed_; }  // ended by something else than Complete
+  uint64_t failed() const { return failed_; }            // ended by something else than Complete
 
  private:
   enum class State : uint8_t { kQueued, kAppended, kForwarded, kAnswered };
@@ -161,7 +161,7 @@ class Proposals {
   size_t windows_ = limits_.lone_windows;
   absl::Duration shared_at_;            // when a second caller last wrote
   const Usage* last_writer_ = nullptr;  // only for comparing
-  std::array<Lane, 2> lanes_;  // by urgency
+  std::array<Lane, 2> lanes_;           // by urgency
   std::deque<Queued> queued_;
   size_t queued_bytes_ = 0;
 };

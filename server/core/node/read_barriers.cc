@@ -8,7 +8,7 @@ namespace cairn::server {
 
 void ReadBarriers::Add(Kernel::ErrorDone done, absl::Duration now, const Caller& caller) {
   if (caller.is_member() ? waiting_ >= 2 * limits_.max_waiting
- : !caller.HasRoom(&Usage::waiting_reads, waiting_, limits_.max_waiting)) {
+                         : !caller.HasRoom(&Usage::waiting_reads, waiting_, limits_.max_waiting)) {
     done(ClientError::kTooManyRequests);
     return;
   }

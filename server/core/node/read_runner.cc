@@ -1,8 +1,8 @@
 #include "server/core/node/read_runner.h"
 
-#include <utility>
 #include <algorithm>
 #include <string>
+#include <utility>
 
 namespace cairn::server {
 namespace {
@@ -20,7 +20,8 @@ bool ReadsFewKeys(const etcdserverpb::TxnRequest& txn) {
   const auto is_one_key = [](const etcdserverpb::RequestOp& op) {
     return op.has_request_range() && op.request_range().range_end().empty();
   };
-  return static_cast<size_t>(txn.compare_size() + std::max(txn.success_size(), txn.failure_size())) <= kFewKeys &&
+  return static_cast<size_t>(txn.compare_size() + std::max(txn.success_size(), txn.failure_size())) <=
+             kFewKeys &&
          std::ranges::all_of(txn.compare(), &std::string::empty, &etcdserverpb::Compare::range_end) &&
          std::ranges::all_of(txn.success(), is_one_key) && std::ranges::all_of(txn.failure(), is_one_key);
 }
@@ -52,7 +53,8 @@ void ReadRunner::Txn(const Caller& caller, etcdserverpb::TxnRequest request, Ker
 
 void ReadRunner::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
                       storage::Store::ScanVisitor visit, Kernel::Done done) {
-  const bool has_few_keys = scopes.size() <= kFewKeys && std::ranges::all_of(scopes, &storage::ScanScope::single);
+  const bool has_few_keys =
+      scopes.size() <= kFewKeys && std::ranges::all_of(scopes, &storage::ScanScope::single);
   Job* job = NewJob(std::move(done));
   job->run = store_->StartScan(std::move(scopes), std::move(visit));
   has_few_keys ? BeginAtOnce(job) : Begin(caller, job);

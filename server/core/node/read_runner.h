@@ -1,8 +1,8 @@
 // Runs reads of the store in slices, so that long ones do not hold the core loop, however many there are.
 //
-// A small read, of a few single keys, runs at once. Any other read gets a first slice, and is long if it needs more. Callers
-// take turns for further slices. Only a few long reads of one caller are active, because each holds its growing
-// answer. The others are parked in the order of their arrival.
+// A small read, of a few single keys, runs at once. Any other read gets a first slice, and is long if it
+// needs more. Callers take turns for further slices. Only a few long reads of one caller are active, because
+// each holds its growing answer. The others are parked in the order of their arrival.
 //
 // Thread safety: none; belongs to the core loop.
 #ifndef CAIRN_SERVER_CORE_NODE_READ_RUNNER_H_
@@ -18,10 +18,10 @@
 
 #include "common/lifetime.h"
 #include "proto/etcd/rpc.pb.h"
+#include "server/access/turns.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "storage/mvcc/store.h"
-#include "server/access/turns.h"
 
 namespace cairn::server {
 
@@ -44,7 +44,8 @@ class ReadRunner {
   void Range(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
   void RangeChunk(const Caller& caller, etcdserverpb::RangeRequest request, Kernel::Done done);
   void Txn(const Caller& caller, etcdserverpb::TxnRequest request, Kernel::Done done);
-  void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit, Kernel::Done done);
+  void Scan(const Caller& caller, std::vector<storage::ScanScope> scopes, storage::Store::ScanVisitor visit,
+            Kernel::Done done);
   void Run(const Caller& caller, std::unique_ptr<storage::ReadRun> run, Kernel::Done done);
 
   // The store is about to be replaced, in two steps: LetGo() leaves nothing that refers to it, Use() names
@@ -102,9 +103,9 @@ class ReadRunner {
   Turns<Job*, const Usage*> waiting_;
   std::map<const Usage*, LongReads> long_reads_;
   bool turn_is_posted_ = false;
-  absl::Duration spent_;  // on slices since the last turn began
-  size_t answer_bytes_ = 0;   // of all that were left
-  std::list<Job> spare_;      // at most one: the common read is done in its first slice and allocates nothing
+  absl::Duration spent_;     // on slices since the last turn began
+  size_t answer_bytes_ = 0;  // of all that were left
+  std::list<Job> spare_;     // at most one: the common read is done in its first slice and allocates nothing
   storage::OperationCounts operations_;
   Lifetime lifetime_;
 };

@@ -44,7 +44,7 @@ struct WatchStream {
   WatchStreamId id = 0;
   WatchSink* sink = nullptr;
   Caller caller = Caller::Anonymous();
-  Holding watches;  // in the caller's usage
+  Holding watches;              // in the caller's usage
   uint64_t rights_version = 0;  // at which all its watchers were checked
   absl::btree_map<int64_t, std::unique_ptr<Watcher>> watchers;
   int64_t next_watch_id = 0;

@@ -78,7 +78,8 @@ RegistryWatches::RegistryWatches(Ports ports, Catalog& catalog, const Answerer& 
 
 RegistryWatches::~RegistryWatches() { EndAll(TableFeed::Stopping()); }
 
-absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1::WatchRequest& request, const Caller& caller,
+absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1::WatchRequest& request,
+                                                                 const Caller& caller,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
   if (!caller.HasRoom(&Usage::watches, watchers().size(), registry_limits::kWatches)) {

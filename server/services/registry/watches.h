@@ -39,8 +39,9 @@ class RegistryWatches final : public TableWatches {
   ~RegistryWatches() override;
 
   // The request has been checked. RESOURCE_EXHAUSTED.
-  absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchRequest& request, const Caller& caller,
-                                                  std::string peer_address, TableWatchSink* sink);
+  absl::StatusOr<std::unique_ptr<TableWatch>> Add(const cairn::v1::WatchRequest& request,
+                                                  const Caller& caller, std::string peer_address,
+                                                  TableWatchSink* sink);
 
   // --- From whoever keeps the catalog ---
   // The catalog has moved on, from `before`. What changed on the way, service by service; may be nothing.

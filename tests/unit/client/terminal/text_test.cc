@@ -67,6 +67,14 @@ TEST(RangeTest, AnEmptyPrefixIsEveryKey) {
   EXPECT_EQ(RangeFrom("k").end, "\0"s);
 }
 
+TEST(TableTest, AColumnMayHaveNoHeader) {
+  Table table({"", "NAME"});
+  table.Add({"*", "a"});
+  std::ostringstream out;
+  table.Print(out);
+  EXPECT_EQ(out.str(), "   NAME\n*  a\n");
+}
+
 TEST(TableTest, AlignsColumnsByCharacters) {
   Table table({"NAME", ">COUNT", "NOTE"});
   table.Add({"grün", "7", ""});

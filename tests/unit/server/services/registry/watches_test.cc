@@ -119,7 +119,8 @@ TEST_F(WatchesTest, AServiceIsWatchedWithSoManyDifferentSelectorsAtMost) {
   watches.push_back(Watch(sink, request));  // one that is known
   request.set_service("web");
   request.mutable_selector()->set_zone("another");
-  EXPECT_TRUE(absl::IsResourceExhausted(watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink).status()));
+  EXPECT_TRUE(
+      absl::IsResourceExhausted(watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink).status()));
   request.set_service("api");
   EXPECT_TRUE(watches_.Add(request, Caller::Anonymous(), "10.0.0.9:4000", &sink).ok());
 }
