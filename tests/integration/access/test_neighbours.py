@@ -10,7 +10,7 @@ import socket
 import subprocess
 
 import pytest
-from harness import find_build_directory, wait_until
+from harness import find_build_directory, prometheus, wait_until
 from harness import zookeeper as zk
 from harness.auth import (
     PATIENCE_SECONDS,
@@ -26,6 +26,7 @@ from harness.auth import (
 from harness.cluster import free_port
 
 PENDING = "etcd_server_proposals_pending"
+RECEIVED = "grpc_server_msg_received_total"
 WIDEST_WINDOW = 8000
 PATIENT = ["--election-timeout=30000"]
 
@@ -40,6 +41,16 @@ def top(cli, cluster, *arguments):
     done = cairn(cli, cluster, "-o", "json", "top", *arguments)
     assert done.returncode == 0, done.stderr
     return {row.get("user") or row["address"]: row for row in json.loads(done.stdout)["callers"]}
+
+
+def wait_for_calls(member, method, count):
+    """The number of pending proposals cannot show this, because a member proposes commands of its own."""
+
+    def received():
+        metrics = prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])
+        return sum(value for labels, value in metrics[RECEIVED].items() if ("grpc_method", method) in labels)
+
+    wait_until(lambda: received() == count, PATIENCE_SECONDS, f"{count} calls of {method}")
 
 
 @contextlib.contextmanager
@@ -65,9 +76,10 @@ def test_a_quiet_write_and_a_revocation_overtake_a_flood(server, cli, place):
         for other in others:
             other.pause()  # Nothing commits, so the whole flood waits.
         with flood([member.endpoint], "--operations=12000", "--outstanding=12000") as load:
-            wait_until(lambda: metric_total(member, PENDING) == 12_000, PATIENCE_SECONDS, "the flood")
+            wait_for_calls(member, "Put", 1 + 12_000)
             put, revocation = quiet.KV.Put.future(key=b"quiet"), quiet.Lease.LeaseRevoke.future(ID=lease)
-            wait_until(lambda: metric_total(member, PENDING) == 12_002, PATIENCE_SECONDS, "the quiet calls")
+            wait_for_calls(member, "Put", 1 + 12_000 + 1)
+            wait_for_calls(member, "LeaseRevoke", 1)
             shown = cairn(cli, cluster, "top", member=target)
             for other in others:
                 other.resume()
@@ -84,10 +96,10 @@ def test_a_full_queue_refuses_the_flood_and_not_the_quiet_caller(server):
         for other in others:
             other.pause()
         with flood([member.endpoint], "--operations=90", "--outstanding=90", "--value-bytes=1000000") as load:
-            wait_until(lambda: metric_total(member, "grpc_server_msg_received_total") > 90, 60, "the flood")
+            wait_until(lambda: metric_total(member, RECEIVED) > 90, 60, "the flood")
             wait_until(lambda: 67 <= metric_total(member, PENDING) < 90, PATIENCE_SECONDS, "a full queue")
             put = quiet.KV.Put.future(key=b"quiet", value=bytes(1_200_000))
-            wait_until(lambda: metric_total(member, "grpc_server_msg_received_total") > 91, 60, "the quiet put")
+            wait_until(lambda: metric_total(member, RECEIVED) > 91, 60, "the quiet put")
             for other in others:
                 other.resume()
             assert put.result().header.revision > 0
@@ -118,9 +130,10 @@ def test_a_quiet_write_overtakes_transactions_with_large_ranges(server, cli):
             other.pause()
         compare = [{"key": b"k", "range_end": b"l", "target": "MOD", "result": "GREATER", "mod_revision": 0}]
         txns = [caller.KV.Txn.future(compare=compare, success=[{"request_put": {"key": b"a"}}]) for _ in range(200)]
-        wait_until(lambda: metric_total(member, PENDING) == 200, PATIENCE_SECONDS, "the transactions")
+        wait_for_calls(member, "Txn", 160 + 200)
+        pending = metric_total(member, PENDING)
         with contextlib.closing(send_http(member.endpoint, "PUT", "/kv/quiet", source=3)) as quiet:
-            wait_until(lambda: metric_total(member, PENDING) == 201, PATIENCE_SECONDS, "the quiet put")
+            wait_until(lambda: metric_total(member, PENDING) > pending, PATIENCE_SECONDS, "the quiet put")
             for other in others:
                 other.resume()
             assert int(quiet.getresponse().headers["X-Cairn-Revision"]) - before < 20
