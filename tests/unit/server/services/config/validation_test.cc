@@ -57,6 +57,13 @@ TEST(ValidationTest, MalformedTomlIsRefused) {
   }
 }
 
+// The sanitizers report undefined behaviour in the library's own test for white space.
+TEST(ValidationTest, LettersOutsideAsciiAreNoWhiteSpaceInToml) {
+  for (const char* text : {"\ufebf", "\u00e9 = 1", "a = 1 \u0416"})
+    EXPECT_TRUE(absl::IsInvalidArgument(ParseDocument(cairn::v1::CONFIG_FORMAT_TOML, text).status())) << text;
+  EXPECT_EQ(Parsed(cairn::v1::CONFIG_FORMAT_TOML, "a = \"\"\"\\\n  \u00e9\"\"\"")["a"], "\u00e9");
+}
+
 TEST(ValidationTest, QuotedScalarsOfYamlAreStrings) {
   EXPECT_EQ(Parsed(cairn::v1::CONFIG_FORMAT_YAML, "a: \"1\"\nb: 'true'\nc: 1.5\nd: ~\ne: no\n"),
             nlohmann::json::parse(R"({"a": "1", "b": "true", "c": 1.5, "d": null, "e": "no"})"));
