@@ -131,7 +131,7 @@ void OnCrash(int number, siginfo_t* /*info*/, void* context) {
 
 class CrashStack {
  public:
-  // The kernel backs only the pages that a report touches.
+  // The bytes stay uninitialised, so they take no memory until a report uses them.
   CrashStack() : bytes_(std::make_unique_for_overwrite<std::array<char, kCrashStackBytes>>()) {
     const stack_t stack{.ss_sp = bytes_->data(), .ss_flags = 0, .ss_size = bytes_->size()};
     (void)sigaltstack(&stack, &previous_);

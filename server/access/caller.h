@@ -68,7 +68,7 @@ class Caller {
   server::CallRights* call_rights() const { return login_ == nullptr ? nullptr : login_->call.get(); }
   const Route* route() const { return route_; }
 
-  // Null for the member itself, and for a caller that has passed no gate. Equal for calls of one caller.
+  // Equal for all calls of one caller. Null if the call neither has passed a gate nor is made for a client.
   Usage* usage() const { return login_ == nullptr ? nullptr : login_->usage.get(); }
   void Count(uint64_t Usage::* counter, uint64_t amount = 1) const {
     if (Usage* own = usage()) own->*counter += amount;

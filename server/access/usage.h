@@ -1,4 +1,4 @@
-// What one caller takes from a member. A caller is a user, or an address without a login.
+// Counts one caller's load on a member. A caller is a user, or an address without a login.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_ACCESS_USAGE_H_

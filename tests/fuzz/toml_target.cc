@@ -1,4 +1,4 @@
-// Items in TOML, as a member reads them: cairn's check of the keys, and then toml++.
+// Reads an input as a member reads a TOML item. cairn checks the keys first, and toml++ then parses the text.
 #include <string>
 
 #include "gtest/gtest.h"

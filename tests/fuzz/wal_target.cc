@@ -25,7 +25,7 @@ uint64_t WholeBytesOf(std::string_view wal) {
   return storage::VisitWholeRecords(wal, [](std::string_view /*record*/) {});
 }
 
-// Returns the WAL after each of some writes. One of them crosses the end of the first block.
+// Makes 32 writes, and returns the WAL as it is after each. One record crosses the end of the first block.
 std::vector<WrittenWal> WriteWals() {
   const storage::TempDir folder(storage::MemoryDirectory());
   storage::ManualLoop loop;

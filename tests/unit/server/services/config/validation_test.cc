@@ -57,7 +57,8 @@ TEST(ValidationTest, MalformedTomlIsRefused) {
   }
 }
 
-// The sanitizers report undefined behaviour in the library's own test for white space.
+// toml++ has undefined behaviour for these letters, and documents.cc works around it. Without the workaround,
+// this test fails only in a build with sanitizers.
 TEST(ValidationTest, LettersOutsideAsciiAreNoWhiteSpaceInToml) {
   for (const char* text : {"\ufebf", "\u00e9 = 1", "a = 1 \u0416"})
     EXPECT_TRUE(absl::IsInvalidArgument(ParseDocument(cairn::v1::CONFIG_FORMAT_TOML, text).status())) << text;
