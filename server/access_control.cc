@@ -6,7 +6,9 @@
 
 #include "server/api/access/access_service.h"
 #include "server/api/access/auth_service.h"
+#include "server/api/access/limit_service.h"
 #include "server/api/etcd/etcd_error.h"
+#include "server/api/shared/protocol.h"
 #include "server/core/watch/watch_hub.h"
 
 namespace cairn::server {
@@ -41,6 +43,7 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
                }),
       root_reset_(kernel_, options.data_dir, log_) {
   kernel_.rights().SetOnNarrowed([this, recheck = dependencies.recheck_calls] {
+    usage_.UpdateLimits();
     recheck();
     WarnOfOpenPeerPort();
   });
@@ -55,6 +58,7 @@ void AccessControl::RegisterServices(const ApiContext& context, rpc::Server& ser
                       logins_);
   server.UseDialect(kCairnDialect);
   RegisterAccessService(server, kernel_, accounts_, callers_, audit_lists_);
+  RegisterLimitCalls(server, kernel_, accounts_, context.users);
 }
 
 void AccessControl::WarnOfOpenPeerPort() {
@@ -101,6 +105,7 @@ void AccessControl::AddMetrics(MetricFamilies* out) const {
   out->Counter("cairn_auth_refusals_total",
                "Calls and watches that this member has refused for a missing login or right.",
                rights.refusals());
+  AddLimitMetrics(kernel_, usage_.limit_stats(), out);
   audit_.AddMetrics(out);
   tls_.AddMetrics(out);
 }

@@ -59,7 +59,8 @@ class AccessControl {
   HashQueue hashes_;
   Logins logins_;
   TokenEnds token_ends_;
-  UsageTable usage_{kernel_.loop()};
+  UsageTable usage_{kernel_.loop(),
+                    [this](std::string_view user) { return kernel_.rights().table().LimitsOf(user); }};
   Gatekeeper gate_;
   Accounts accounts_;
   CallerLists callers_;

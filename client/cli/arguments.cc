@@ -1,10 +1,14 @@
 #include "client/cli/arguments.h"
 
+#include <algorithm>
 #include <cerrno>
+#include <cmath>
 #include <cstdint>
 #include <cstring>
 #include <fstream>
+#include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/terminal/text.h"
@@ -39,6 +43,25 @@ CLI::Validator IsId() {
         return id.ok() ? std::string() : std::string(id.status().message());
       },
       "ID");
+}
+
+CLI::Validator AsBytes() {
+  const auto convert = [](std::string& text) -> std::string {
+    constexpr std::pair<const char*, double> kUnits[] = {
+        {"", 1},         {"b", 1},    {"kib", 0x1p10}, {"mib", 0x1p20}, {"gib", 0x1p30},
+        {"tib", 0x1p40}, {"kb", 1e3}, {"mb", 1e6},     {"gb", 1e9},     {"tb", 1e12}};
+    const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
+    const std::string unit = absl::AsciiStrToLower(absl::StripAsciiWhitespace(text.substr(digits)));
+    double number = 0;
+    for (const auto& [name, factor] : kUnits) {
+      if (unit != name || !absl::SimpleAtod(text.substr(0, digits), &number) || number * factor > 0x1p50)
+        continue;
+      text = absl::StrCat(static_cast<uint64_t>(std::ceil(number * factor)));
+      return "";
+    }
+    return Quoted(text) + " is not a size of up to 1024TiB: write it like 512KiB, 100MiB or 1.5GiB";
+  };
+  return CLI::Validator(convert, "");
 }
 
 CLI::Validator IsPositive() {

@@ -15,6 +15,8 @@ namespace cairn::client {
 CLI::Validator IsId();
 // Accepts whole numbers from 1 on.
 CLI::Validator IsPositive();
+// Accepts a size such as 512, 1.5MiB or 2GB, and replaces it by its number of bytes.
+CLI::Validator AsBytes();
 // Adds --wait-limit. The value of `*limit` is the default. ParseTimeout accepts every value that passes.
 CLI::Option* AddWaitLimit(CLI::App& command, std::string* limit);
 

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "common/format_bytes.h"
 #include "common/format_elapsed.h"
 #include "common/format_id.h"
 
@@ -33,8 +34,7 @@ absl::StatusOr<absl::Duration> ParseTimeout(std::string_view text);  // "500ms",
 // "90d", or what ParseTimeout takes, without its limits. Returns zero for any other text.
 absl::Duration PeriodOrZero(std::string_view text);
 
-// "17.2 MiB"
-std::string FormatBytes(int64_t bytes);
+using ::cairn::FormatBytes;
 
 // The keys a command is about, as the API says it.
 struct KeyRange {

@@ -508,10 +508,14 @@ class Examination {
 
   void Load() {
     std::vector<v1::ListUsageResponse> usage;
+    std::vector<v1::ListUsageResponse> over_limits;
     for (const MemberFacts& member : facts_.members) {
-      if (member.diagnosis.has_value()) usage.push_back(member.diagnosis->usage());
+      if (!member.diagnosis.has_value()) continue;
+      usage.push_back(member.diagnosis->usage());
+      over_limits.push_back(member.diagnosis->over_limits());
     }
     if (const std::optional<Finding> finding = JudgeUsage(usage)) findings_.push_back(*finding);
+    for (const Finding& finding : JudgeLimits(over_limits)) findings_.push_back(finding);
   }
 
   void Alarms() {
@@ -538,6 +542,7 @@ class Examination {
   void WhatMembersFound() {
     static constexpr const char* kJudgedHere[] = {"peer", "quorum", "progress", "version", "clock", "alarm"};
     std::set<std::pair<uint64_t, std::string>> seen;
+    const MemberFacts* counts_quotas = nullptr;  // Under load, each member would give other figures.
     for (const MemberFacts& member : facts_.members) {
       if (!member.diagnosis.has_value()) continue;
       for (const Finding& finding : member.diagnosis->findings()) {
@@ -546,6 +551,10 @@ class Examination {
                                  (finding.check() != "alarm" || facts_.KnowsAlarms(list_.has_quorum)) &&
                                  (finding.check() != "peer" || HasBegun());
         if (finding.severity() == Finding::OK || judged_here) continue;
+        if (finding.check() == "data-quota") {
+          if (counts_quotas == nullptr) counts_quotas = &member;
+          if (counts_quotas != &member) continue;
+        }
         if (seen.emplace(finding.member_id(), finding.check() + finding.text()).second) {
           findings_.push_back(finding);
           // Its own disk, for one, a member does not call by name.

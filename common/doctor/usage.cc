@@ -51,6 +51,10 @@ double FigureOf(const v1::CallerUsage& usage, Order order) {
       return usage.watches();
     case v1::ListUsageRequest::CONNECTIONS:
       return usage.connections();
+    case v1::ListUsageRequest::LEASES:
+      return usage.leases();
+    case v1::ListUsageRequest::OVER_LIMIT:
+      return usage.over_limit_per_s();
     default:
       return LoadBy(HighestMeasure(usage), usage);
   }
@@ -65,6 +69,8 @@ void AddUsage(const v1::CallerUsage& part, v1::CallerUsage* sum) {
   sum->set_reading(sum->reading() + part.reading());
   sum->set_watches(sum->watches() + part.watches());
   sum->set_connections(sum->connections() + part.connections());
+  sum->set_leases(sum->leases() + part.leases());
+  sum->set_over_limit_per_s(sum->over_limit_per_s() + part.over_limit_per_s());
 }
 
 v1::ListUsageResponse SumUsage(std::span<const v1::ListUsageResponse> parts, Order order, size_t limit) {
@@ -101,8 +107,24 @@ std::optional<v1::Finding> JudgeUsage(std::span<const v1::ListUsageResponse> mem
       absl::StrFormat("%s causes %.0f %% of the cluster's %.0f %s a second",
                       first.user().empty() ? "address " + first.address() : "user " + first.user(),
                       100 * own / total, total / measure.unit, measure.words));
-  finding.set_next_step("if that is unexpected, run cairn top, and find the program that calls so much");
+  finding.set_next_step(
+      "if that is unexpected, run cairn top, and find the program; cairn user limit slows it down");
   return finding;
+}
+
+std::vector<v1::Finding> JudgeLimits(std::span<const v1::ListUsageResponse> members) {
+  std::vector<v1::Finding> findings;
+  const v1::ListUsageResponse all = SumUsage(members, v1::ListUsageRequest::OVER_LIMIT, /*limit=*/10);
+  for (const v1::CallerUsage& caller : all.callers()) {
+    v1::Finding& finding = findings.emplace_back();
+    finding.set_severity(caller.report_only() ? v1::Finding::NOTE : v1::Finding::WARNING);
+    finding.set_check("limits");
+    finding.set_text(absl::StrFormat("the limits of user %s %s %.1f calls a second", caller.user(),
+                                     caller.report_only() ? "would delay or refuse" : "delay or refuse",
+                                     caller.over_limit_per_s()));
+    finding.set_next_step("compare cairn top with cairn user limit; repair the program, or raise the limit");
+  }
+  return findings;
 }
 
 }  // namespace cairn::doctor

@@ -8,6 +8,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "proto/cairn/v1/admin.pb.h"
 
@@ -22,6 +23,8 @@ void AddUsage(const v1::CallerUsage& part, v1::CallerUsage* sum);
 
 // Returns a finding if one caller causes most of the load of a busy cluster.
 std::optional<v1::Finding> JudgeUsage(std::span<const v1::ListUsageResponse> members);
+// Returns a finding for each user in the members' DiagnoseResponse.over_limits.
+std::vector<v1::Finding> JudgeLimits(std::span<const v1::ListUsageResponse> members);
 
 }  // namespace cairn::doctor
 

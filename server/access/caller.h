@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/access/route.h"
 #include "server/access/usage.h"
 
 namespace cairn {
@@ -21,8 +22,6 @@ namespace server {
 struct CallRights;
 class MemberKernel;
 }  // namespace server
-
-struct Route;
 
 enum class LoginKind : uint8_t { kNone, kCertificate, kPassword, kSessionToken, kFixedToken, kBadToken };
 
@@ -75,6 +74,23 @@ class Caller {
   }
   Holding Hold(size_t Usage::* count, size_t amount = 1) const {
     return login_ == nullptr ? Holding() : Holding(login_->usage, count, amount);
+  }
+  // Null unless the caller is a user with limits.
+  Limiter* limiter() const { return usage() == nullptr ? nullptr : usage()->limiter; }
+  // True if the user's limits allow one more watch or lease.
+  bool MayHold(size_t Usage::* count) const { return limiter() == nullptr || limiter()->MayHold(count); }
+  // Counts an answer to a call of the caller's route. Events are no answers.
+  void CountAnswer(size_t bytes) const {
+    Usage* own = usage();
+    if (own == nullptr) return;
+    own->sent_bytes += bytes;
+    if (own->limiter != nullptr && route_ != nullptr && route_->is_limited) own->limiter->ChargeAnswer(bytes);
+  }
+  void CountWrite(size_t bytes) const {
+    Usage* own = usage();
+    if (own == nullptr) return;
+    own->written_bytes += bytes;
+    if (own->limiter != nullptr) own->limiter->ChargeWrite(bytes);
   }
   // True if the caller may take one more of the `ceiling` places that all callers share. A further tenth is
   // reserved for callers that hold fewer than 100, so that no caller locks the others out.

@@ -23,6 +23,9 @@ struct Dialect {
   // Each of these may rewrite `response`, which arrives as cairn's own JSON error.
   void (*reword_refusal)(const Route&, const RefusalText&, server::HttpResponse* response) = nullptr;
   void (*reword_unavailable)(const Route&, std::string_view why, server::HttpResponse* response) = nullptr;
+  // The clients give up a lock after one failed read, so the limit of a user delays reads and never refuses
+  // them.
+  bool serves_late_reads = false;
 };
 
 inline constexpr Dialect kCairnDialect{"cairn"};

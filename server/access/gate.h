@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -36,16 +37,26 @@ struct Origin {
 
 class Gate {
  public:
+  enum class Attempt : uint8_t { kFirst, kAfterDelay, kFinal };
+
+  // Returns the attempt that follows the refusal `error`, or nothing if the refusal is final.
+  static std::optional<Attempt> AttemptAfter(Attempt attempt, ClientError error) {
+    if (attempt == Attempt::kFinal || error == ClientError::kConnectionLimit) return std::nullopt;
+    return error == ClientError::kRateLimit ? Attempt::kAfterDelay : Attempt::kFinal;
+  }
+
   virtual ~Gate() = default;
 
   // Sets `*caller`, and returns kOk or the refusal. `token` is the call's token or its Authorization header,
-  // or empty. This member may not have applied a new token or right yet, or may have to hash a password.
-  // After a refusal, a server therefore calls Prepare() and asks once more with `prepared`.
-  virtual ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
+  // or empty. This member may not have applied a new token or right yet, may have to hash a password, or may
+  // have to delay a user that is over a limit. After a refusal, a server therefore calls Prepare() and asks
+  // again, as AttemptAfter() says. After kConnectionLimit, the server closes the connection.
+  virtual ClientError Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                             Caller* caller) = 0;
 
-  // Calls `done` in a later iteration of the loop. An error is the call's final refusal.
-  virtual void Prepare(const Origin& origin, const Route& route, std::string_view token,
+  // Follows Admit() at once, and calls `done` in a later iteration of the loop. An error is the call's final
+  // refusal.
+  virtual void Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                        absl::AnyInvocable<void(ClientError)> done) = 0;
 
   // Checks an admitted call again, after rights have changed. The check covers the rights that the call

@@ -8,6 +8,12 @@ RefusalText DescribeRefusal(const Route* route, const Refusal& refusal) {
   const std::string with_next_step = text + ": " + std::string(info.next_step);
   if (refusal.error == ClientError::kAuthRequired || refusal.error == ClientError::kCertificateRequired)
     return {info.code, with_next_step, refusal.error};
+  if (refusal.error == ClientError::kRateLimit && route != nullptr) {
+    // etcd's Go client opens a stream again only after UNAVAILABLE.
+    if (route->is_stream) return {GrpcCode::kUnavailable, with_next_step, refusal.error};
+    if (route->dialect->has_fixed_texts)
+      return {info.code, std::string(InfoOf(ClientError::kTooManyRequests).text), refusal.error};
+  }
   if (route != nullptr && route->dialect->has_fixed_texts) return {info.code, text, refusal.error};
   switch (refusal.error) {
     case ClientError::kPermissionDenied:

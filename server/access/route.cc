@@ -37,6 +37,20 @@ constexpr RuleText kRuleTexts[] = {
 };
 static_assert(std::size(kRuleTexts) == static_cast<size_t>(Rule::kRoot) + 1);
 
+bool IsLimited(RouteRule declared) {
+  using enum Rule;
+  const Rule rule = declared.rule;
+  return (declared.traits & kNeverLimited) == 0 && rule != kOpen && rule != kClusterRead &&
+         rule != kClusterOperate && rule != kClusterBackup && rule != kRoot;
+}
+
+// Leases and sessions write only a few bytes, so the limit of calls is enough for kLogin.
+bool CanWriteMuch(Rule rule) {
+  using enum Rule;
+  return rule == kByRequest || rule == kKeys || rule == kServiceWrite || rule == kConfigDraft ||
+         rule == kConfigPublish || rule == kEverything;
+}
+
 }  // namespace
 
 Route::Route(std::string name, Kind kind, RouteRule declared, const Dialect& dialect)
@@ -45,8 +59,13 @@ Route::Route(std::string name, Kind kind, RouteRule declared, const Dialect& dia
       rule(declared.rule),
       traits(declared.traits),
       is_http(kind == Kind::kHttp),
+      is_stream(kind == Kind::kStream),
       changes(is_http && (!this->name.starts_with("GET ") || Has(kChangesByGet))),
-      keeps_rights(kind != Kind::kUnary && rule != Rule::kOpen && !Has(kGuardsOwnReads)) {
+      keeps_rights(kind != Kind::kUnary && rule != Rule::kOpen && !Has(kGuardsOwnReads)),
+      is_limited(IsLimited(declared)),
+      lane(CanWriteMuch(rule) && !Has(kOnlyReads) && (kind == Kind::kUnary || changes)
+               ? Limiter::Lane::kWrites
+               : Limiter::Lane::kReads) {
   CAIRN_CHECK(!Has(kChangesLogins) || kind == Kind::kUnary || changes)
       << this->name << " may wait for events, so the member must check it again when rights change";
 }

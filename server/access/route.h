@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "server/access/dialect.h"
+#include "server/access/limiter.h"
 
 namespace cairn {
 
@@ -39,7 +40,7 @@ enum class Rule : uint8_t {
 };
 
 // Exceptions to the default checks. A route combines them with `|`.
-enum RouteTrait : uint8_t {
+enum RouteTrait : uint16_t {
   // A GET of this route can change data.
   kChangesByGet = 1,
   // The handler reports each refusal itself, and ends its own watches when their right is taken away. The
@@ -52,14 +53,24 @@ enum RouteTrait : uint8_t {
   kOutlivesBadToken = 8,
   // The route reads without a quorum. The member then checks a password against its own copy of the users.
   kReadsWithoutQuorum = 16,
+  // The call keeps something alive or ends it, so no limit of its user delays or refuses it. Open routes and
+  // the
+  // administration of the cluster need no such mark.
+  kNeverLimited = 32,
+  // The call never writes, although its rule and its method do not say so.
+  kOnlyReads = 64,
+  // The stream carries one answer in parts, and no events.
+  kStreamsAnswer = 128,
+  // The gate admits a whole connection. Its handler asks the user's limiter about each request.
+  kLimitsOwnRequests = 256,
 };
 
 struct RouteRule {
-  constexpr RouteRule(Rule rule, uint8_t traits = 0)  // NOLINT(google-explicit-constructor)
+  constexpr RouteRule(Rule rule, uint16_t traits = 0)  // NOLINT(google-explicit-constructor)
       : rule(rule), traits(traits) {}
 
   Rule rule;
-  uint8_t traits;
+  uint16_t traits;
 };
 
 struct Route {
@@ -72,12 +83,15 @@ struct Route {
   std::string name;  // "/etcdserverpb.KV/Put", or "GET /kv/*"
   const Dialect* dialect;
   Rule rule;
-  uint8_t traits;
+  uint16_t traits;
   bool is_http;
-  bool changes;  // The HTTP request can change something.
+  bool is_stream;  // a gRPC stream or a TCP connection
+  bool changes;    // The HTTP request can change something.
   // The call remembers the rights to read that it has used, and ends when one of them is taken away. An HTTP
   // request also remembers a refusal, and the server then replaces the handler's answer by that refusal.
   bool keeps_rights;
+  bool is_limited;  // The user's limits apply.
+  Limiter::Lane lane;
 };
 
 std::string_view NameOf(Rule rule);

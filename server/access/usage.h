@@ -9,14 +9,17 @@
 #include <memory>
 #include <utility>
 
+#include "server/access/limiter.h"
+
 namespace cairn {
 
 struct Usage {
-  // These four only grow.
+  // These five only grow.
   uint64_t calls = 0;
   uint64_t written_bytes = 0;
   uint64_t sent_bytes = 0;
   uint64_t reading_us = 0;
+  uint64_t over_limit = 0;  // calls
 
   // Each of these is the sum of some Holdings.
   size_t connections = 0;
@@ -24,6 +27,10 @@ struct Usage {
   size_t long_polls = 0;  // HTTP requests that wait for a change, and HTTP streams
   size_t waiting_reads = 0;
   size_t waiting_renewals = 0;
+  size_t leases = 0;
+  size_t held_bytes = 0;  // of the requests that wait for the limiter
+
+  Limiter* limiter = nullptr;  // null without limits
 };
 
 // Adds an amount to one of a caller's counts while it lives.
@@ -45,6 +52,8 @@ class Holding {
   ~Holding() { Set(0); }
 
   size_t amount() const { return amount_; }
+  // The count that this amount is a part of, or null.
+  const size_t* count() const { return count_.get(); }
   void Set(size_t amount) {
     if (count_ != nullptr) *count_ += amount - amount_;
     amount_ = amount;

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "storage/tables/all/all_tables.h"
+
 namespace cairn::storage {
 namespace {
 
@@ -29,6 +31,10 @@ bool GrantComesFirst(const internal::GrantRecord& a, const internal::GrantRecord
                            std::string_view(grant.name()), grant.prefix());
   };
   return order(a) < order(b);
+}
+
+std::string RowKeyOf(const internal::QuotaRecord& quota) {
+  return RowKey(kQuotaPrefix, std::to_string(quota.kind()) + '/' + quota.name());
 }
 
 void DeleteTokenRow(const std::string& digest, AuthTxn* txn) {
@@ -223,6 +229,42 @@ class AuthChange {
     return ClientError::kTokenNotFound;
   }
 
+  // Limits and quotas are no rights, so they leave the auth revision alone.
+  ClientError SetLimits(const AuthCommand::Limits& request) {
+    if (!txn_.knows_limits()) return ClientError::kLevelTooLow;
+    if (request.user() == kRootUser) return ClientError::kRootHasNoLimits;
+    const AuthTable::User* user = table_.FindUser(request.user());
+    if (user == nullptr) return ClientError::kUserNotFound;
+    const internal::UserLimits& limits = request.limits();
+    internal::UserRecord record = user->record();
+    record.clear_limits();
+    if ((limits.rate() | limits.write_rate() | limits.watches() | limits.leases() | limits.connections()) !=
+        0)
+      *record.mutable_limits() = limits;
+    txn_.PutRow(RowKey(kUserPrefix, request.user()), record.SerializeAsString());
+    return ClientError::kOk;
+  }
+
+  ClientError SetQuota(const internal::QuotaRecord& quota) {
+    if (!txn_.knows_limits()) return ClientError::kLevelTooLow;
+    if (quota.bytes() == 0 || quota.bytes() > kMaxQuotaBytes || quota.name().size() > kMaxQuotaNameBytes ||
+        ScopeOf(quota).prefixes.empty())
+      return ClientError::kQuotaInvalid;
+    const std::string key = RowKeyOf(quota);
+    if (table_.quotas().size() >= kMaxQuotas && !table_.quotas().contains(key))
+      return ClientError::kTooManyQuotas;
+    txn_.PutRow(key, quota.SerializeAsString());
+    return ClientError::kOk;
+  }
+
+  ClientError RemoveQuota(const internal::QuotaRecord& quota) {
+    if (!txn_.knows_limits()) return ClientError::kLevelTooLow;
+    const std::string key = RowKeyOf(quota);
+    if (!table_.quotas().contains(key)) return ClientError::kQuotaNotFound;
+    txn_.DeleteRow(key);
+    return ClientError::kOk;
+  }
+
  private:
   bool IsFull(size_t count, size_t limit) const { return count >= limit && txn_.knows_grants(); }
   bool IsFull(const internal::RoleRecord& role) const {
@@ -324,6 +366,12 @@ ClientError ApplyAuthCommand(const AuthCommand& command, AuthTxn* txn) {
       return change.AddFixedToken(command.add_fixed_token());
     case AuthCommand::kRemoveFixedToken:
       return change.RemoveFixedToken(command.remove_fixed_token());
+    case AuthCommand::kSetLimits:
+      return change.SetLimits(command.set_limits());
+    case AuthCommand::kSetQuota:
+      return change.SetQuota(command.set_quota());
+    case AuthCommand::kRemoveQuota:
+      return change.RemoveQuota(command.remove_quota());
     case AuthCommand::CHANGE_NOT_SET:
       break;
   }
@@ -340,7 +388,8 @@ bool OnTokenLeaseExpired(int64_t lease, AuthTxn* txn) {
 
 bool MayNarrowRights(const AuthCommand& command) {
   return !command.has_add_user() && !command.has_add_role() && !command.has_grant_role() &&
-         !command.has_add_token() && !command.has_add_grant() && !command.has_add_fixed_token();
+         !command.has_add_token() && !command.has_add_grant() && !command.has_add_fixed_token() &&
+         !command.has_set_quota() && !command.has_remove_quota();
 }
 
 }  // namespace cairn::storage

@@ -22,12 +22,18 @@ inline constexpr int kMaxRightsOfRole = 1000;  // key ranges and grants together
 inline constexpr size_t kMaxSessionTokens = 100'000;
 inline constexpr size_t kMaxFixedTokensOfUser = 1000;
 
+inline constexpr size_t kMaxQuotas = 1000;
+inline constexpr size_t kMaxQuotaNameBytes = 1024;
+inline constexpr uint64_t kMaxQuotaBytes = uint64_t{1} << 50;
+
 class AuthTxn {
  public:
   virtual ~AuthTxn() = default;
 
   // True from feature level kGrants on.
   virtual bool knows_grants() const = 0;
+  // True from feature level kLimitsAndObservers on.
+  virtual bool knows_limits() const = 0;
 
   // Shows each write at once.
   virtual const AuthTable& table() const = 0;
@@ -46,7 +52,7 @@ ClientError ApplyAuthCommand(const internal::AuthCommand& command, AuthTxn* txn)
 // takes rights away.
 bool OnTokenLeaseExpired(int64_t lease, AuthTxn* txn);
 
-// False if the command cannot take a right from any caller.
+// False if the command can neither take a right from a caller, nor change its limits.
 bool MayNarrowRights(const internal::AuthCommand& command);
 
 }  // namespace cairn::storage

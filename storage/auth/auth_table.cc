@@ -67,6 +67,9 @@ bool AuthTable::SetRow(std::string_view key, std::string_view value) {
     if (!ParseRow(value, &token)) return false;
     if (token.lease() != 0) digests_[token.lease()] = digest;
     if (token.fixed()) fixed_tokens_.emplace(token.user(), digest);
+  } else if (key.starts_with(kQuotaPrefix)) {
+    if (!ParseRow(value, &quotas_[std::string(key)])) return false;
+    ++quotas_version_;
   } else {
     return false;
   }
@@ -80,6 +83,9 @@ void AuthTable::EraseRow(std::string_view key) {
   } else if (key.starts_with(kRolePrefix)) {
     roles_.erase(std::string(key.substr(kRolePrefix.size())));
     OnRolesChanged();
+  } else if (key.starts_with(kQuotaPrefix)) {
+    quotas_.erase(std::string(key));
+    ++quotas_version_;
   } else if (const auto token = tokens_.find(DigestInRowKey(key)); token != tokens_.end()) {
     if (token->second.fixed()) fixed_tokens_.erase({token->second.user(), token->first});
     digests_.erase(token->second.lease());
@@ -132,6 +138,11 @@ std::vector<std::string> AuthTable::FixedTokensOf(std::string_view user) const {
     digests.push_back(at->second);
   }
   return digests;
+}
+
+const internal::UserLimits* AuthTable::LimitsOf(std::string_view user) const {
+  const User* found = FindUser(user);
+  return found != nullptr && found->record().has_limits() ? &found->record().limits() : nullptr;
 }
 
 const MergedRights& AuthTable::OwnRights(const User& user) const {

@@ -1,4 +1,4 @@
-// Users, roles and tokens in memory. The table mirrors the rows below "auth/" in the state's meta
+// Users, roles, tokens and quotas in memory. The table mirrors the rows below "auth/" in the state's meta
 // family.
 //
 // Thread safety: none, also for const methods, which fill a cache.
@@ -30,6 +30,7 @@ inline constexpr std::string_view kUserPrefix = "auth/user/";
 inline constexpr std::string_view kRolePrefix = "auth/role/";
 inline constexpr std::string_view kTokenPrefix = "auth/token/";
 inline constexpr std::string_view kFixedTokenPrefix = "auth/fixed/";
+inline constexpr std::string_view kQuotaPrefix = "auth/quota/";
 
 inline constexpr std::string_view kRootUser = "root";
 inline constexpr std::string_view kRootRole = "root";
@@ -66,6 +67,7 @@ class AuthTable {
 
   using Roles = std::map<std::string, internal::RoleRecord, std::less<>>;
   using Tokens = std::map<std::string, internal::TokenRecord, std::less<>>;  // by digest
+  using Quotas = std::map<std::string, internal::QuotaRecord, std::less<>>;  // by the row's key
 
   AuthTable() = default;
   AuthTable(AuthTable&&) = default;
@@ -92,6 +94,11 @@ class AuthTable {
   const Tokens& tokens() const { return tokens_; }  // session tokens and fixed tokens
   size_t session_token_count() const { return tokens_.size() - fixed_tokens_.size(); }
   std::vector<std::string> FixedTokensOf(std::string_view user) const;  // sorted digests
+  // Null if the user does not exist, or has no limits.
+  const internal::UserLimits* LimitsOf(std::string_view user) const;
+  const Quotas& quotas() const { return quotas_; }
+  // Rises with each change of a quota.
+  uint64_t quotas_version() const { return quotas_version_; }
 
   const MergedRights& OwnRights(const User& user) const;
   // Includes the permissions of role `anonymous`. `user` is null for a caller that is not a user.
@@ -113,6 +120,8 @@ class AuthTable {
   Tokens tokens_;
   std::set<std::pair<std::string, std::string>> fixed_tokens_;  // user and digest
   absl::flat_hash_map<int64_t, std::string> digests_;           // by lease
+  Quotas quotas_;
+  uint64_t quotas_version_ = 0;
 };
 
 }  // namespace cairn::storage

@@ -14,6 +14,7 @@ class StoreImpl::AuthRows final : public AuthTxn {
   AuthRows(StoreImpl* store, Outcome* outcome) : store_(*store), outcome_(*outcome) {}
 
   bool knows_grants() const override { return store_.knows_grants(); }
+  bool knows_limits() const override { return store_.level() >= Level::kLimitsAndObservers; }
   const AuthTable& table() const override { return store_.auth(); }
 
   void PutRow(const std::string& key, const std::string& value) override {

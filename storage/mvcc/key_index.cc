@@ -22,6 +22,7 @@ void KeyIndex::Apply(const KeyRecord* known, const KeyVersion& version) {
 }
 
 void KeyIndex::Supersede(KeyRecord* record, bool fresh, const KeyVersion& version) {
+  if (!sums_.empty()) sums_.OnChange(*record, version);
   const bool was_live = record->newest.live();
   if (was_live) live_bytes_ -= record->key_bytes + record->newest.value_bytes;
   if (!fresh) {

@@ -18,6 +18,7 @@
 #include "storage/mvcc/counted_tree.h"
 #include "storage/mvcc/key_record.h"
 #include "storage/mvcc/key_table.h"
+#include "storage/mvcc/prefix_sums.h"
 
 namespace cairn::storage {
 
@@ -58,6 +59,9 @@ class KeyIndex {
   }
   uint64_t live_keys() const { return tree_.live(); }
   uint64_t live_bytes() const { return live_bytes_; }  // of keys and values
+  // Add prefixes only after Load().
+  PrefixSums& sums() { return sums_; }
+  bool CountPrefixes(WorkBudget* budget) { return sums_.Count(tree_, budget); }
 
   // Forgets what readers at `threshold` and later do not need, at most `max` changes. Returns how many it
   // took.
@@ -87,6 +91,7 @@ class KeyIndex {
   KeyTable table_;  // of the tree's records
   std::deque<Change> changes_;
   uint64_t live_bytes_ = 0;
+  PrefixSums sums_;
 };
 
 }  // namespace cairn::storage

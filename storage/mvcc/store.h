@@ -30,6 +30,7 @@
 #include "raft/types.h"
 #include "storage/auth/authorize.h"
 #include "storage/mvcc/operation_counts.h"
+#include "storage/mvcc/quota_use.h"
 #include "storage/ports/blob_store.h"
 #include "storage/ports/state_engine.h"
 #include "storage/ports/tables.h"
@@ -67,6 +68,7 @@ struct RevisionEvents {
 // MemberChange it is empty (the door shows the members after it), of an AlarmChange it is an AlarmResponse's:
 // the alarm that stands now, those that were cleared; of a RegistryCommand a cairn.internal.RegistryResult,
 // of a ConsulCommand a ConsulResult, of a V2Command a V2Result, of a ZooKeeperCommand a ZooKeeperResult.
+// With kQuotaExceeded, `body` is the error's text with the quota's name.
 struct Result {
   ClientError error = ClientError::kOk;
   Revision revision = {};  // for the header
@@ -222,6 +224,7 @@ class StoreStatus {
   virtual uint64_t system_key_count() const = 0;
   virtual uint64_t disk_bytes() const = 0;
   virtual uint64_t live_bytes() const = 0;  // of keys and values at the current revision, of all spaces
+  virtual std::vector<QuotaUse> Quotas() const = 0;  // by kind and name
 };
 
 class Store : public StoreStatus, public StoreFacts {
@@ -326,6 +329,9 @@ class Store : public StoreStatus, public StoreFacts {
   // What the alarms that stand would answer to the command: kOk, kNoSpace or kCorrupt. NOSPACE of any member
   // stops what takes space: puts, transactions with puts in either branch, grants of leases.
   virtual ClientError CheckAlarms(const cairn::internal::Command& command) const = 0;
+
+  // Estimates what the command would add to each quota. It counts both branches of a transaction.
+  virtual QuotaCharges ChargesOf(const cairn::internal::Command& command) const = 0;
 
   // Users, roles and session tokens. The table is ahead of applied_index() between Apply and Commit.
   virtual const AuthTable& auth() const = 0;

@@ -36,6 +36,7 @@ absl::Status StoreImpl::Load() {
   if (status.ok()) status = checkpointer_.LoadIndex(&dead);
   if (!status.ok()) return status;
   configuration_ = state_.cluster.configuration;
+  UpdateQuotas(WorkBudget::Unlimited());
   flusher_.OnLoaded();
   compactor_.OnLoaded(physical.compact_revision, std::move(dead));
   for (Space space : {Space::kEtcd, Space::kSystem}) {
@@ -64,6 +65,11 @@ absl::Status StoreImpl::LoadLeases() {
     leases_.SetRemaining(id, lease.remaining_ttl_s);
   }
   return leases->status();
+}
+
+void StoreImpl::UpdateQuotas(WorkBudget budget) {
+  quotas_.Update();
+  if (quotas_.Count(&budget)) state_.WakeBackground();
 }
 
 bool StoreImpl::FindLease(LeaseId id, LeaseInfo* info) const {
@@ -111,6 +117,8 @@ absl::Status StoreImpl::Commit() {
   batch_entries_ = 0;
   batch_sealed_ = false;
   values_.ClearPending();
+  // A quota on up to 10,000 keys is exact at once.
+  if (quotas_.is_outdated()) UpdateQuotas(WorkBudget(absl::Milliseconds(1)));
   compactor_.OnCommitted();
   flusher_.OnCommitted();
   if (compacted || CheckpointDue() || compactor_.ReclaimDue() || checkpointer_.KeepsTooMany())
@@ -128,6 +136,7 @@ void StoreImpl::SetOnBackgroundWork(std::function<void()> wake) {
 BackgroundWork StoreImpl::DoBackgroundWork(absl::Duration budget) {
   if (!state_.fatal.ok()) return BackgroundWork::kNone;
   WorkBudget left(budget);
+  if (quotas_.Count(&left)) return BackgroundWork::kMore;
   if (CheckpointDue()) checkpointer_.Start();
   const bool more_checkpoint = checkpointer_.Slice(&left);
   const BackgroundWork compaction =

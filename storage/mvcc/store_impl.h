@@ -23,6 +23,7 @@
 #include "storage/mvcc/checkpointer.h"
 #include "storage/mvcc/lease_table.h"
 #include "storage/mvcc/member_table.h"
+#include "storage/mvcc/quota_sums.h"
 #include "storage/mvcc/read_parts.h"
 #include "storage/mvcc/store.h"
 #include "storage/mvcc/value_fetcher.h"
@@ -134,6 +135,11 @@ class StoreImpl : public Store {
   uint64_t disk_bytes() const override { return state_.engine.disk_bytes(); }
   uint64_t live_bytes() const override { return state_.keys.live_bytes(); }
 
+  std::vector<QuotaUse> Quotas() const override { return quotas_.All(); }
+  QuotaCharges ChargesOf(const cairn::internal::Command& command) const override {
+    return quotas_.ChargesOf(command);
+  }
+
   // For reads under way.
   ReadSource Source() { return {&index_, &values_, applied_.revision}; }
   Compactor& compactor() { return compactor_; }
@@ -203,6 +209,7 @@ class StoreImpl : public Store {
 
   // --- store_impl.cc
   absl::Status LoadLeases();
+  void UpdateQuotas(WorkBudget budget);
   bool CheckpointDue() const { return batch_entries_ == 0 && checkpointer_.Due(); }
   void ReportDamage() {
     if (on_damage_) on_damage_();
@@ -211,6 +218,7 @@ class StoreImpl : public Store {
   StoreState state_;
   KeyIndex& index_ = state_.keys.of(Space::kEtcd);  // what requests of etcd's API see: nothing else
   LeaseTable leases_;
+  QuotaSums quotas_{state_.cluster.auth, state_.keys};
   ValueFetcher values_;
   raft::Configuration configuration_;  // as committed; the cluster's table is ahead of it until Commit
 

@@ -76,6 +76,13 @@ std::string DescribeNeed(const Need& need) {
   return "the rights of a member";
 }
 
+std::string DescribeQuota(const internal::QuotaRecord& quota) {
+  const char* kind = quota.kind() == internal::QuotaRecord::KEYS     ? "keys "
+                     : quota.kind() == internal::QuotaRecord::CONFIG ? "config "
+                                                                     : "zookeeper ";
+  return kind + QuoteName(quota.name());
+}
+
 std::string DescribeNeeds(NeedSource needs) {
   constexpr size_t kMaxTargetBytes = 4096;
   std::string target;

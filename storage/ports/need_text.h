@@ -17,6 +17,9 @@ std::string DescribeNeed(const Need& need);
 // Lists the needs as the target of an event in the audit log.
 std::string DescribeNeeds(NeedSource needs);
 
+// For example `keys "shop/"`.
+std::string DescribeQuota(const internal::QuotaRecord& quota);
+
 // Quotes a name or a key in the same way.
 std::string QuoteName(std::string_view name);
 

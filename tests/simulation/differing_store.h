@@ -132,6 +132,10 @@ class DifferingStore final : public storage::Store {
   std::vector<storage::LeaseInfo> Leases() const override { return real_.Leases(); }
   std::vector<storage::LeaseInfo> AllLeases() const override { return real_.AllLeases(); }
   size_t lease_count() const override { return real_.lease_count(); }
+  std::vector<storage::QuotaUse> Quotas() const override { return real_.Quotas(); }
+  storage::QuotaCharges ChargesOf(const internal::Command& command) const override {
+    return real_.ChargesOf(command);
+  }
   uint64_t KeysInRanges(const internal::Command& command) const override {
     return real_.KeysInRanges(command);
   }

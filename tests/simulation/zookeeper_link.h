@@ -41,6 +41,7 @@ class ZooKeeperLink final : public zookeeper::Link, public std::enable_shared_fr
 
   // --- For the member ---
   void Accept(zookeeper::Hub& hub);
+  absl::Duration TimeSinceAck() override { return absl::ZeroDuration(); }
   // The member's process ends.
   void Abort();
 

@@ -9,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "client/cli/doctor/commands.h"
 #include "client/endpoint_pool.h"
@@ -32,7 +33,8 @@ struct TopArguments {
 
 absl::StatusOr<v1::ListUsageResponse> AskUsage(Client& client, const TopArguments& arguments) {
   v1::ListUsageRequest::Order order = v1::ListUsageRequest::LOAD;
-  v1::ListUsageRequest::Order_Parse(absl::AsciiStrToUpper(arguments.sort), &order);
+  v1::ListUsageRequest::Order_Parse(absl::AsciiStrToUpper(absl::StrReplaceAll(arguments.sort, {{"-", "_"}})),
+                                    &order);
   v1::ListUsageRequest request;
   request.set_order(order);
   v1::ListUsageResponse response;
@@ -49,18 +51,25 @@ absl::StatusOr<v1::ListUsageResponse> AskUsage(Client& client, const TopArgument
   return response;
 }
 
+std::string CallsText(double rate) { return absl::StrFormat("%.*f", rate < 10 ? 1 : 0, rate); }
+
 std::vector<std::string> UsageCells(std::string name, const v1::CallerUsage& usage) {
   return {std::move(name),
-          absl::StrFormat("%.*f", usage.calls_per_s() < 10 ? 1 : 0, usage.calls_per_s()),
+          CallsText(usage.calls_per_s()),
           FormatBytes(std::llround(usage.written_bytes_per_s())),
           FormatBytes(std::llround(usage.sent_bytes_per_s())),
           absl::StrFormat("%.0f %%", 100 * usage.reading()),
           absl::StrCat(usage.watches()),
-          absl::StrCat(usage.connections())};
+          absl::StrCat(usage.leases()),
+          absl::StrCat(usage.connections()),
+          usage.over_limit_per_s() == 0
+              ? "0"
+              : CallsText(usage.over_limit_per_s()) + (usage.report_only() ? " (report)" : "")};
 }
 
 void PrintUsage(Session& session, const v1::ListUsageResponse& usage) {
-  Table table({"CALLER", ">CALLS/S", ">WRITTEN/S", ">SENT/S", ">READING", ">WATCHES", ">CONNECTIONS"});
+  Table table({"CALLER", ">CALLS/S", ">WRITTEN/S", ">SENT/S", ">READING", ">WATCHES", ">LEASES",
+               ">CONNECTIONS", ">OVER LIMIT/S"});
   for (const v1::CallerUsage& caller : usage.callers()) {
     const std::string name = caller.user().empty() ? caller.address() : "user " + caller.user();
     table.Add(UsageCells(name.empty() ? "further callers" : Cell(name), caller));
@@ -83,7 +92,10 @@ Json UsageToJson(const v1::CallerUsage& usage) {
   json["sent_bytes_per_s"] = usage.sent_bytes_per_s();
   json["reading"] = usage.reading();
   json["watches"] = usage.watches();
+  json["leases"] = usage.leases();
   json["connections"] = usage.connections();
+  json["over_limit_per_s"] = usage.over_limit_per_s();
+  if (usage.report_only()) json["report_only"] = true;
   return json;
 }
 
@@ -124,18 +136,20 @@ void AddTopCommand(CLI::App& app, Action* action) {
   auto arguments = std::make_shared<TopArguments>();
   CLI::App* top = app.add_subcommand("top", "Show the busiest callers of all members");
   top->footer(
-      "A caller is a user, or an address without a login. Rates cover the last five seconds. READING is the "
-      "time\n"
-      "spent on ranges of keys, and 100 % is one member's whole time. On a terminal, the table is redrawn "
-      "every\n"
-      "two seconds. The command needs the grant `cluster read`.\n\n"
+      "A caller is a user, or an address without a login. Rates cover the last five seconds. READING is the\n"
+      "time spent on ranges of keys, and 100 % is one member's whole time. OVER LIMIT/S counts the calls "
+      "that\n"
+      "cairn user limit delays or refuses. On a terminal, the table is redrawn every two seconds. The "
+      "command\n"
+      "needs the grant `cluster read`.\n\n"
       "Examples:\n"
       "  cairn top\n"
       "  cairn top --once --sort sent\n"
       "  cairn -o json top | jq '.callers[0]'");
   top->add_flag("--once", arguments->once, "Print the table once");
   top->add_option("--sort", arguments->sort, "The order; load weighs calls, bytes and reading together")
-      ->check(CLI::IsMember({"load", "calls", "written", "sent", "reading", "watches", "connections"}))
+      ->check(CLI::IsMember(
+          {"load", "calls", "written", "sent", "reading", "watches", "leases", "connections", "over-limit"}))
       ->capture_default_str();
   top->add_option("--limit", arguments->limit, "The number of callers")
       ->check(CLI::Range(1, 100))

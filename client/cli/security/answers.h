@@ -35,6 +35,13 @@ inline int FailWithAdvice(Session& session, const absl::Status& status, std::str
   return code;
 }
 
+// For the calls about limits and quotas, which older members lack.
+inline int FailOrAskForUpgrade(Session& session, const absl::Status& status) {
+  if (!absl::IsUnimplemented(status)) return session.FailOrNo(status);
+  return FailWithAdvice(session, absl::UnimplementedError("this member knows no limits and quotas"),
+                        "upgrade all members, then run cairn upgrade finish");
+}
+
 inline std::string UtcTimeText(int64_t unix_s) {
   return absl::FormatTime("%F %T UTC", absl::FromUnixSeconds(unix_s), absl::UTCTimeZone());
 }

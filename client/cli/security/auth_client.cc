@@ -203,6 +203,35 @@ absl::Status AuthClient::RemoveToken(const std::string& user, const std::string&
   return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveToken, request).status();
 }
 
+absl::Status AuthClient::SetLimits(const std::string& user, const v1::Limits& limits) {
+  v1::SetLimitsRequest request;
+  request.set_user(user);
+  *request.mutable_limits() = limits;
+  return CallStub(client_, CallKind::kRepeatableWrite, &AccessStub::SetLimits, request).status();
+}
+
+absl::StatusOr<v1::GetLimitsResponse> AuthClient::GetLimits(const std::string& user) {
+  v1::GetLimitsRequest request;
+  request.set_user(user);
+  return CallStub(client_, CallKind::kRead, &AccessStub::GetLimits, request);
+}
+
+absl::Status AuthClient::SetQuota(const v1::Quota& quota) {
+  v1::SetQuotaRequest request;
+  *request.mutable_quota() = quota;
+  return CallStub(client_, CallKind::kRepeatableWrite, &AccessStub::SetQuota, request).status();
+}
+
+absl::Status AuthClient::RemoveQuota(const v1::Quota& quota) {
+  v1::RemoveQuotaRequest request;
+  *request.mutable_quota() = quota;
+  return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveQuota, request).status();
+}
+
+absl::StatusOr<v1::ListQuotasResponse> AuthClient::ListQuotas() {
+  return CallStub(client_, CallKind::kRead, &AccessStub::ListQuotas);
+}
+
 absl::StatusOr<v1::ListAuditEventsResponse> AuthClient::ListAuditEvents(uint32_t limit_for_each_member) {
   v1::ListAuditEventsRequest request;
   request.set_limit(limit_for_each_member);

@@ -63,6 +63,13 @@ class AuthClient {
   absl::StatusOr<v1::ListTokensResponse> ListTokens(const std::string& user);
   absl::Status RemoveToken(const std::string& user, const std::string& id);
 
+  absl::Status SetLimits(const std::string& user, const v1::Limits& limits);
+  // An empty `user` asks for all users that have limits.
+  absl::StatusOr<v1::GetLimitsResponse> GetLimits(const std::string& user);
+  absl::Status SetQuota(const v1::Quota& quota);
+  absl::Status RemoveQuota(const v1::Quota& quota);
+  absl::StatusOr<v1::ListQuotasResponse> ListQuotas();
+
   absl::StatusOr<v1::ListAuditEventsResponse> ListAuditEvents(uint32_t limit_for_each_member);
 
  private:

@@ -1,4 +1,4 @@
-// The commands of `cairn` for certificates, logins, users and roles.
+// The commands of `cairn` for certificates, logins, users, roles, limits and quotas.
 //
 // A parsed command stores its work in `*action`. The program then runs that work with a session.
 #ifndef CAIRN_CLIENT_CLI_SECURITY_COMMANDS_H_
@@ -19,8 +19,10 @@ void AddAuthCommands(CLI::App& app, Action* action);
 void AddUserCommands(CLI::App& app, Action* action);
 // role add, list, get, delete, grant-permission, revoke-permission
 void AddRoleCommands(CLI::App& app, Action* action);
+void AddQuotaCommands(CLI::App& app, Action* action);  // quota set, list, remove
 
-// The three functions above call these with their own command.
+// The functions above call these with their own command.
+void AddLimitCommand(CLI::App& user, Action* action);
 void AddAuthCanCommand(CLI::App& auth, Action* action);
 void AddAuthAuditCommand(CLI::App& auth, Action* action);
 void AddConsulImportCommand(CLI::App& auth, Action* action);

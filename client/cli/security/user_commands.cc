@@ -111,7 +111,7 @@ int RunUserRevokeRole(Session& session, const UserArguments& arguments) {
 }  // namespace
 
 void AddUserCommands(CLI::App& app, Action* action) {
-  CLI::App* user = app.add_subcommand("user", "Manage users, their roles and their fixed tokens");
+  CLI::App* user = app.add_subcommand("user", "Manage users, their roles, fixed tokens and limits");
   user->require_subcommand(1);
   user->footer("Examples:\n  cairn user add alice\n  cairn user grant-role alice shop");
   const auto arguments = std::make_shared<UserArguments>();
@@ -156,6 +156,7 @@ void AddUserCommands(CLI::App& app, Action* action) {
       ->add_option("role", arguments->role, "The role's name")
       ->required();
   AddTokenCommands(*user, action);
+  AddLimitCommand(*user, action);
 }
 
 }  // namespace cairn::client

@@ -53,7 +53,8 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
   explicit AdminService(const AdminOptions& options) : options_(options) {}
 
   void Register(rpc::Server& server) {
-    Add<v1::ListMembersRequest>(server, "ListMembers", Rule::kLogin, &AdminService::ListMembers);
+    Add<v1::ListMembersRequest>(server, "ListMembers", {Rule::kLogin, kNeverLimited},
+                                &AdminService::ListMembers);
     Add<v1::AddMemberRequest>(server, "AddMember", Rule::kClusterOperate, &AdminService::AddMember);
     Add<v1::ReplaceMemberRequest>(server, "ReplaceMember", Rule::kClusterOperate,
                                   &AdminService::ReplaceMember);
@@ -63,7 +64,7 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
 
  private:
   template <typename Request>
-  void Add(rpc::Server& server, const std::string& method, Rule rule,
+  void Add(rpc::Server& server, const std::string& method, RouteRule rule,
            void (AdminService::*handle)(rpc::CallPtr, const Request&)) {
     server.AddUnary<Request>("/cairn.v1.Admin/" + method, rule,
                              [self = shared_from_this(), handle](rpc::CallPtr call, Request& request) {
@@ -201,6 +202,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.members = kernel.Members();
   measured.status = kernel.GetStatus();
   measured.alarms = kernel.store_status().Alarms();
+  measured.quotas = kernel.store_status().Quotas();
   measured.integrity = kernel.GetIntegrity();
   measured.time_without_leader = kernel.TimeWithoutLeader();
   measured.election_timeout = options.election_timeout;
@@ -225,8 +227,13 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   v1::DiagnoseResponse response;
   response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());
   response.set_rejecting_clients(config.rejecting_clients);
-  if (options.usage != nullptr)
+  if (options.usage != nullptr) {
     *response.mutable_usage() = OwnUsage(*options.usage, v1::ListUsageRequest::LOAD, /*limit=*/10);
+    v1::ListUsageResponse& over = *response.mutable_over_limits();
+    over = OwnUsage(*options.usage, v1::ListUsageRequest::OVER_LIMIT, /*limit=*/10);
+    while (!over.callers().empty() && over.callers().rbegin()->over_limit_per_s() == 0)
+      over.mutable_callers()->RemoveLast();
+  }
   response.set_member_id(measured.self.value());
   response.set_name(options.name);
   response.set_version(kVersion);

@@ -1,14 +1,19 @@
 #include "server/api/admin/diagnosis.h"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
+#include <map>
 #include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/format_bytes.h"
 #include "common/format_elapsed.h"
 #include "server/wire/transport/identity.h"
 #include "storage/ports/free_space.h"
+#include "storage/ports/need_text.h"
 
 namespace cairn::server {
 namespace {
@@ -61,6 +66,7 @@ class Findings {
   void JudgeSyncs();
   void JudgeDiskSpace();
   void JudgeQuota();
+  void JudgeDataQuotas();
   void JudgeHistory();
   void JudgeAlarms();
   void JudgeIntegrity();
@@ -255,6 +261,23 @@ void Findings::JudgeQuota() {
   Add(Finding::OK, "quota", measured_.self, text);
 }
 
+void Findings::JudgeDataQuotas() {
+  constexpr size_t kListed = 10;
+  std::multimap<double, const storage::QuotaUse*, std::greater<>> fullest;
+  for (const storage::QuotaUse& use : measured_.quotas) {
+    const double used = static_cast<double>(use.used_bytes) / static_cast<double>(use.quota.bytes());
+    if (used >= kQuotaNote) fullest.emplace(used, &use);
+  }
+  while (fullest.size() > kListed) fullest.erase(std::prev(fullest.end()));
+  for (const auto& [used, use] : fullest) {
+    Add(Finding::WARNING, "data-quota", {},
+        absl::StrFormat("the quota of %s is %.0f %% full: %s of %s", storage::DescribeQuota(use->quota),
+                        100 * used, FormatBytes(static_cast<int64_t>(use->used_bytes)),
+                        FormatBytes(static_cast<int64_t>(use->quota.bytes()))),
+        "delete some of its data, or raise it with cairn quota set; cairn quota list shows all quotas");
+  }
+}
+
 // Warns once history has taken half of the room that the current data leaves.
 void Findings::JudgeHistory() {
   const KernelStatus& status = measured_.status;
@@ -350,6 +373,7 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeSyncs();
   findings.JudgeDiskSpace();
   findings.JudgeQuota();
+  findings.JudgeDataQuotas();
   findings.JudgeHistory();
   findings.JudgeAlarms();
   findings.JudgeIntegrity();

@@ -22,6 +22,7 @@ struct Measurements {
   std::vector<MemberInfo> members;
   KernelStatus status;
   std::vector<etcdserverpb::AlarmMember> alarms;
+  std::vector<storage::QuotaUse> quotas;
   IntegrityStatus integrity;
   absl::Duration time_without_leader;
   absl::Duration election_timeout = absl::Seconds(1);

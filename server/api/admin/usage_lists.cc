@@ -45,6 +45,9 @@ v1::ListUsageResponse OwnUsage(const UsageTable& table, v1::ListUsageRequest::Or
     caller.set_reading(rates.reading);
     caller.set_watches(static_cast<uint32_t>(rates.watches));
     caller.set_connections(static_cast<uint32_t>(rates.connections));
+    caller.set_leases(static_cast<uint32_t>(rates.leases));
+    caller.set_over_limit_per_s(rates.over_limit);
+    caller.set_report_only(rates.report_only);
     doctor::AddUsage(caller, own.mutable_total());
   }
   return doctor::SumUsage({&own, 1}, order, limit);

@@ -210,7 +210,7 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
         self->RegisterCatalog(request, std::move(reply));
       },
       kMaxRegistrationBytes);
-  router.Add("PUT", "/v1/catalog/deregister", Rule::kServiceWrite,
+  router.Add("PUT", "/v1/catalog/deregister", {Rule::kServiceWrite, kNeverLimited},
              [self](const HttpRequest& request, HttpReply reply) {
                self->DeregisterCatalog(request, std::move(reply));
              });
@@ -271,16 +271,18 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   };
   // Older clients GET where Consul now wants PUT.
   for (const char* method : {"PUT", "GET"}) {
-    router.Add(method, "/v1/agent/service/deregister/*", {Rule::kServiceWrite, kChangesByGet}, deregister);
-    router.Add(method, "/v1/agent/check/deregister/*", {Rule::kServiceWrite, kChangesByGet}, remove_check);
-    router.Add(method, "/v1/agent/check/pass/*", {Rule::kServiceWrite, kChangesByGet},
+    router.Add(method, "/v1/agent/service/deregister/*", {Rule::kServiceWrite, kChangesByGet | kNeverLimited},
+               deregister);
+    router.Add(method, "/v1/agent/check/deregister/*", {Rule::kServiceWrite, kChangesByGet | kNeverLimited},
+               remove_check);
+    router.Add(method, "/v1/agent/check/pass/*", {Rule::kServiceWrite, kChangesByGet | kNeverLimited},
                report(cairn::v1::INSTANCE_STATE_PASSING));
-    router.Add(method, "/v1/agent/check/warn/*", {Rule::kServiceWrite, kChangesByGet},
+    router.Add(method, "/v1/agent/check/warn/*", {Rule::kServiceWrite, kChangesByGet | kNeverLimited},
                report(cairn::v1::INSTANCE_STATE_WARNING));
-    router.Add(method, "/v1/agent/check/fail/*", {Rule::kServiceWrite, kChangesByGet},
+    router.Add(method, "/v1/agent/check/fail/*", {Rule::kServiceWrite, kChangesByGet | kNeverLimited},
                report(cairn::v1::INSTANCE_STATE_CRITICAL));
   }
-  router.Add("PUT", "/v1/agent/check/update/*", Rule::kServiceWrite,
+  router.Add("PUT", "/v1/agent/check/update/*", {Rule::kServiceWrite, kNeverLimited},
              [self](const HttpRequest& request, HttpReply reply) {
                const auto body = ParseConsulObject(request.body);
                if (!body) return reply(ConsulNoObject());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/surplus_query.h"
 
 namespace cairn::server {
 namespace {
@@ -45,6 +46,9 @@ void ConsulDoor::ListEvents(const HttpRequest& request, HttpReply reply) {
   if (index == nullptr || index->empty() || *index == "0") return reply(NoEvents());
   absl::Duration wait;
   if (auto refused = ParseConsulWait(request, *options_.random, &wait)) return reply(*std::move(refused));
+  if (!reply.caller().MayHold(&Usage::watches))
+    return PauseSurplusQuery(*options_.loop, wait, std::move(reply),
+                             [](HttpReply paused) { paused(NoEvents()); });
   if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
     return reply(TooManyBlockingQueries(options_.max_blocking));
   std::make_shared<EventWait>(shared_from_this(), std::move(reply))->Begin(wait);

@@ -7,6 +7,7 @@
 
 #include "server/api/consul/consul_door.h"
 #include "server/api/consul/instance_snapshot.h"
+#include "server/api/consul/surplus_query.h"
 #include "server/services/registry/nodes.h"
 
 namespace cairn::server {
@@ -169,6 +170,12 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
+  if (!reply.caller().MayHold(&Usage::watches)) {
+    return PauseSurplusQuery(*options_.loop, wait, std::move(reply),
+                             [self = shared_from_this(), read](HttpReply paused) {
+                               self->Answer(read, std::move(paused), read->stale);
+                             });
+  }
   if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
     return reply(TooManyBlockingQueries(options_.max_blocking));
   // The call remembers what its list may show, and the server ends the call when that narrows.

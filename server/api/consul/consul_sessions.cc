@@ -157,10 +157,10 @@ void ConsulStore::AddSessions(HttpRouter& router) {
   router.Add("PUT", "/v1/session/create", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
     self->CreateSession(request, std::move(reply));
   });
-  router.Add("PUT", "/v1/session/renew/*", Rule::kLogin, [self](const HttpRequest& request, HttpReply reply) {
-    self->RenewSession(request, std::move(reply));
-  });
-  router.Add("PUT", "/v1/session/destroy/*", Rule::kLogin,
+  router.Add(
+      "PUT", "/v1/session/renew/*", {Rule::kLogin, kNeverLimited},
+      [self](const HttpRequest& request, HttpReply reply) { self->RenewSession(request, std::move(reply)); });
+  router.Add("PUT", "/v1/session/destroy/*", {Rule::kLogin, kNeverLimited},
              [self](const HttpRequest& request, HttpReply reply) {
                if (auto refused = RefuseDatacenter(request, self->options_.datacenter))
                  return reply(*std::move(refused));

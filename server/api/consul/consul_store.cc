@@ -26,6 +26,8 @@ void ConsulStore::Propose(const Caller& caller, internal::ConsulCommand command,
   ++changes_;
   options_.kernel->Propose(caller, storage::CommandOf(command),
                            [done = std::move(done)](storage::Result&& result) mutable {
+                             if (result.error == ClientError::kQuotaExceeded)
+                               return done(absl::ResourceExhaustedError(result.body));
                              if (result.error != ClientError::kOk) return done(ConsulStatusOf(result.error));
                              Result parsed;
                              if (!parsed.ParseFromString(result.body))

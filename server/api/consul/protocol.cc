@@ -24,8 +24,10 @@ void RewordConsulRefusal(const Route& /*route*/, const RefusalText& refusal, Htt
                   : HttpResponse::Text(response->status, refusal.text);
 }
 
-constexpr Dialect kConsulDialect{
-    .name = "consul", .token_parameter = "token", .reword_refusal = RewordConsulRefusal};
+constexpr Dialect kConsulDialect{.name = "consul",
+                                 .token_parameter = "token",
+                                 .reword_refusal = RewordConsulRefusal,
+                                 .serves_late_reads = true};
 
 ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker& worker,
                                    const std::string& address) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/errors.h"
+#include "server/api/consul/surplus_query.h"
 
 namespace cairn::server {
 
@@ -192,7 +193,11 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
   std::erase_if(read->question.second, [](const auto& parameter) {
     return parameter.first == "index" || parameter.first == "wait" || parameter.first == "token";
   });
-  if (read->query.index != 0) return Hold(std::move(read), std::move(reply));
+  if (read->query.index == 0) return Answer(read, std::move(reply));
+  Hold(std::move(read), std::move(reply));
+}
+
+void StoreReads::Answer(const std::shared_ptr<Read>& read, HttpReply reply) {
   const bool stale = read->query.stale;
   Look(
       reply.caller(), read, stale,
@@ -215,6 +220,10 @@ void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
       [self = shared_from_this(), read = std::move(read),
        reply = std::move(reply)](const absl::Status& status) mutable {
         if (!status.ok()) return reply(ConsulError(status));
+        if (!reply.caller().MayHold(&Usage::watches)) {
+          return PauseSurplusQuery(self->options_.kernel->loop(), read->query.wait, std::move(reply),
+                                   [self, read](HttpReply paused) { self->Answer(read, std::move(paused)); });
+        }
         if (!reply.caller().HasRoom(&Usage::long_polls, self->blocking_, self->options_.max_blocking))
           return reply(TooManyBlockingQueries(self->options_.max_blocking));
         std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();

@@ -67,6 +67,7 @@ class ContendingCall final : public WaitingCall {
   }
 
   void OnEnqueued(const storage::Result& result) {
+    if (result.error == ClientError::kQuotaExceeded) return Finish(absl::ResourceExhaustedError(result.body));
     if (result.error != ClientError::kOk) return Finish(EtcdStatus(result.error));
     etcdserverpb::TxnResponse response;
     CAIRN_CHECK(response.ParseFromString(result.body));

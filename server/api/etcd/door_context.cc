@@ -87,6 +87,7 @@ bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner, bool leader_is_
 }
 
 void UnaryCall::Answer(storage::Result&& result) {
+  if (result.error == ClientError::kQuotaExceeded) return Fail(GrpcCode::kResourceExhausted, result.body);
   if (result.error != ClientError::kOk) return Fail(result.error);
   Answer(result.revision, std::move(result.body));
 }

@@ -44,7 +44,7 @@ void Proclaim(DoorContext& door, UnaryCall call, v3electionpb::ProclaimRequest& 
                [call = std::move(call)](const storage::Result& result) mutable {
                  if (result.error == ClientError::kKeyNotFound)
                    return call.Fail(ClientError::kElectionNotLeader);
-                 if (result.error != ClientError::kOk) return call.Fail(result.error);
+                 if (result.error != ClientError::kOk) return call.Answer(storage::Result(result));
                  etcdserverpb::TxnResponse response;
                  CAIRN_CHECK(response.ParseFromString(result.body));
                  if (!response.succeeded()) return call.Fail(ClientError::kElectionNotLeader);
@@ -89,10 +89,10 @@ void RegisterElectionService(rpc::Server& server, const DoorContextPtr& door,
       });
   door->AddUnary<v3electionpb::ProclaimRequest>(server, "/v3electionpb.Election/Proclaim", Rule::kByRequest,
                                                 Proclaim);
-  door->AddUnary<v3electionpb::ResignRequest>(server, "/v3electionpb.Election/Resign", Rule::kByRequest,
-                                              Resign);
-  door->AddUnary<v3electionpb::LeaderRequest>(server, "/v3electionpb.Election/Leader", Rule::kByRequest,
-                                              AnswerLeader);
+  door->AddUnary<v3electionpb::ResignRequest>(server, "/v3electionpb.Election/Resign",
+                                              {Rule::kByRequest, kNeverLimited}, Resign);
+  door->AddUnary<v3electionpb::LeaderRequest>(server, "/v3electionpb.Election/Leader",
+                                              {Rule::kByRequest, kOnlyReads}, AnswerLeader);
   server.AddStream("/v3electionpb.Election/Observe", {Rule::kByRequest, kGuardsOwnReads},
                    [calls](rpc::CallPtr call) { return OpenObserveStream(calls, std::move(call)); });
 }

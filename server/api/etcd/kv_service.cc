@@ -62,7 +62,8 @@ void Txn(DoorContext& door, UnaryCall call, TxnRequest& request) {
 }  // namespace
 
 void RegisterKvService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", Rule::kByRequest, Range, OnLearner::kServed);
+  door->AddUnary<RangeRequest>(server, "/etcdserverpb.KV/Range", {Rule::kByRequest, kOnlyReads}, Range,
+                               OnLearner::kServed);
   RegisterRangeStream(server, door);
   door->AddUnary<PutRequest>(server, "/etcdserverpb.KV/Put", Rule::kByRequest,
                              Write<PutRequest, &internal::Command::mutable_put>);

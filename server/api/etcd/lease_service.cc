@@ -101,13 +101,14 @@ int64_t PickLeaseId(Random& random) {
 
 void RegisterLeaseService(rpc::Server& server, const DoorContextPtr& door) {
   door->AddUnary<LeaseGrantRequest>(server, "/etcdserverpb.Lease/LeaseGrant", Rule::kLogin, Grant);
-  door->AddUnary<LeaseRevokeRequest>(server, "/etcdserverpb.Lease/LeaseRevoke", Rule::kLogin, Revoke);
+  door->AddUnary<LeaseRevokeRequest>(server, "/etcdserverpb.Lease/LeaseRevoke", {Rule::kLogin, kNeverLimited},
+                                     Revoke);
   door->AddUnary<LeaseTimeToLiveRequest>(server, "/etcdserverpb.Lease/LeaseTimeToLive", Rule::kLogin,
                                          TimeToLive);
   door->AddUnary<LeaseLeasesRequest>(server, "/etcdserverpb.Lease/LeaseLeases", Rule::kLogin, Leases);
   const auto needs = std::make_shared<LeaderNeeds>(door->kernel(), door->options().election_timeout);
   server.AddStream(
-      "/etcdserverpb.Lease/LeaseKeepAlive", {Rule::kLogin, kGuardsOwnReads},
+      "/etcdserverpb.Lease/LeaseKeepAlive", {Rule::kLogin, kGuardsOwnReads | kNeverLimited},
       [door, needs](rpc::CallPtr call) { return OpenKeepAliveStream(door, needs, std::move(call)); });
 }
 

@@ -43,7 +43,8 @@ void RegisterLockService(rpc::Server& server, const DoorContextPtr& door,
                                          [calls](rpc::CallPtr call, const v3lockpb::LockRequest& request) {
                                            Contend(*calls, std::move(call), ContenderForLock(request));
                                          });
-  door->AddUnary<v3lockpb::UnlockRequest>(server, "/v3lockpb.Lock/Unlock", Rule::kByRequest, Unlock);
+  door->AddUnary<v3lockpb::UnlockRequest>(server, "/v3lockpb.Lock/Unlock", {Rule::kByRequest, kNeverLimited},
+                                          Unlock);
 }
 
 }  // namespace cairn::server

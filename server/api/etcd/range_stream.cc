@@ -175,7 +175,7 @@ class RangeStream final : public rpc::StreamHandler {
 }  // namespace
 
 void RegisterRangeStream(rpc::Server& server, const DoorContextPtr& door) {
-  server.AddStream("/etcdserverpb.KV/RangeStream", Rule::kByRequest,
+  server.AddStream("/etcdserverpb.KV/RangeStream", {Rule::kByRequest, kStreamsAnswer},
                    [door](rpc::CallPtr call) -> std::unique_ptr<rpc::StreamHandler> {
                      if (door->Refused(*call, OnLearner::kServed)) return nullptr;
                      return std::make_unique<RangeStream>(door, std::move(call));

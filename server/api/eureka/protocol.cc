@@ -60,8 +60,9 @@ class EurekaApi final : public Api {
     const std::string apps = base + "/apps/*";
     router.Add("POST", apps, Rule::kServiceWrite, std::bind_front(&Writes::Post, &writes_),
                kMaxInstanceBytes);
-    router.Add("PUT", apps, Rule::kServiceWrite, std::bind_front(&Writes::Put, &writes_));
-    router.Add("DELETE", apps, Rule::kServiceWrite, std::bind_front(&Writes::Delete, &writes_));
+    router.Add("PUT", apps, {Rule::kServiceWrite, kNeverLimited}, std::bind_front(&Writes::Put, &writes_));
+    router.Add("DELETE", apps, {Rule::kServiceWrite, kNeverLimited},
+               std::bind_front(&Writes::Delete, &writes_));
   }
 
   void AddMetrics(MetricFamilies* out) const override {

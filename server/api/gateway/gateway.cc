@@ -99,7 +99,8 @@ void RegisterGateway(HttpRouter& router, const rpc::Server& server, Loop& loop, 
         (BelongsTo(*method, kServicesWithLargeBodies) ? max_message_bytes / 3 * 4 : 0);
     const Route& route = method->route;
     // etcd's methods word their own refusals, and a watch's stream outlives a refused watch.
-    const RouteRule rule(route.rule, route.traits | (route.dialect == &kEtcdDialect ? kGuardsOwnReads : 0));
+    const RouteRule rule(route.rule, route.traits | (route.dialect == &kEtcdDialect ? kGuardsOwnReads : 0) |
+                                         (route.lane == Limiter::Lane::kReads ? kOnlyReads : 0));
     router.UseDialect(*route.dialect);
     const bool is_cairns = method->path.starts_with("/cairn.v1.");
     if (method->unary && is_cairns && !BelongsTo(*method, kServicesWithOwnRoutes))

@@ -91,6 +91,8 @@ void KvDoor::Watch(KvRead read, HttpReply reply) {
                      [self = shared_from_this(), read = std::move(read),
                       reply = std::move(reply)](const absl::Status& status) mutable {
                        if (!status.ok()) return reply(JsonError(status));
+                       if (!reply.caller().MayHold(&Usage::watches))
+                         return reply(AnswerOfError(ClientError::kWatchLimit));
                        auto place = self->BeginWaiting(reply.caller());
                        if (!place) return reply(TooManyWaiting(self->options().max_waiting));
                        ServeKvEvents(self->kernel(), read, std::move(place), std::move(reply));

@@ -90,6 +90,8 @@ void Propose(KvDoor& door, TxnRequest txn, HttpReply reply,
   door.kernel().Propose(
       reply.caller(), std::move(command),
       [reply = std::move(reply), answer = std::move(answer)](storage::Result&& result) mutable {
+        if (result.error == ClientError::kQuotaExceeded)
+          return reply(JsonError(507, absl::ResourceExhaustedError(result.body), "see cairn quota list"));
         if (result.error != ClientError::kOk) return reply(AnswerOfError(result.error));
         TxnResponse response;
         CAIRN_CHECK(response.ParseFromString(result.body)) << "a transaction is answered with a TxnResponse";

@@ -255,7 +255,7 @@ void RegisterPlainRegistry(HttpRouter& router, Registry& registry, std::function
                if (leader_is_lost()) return ServeStale(registry, request.below, std::move(reply));
                ServeDiscover(registry, has_leader, request.below, std::move(reply));
              });
-  router.Add("DELETE", "/unregister/*", Rule::kServiceWrite,
+  router.Add("DELETE", "/unregister/*", {Rule::kServiceWrite, kNeverLimited},
              [&registry](const HttpRequest& request, HttpReply reply) {
                const std::string* address = request.Query("address");
                // A script's variable that is not set must not take all of them away.

@@ -12,10 +12,14 @@ std::unique_ptr<Api> StartRegistry(const ApiContext& context, Listeners& listene
   rpc::Server& server = listeners.grpc();
   Registry& registry = context.registry;
   AddMethod(server, registry, "/cairn.v1.Registry/Register", Rule::kServiceWrite, &Registry::Register);
-  AddMethod(server, registry, "/cairn.v1.Registry/Heartbeat", Rule::kServiceWrite, &Registry::Heartbeat);
-  AddMethod(server, registry, "/cairn.v1.Registry/Deregister", Rule::kServiceWrite, &Registry::Deregister);
-  AddMethod(server, registry, "/cairn.v1.Registry/Drain", Rule::kServiceWrite, &Registry::Drain);
-  AddMethod(server, registry, "/cairn.v1.Registry/SetStatus", Rule::kServiceWrite, &Registry::SetStatus);
+  AddMethod(server, registry, "/cairn.v1.Registry/Heartbeat", {Rule::kServiceWrite, kNeverLimited},
+            &Registry::Heartbeat);
+  AddMethod(server, registry, "/cairn.v1.Registry/Deregister", {Rule::kServiceWrite, kNeverLimited},
+            &Registry::Deregister);
+  AddMethod(server, registry, "/cairn.v1.Registry/Drain", {Rule::kServiceWrite, kNeverLimited},
+            &Registry::Drain);
+  AddMethod(server, registry, "/cairn.v1.Registry/SetStatus", {Rule::kServiceWrite, kNeverLimited},
+            &Registry::SetStatus);
   AddMethod(server, registry, "/cairn.v1.Registry/Edit", Rule::kServiceWrite, &Registry::Edit);
   AddMethod(server, registry, "/cairn.v1.Registry/Discover", Rule::kServiceRead, &Registry::DiscoverEncoded);
   AddMethod(server, registry, "/cairn.v1.Registry/Pick", Rule::kServiceRead, &Registry::Pick);

@@ -36,10 +36,12 @@ void RegisterRegistryRoutes(HttpRouter& router, Registry& registry, JsonWorkers 
   MessageRoutes<Registry> routes(router, registry, workers, "/v1/registry/",
                                  "docs/openapi/registry.yaml describes what is wanted");
   routes.LargeChange("register", Rule::kServiceWrite, &Registry::Register, kMaxRegistryBodyBytes);
-  routes.LargeChange("heartbeat", Rule::kServiceWrite, &Registry::Heartbeat, kMaxRegistryBodyBytes);
-  routes.LargeChange("deregister", Rule::kServiceWrite, &Registry::Deregister, kMaxRegistryBodyBytes);
-  routes.Change("drain", Rule::kServiceWrite, &Registry::Drain);
-  routes.Change("set-status", Rule::kServiceWrite, &Registry::SetStatus);
+  routes.LargeChange("heartbeat", {Rule::kServiceWrite, kNeverLimited}, &Registry::Heartbeat,
+                     kMaxRegistryBodyBytes);
+  routes.LargeChange("deregister", {Rule::kServiceWrite, kNeverLimited}, &Registry::Deregister,
+                     kMaxRegistryBodyBytes);
+  routes.Change("drain", {Rule::kServiceWrite, kNeverLimited}, &Registry::Drain);
+  routes.Change("set-status", {Rule::kServiceWrite, kNeverLimited}, &Registry::SetStatus);
   routes.Change("edit", Rule::kServiceWrite, &Registry::Edit);
   routes.Read("discover", Rule::kServiceRead, &Registry::Discover);
   routes.Read("pick", Rule::kServiceRead, &Registry::Pick);

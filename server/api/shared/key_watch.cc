@@ -48,8 +48,9 @@ absl::Status StatusOfCanceled(const etcdserverpb::WatchResponse& response) {
         absl::StrCat("what changed since is no longer known: history before revision ",
                      response.compact_revision(), " was compacted"));
   }
-  for (const ClientError refusal : {ClientError::kPermissionDenied, ClientError::kUserEmpty,
-                                    ClientError::kAuthOldRevision, ClientError::kInvalidAuthToken}) {
+  for (const ClientError refusal :
+       {ClientError::kPermissionDenied, ClientError::kUserEmpty, ClientError::kAuthOldRevision,
+        ClientError::kInvalidAuthToken, ClientError::kWatchLimit}) {
     const ErrorInfo& info = InfoOf(refusal);
     if (response.cancel_reason().ends_with(info.text))
       return {static_cast<absl::StatusCode>(info.code), std::string(info.text)};

@@ -95,8 +95,8 @@ void Listeners::AddTcpPort(const Setting& setting, Rule rule,
                            std::function<void(std::shared_ptr<wire::TcpClient>)> serve) {
   CAIRN_CHECK(!setting.is_public) << "--" << setting.name << " takes logins, so it cannot be public";
   const std::string name = PortNameOf(setting);
-  wire::TcpClients& clients =
-      tcp_clients_.emplace_back(gate_, Route("TCP " + name, Route::Kind::kStream, rule, *dialect_));
+  wire::TcpClients& clients = tcp_clients_.emplace_back(
+      gate_, Route("TCP " + name, Route::Kind::kStream, {rule, kLimitsOwnRequests}, *dialect_));
   LogRoute(name, clients.route());
   const auto accept = [this, name, &clients, serve = std::move(serve)](wire::Socket socket) {
     // An address gets no further connection once it has as many as are still free. One program that leaks

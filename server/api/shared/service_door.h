@@ -52,7 +52,7 @@ void CallMethod(Service& service, ServiceMethod<Service, Request, Response> meth
 
 // `Response` is a message, or std::string: one that stands encoded. `service` outlives the server.
 template <typename Service, typename Request, typename Response>
-void AddMethod(rpc::Server& server, Service& service, std::string_view path, Rule rule,
+void AddMethod(rpc::Server& server, Service& service, std::string_view path, RouteRule rule,
                ServiceMethod<Service, Request, Response> method) {
   server.AddUnary<Request>(path, rule, [&service, method](rpc::CallPtr call, Request& request) {
     const Caller caller = call->caller();

@@ -75,6 +75,8 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
 
 void V2Door::Wait(const V2Request& request, HttpReply reply) {
   if (!events_.in_service()) return reply(V2ErrorAnswer(kernel_, ClientError::kCorrupt));
+  if (!reply.caller().MayHold(&Usage::watches))
+    return reply(V2ErrorAnswer(kernel_, ClientError::kWatchLimit));
   if (!reply.caller().HasRoom(&Usage::long_polls, events_.watchers(), options_.max_waiting)) {
     return reply(V2ErrorAnswer(kernel_, ClientError::kTooManyRequests));
   }
@@ -104,9 +106,12 @@ void V2Door::Change(V2Request request, HttpReply reply) {
       lifetime_.Guard([this, counted = CountedAs(request.command), without_nodes = request.without_nodes,
                        reply = std::move(reply)](storage::Result&& done) mutable {
         internal::V2Result result;
-        const bool parsed = result.ParseFromString(done.body);
+        const bool parsed = done.error != ClientError::kOk || result.ParseFromString(done.body);
         CAIRN_CHECK(parsed) << "a V2Command is answered with a V2Result";
         Count(counted, done.error == ClientError::kOk && result.error() == 0);
+        if (done.error == ClientError::kQuotaExceeded)
+          return reply(
+              V2ErrorAnswer(kernel_, V2Error{300, done.body}, kernel_.store_status().revision().value()));
         if (done.error != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, done.error));
         const int64_t index = done.revision.value();
         if (result.error() != 0) {

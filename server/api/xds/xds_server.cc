@@ -25,6 +25,10 @@ std::unique_ptr<rpc::StreamHandler> XdsServer::Open(rpc::CallPtr call) {
     Fail(*call, serving);
     return nullptr;
   }
+  if (!call->caller().MayHold(&Usage::watches)) {
+    Fail(*call, WatchLimitOfStream());
+    return nullptr;
+  }
   if (poll_timer_ == nullptr) Poll();
   auto stream = std::make_unique<XdsStream>(*this, std::move(call));
   streams_.push_back(*stream);

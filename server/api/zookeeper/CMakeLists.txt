@@ -16,5 +16,5 @@ cairn_protocol(cairn_zookeeper_tree COLD
 set(cairn_unit services)
 cairn_library(cairn_zookeeper_core
   SOURCES client_access.cc commands.cc connection.cc handshake.cc hub.cc identities.cc local_reads.cc
-          session_lease.cc sweeper.cc watches.cc
+          session_lease.cc sweeper.cc user_limits.cc watches.cc
   LINK cairn_kernel cairn_log cairn_logins cairn_zookeeper_rules)

@@ -31,6 +31,12 @@ class ClientAccess {
     if (peer_.caller.has_value()) peer_.caller->Count(counter, amount);
   }
   void SetWatches(size_t count) { watches_.Set(count); }
+  size_t watches() const { return watches_.amount(); }
+  // Null unless the client is a user with limits.
+  Limiter* limiter() const { return peer_.caller.has_value() ? peer_.caller->limiter() : nullptr; }
+  void ChargeAnswer(size_t bytes) const {
+    if (limiter() != nullptr) limiter()->ChargeAnswer(bytes);
+  }
   // The member opens, renews and closes a session with its own rights, and in the client's turn.
   Caller member() const {
     return hub_.dependencies().member.OnBehalfOf(peer_.caller.value_or(Caller::Anonymous()));

@@ -27,9 +27,14 @@ std::string_view Connection::NextBatch() {
   if (single_bytes_ > 0) return input.substr(0, bytes);
   std::vector<Request> reads;
   size_t included_reads = 0;
-  for (size_t count = 1; count < kMaxBatchRequests; ++count) {
+  Limiter* const limiter = access_.limiter();
+  const Limiter::Allowance allowed =
+      limiter == nullptr ? Limiter::Allowance{kMaxBatchRequests, kMaxBatchBytes} : limiter->AtHand();
+  size_t joined = 0;
+  for (size_t count = 1; count < kMaxBatchRequests && count <= allowed.calls; ++count) {
     const std::optional<std::string_view> frame = TakeFrame(&rest);
-    if (!frame.has_value() || taken() > kMaxBatchBytes || frame->size() > hub_.options().max_frame_bytes)
+    if (!frame.has_value() || taken() > std::min(kMaxBatchBytes, allowed.written_bytes) ||
+        frame->size() > hub_.options().max_frame_bytes)
       break;
     std::optional<Request> request = DecodeRequest(*frame);
     if (!request.has_value()) break;
@@ -41,10 +46,12 @@ std::string_view Connection::NextBatch() {
     if (IsWrite(op)) {
       bytes = taken();
       included_reads = reads.size();
+      joined = count;
     } else {
       reads.push_back(*std::move(request));
     }
   }
+  for (; limiter != nullptr && joined > 0; --joined) limiter->TryCall(Limiter::Lane::kWrites);
   for (size_t i = 0; i < included_reads; ++i) access_.AuditReads(reads[i]);
   return input.substr(0, bytes);
 }
@@ -59,7 +66,7 @@ void Connection::ProposeRequests() {
   requests.set_passes_acls(access_.asker().passes_acls);
   requests.set_unix_ms(hub_.dependencies().unix_ms());
   if (hub_.options().max_ephemerals != kDefaultMaxEphemerals &&
-      kernel().store_status().level() >= storage::Level::kTreeRepairs)
+      kernel().store_status().level() >= storage::Level::kLimitsAndObservers)
     requests.set_max_ephemerals(hub_.options().max_ephemerals);
   requests.mutable_frames()->assign(batch);
   kernel().Propose(
@@ -73,14 +80,17 @@ void Connection::ProposeRequests() {
 }
 
 void Connection::OnRequestsDone(const storage::Result& result, size_t batch_bytes) {
-  if (result.error == ClientError::kNoSpace) {
+  if (result.error == ClientError::kNoSpace || result.error == ClientError::kQuotaExceeded) {
     // The command has had no effect. Its deletions succeed once each request has its own command.
     std::string_view behind_first = inbox_.bytes().substr(0, batch_bytes);
     TakeFrame(&behind_first);
     first_.lacks_space = behind_first.empty();
     if (!first_.lacks_space) single_bytes_ = batch_bytes;
     hub_.LogLimit(access_.peer().address, session_.id,
-                  "the store's quota or a disk is full: run cairn doctor");
+                  result.error == ClientError::kNoSpace
+                      ? "the store's quota or a disk is full: run cairn doctor"
+                      : "a quota is full: see cairn quota list",
+                  /*detail=*/result.body);
     return;
   }
   if (result.error == ClientError::kRequestTooLarge)
@@ -123,6 +133,7 @@ void Connection::TakeAnswers(std::string_view answers, size_t batch_bytes) {
     hub_.Dispatch(header.zxid);
     if (is_closed()) return;
     output_.append(before.substr(0, before.size() - answers.size()));
+    access_.ChargeAnswer(answer->size());
     std::string_view input = inbox_.bytes();
     const std::string_view frame = TakeFrame(&input).value_or("");
     if (IsNodeRead(static_cast<Op>(JuteReader(frame.substr(sizeof(int32_t))).Int()))) {

@@ -38,6 +38,7 @@ void Connection::Close() {
   lifetime_.End();
   LeaveSession(/*was_ending=*/before == Phase::kEnding);
   hub_.Remove(id_, session_.id);
+  access_.SetWatches(0);
   link_.Close();
 }
 
@@ -119,7 +120,7 @@ void Connection::Handle(const Request& request) {
     default:
       break;
   }
-  if (!Admit(request)) return;
+  if (IsDelayed(op) || !Admit(request)) return;
   if (first_.lacks_space) return Answer(request.xid, Code::kQuotaExceeded);
   if (IsWrite(op)) return ProposeRequests();
   if (IsNodeRead(op)) return ReadOne(request);

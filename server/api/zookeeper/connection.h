@@ -4,11 +4,12 @@
 // the next. The requests that arrive meanwhile form the next command, and so share a sync. An unknown outcome
 // closes the connection.
 //
-// The methods are in four files:
+// The methods are in five files:
 //   connection.cc   input, output and the order of requests
 //   handshake.cc    sessions and logins
 //   commands.cc     requests that go through the log
 //   local_reads.cc  requests that this member answers
+//   user_limits.cc  the limits of the client's user
 //
 // Thread safety: the core loop's thread. Deterministic given the hub and the link.
 // Lifetime:      the link owns the connection. A closed connection uses neither the link nor the hub.
@@ -17,6 +18,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -92,6 +94,7 @@ class Connection {
   struct FirstRequest {
     bool synced = false;
     bool asked_gate = false;
+    bool asked_limiter = false;
     bool lacks_space = false;
     int disk_waits = 0;
     size_t restored_watches = 0;  // of a setWatches
@@ -102,6 +105,13 @@ class Connection {
     bool is_scheduled = false;
     bool is_running = false;
     bool has_read_much = false;  // The last request may have read many nodes, so it ends this turn.
+  };
+
+  // While the user's limiter delays requests, the client's pings wait behind them.
+  struct Delays {
+    std::unique_ptr<server::Timer> timer;
+    bool is_waiting = false;
+    bool has_waited = false;  // since the timer was set
   };
 
   // --- connection.cc
@@ -175,6 +185,15 @@ class Connection {
   void AddWatch(const Request& request);
   void RemoveWatches(const Request& request);
 
+  // --- user_limits.cc
+  // Returns true if the first request must wait.
+  bool IsDelayed(Op op);
+  void ReassureLater();
+  // Keeps the session of a client alive whose pings wait.
+  void Reassure();
+  // Sets a watch. That may close this connection or another one.
+  void Watch(std::string_view path, WatchKinds kind);
+
   Hub& hub_;
   Link& link_;
   const ConnectionId id_;
@@ -186,6 +205,7 @@ class Connection {
   size_t single_bytes_ = 0;  // Each request within this many bytes of the inbox gets a command of its own.
   bool waiting_ = false;
   Turn turn_;
+  Delays delays_;
   std::string output_;
   size_t unsent_event_bytes_ = 0;  // an upper bound
   ConnectionStats stats_;

@@ -132,13 +132,14 @@ void Hub::EndSessionAt(absl::Duration at, raft::Term term, internal::Command clo
   session_ends_.emplace(number, kernel().loop().After(left, std::move(end)));
 }
 
-void Hub::LogLimit(std::string_view address, int64_t session, std::string_view limit) {
+void Hub::LogLimit(std::string_view address, int64_t session, std::string_view limit,
+                   std::string_view detail) {
   server::LogLimiter& lines = limits_[limit];
   if (!lines.Allow(kernel().loop().Now(), limit)) return;
   dependencies_.log.Warn("a limit has refused a ZooKeeper request",
                          {{"client", address},
                           {"session", absl::StrCat("0x", absl::Hex(session))},
-                          {"limit", limit},
+                          {"limit", detail.empty() ? limit : detail},
                           {"not_logged", lines.TakeSuppressed()}});
 }
 

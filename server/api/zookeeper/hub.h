@@ -99,7 +99,8 @@ class Hub final : private server::SystemListener {
   void EndSessionAt(absl::Duration at, raft::Term term, internal::Command close);
   void LogDrop(std::string_view address, int64_t session, std::string_view why);
   // Logs each limit once a minute. `limit` is a constant text.
-  void LogLimit(std::string_view address, int64_t session, std::string_view limit);
+  void LogLimit(std::string_view address, int64_t session, std::string_view limit,
+                std::string_view detail = {});
 
  private:
   // The changes of ZooKeeper's table in one revision.

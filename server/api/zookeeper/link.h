@@ -12,6 +12,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "server/access/caller.h"
 
 namespace cairn::zookeeper {
@@ -34,6 +35,8 @@ class Link {
   virtual size_t unsent() const = 0;
   // Connection::wants_input() has become true again.
   virtual void ResumeInput() = 0;
+  // The time since the client's machine has last acknowledged bytes.
+  virtual absl::Duration TimeSinceAck() = 0;
   // Asks the gate. `token` may be empty. `done` is not called after Close().
   virtual void LogIn(std::string token, absl::AnyInvocable<void(absl::StatusOr<Caller>)> done) = 0;
   // Drops the unsent bytes.

@@ -160,6 +160,7 @@ std::optional<Code> Connection::AnswerByRead(
     return std::nullopt;
   }
   reply.Finish(hub_.zxid(), code);
+  access_.ChargeAnswer(output_.size() - before);
   Consume();
   return code;
 }
@@ -232,7 +233,7 @@ void Connection::TellIdentities(int32_t xid) {
 void Connection::WatchAfterRead(const Operation& read, Code code) {
   if (!read.watch || !(code == Code::kOk || (code == Code::kNoNode && read.op == Op::kExists))) return;
   const bool lists = read.op == Op::kGetChildren || read.op == Op::kGetChildren2;
-  hub_.AddWatch(id_, read.path, lists ? kChildWatch : kDataWatch);
+  Watch(read.path, lists ? kChildWatch : kDataWatch);
 }
 
 void Connection::SetWatches(const Request& request) {
@@ -250,13 +251,13 @@ void Connection::SetWatches(const Request& request) {
     return;
   for (const RestoredWatch& watch : restored) {
     if (!watch.missed.has_value()) {
-      hub_.AddWatch(id_, watch.path, watch.kind);
+      Watch(watch.path, watch.kind);
     } else if (watch.may_read) {
       Notify({*watch.missed, watch.path}, hub_.zxid());
     }
   }
   const auto add = [this](std::string_view path, WatchKinds kind) {
-    if (access_.MayWatch(path, kind)) hub_.AddWatch(id_, path, kind);
+    if (access_.MayWatch(path, kind)) Watch(path, kind);
   };
   for (const std::string_view path : lists.persistent) add(path, kPersistentWatch);
   for (const std::string_view path : lists.recursive) add(path, kRecursiveWatch);
@@ -272,8 +273,7 @@ void Connection::AddWatch(const Request& request) {
   reply.body().Int(0);
   reply.Finish(hub_.zxid(), Code::kOk);
   Consume();
-  hub_.AddWatch(id_, request.operation.path,
-                mode == AddWatchMode::kRecursive ? kRecursiveWatch : kPersistentWatch);
+  Watch(request.operation.path, mode == AddWatchMode::kRecursive ? kRecursiveWatch : kPersistentWatch);
 }
 
 // Handles checkWatches and removeWatches.

@@ -1,5 +1,9 @@
 #include "server/api/zookeeper/socket_link.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+
 #include <array>
 #include <optional>
 #include <string>
@@ -31,6 +35,7 @@ class SocketLink final : public Link, public std::enable_shared_from_this<Socket
   void Send(std::string* bytes) override;
   size_t unsent() const override { return output_.size() - written_; }
   void ResumeInput() override { AwaitInput(); }
+  absl::Duration TimeSinceAck() override;
   void LogIn(std::string token, absl::AnyInvocable<void(absl::StatusOr<Caller>)> done) override {
     client_->Admit(std::move(token), std::move(done));
   }
@@ -154,6 +159,15 @@ void SocketLink::Send(std::string* bytes) {
   }
   bytes->clear();
   if (!awaits_space_) Write();
+}
+
+absl::Duration SocketLink::TimeSinceAck() {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(socket().tcp().native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+      info.tcpi_state == TCP_CLOSE)
+    return absl::InfiniteDuration();
+  return absl::Milliseconds(info.tcpi_last_ack_recv);
 }
 
 void SocketLink::Write() {

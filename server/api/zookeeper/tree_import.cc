@@ -64,6 +64,8 @@ void ProposeStep(const server::ApiContext& context, const rpc::CallPtr& call, St
   std::string first = request.is_retry() && !request.nodes().empty() ? request.nodes(0).path() : "";
   context.kernel.Propose(call->caller(), storage::CommandOf(command),
                          [&context, call, first = std::move(first)](storage::Result&& applied) {
+                           if (applied.error == ClientError::kQuotaExceeded)
+                             return server::Fail(*call, absl::ResourceExhaustedError(applied.body));
                            if (applied.error != ClientError::kOk)
                              return server::Fail(*call, server::ServiceStatusOf(applied.error));
                            internal::ZooKeeperResult result;

@@ -77,6 +77,14 @@ std::string TargetOfAuth(const internal::AuthCommand& change) {
       return "add " + TargetOfToken(change.add_fixed_token());
     case AuthCommand::kRemoveFixedToken:
       return "remove " + TargetOfToken(change.remove_fixed_token());
+    case AuthCommand::kSetLimits:
+      return absl::StrCat("limit user ", QuoteName(change.set_limits().user()), " to {",
+                          change.set_limits().limits().ShortDebugString(), "}");
+    case AuthCommand::kSetQuota:
+      return absl::StrCat("set the quota of ", storage::DescribeQuota(change.set_quota()), " to ",
+                          change.set_quota().bytes(), " bytes");
+    case AuthCommand::kRemoveQuota:
+      return "remove the quota of " + storage::DescribeQuota(change.remove_quota());
     case AuthCommand::kAddToken:
     case AuthCommand::CHANGE_NOT_SET:
       break;

@@ -21,4 +21,8 @@ absl::Status ServiceStatusOf(ClientError error) {
   return lacks_login ? absl::UnauthenticatedError(status.message()) : status;
 }
 
+absl::Status WatchLimitOfStream() {
+  return absl::UnavailableError(StatusOf(ClientError::kWatchLimit).message());
+}
+
 }  // namespace cairn::server

@@ -13,6 +13,8 @@ namespace cairn::server {
 absl::Status StatusOf(ClientError error);
 // The same, but a missing or outdated login is UNAUTHENTICATED, and not etcd's INVALID_ARGUMENT.
 absl::Status ServiceStatusOf(ClientError error);
+// kWatchLimit as UNAVAILABLE, after which clients open a stream again.
+absl::Status WatchLimitOfStream();
 
 }  // namespace cairn::server
 

@@ -22,6 +22,7 @@ struct KernelStats {
   // --- Commands of this member's callers ---
   size_t commands_waiting = 0;
   uint64_t commands_failed = 0;  // ended without having been applied, as far as this member knows
+  uint64_t quota_refusals = 0;
 
   // --- Linearizable reads ---
   size_t reads_waiting = 0;

@@ -140,7 +140,7 @@ std::string CommandQueue::Serialize(const Caller& caller, internal::Command& com
 void CommandQueue::Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done) {
   Write write{.source = source, .command = &command, .caller = &caller};
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
-  caller.Count(&Usage::written_bytes, write.bytes.size());
+  caller.CountWrite(write.bytes.size());
   const uint64_t keys = command.has_put() ? 0 : store().KeysInRanges(command);
   if (keys >= kTimedKeys) {
     done = [this, caller, done = std::move(done)](storage::Result&& result) mutable {

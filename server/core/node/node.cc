@@ -123,6 +123,13 @@ void Node::Propose(const Caller& caller, internal::Command command, Done done) {
 }
 
 void Node::ProposeChecked(const Caller& caller, internal::Command& command, Done&& done) {
+  if (command.has_lease_grant() && !lease_holders_.Add(caller, command.lease_grant().id(), done))
+    return done({.error = ClientError::kLeaseLimit});
+  if (quotas_.Covers(caller)) return quotas_.Run(caller, command, std::move(done));
+  ProposeWithinQuotas(caller, command, std::move(done));
+}
+
+void Node::ProposeWithinQuotas(const Caller& caller, internal::Command& command, Done&& done) {
   if (alarm_waits_.Delays(caller, command))
     return alarm_waits_.Add(caller, std::move(command), std::move(done));
   ProposeAudited(caller, command, std::move(done));
@@ -338,6 +345,7 @@ void Node::OnApplied(storage::Outcome outcome) {
   }
   watches_.OnApplied(std::move(outcome.events));
   if (outcome.compacted) watches_.OnCompacted(outcome.compacted);
+  lease_holders_.OnApplied(outcome.leases);
   leases_.OnApplied(outcome.leases, leadership_.led_until());
   const bool first_of_term = commands_.OnApplied(std::move(outcome.results), applier_.batch_time());
   if (members_changed) membership_.changes().OnConfiguration(store().configuration());
@@ -381,6 +389,7 @@ void Node::SwitchState() {
   membership_.Reload();
   membership_.changes().OnConfiguration(store().configuration());
   commands_.OnStateReplaced();
+  lease_holders_.OnStateReplaced();
   reads_.runner().Use(store());
   commands_.AnswerCompactions();
   reads_.OnApplied();
@@ -498,6 +507,7 @@ KernelStats Node::GetStats() const {
   stats.log_bytes = context_.log.kept_bytes();
   stats.commands_waiting = commands_.proposals().waiting();
   stats.commands_failed = commands_.proposals().failed();
+  stats.quota_refusals = quotas_.refusals();
   stats.reads_waiting = reads_.barriers().waiting();
   stats.read_rounds = reads_.barriers().rounds();
   stats.read_rounds_failed = reads_.barriers().rounds_failed();

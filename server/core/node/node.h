@@ -25,8 +25,10 @@
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/node/alarm_waits.h"
 #include "server/core/node/call_checks.h"
+#include "server/core/node/lease_holders.h"
 #include "server/core/node/leases.h"
 #include "server/core/node/peer_queries.h"
+#include "server/core/node/quota_checks.h"
 #include "server/core/node/state_transfer.h"
 
 namespace cairn::server {
@@ -135,6 +137,7 @@ class Node final : public MemberKernel, public NetEvents {
   void OnApplied(storage::Outcome outcome);
   void OnQuarantined();
   void ProposeChecked(const Caller& caller, internal::Command& command, Done&& done);
+  void ProposeWithinQuotas(const Caller& caller, internal::Command& command, Done&& done);
   void ProposeAudited(const Caller& caller, internal::Command& command, Done&& done);
   ErrorDone Audited(const Caller& caller, std::string target, ErrorDone done);
   void OnRightsChanged(bool narrowed);
@@ -159,6 +162,11 @@ class Node final : public MemberKernel, public NetEvents {
                           [this](const Caller& caller, internal::Command& command, Done&& done) {
                             ProposeAudited(caller, command, std::move(done));
                           }};
+  QuotaChecks quotas_{context_, reads_, rights_.audit(),
+                      [this](const Caller& caller, internal::Command& command, Done&& done) {
+                        ProposeWithinQuotas(caller, command, std::move(done));
+                      }};
+  LeaseHolders lease_holders_{context_};
   Leases leases_;
   Applier applier_;
   LogFeed feed_;

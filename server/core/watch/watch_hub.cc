@@ -220,6 +220,8 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on one stream (limit ",
                                                options_.max_watchers_per_stream, "): open another stream"));
     }
+    if (!stream.caller.MayHold(&Usage::watches))
+      return RefuseCreate(stream, InfoOf(ClientError::kWatchLimit).text);
     if (!stream.caller.HasRoom(&Usage::watches, watchers_, options_.max_watchers)) {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on this member (limit ",
                                                options_.max_watchers, "): use another member"));

@@ -58,8 +58,9 @@ Caller CallerWith(Login login, const Route& route) {
 
 }  // namespace
 
-ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
+ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                               Caller* caller) {
+  const bool prepared = attempt == Attempt::kFinal;
   // etcd's clients send their expired token along when they log in again.
   if (route.rule == Rule::kOpen) token = {};
   if (origin.valid_in != version() || origin.token != token) {
@@ -67,7 +68,7 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
     if (error != ClientError::kOk) {
       std::shared_ptr<Usage> usage = usage_.Of({}, origin.address);
       if (!prepared) {
-        ++usage->calls;
+        if (attempt == Attempt::kFirst) ++usage->calls;
         return error;
       }
       *caller = CallerWith({.address = origin.address, .kind = LoginKind::kBadToken, .usage = usage}, route);
@@ -76,7 +77,7 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
       return error;
     }
   }
-  if (!prepared) ++origin.login->usage->calls;
+  if (attempt == Attempt::kFirst) ++origin.login->usage->calls;
   if (route.keeps_rights) {
     Login login = *origin.login;
     login.call = std::make_shared<CallRights>();
@@ -84,7 +85,25 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
   } else {
     caller->Set(origin.login, &route);
   }
-  return ApplyRule(origin, *caller, /*is_final=*/prepared);
+  const ClientError error = ApplyRule(origin, *caller, /*is_final=*/prepared);
+  if (origin.login->usage->limiter == nullptr || error != ClientError::kOk) return error;
+  return ApplyLimits(origin, route, attempt);
+}
+
+ClientError Gatekeeper::ApplyLimits(Origin& origin, const Route& route, Attempt attempt) {
+  const std::shared_ptr<Usage>& usage = origin.login->usage;
+  Limiter& limiter = *usage->limiter;
+  // Consul's clients renew a session on any connection, so a surplus connection must serve that too.
+  if (origin.connection.count() != &usage->connections &&
+      (route.is_limited || !limiter.IsFull(&Usage::connections))) {
+    if (!limiter.MayHold(&Usage::connections)) return ClientError::kConnectionLimit;
+    origin.connection = Holding(usage, &Usage::connections);
+  }
+  if (!route.is_limited || route.Has(kLimitsOwnRequests)) return ClientError::kOk;
+  if (attempt == Attempt::kFirst)
+    return limiter.TryCall(route.lane) ? ClientError::kOk : ClientError::kRateLimit;
+  limiter.ChargeCall(route.lane);
+  return ClientError::kOk;
 }
 
 ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string_view token, bool prepared) {
@@ -100,7 +119,9 @@ ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string
     if (error != ClientError::kOk) return error;
   }
   login.usage = usage_.Of(login.user, login.address);
-  origin.connection = Holding(login.usage, &Usage::connections);
+  // A probe or a new login must not cost a connection its place within its user's limit.
+  if (login.usage->limiter == nullptr && (route.rule != Rule::kOpen || origin.connection.count() == nullptr))
+    origin.connection = Holding(login.usage, &Usage::connections);
   origin.token = token;
   origin.login = std::make_shared<const Login>(std::move(login));
   origin.valid_in = version();
@@ -163,8 +184,16 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
   return token_ends_.Admit(login->fixed_token, *record) ? ClientError::kOk : ClientError::kInvalidAuthToken;
 }
 
-void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token,
+void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                          absl::AnyInvocable<void(ClientError)> done) {
+  if (next == Attempt::kAfterDelay) {
+    const bool is_served = route.dialect->serves_late_reads && !route.changes;
+    return origin.login->usage->limiter->Wait(route.lane,
+                                              is_served ? Limiter::Late::kServed : Limiter::Late::kRefused,
+                                              [done = std::move(done)](bool may_run) mutable {
+                                                done(may_run ? ClientError::kOk : ClientError::kRateLimit);
+                                              });
+  }
   std::optional<BasicLogin> basic = ReadBasicLogin(token);
   if (!basic.has_value())
     return catch_ups_.Wait(IndexOfToken(token),

@@ -1,4 +1,5 @@
-// Turns the token, password or certificate of a call into a Caller, and applies the rule of the call's route.
+// Turns the token, password or certificate of a call into a Caller, and applies the rule of the call's route
+// and the limits of its user.
 //
 // A session token that is in use gets its lease renewed, at most once in a third of the token's lifetime.
 //
@@ -35,9 +36,9 @@ class Gatekeeper final : public Gate {
         token_ttl_(token_ttl),
         plain_needs_login_(plain_needs_login) {}
 
-  ClientError Admit(Origin& origin, const Route& route, std::string_view token, bool prepared,
+  ClientError Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                     Caller* caller) override;
-  void Prepare(const Origin& origin, const Route& route, std::string_view token,
+  void Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                absl::AnyInvocable<void(ClientError)> done) override;
   ClientError Recheck(const Origin& origin, const Caller& caller) override;
   Refusal RefusalOf(const Caller& caller) const override;
@@ -52,6 +53,7 @@ class Gatekeeper final : public Gate {
   bool IsFixedToken(const Secret& password) const;
   void PreparePassword(const Caller& caller, BasicLogin basic, absl::AnyInvocable<void(ClientError)> done);
   ClientError ApplyRule(const Origin& origin, const Caller& caller, bool is_final);
+  static ClientError ApplyLimits(Origin& origin, const Route& route, Attempt attempt);
   void Renew(int64_t lease);
 
   MemberKernel& kernel_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "server/core/kernel/client_status.h"
 #include "server/core/kernel/table_feed.h"
 #include "server/services/config/limits.h"
 #include "server/services/config/secret_reasons.h"
@@ -75,6 +76,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
                                                                const Caller& caller, bool counts_by_user,
                                                                std::string peer_address,
                                                                TableWatchSink* sink) {
+  if (!caller.MayHold(&Usage::watches)) return WatchLimitOfStream();
   if (!caller.HasRoom(&Usage::watches, watchers().size(), config_limits::kWatches)) {
     return absl::ResourceExhaustedError(
         absl::StrCat("this member has ", config_limits::kWatches,

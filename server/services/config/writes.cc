@@ -58,6 +58,8 @@ void ConfigService::Propose(const Caller& caller, ConfigCommand command,
               kernel_.Propose(
                   caller, std::move(proposed),
                   [name, alive = alive_, done = std::move(done)](storage::Result&& result) mutable {
+                    if (result.error == ClientError::kQuotaExceeded)
+                      return done(absl::ResourceExhaustedError(result.body), result.revision);
                     if (result.error != ClientError::kOk) {
                       return done(StatusFor(name, result.error), result.revision);
                     }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
+#include "server/core/kernel/client_status.h"
 #include "server/core/kernel/table_feed.h"
 
 namespace cairn::server {
@@ -82,6 +83,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1
                                                                  const Caller& caller,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
+  if (!caller.MayHold(&Usage::watches)) return WatchLimitOfStream();
   if (!caller.HasRoom(&Usage::watches, watchers().size(), registry_limits::kWatches)) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "this member has ", registry_limits::kWatches,

@@ -46,6 +46,7 @@ class Http1Connection final : public HttpExchange, public HttpConnection {
   size_t held_bytes() const override { return writing_.size() + waiting_.size(); }
   void WatchClient() override;
   bool ClientHasLeft() override;
+  void CloseAfterAnswer() override { keep_alive_ = false; }
   void OnAbort() override;
 
   // --- Reading ---

@@ -41,6 +41,9 @@ class Http2Request final : public HttpExchange, public rpc::HttpCallHandler {
   size_t held_bytes() const override;
   void WatchClient() override;
   bool ClientHasLeft() override { return call_ == nullptr; }
+  void CloseAfterAnswer() override {
+    if (call_ != nullptr) call_->DrainConnection();
+  }
   void OnAbort() override;
 
   // Returns false if it has refused the request.

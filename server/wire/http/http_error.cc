@@ -95,6 +95,7 @@ HttpResponse RefusalResponse(const Route& route, const Refusal& refusal, bool fr
                 : lacks_login ? "log in with curl --user NAME, or with the header Authorization: Bearer TOKEN"
                               : "");
   if (route.dialect->reword_refusal != nullptr) route.dialect->reword_refusal(route, described, &response);
+  if (refusal.error == ClientError::kRateLimit) response.headers.emplace_back("retry-after", "1");
   if (response.status == 401) {
     response.headers.emplace_back("www-authenticate", from_script
                                                           ? R"(Bearer realm="cairn")"

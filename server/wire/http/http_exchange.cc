@@ -142,23 +142,32 @@ void HttpExchange::Serve() {
     if (!why.empty()) return Write(HttpResponse::Text(403, why + "\n"));
   }
   from_script_ = pending_.Header("x-requested-with") != nullptr;
-  Admit(*route, /*prepared=*/false);
+  Admit(*route, Gate::Attempt::kFirst);
 }
 
-void HttpExchange::Admit(const Route& route, bool prepared) {
+void HttpExchange::Admit(const Route& route, Gate::Attempt attempt) {
   Caller caller = Caller::Anonymous();
   const std::string_view token = TokenOf(pending_, route);
-  const ClientError error = core_->gate->Admit(peer().origin, route, token, prepared, &caller);
+  const ClientError error = core_->gate->Admit(peer().origin, route, token, attempt, &caller);
   if (error == ClientError::kOk) {
     caller_ = caller;
     return CallHandler(caller);
   }
-  if (prepared) return Write(RefusalResponse(route, {error}, from_script_));
-  core_->gate->Prepare(peer().origin, route, token, [self = shared_from_this(), &route](ClientError refusal) {
-    if (self->aborted_) return;
-    if (refusal == ClientError::kOk) return self->Admit(route, /*prepared=*/true);
-    self->Write(RefusalResponse(route, {refusal}, self->from_script_));
-  });
+  const bool is_delayed = error == ClientError::kRateLimit;
+  Holding body = is_delayed ? caller.Hold(&Usage::held_bytes, pending_.body.size()) : Holding();
+  const bool holds_too_much = body.amount() > 0 && *body.count() > Limiter::kMaxHeldBytes;
+  const std::optional<Gate::Attempt> next = Gate::AttemptAfter(attempt, error);
+  if (error == ClientError::kConnectionLimit) CloseAfterAnswer();
+  if (!next.has_value() || holds_too_much) return Write(RefusalResponse(route, {error}, from_script_));
+  core_->gate->Prepare(peer().origin, route, token, *next,
+                       [self = shared_from_this(), &route, next = *next, is_delayed,
+                        body = std::move(body)](ClientError refusal) {
+                         if (self->aborted_) return;
+                         // A client that has given up must not use up the rate of those that still wait.
+                         if (is_delayed && self->ClientHasLeft()) return self->Abort();
+                         if (refusal == ClientError::kOk) return self->Admit(route, next);
+                         self->Write(RefusalResponse(route, {refusal}, self->from_script_));
+                       });
 }
 
 void HttpExchange::CallHandler(const Caller& caller) {
@@ -248,7 +257,7 @@ void HttpExchange::Answer(HttpResponse answer) {
 void HttpExchange::Write(HttpResponse answer) {
   ++request_;
   answered_ = true;
-  if (caller_.has_value() && !head_) caller_->Count(&Usage::sent_bytes, answer.body.size());
+  if (caller_.has_value() && !head_) caller_->CountAnswer(answer.body.size());
   caller_.reset();
   // Assigning would keep the memory of a refused body.
   const HttpRequest dropped = std::exchange(pending_, HttpRequest());

@@ -56,6 +56,8 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange>, private 
   virtual void WatchClient() = 0;
   // True if the client has cancelled the request, or has closed its side of the connection.
   virtual bool ClientHasLeft() = 0;
+  // Closes the connection after the answer that follows.
+  virtual void CloseAfterAnswer() = 0;
   virtual void OnAbort() = 0;
 
   // --- The subclass reports a request. Each function that returns false has refused the request. ---
@@ -98,7 +100,7 @@ class HttpExchange : public std::enable_shared_from_this<HttpExchange>, private 
   class Responder;
 
   void OnTimer() override;
-  void Admit(const Route& route, bool prepared);
+  void Admit(const Route& route, Gate::Attempt attempt);
   void CallHandler(const Caller& caller);
   // Counts `bytes` in the server's buffered bytes, in place of the last amount. Returns false if they do not
   // fit.

@@ -81,12 +81,13 @@ class MessageRoutes {
   }
   // By POST alone.
   template <typename Request, typename Response>
-  void Change(const std::string& name, Rule rule, Call<Request, Response> call) {
+  void Change(const std::string& name, RouteRule rule, Call<Request, Response> call) {
     router_.Add("POST", prefix_ + name, rule, PostHandler<Request>(Calling(call, /*changes=*/true)));
   }
   // Like Change, for bodies of up to `max_body_bytes`. A worker parses those above the default limit.
   template <typename Request, typename Response>
-  void LargeChange(const std::string& name, Rule rule, Call<Request, Response> call, size_t max_body_bytes) {
+  void LargeChange(const std::string& name, RouteRule rule, Call<Request, Response> call,
+                   size_t max_body_bytes) {
     const auto change = Calling(call, /*changes=*/true);
     const auto serve = [&worker = workers_.requests, change, hint = hint_,
                         serve_small = PostHandler<Request>(change)](const HttpRequest& request,

@@ -136,6 +136,8 @@ void HttpCall::Resume() {
   connection_.FlushSoon();
 }
 
+void HttpCall::DrainConnection() { connection_.Drain(); }
+
 void HttpCall::Reset() {
   ended_ = false;  // A cut body must not look complete.
   FreeString(&sending_);

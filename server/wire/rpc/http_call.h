@@ -37,6 +37,8 @@ class HttpCall final : private TimerEntry {
   void End();
   // Drops the unsent bytes and the handler. The client learns whether the answer was complete.
   void Reset();
+  // Ends the connection after its last stream.
+  void DrainConnection();
   // The memory that the unsent parts of the body occupy.
   size_t held_bytes() const { return sending_.size() + waiting_.size(); }
 

@@ -159,21 +159,24 @@ void Stream::BeginGrpc(bool end_stream) {
     const absl::Duration timeout = std::min(request_.timeout(), absl::Hours(24 * 36500));
     core.timers->Set(*this, std::chrono::steady_clock::now() + absl::ToChronoNanoseconds(timeout));
   }
-  Admit(/*prepared=*/false);
+  Admit(Gate::Attempt::kFirst);
   if (end_stream) OnEndStream();
 }
 
-void Stream::Admit(bool prepared) {
+void Stream::Admit(Gate::Attempt attempt) {
   Gate* const gate = connection_->core().gate;
   const ClientError error = gate == nullptr ? ClientError::kOk
                                             : gate->Admit(connection_->origin(), method_->route,
-                                                          request_.token(), prepared, &caller_);
+                                                          request_.token(), attempt, &caller_);
   if (error == ClientError::kOk) return Start();
-  if (prepared) return RefuseAtStart(error);
+  const std::optional<Gate::Attempt> next = Gate::AttemptAfter(attempt, error);
+  if (!next.has_value()) return RefuseAtStart(error);
   state_.stage = Stage::kAdmitting;
-  gate->Prepare(
-      connection_->origin(), method_->route, request_.token(),
-      [stream = boost::intrusive_ptr<Stream>(this)](ClientError refusal) { stream->AdmitAgain(refusal); });
+  if (error == ClientError::kRateLimit) held_bytes_ = caller_.Hold(&Usage::held_bytes, 0);
+  gate->Prepare(connection_->origin(), method_->route, request_.token(), *next,
+                [stream = boost::intrusive_ptr<Stream>(this), next = *next](ClientError refusal) {
+                  stream->AdmitAgain(next, refusal);
+                });
 }
 
 void Stream::RefuseAtStart(ClientError error) {
@@ -181,12 +184,15 @@ void Stream::RefuseAtStart(ClientError error) {
   state_.stage = Stage::kStarted;
   began_ = CallTimes::Clock::now();
   FailRefused({error});
+  if (error == ClientError::kConnectionLimit) connection_->Drain();
 }
 
-void Stream::AdmitAgain(ClientError refusal) {
-  state_.stage = Stage::kHeadersRead;
+void Stream::AdmitAgain(Gate::Attempt attempt, ClientError refusal) {
+  held_bytes_ = {};
+  if (admitting()) state_.stage = Stage::kHeadersRead;
   if (connection_ == nullptr || finished()) return;
-  refusal == ClientError::kOk ? Admit(/*prepared=*/true) : RefuseAtStart(refusal);
+  refusal == ClientError::kOk ? Admit(attempt) : RefuseAtStart(refusal);
+  if (admitting()) return;
   if (!finished() && is_stream()) Deliver();
   if (!finished() && !is_stream() && remote_ended()) DeliverUnary();
   KeepChunk();
@@ -300,6 +306,7 @@ void Stream::Deliver() {
   if (admitting()) return;
   const size_t max_bytes = connection_->core().options.max_receive_message_bytes;
   while (!paused() && !finished()) {
+    if (Limiter* limiter = caller_.limiter(); limiter != nullptr && DelaysMessage(*limiter)) return;
     Frame frame;
     const FrameReader::Result result = reader_.Pull(max_bytes, &frame);
     if (result == FrameReader::Result::kNeedMore) break;
@@ -316,12 +323,41 @@ void Stream::Deliver() {
     ++connection_->core().stats.messages_received;
     ++method_->stats.messages_received;
     caller_.Count(&Usage::calls);
+    state_.payment = Payment::kDue;
     if (handler_ != nullptr) handler_->OnMessage(*message);
   }
   if (state_.input != Input::kEnded || paused() || finished()) return;
   state_.input = Input::kEndDelivered;
   if (reader_.waiting_bytes() > 0) return Fail(CancelReason::kRefused, GrpcCode::kInternal, "unexpected EOF");
   if (handler_ != nullptr) handler_->OnHalfClose();
+}
+
+void Stream::DeliverKept() {
+  if (connection_ == nullptr || finished()) return;
+  Deliver();
+  KeepChunk();
+  if (paused()) return;
+  GiveWindow();
+  connection_->FlushSoon();
+}
+
+// A refusal would end all watches of the stream, so each message is finally served.
+bool Stream::DelaysMessage(Limiter& limiter) {
+  Frame frame;
+  if (state_.payment == Payment::kPaid || !method_->route.is_limited ||
+      reader_.Peek(connection_->core().options.max_receive_message_bytes, &frame) !=
+          FrameReader::Result::kMessage ||
+      limiter.TryCall(Limiter::Lane::kReads))
+    return false;
+  state_.payment = Payment::kAwaited;
+  limiter.Wait(Limiter::Lane::kReads, Limiter::Late::kServed,
+               [stream = boost::intrusive_ptr<Stream>(this)](bool) {
+                 stream->state_.payment = Payment::kPaid;
+                 Limiter* const current = stream->caller_.limiter();
+                 if (current != nullptr && !stream->finished()) current->ChargeCall(Limiter::Lane::kReads);
+                 stream->DeliverKept();
+               });
+  return true;
 }
 
 std::optional<std::string_view> Stream::Unpack(const Frame& frame) {
@@ -371,6 +407,9 @@ void Stream::CountKept() {
   connection_->AddReceived(static_cast<ptrdiff_t>(kept) - static_cast<ptrdiff_t>(counted_kept_));
   const bool grown = kept > counted_kept_;
   counted_kept_ = kept;
+  held_bytes_.Set(kept);
+  if (grown && !finished() && held_bytes_.count() != nullptr && *held_bytes_.count() > Limiter::kMaxHeldBytes)
+    return RefuseAtStart(ClientError::kRateLimit);
   const ServerCore& core = connection_->core();
   if (grown && !finished() &&
       (connection_->received_bytes() > core.options.max_connection_received_bytes ||
@@ -393,12 +432,7 @@ void Stream::ResumeReading() {
   boost::asio::post(connection_->core().loop, [stream = boost::intrusive_ptr<Stream>(this)] {
     if (stream->state_.reading != Reading::kResuming) return;  // paused again
     stream->state_.reading = Reading::kFlowing;
-    if (stream->connection_ == nullptr || stream->finished()) return;
-    stream->Deliver();
-    stream->KeepChunk();
-    if (stream->paused()) return;
-    stream->GiveWindow();
-    stream->connection_->FlushSoon();
+    stream->DeliverKept();
   });
 }
 
@@ -485,7 +519,11 @@ bool Stream::MayQueue(size_t message_bytes) {
 void Stream::Queued(size_t bytes_before) {
   ++connection_->core().stats.messages_sent;
   ++method_->stats.messages_sent;
-  caller_.Count(&Usage::sent_bytes, output_.size() - bytes_before);
+  if (is_stream() && !method_->route.Has(kStreamsAnswer)) {
+    caller_.Count(&Usage::sent_bytes, output_.size() - bytes_before);
+  } else {
+    caller_.CountAnswer(output_.size() - bytes_before);
+  }
   connection_->AddQueued(static_cast<ptrdiff_t>(output_.size() - bytes_before), is_stream());
   headers_sent() ? ResumeOutput() : SubmitHeaders();
   connection_->FlushSoon();

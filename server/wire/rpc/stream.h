@@ -94,7 +94,7 @@ class Stream final : public Call, private TimerEntry {
   mutable ListHook blocked_hook;  // in the connection's list while someone waits for OnWritable
 
  private:
-  // Each of the five states changes independently of the others.
+  // Each of the six states changes independently of the others.
   enum class Stage : uint8_t {
     kReadingHeaders,
     kHeadersRead,  // Ordinary HTTP stays here, and so does a call that its headers have refused.
@@ -113,18 +113,21 @@ class Stream final : public Call, private TimerEntry {
     kFlowing,
     kAwaited,  // The HTTP/2 session has sent everything, and must be told of more.
   };
+  // Whether the user's limit of calls has allowed a stream's next message. The first one is part of the call.
+  enum class Payment : uint8_t { kPaid, kDue, kAwaited };
   struct State {
     Stage stage = Stage::kReadingHeaders;
     Outcome outcome = Outcome::kOpen;
     Input input = Input::kOpen;
     Reading reading = Reading::kFlowing;
     Output output = Output::kNothingSent;
+    Payment payment = Payment::kPaid;
   };
 
   bool admitting() const { return state_.stage == Stage::kAdmitting; }
   bool started() const { return state_.stage == Stage::kStarted; }
   bool finished() const { return state_.outcome != Outcome::kOpen; }
-  bool paused() const { return state_.reading != Reading::kFlowing; }
+  bool paused() const { return state_.reading != Reading::kFlowing || state_.payment == Payment::kAwaited; }
   bool headers_sent() const { return state_.output != Output::kNothingSent; }
   // Returns false if the call had ended before.
   bool End() {
@@ -144,14 +147,18 @@ class Stream final : public Call, private TimerEntry {
   void ResetMalformed();
   // Of a call that is not begun.
   void DropMetadata();
-  void Admit(bool prepared);
-  void AdmitAgain(ClientError refusal);
+  void Admit(Gate::Attempt attempt);
+  void AdmitAgain(Gate::Attempt attempt, ClientError refusal);
   void RefuseAtStart(ClientError error);
   void FailRefused(const cairn::Refusal& refusal);
   void Start();
   void CheckUnary();
   void DeliverUnary();
   void Deliver();
+  // Delivers what has waited, and lets the client send more.
+  void DeliverKept();
+  // Returns true if a complete message must wait for the user's limit of calls.
+  bool DelaysMessage(Limiter& limiter);
   // The message within `frame`; nothing when the call failed on it.
   std::optional<std::string_view> Unpack(const Frame& frame);
   void FailOnFrame(FrameReader::Result result, const Frame& frame);
@@ -187,6 +194,7 @@ class Stream final : public Call, private TimerEntry {
   FrameReader reader_;
   size_t counted_kept_ = 0;     // what the connection's and the server's sums have of this stream
   size_t withheld_window_ = 0;  // bytes received and not given back to the client's window
+  Holding held_bytes_;          // while the user's limiter delays the call
 
   // --- Writing ---
   OutputQueue output_;

@@ -34,31 +34,33 @@ void TcpClient::AwaitLoginFor(absl::Duration time) {
 }
 
 void TcpClient::Admit(std::string token, Admitted done) {
-  AskGate(std::move(token), /*prepared=*/false, std::move(done));
+  AskGate(std::move(token), Gate::Attempt::kFirst, std::move(done));
 }
 
-void TcpClient::AskGate(std::string token, bool prepared, Admitted done) {
+void TcpClient::AskGate(std::string token, Gate::Attempt attempt, Admitted done) {
   if (clients_ == nullptr) return;
   // The member checks only one caller again, so a second caller could outlive its rights.
   if (caller_.has_value() && !caller_->user().empty())
     return done(absl::FailedPreconditionError("the connection has already logged in"));
   Caller caller = Caller::Anonymous();
-  const ClientError error = clients_->gate_.Admit(origin_, clients_->route_, token, prepared, &caller);
+  const ClientError error = clients_->gate_.Admit(origin_, clients_->route_, token, attempt, &caller);
   if (error == ClientError::kOk) return done(caller_.emplace(caller));
-  if (prepared) return done(StatusOfRefusal(clients_->route_, error));
+  const std::optional<Gate::Attempt> next = Gate::AttemptAfter(attempt, error);
+  if (!next.has_value()) return done(StatusOfRefusal(clients_->route_, error));
   clients_->gate_.Prepare(
-      origin_, clients_->route_, token,
-      [self = shared_from_this(), token, done = std::move(done)](ClientError refusal) mutable {
+      origin_, clients_->route_, token, *next,
+      [self = shared_from_this(), token, next = *next, done = std::move(done)](ClientError refusal) mutable {
         if (self->clients_ == nullptr) return;
         if (refusal != ClientError::kOk) return done(StatusOfRefusal(self->clients_->route_, refusal));
-        self->AskGate(std::move(token), /*prepared=*/true, std::move(done));
+        self->AskGate(std::move(token), next, std::move(done));
       });
 }
 
 std::optional<Caller> TcpClient::TryWithoutToken() {
   if (clients_ == nullptr || caller_.has_value()) return caller_;
   Caller caller = Caller::Anonymous();
-  if (clients_->gate_.Admit(origin_, clients_->route_, "", /*prepared=*/false, &caller) == ClientError::kOk)
+  if (clients_->gate_.Admit(origin_, clients_->route_, "", Gate::Attempt::kFirst, &caller) ==
+      ClientError::kOk)
     caller_ = caller;
   return caller_;
 }
@@ -73,13 +75,13 @@ void TcpClient::Close() {
 
 std::shared_ptr<TcpClient> TcpClients::Add(Socket socket) {
   auto client = std::make_shared<TcpClient>(*this, std::move(socket));
-  // A client that needs a login cannot get one while authentication is off.
-  const auto is_shut_out = [&](bool is_final) {
+  // A client that needs a login cannot get one while authentication is off. The final refusal is audited.
+  const auto is_shut_out = [&](Gate::Attempt attempt) {
     Caller caller = Caller::Anonymous();
-    const ClientError error = gate_.Admit(client->origin_, route_, "", is_final, &caller);
+    const ClientError error = gate_.Admit(client->origin_, route_, "", attempt, &caller);
     return error == ClientError::kAuthRequired || error == ClientError::kCertificateRequired;
   };
-  if (is_shut_out(false) && is_shut_out(true)) return nullptr;  // The final refusal is audited.
+  if (is_shut_out(Gate::Attempt::kFirst) && is_shut_out(Gate::Attempt::kFinal)) return nullptr;
   client->AwaitLoginFor(kLoginDeadline);
   return client;
 }

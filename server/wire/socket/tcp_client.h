@@ -49,7 +49,7 @@ class TcpClient : public std::enable_shared_from_this<TcpClient> {
  private:
   friend class TcpClients;
 
-  void AskGate(std::string token, bool prepared, Admitted done);
+  void AskGate(std::string token, Gate::Attempt attempt, Admitted done);
 
   TcpClients* clients_;  // null once closed
   std::list<TcpClient*>::iterator place_;

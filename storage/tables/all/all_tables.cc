@@ -66,4 +66,12 @@ const SessionKeys& KeysOfSessions() {
   return rules->sessions;
 }
 
+QuotaScope ScopeOf(const internal::QuotaRecord& quota) {
+  if (quota.kind() == internal::QuotaRecord::KEYS) return {Space::kEtcd, {quota.name()}};
+  const TableRules* rules = FindRules([&quota](const TableRules& each) {
+    return each.quotas.prefixes != nullptr && each.quotas.kind == quota.kind();
+  });
+  return rules == nullptr ? QuotaScope() : QuotaScope{Space::kSystem, rules->quotas.prefixes(quota.name())};
+}
+
 }  // namespace cairn::storage

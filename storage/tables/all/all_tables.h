@@ -6,7 +6,9 @@
 #define CAIRN_STORAGE_TABLES_ALL_ALL_TABLES_H_
 
 #include <memory>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/internal/command.pb.h"
 #include "storage/tables/shared/table_rules.h"
@@ -30,6 +32,13 @@ const TableRules* FollowerOf(std::string_view key);
 
 void OnEtcdKeyDeleted(std::string_view key, TableTxn* txn);
 const SessionKeys& KeysOfSessions();
+
+// The keys that a quota covers.
+struct QuotaScope {
+  Space space = Space::kSystem;
+  std::vector<std::string> prefixes = {};  // empty if the quota's kind or name is not valid
+};
+QuotaScope ScopeOf(const internal::QuotaRecord& quota);
 
 }  // namespace cairn::storage
 

@@ -80,6 +80,15 @@ std::string ConfigChildKey(std::string_view name_space, std::string_view child) 
   return ConfigChildPrefix(name_space).append(child);
 }
 
+std::vector<std::string> ConfigTenantPrefixes(std::string_view tenant) {
+  std::vector<std::string> prefixes;
+  if (tenant.empty() || tenant.find_first_of(std::string_view("/\0", 2)) != std::string_view::npos)
+    return prefixes;
+  for (const char* kind : {"cmd", "cmh", "cmt", "cmx", "csc", "cse", "csn", "csp", "csr"})
+    prefixes.push_back(Begin(kind, tenant) + '/');
+  return prefixes;
+}
+
 bool ParseConfigKey(std::string_view key, ConfigKey* parsed) {
   if (!key.starts_with(kConfigInMemory) || key.size() <= kConfigInMemory.size()) return false;
   parsed->kind = static_cast<ConfigKind>(key[kConfigInMemory.size()]);

@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace cairn::storage {
 
@@ -49,6 +50,9 @@ std::string ConfigTotalsPrefix(std::string_view name_space);
 std::string ConfigPinPrefix(std::string_view name_space);
 std::string ConfigChildPrefix(std::string_view name_space);
 std::string ConfigReleasePrefix(std::string_view name_space);
+
+// Returns the prefixes of all records of a tenant, or none if `tenant` cannot be one.
+std::vector<std::string> ConfigTenantPrefixes(std::string_view tenant);
 
 // What a key of the tables in memory names.
 struct ConfigKey {

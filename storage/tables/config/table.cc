@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "storage/tables/config/config_keys.h"
 #include "storage/tables/config/config_rules.h"
 #include "storage/tables/shared/table_rules.h"
 
@@ -17,6 +18,11 @@ class ParsedConfigCommand final : public TableCommandOf<internal::ConfigCommand,
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  // A rollback stores no item again, and must work in an emergency.
+  void VisitGrowth(GrowthVisitor visit) const override {
+    if (Cost() != 0 && !message().publish().has_restore())
+      visit({Space::kSystem, ConfigHeadKey(message().namespace_()), Cost()});
+  }
   bool IsMembersReport() const override { return message().has_totals(); }
 };
 
@@ -25,6 +31,7 @@ class ParsedConfigCommand final : public TableCommandOf<internal::ConfigCommand,
 extern const TableRules kConfigRules = {
     .field = internal::Command::kConfig,
     .parse = ParsedConfigCommand::Parse<ParsedConfigCommand>,
+    .quotas = {internal::QuotaRecord::CONFIG, ConfigTenantPrefixes},
 };
 
 internal::Command CommandOf(const internal::ConfigCommand& part) {

@@ -22,6 +22,14 @@ class ParsedConsulCommand final : public TableCommandOf<internal::ConsulCommand,
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  void VisitGrowth(GrowthVisitor visit) const override {
+    for (const internal::ConsulOp& op : message().txn().ops()) {
+      const bool sets_value =
+          op.verb() == internal::CONSUL_VERB_SET || op.verb() == internal::CONSUL_VERB_CAS ||
+          op.verb() == internal::CONSUL_VERB_LOCK || op.verb() == internal::CONSUL_VERB_UNLOCK;
+      if (sets_value) visit(Growth::Put(op.key(), op.value().size()));
+    }
+  }
   bool IsUrgent() const override { return message().has_end_session(); }
 };
 

@@ -12,9 +12,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
+#include "storage/ports/growth.h"
 #include "storage/ports/level.h"
 #include "storage/ports/need.h"
 #include "storage/ports/tables.h"
@@ -34,6 +36,8 @@ class TableCommand {
   // The bytes that the command may add to the state. Under the NOSPACE alarm, the store refuses every command
   // that has a cost. A change from or to 0 therefore needs a feature level.
   virtual uint64_t Cost() const = 0;
+  // Names what the command may add to data that a quota can cover.
+  virtual void VisitGrowth(GrowthVisitor /*visit*/) const {}
   // No member proposes the command below this level.
   virtual Level NeededLevel() const = 0;
   // Words the command for the audit log, which otherwise lists the needs.
@@ -85,6 +89,14 @@ struct SessionKeys {
   std::string (*creator)(std::string_view session) = nullptr;
 };
 
+// The kind of quota that bounds a table's records.
+struct QuotaKeys {
+  internal::QuotaRecord::Kind kind = internal::QuotaRecord::KIND_UNSPECIFIED;
+  // Returns the prefixes of the system keys that a quota covers, or none if `name` is not valid. The store
+  // refuses such a name, so a change of what is valid needs a feature level.
+  std::vector<std::string> (*prefixes)(std::string_view name) = nullptr;
+};
+
 struct TableRules {
   internal::Command::RequestCase field;
   // Returns null if the bytes do not parse.
@@ -102,6 +114,7 @@ struct TableRules {
   // Removes what the table knows about a key of etcd's space. It must not grant or end a lease.
   void (*on_etcd_key_deleted)(std::string_view key, TableTxn* txn) = nullptr;
   SessionKeys sessions = {};
+  QuotaKeys quotas = {};
 };
 
 }  // namespace cairn::storage

@@ -20,6 +20,14 @@ class ParsedV2Command final : public TableCommandOf<internal::V2Command, &intern
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  void VisitGrowth(GrowthVisitor visit) const override {
+    if (message().kind() == internal::V2Command::DELETE || message().refresh()) return;
+    std::string key = message().path();
+    // The new key's name is a revision, which has 20 digits.
+    if (message().kind() == internal::V2Command::APPEND)
+      key.append(key.ends_with('/') ? "" : "/").append(20, '0');
+    visit(Growth::Put(key, message().value().size()));
+  }
   bool IsUrgent() const override { return message().refresh(); }
 };
 

@@ -72,6 +72,11 @@ std::string SessionKey(int64_t session) {
 
 int64_t SessionOfKey(std::string_view key) { return JuteReader(key.substr(kSessionPrefix.size())).Long(); }
 
+std::vector<std::string> PrefixesBelow(std::string_view path) {
+  if (!IsValidPath(path)) return {};
+  return {PrefixBelow(path, '\0'), PrefixBelow(path, '/')};
+}
+
 std::optional<NodeRecord> FindNode(storage::TableReader& tables, std::string_view path) {
   // Only a valid path has a record, and no other path without a NUL has the same key.
   if (!path.starts_with('/') || path.find('\0') != std::string_view::npos) return std::nullopt;

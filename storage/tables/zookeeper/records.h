@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/zookeeper/responses.h"
 #include "proto/internal/zookeeper_records.pb.h"
@@ -35,6 +36,8 @@ std::string SweepKey(std::string_view path);
 std::string SessionKey(int64_t session);
 std::string PathOfNodeKey(std::string_view key);
 int64_t SessionOfKey(std::string_view key);
+// Returns the prefixes of the keys of all nodes below `path`, or none if the path is not valid.
+std::vector<std::string> PrefixesBelow(std::string_view path);
 
 // These two also know the root and the nodes of /zookeeper, which exist without a record. FindNode() accepts
 // any text as a path.

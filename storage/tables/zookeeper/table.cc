@@ -42,6 +42,31 @@ std::string TargetsOfTreeWrites(std::string_view frames) {
   return lines;
 }
 
+// Only the stored record tells how much of it is data, so new data counts in full.
+void GrowthOfOperation(const zookeeper::Operation& part, GrowthVisitor visit) {
+  const bool changes = part.op == zookeeper::Op::kSetData || part.op == zookeeper::Op::kSetAcl;
+  if (!(part.is_create() || changes) || !part.path.starts_with('/')) return;
+  const std::string key = zookeeper::NodeKey(part.path);
+  const size_t bytes =
+      part.data.value_or("").size() + (part.op == zookeeper::Op::kSetData ? 0 : part.acl.size());
+  visit({Space::kSystem, key, changes ? bytes : QuotaBytesOf(key.size(), bytes)});
+}
+
+void GrowthOfTreeCommand(const internal::ZooKeeperCommand& command, GrowthVisitor visit) {
+  for (const internal::ZooKeeperCommand::Import::Node& node : command.import().nodes()) {
+    if (!node.path().starts_with('/')) continue;
+    const std::string key = zookeeper::NodeKey(node.path());
+    visit({Space::kSystem, key, QuotaBytesOf(key.size(), node.data().size() + node.acl().size())});
+  }
+  std::string_view frames = command.requests().frames();
+  while (const std::optional<std::string_view> frame = zookeeper::TakeFrame(&frames)) {
+    const std::optional<zookeeper::Request> request = zookeeper::DecodeRequest(*frame);
+    if (!request.has_value()) return;
+    GrowthOfOperation(request->operation, visit);
+    for (const zookeeper::Operation& part : request->parts) GrowthOfOperation(part, visit);
+  }
+}
+
 class ParsedZooKeeperCommand final
     : public TableCommandOf<internal::ZooKeeperCommand, &internal::Command::zookeeper> {
  public:
@@ -53,6 +78,7 @@ class ParsedZooKeeperCommand final
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
+  void VisitGrowth(GrowthVisitor visit) const override { GrowthOfTreeCommand(message(), visit); }
   std::optional<std::string> AuditTarget() const override {
     if (message().has_import()) return TargetOfTreeImport(message().import());
     if (message().has_repair()) return TargetOfTreeRepair(message().repair());
@@ -68,6 +94,7 @@ extern const TableRules kZooKeeperRules = {
     .parse = ParsedZooKeeperCommand::Parse<ParsedZooKeeperCommand>,
     .leased_tables = {zookeeper::kTable},
     .expire = ExpireZooKeeperSession,
+    .quotas = {internal::QuotaRecord::ZOOKEEPER, zookeeper::PrefixesBelow},
 };
 
 internal::Command CommandOf(const internal::ZooKeeperCommand& part) {

@@ -145,6 +145,20 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} cannot use its new {{ $labels.port }} certificate."
           runbook_url: docs/security.md#a-members-own-check
+      - alert: CairnUserOverLimit
+        expr: sum by (job) (rate(cairn_user_limit_calls_total{job=~".*cairn.*", effect!="reported"}[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} delays or refuses a user's calls. Run cairn top --sort over-limit."
+          runbook_url: docs/quotas.md#limiting-a-user
+      - alert: CairnDataQuotaNearlyFull
+        expr: max by (job) (cairn_data_quota_fullest_ratio{job=~".*cairn.*"}) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A quota on some data of {{ $labels.job }} is nearly full. Run cairn quota list."
+          runbook_url: docs/quotas.md#quotas
       - alert: CairnServicesDegraded
         expr: max by (job) (cairn_registry_degraded_services{job=~".*cairn.*"}) > 0
         for: 5m

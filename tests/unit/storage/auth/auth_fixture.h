@@ -42,6 +42,7 @@ class AuthFixture : public testing::Test, public AuthTxn, public StoreFacts {
     return Authorize(table_, *this, actor, CommandFromText(text));
   }
 
+  bool knows_limits() const override { return true; }
   const AuthTable& table() const override { return table_; }
   void PutRow(const std::string& key, const std::string& value) override {
     EXPECT_TRUE(table_.SetRow(key, value));

@@ -97,7 +97,7 @@ TEST(CommandKindsTest, ATableKnowsTheLevelOfItsOwnFields) {
     return storage::ParseTableCommand(storage::CommandFromText(text))->NeededLevel();
   };
   EXPECT_EQ(level("registry {register {}}"), storage::Level::kFirstRelease);
-  EXPECT_EQ(level("zookeeper {repair {}}"), storage::Level::kTreeRepairs);
+  EXPECT_EQ(level("zookeeper {repair {}}"), storage::Level::kLimitsAndObservers);
 }
 
 }  // namespace

@@ -153,6 +153,8 @@ class FakeStore : public storage::Store {
   std::vector<storage::LeaseInfo> AllLeases() const override { return {}; }
   size_t lease_count() const override { return 0; }
   absl::Duration EstimateExpiry(storage::LeaseId) const override { return {}; }
+  std::vector<storage::QuotaUse> Quotas() const override { return {}; }
+  storage::QuotaCharges ChargesOf(const internal::Command&) const override { return {}; }
   uint64_t KeysInRanges(const internal::Command&) const override { return 0; }
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }

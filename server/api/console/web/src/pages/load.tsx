@@ -1,12 +1,13 @@
-// The busiest callers of all members. proto/cairn/v1/admin.proto describes the fields.
+// The busiest callers of all members, and what bounds them. proto/cairn/v1/admin.proto describes the fields.
 import { call } from "../api/http";
 import { useQuery } from "../api/query";
 import type { Unanswered } from "../api/registry";
 import { cairn } from "../command";
 import { count, size } from "../format";
 import type { Params } from "../route";
-import { Choice, Head, Loaded, MissingMembers } from "../ui/parts";
+import { Choice, Head, Loaded, MissingMembers, State } from "../ui/parts";
 import { type Column, Table } from "../ui/table";
+import { Limits, Quotas } from "./load_bounds";
 
 interface Usage {
   user: string;
@@ -16,7 +17,10 @@ interface Usage {
   sentBytesPerS: number;
   reading: number;
   watches: number;
+  leases: number;
   connections: number;
+  overLimitPerS: number;
+  reportOnly: boolean;
 }
 
 interface UsageList {
@@ -32,12 +36,24 @@ const ORDERS = {
   sent: "Sent",
   reading: "Reading",
   watches: "Watches",
+  leases: "Leases",
   connections: "Connections",
+  "over-limit": "Over limit",
 };
 
 const nameOf = ({ user, address }: Usage) => (user ? `user ${user}` : address || "further callers");
 const calls = ({ callsPerS }: Usage) => (callsPerS < 10 ? callsPerS.toFixed(1) : count(Math.round(callsPerS)));
 const bytes = (rate: number) => size(Math.round(rate));
+
+function overLimit({ overLimitPerS, reportOnly }: Usage) {
+  if (!overLimitPerS) return "0";
+  return (
+    <State tone={reportOnly ? "starting" : "warning"}>
+      {count(overLimitPerS)}
+      {reportOnly && " (report)"}
+    </State>
+  );
+}
 
 const COLUMNS: Column<Usage>[] = [
   { head: "Caller", class: "m", cell: nameOf },
@@ -46,12 +62,15 @@ const COLUMNS: Column<Usage>[] = [
   { head: "Sent/s", class: "n s", width: 96, cell: (row) => bytes(row.sentBytesPerS) },
   { head: "Reading", class: "n s", width: 84, cell: (row) => `${Math.round(100 * row.reading)} %` },
   { head: "Watches", class: "n s", width: 88, cell: (row) => count(row.watches) },
+  { head: "Leases", class: "n l", width: 76, cell: (row) => count(row.leases) },
   { head: "Connections", class: "n l", width: 108, cell: (row) => count(row.connections) },
+  { head: "Over limit/s", class: "n s", width: 128, cell: overLimit },
 ];
 
 export function LoadPage({ params }: { params: Params }) {
   const sort = params.sort && Object.keys(ORDERS).includes(params.sort) ? params.sort : "load";
-  const query = useQuery([sort], () => call<UsageList>("/cairn.v1.Admin/ListUsage", { order: sort.toUpperCase() }));
+  const order = sort.toUpperCase().replace("-", "_");
+  const query = useQuery([order], () => call<UsageList>("/cairn.v1.Admin/ListUsage", { order }));
   return (
     <>
       <Head
@@ -77,6 +96,8 @@ export function LoadPage({ params }: { params: Params }) {
           )}
         </Loaded>
       </section>
+      <Limits />
+      <Quotas />
     </>
   );
 }

@@ -1,0 +1,133 @@
+// `cairn user limit`.
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/cli/arguments.h"
+#include "client/cli/security/answers.h"
+#include "client/cli/security/auth_client.h"
+#include "client/cli/security/commands.h"
+#include "client/terminal/runs.h"
+#include "client/terminal/table.h"
+
+namespace cairn::client {
+namespace {
+
+struct LimitArguments {
+  bool changes() const {
+    return rate || write_rate || watches || leases || connections || report_only || enforce || clear;
+  }
+
+  std::string user;
+  std::optional<uint32_t> rate;
+  std::optional<uint64_t> write_rate;
+  std::optional<uint32_t> watches;
+  std::optional<uint32_t> leases;
+  std::optional<uint32_t> connections;
+  bool report_only = false;
+  bool enforce = false;
+  bool clear = false;
+};
+
+bool LimitsAnything(const v1::Limits& limits) {
+  return (limits.rate() | limits.write_rate() | limits.watches() | limits.leases() | limits.connections()) !=
+         0;
+}
+
+v1::Limits ChangedLimits(v1::Limits limits, const LimitArguments& arguments) {
+  if (arguments.clear) return {};
+  limits.set_rate(arguments.rate.value_or(limits.rate()));
+  limits.set_write_rate(arguments.write_rate.value_or(limits.write_rate()));
+  limits.set_watches(arguments.watches.value_or(limits.watches()));
+  limits.set_leases(arguments.leases.value_or(limits.leases()));
+  limits.set_connections(arguments.connections.value_or(limits.connections()));
+  limits.set_report_only(LimitsAnything(limits) && !arguments.enforce &&
+                         (arguments.report_only || limits.report_only()));
+  return limits;
+}
+
+void PrintLimits(Session& session, const v1::GetLimitsResponse& all) {
+  Json users = Json::array();
+  Table table({"USER", ">CALLS/S", ">WRITTEN/S", ">WATCHES", ">LEASES", ">CONNECTIONS", "MODE"});
+  const auto count = [](uint32_t limit) { return limit == 0 ? "-" : absl::StrCat(limit); };
+  for (const v1::GetLimitsResponse::User& user : all.users()) {
+    const v1::Limits& limits = user.limits();
+    users.push_back({{"user", user.name()},
+                     {"rate", limits.rate()},
+                     {"write_rate", limits.write_rate()},
+                     {"watches", limits.watches()},
+                     {"leases", limits.leases()},
+                     {"connections", limits.connections()},
+                     {"report_only", limits.report_only()}});
+    table.Add({Cell(user.name()), count(limits.rate()),
+               limits.write_rate() == 0 ? "-" : FormatBytes(static_cast<int64_t>(limits.write_rate())),
+               count(limits.watches()), count(limits.leases()), count(limits.connections()),
+               !LimitsAnything(limits) ? "no limits"
+               : limits.report_only()  ? "report only"
+                                       : "enforced"});
+  }
+  session.json() ? session.PrintJson({{"users", users}}) : table.Print(session.out());
+}
+
+int RunUserLimit(Session& session, const LimitArguments& arguments) {
+  if (arguments.changes() && arguments.user.empty())
+    return session.FailUsage(
+        absl::InvalidArgumentError("name the user, as in: cairn user limit web --rate 500"));
+  AuthClient auth(session.client());
+  absl::StatusOr<v1::GetLimitsResponse> all = auth.GetLimits(arguments.user);
+  if (!all.ok()) {
+    const int code = FailOrAskForUpgrade(session, all.status());
+    return IsServerError(all.status(), ClientError::kUserNotFound) ? kExitNo : code;
+  }
+  if (arguments.changes() && all->users_size() == 1) {
+    v1::Limits& limits = *all->mutable_users(0)->mutable_limits();
+    limits = ChangedLimits(limits, arguments);
+    if (const absl::Status status = auth.SetLimits(arguments.user, limits); !status.ok())
+      return FailOrAskForUpgrade(session, status);
+    if (!all->enabled() && LimitsAnything(limits))
+      session.Note("authentication is off, so the limits reach only clients with this user's certificate");
+  }
+  PrintLimits(session, *all);
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddLimitCommand(CLI::App& user, Action* action) {
+  const auto arguments = std::make_shared<LimitArguments>();
+  CLI::App* limit = user.add_subcommand("limit", "Show or change what a user may use of each member");
+  limit->footer(
+      "Without options, the command shows the limits of the user, or of all users. An option changes one "
+      "limit,\n"
+      "and 0 removes it. Calls over a rate wait for up to five seconds. Keep-alives and heartbeats never "
+      "wait.\n"
+      "cairn top shows what is over a limit. Ends with 3 if the user does not exist.\n\n"
+      "Examples:\n"
+      "  cairn user limit web --rate 500 --write-rate 1MiB --report-only\n"
+      "  cairn user limit web --enforce\n"
+      "  cairn user limit web --clear");
+  limit->add_option("name", arguments->user, "The user's name");
+  CLI::Option* const clear = limit->add_flag("--clear", arguments->clear, "Remove all limits of the user");
+  const auto add = [&]<typename Number>(const char* name, std::optional<Number>* value, const char* what) {
+    return limit->add_option_function<Number>(
+                    name, [value](const Number& given) { *value = given; }, what)
+        ->type_name("N")
+        ->excludes(clear);
+  };
+  add("--rate", &arguments->rate, "Calls in a second; each 16 KiB of an answer counts as another call");
+  add("--write-rate", &arguments->write_rate, "Written bytes in a second, such as 1MiB")
+      ->transform(AsBytes())
+      ->type_name("SIZE");
+  add("--watches", &arguments->watches, "Watches, blocking queries and xDS streams");
+  add("--leases", &arguments->leases, "Leases of etcd's API");
+  add("--connections", &arguments->connections, "Open connections");
+  CLI::Option* const report =
+      limit->add_flag("--report-only", arguments->report_only, "Only count what exceeds the limits")
+          ->excludes(clear);
+  limit->add_flag("--enforce", arguments->enforce, "End --report-only")->excludes(clear)->excludes(report);
+  Runs(limit, action, arguments, RunUserLimit);
+}
+
+}  // namespace cairn::client
