@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/cli/arguments.h"
 #include "client/cli/security/answers.h"
@@ -34,6 +35,18 @@ struct LimitArguments {
 bool LimitsAnything(const v1::Limits& limits) {
   return (limits.rate() | limits.write_rate() | limits.watches() | limits.leases() | limits.connections()) !=
          0;
+}
+
+// CLI11 would read an empty text as 0, which removes the limit, and 010 as 8.
+CLI::Validator AsDecimal() {
+  const auto convert = [](std::string& text) -> std::string {
+    uint32_t number = 0;
+    if (!absl::SimpleAtoi(text, &number))
+      return Quoted(text) + " is not a whole number: write 0 for no limit";
+    text = absl::StrCat(number);
+    return "";
+  };
+  return CLI::Validator(convert, "");
 }
 
 v1::Limits ChangedLimits(v1::Limits limits, const LimitArguments& arguments) {
@@ -84,6 +97,9 @@ int RunUserLimit(Session& session, const LimitArguments& arguments) {
   if (arguments.changes() && all->users_size() == 1) {
     v1::Limits& limits = *all->mutable_users(0)->mutable_limits();
     limits = ChangedLimits(limits, arguments);
+    // The mode is stored with the limits, so a later limit would be enforced.
+    if (arguments.report_only && !LimitsAnything(limits))
+      return session.FailUsage(absl::InvalidArgumentError("--report-only needs a limit, such as --rate 500"));
     if (const absl::Status status = auth.SetLimits(arguments.user, limits); !status.ok())
       return FailOrAskForUpgrade(session, status);
     if (!all->enabled() && LimitsAnything(limits))
@@ -116,13 +132,16 @@ void AddLimitCommand(CLI::App& user, Action* action) {
         ->type_name("N")
         ->excludes(clear);
   };
-  add("--rate", &arguments->rate, "Calls in a second; each 16 KiB of an answer counts as another call");
+  const auto add_count = [&](const char* name, std::optional<uint32_t>* value, const char* what) {
+    add(name, value, what)->transform(AsDecimal());
+  };
+  add_count("--rate", &arguments->rate, "Calls in a second; each 16 KiB of an answer counts as another call");
   add("--write-rate", &arguments->write_rate, "Written bytes in a second, such as 1MiB")
       ->transform(AsBytes())
       ->type_name("SIZE");
-  add("--watches", &arguments->watches, "Watches, blocking queries and xDS streams");
-  add("--leases", &arguments->leases, "Leases of etcd's API");
-  add("--connections", &arguments->connections, "Open connections");
+  add_count("--watches", &arguments->watches, "Watches, blocking queries and xDS streams");
+  add_count("--leases", &arguments->leases, "Leases of etcd's API");
+  add_count("--connections", &arguments->connections, "Open connections");
   CLI::Option* const report =
       limit->add_flag("--report-only", arguments->report_only, "Only count what exceeds the limits")
           ->excludes(clear);

@@ -30,6 +30,7 @@ const (
 	textNoLogin      = "etcdserver: user name is empty"
 	textNoPassword   = "auth: authentication failed"
 	textOldLogin     = "etcdserver: revision of auth store is old"
+	textOverRate     = "cairn: the user is over its limit of calls"
 )
 
 // textBadRequest comes from gRPC itself, for a name that is not UTF-8.
@@ -71,7 +72,7 @@ func isMemberFault(err error) bool {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return true
 	}
-	return err == io.EOF || says(err, textBusy, textLearner)
+	return err == io.EOF || says(err, textBusy, textLearner, textOverRate)
 }
 
 // asStreamEnd makes a member fault of a stream that a full member refused, or that a proxy reset.

@@ -105,9 +105,9 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
 
   // Starts a blocking query, if its caller may read the keys.
   void Hold(std::shared_ptr<Read> read, HttpReply reply);
+  void Answer(const std::shared_ptr<Read>& read, HttpReply reply);
   // Has a look for the held query, together with all who ask the same until it begins. Until it has ended no
   // other of theirs does.
-  void Answer(const std::shared_ptr<Read>& read, HttpReply reply);
   void Ask(const std::shared_ptr<Held>& held);
   void PostLook(const std::shared_ptr<Read>& read);
   void LookForAll(const std::shared_ptr<Read>& read);

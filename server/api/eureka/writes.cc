@@ -356,8 +356,13 @@ void Writes::Put(const HttpRequest& request, HttpReply reply) {
   Target target = TargetOf(context_.registry, request.below);
   if (target.resource == "status")
     return PutStatus(context_, reads_, std::move(target), request, std::move(reply));
-  if (target.resource == "metadata")
+  if (target.resource == "metadata") {
+    // Heartbeats share the route, so the gate applies no limit to it.
+    Limiter* const limiter = reply.caller().limiter();
+    if (limiter != nullptr && !limiter->TryCall(Limiter::Lane::kWrites))
+      return reply(HttpResponse::Text(429, std::string(InfoOf(ClientError::kRateLimit).text) + "\n"));
     return PutMetadata(context_, reads_, std::move(target), request, std::move(reply));
+  }
   ++heartbeats_;
   PutHeartbeat(context_, reads_, std::move(target), request, std::move(reply));
 }

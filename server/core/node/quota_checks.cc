@@ -53,10 +53,12 @@ void QuotaChecks::Refuse(const Caller& caller, const internal::Command& command,
   const auto size = [](uint64_t bytes) { return FormatBytes(static_cast<int64_t>(bytes)); };
   const storage::QuotaUse& use = *charge.use;
   done({.error = info.error,
-        .body =
-            absl::StrCat(std::string(info.text), ": ", storage::DescribeQuota(use.quota), " holds ",
-                         size(use.used_bytes + use.proposed_bytes), " of ", size(use.quota.bytes()),
-                         ", and the write needs ", size(charge.bytes), ": ", std::string(info.next_step))});
+        .body = absl::StrCat(std::string(info.text), ": ", storage::DescribeQuota(use.quota), " holds ",
+                             size(use.used_bytes + use.proposed_bytes), " of ", size(use.quota.bytes()),
+                             ", and the write needs ", size(charge.bytes), ": ", std::string(info.next_step),
+                             use.quota.kind() == internal::QuotaRecord::CONFIG
+                                 ? "; cairn config retention drops old releases"
+                                 : "")});
 }
 
 }  // namespace cairn::server

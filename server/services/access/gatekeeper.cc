@@ -96,8 +96,11 @@ ClientError Gatekeeper::ApplyLimits(Origin& origin, const Route& route, Attempt 
   // Consul's clients renew a session on any connection, so a surplus connection must serve that too.
   if (origin.connection.count() != &usage->connections &&
       (route.is_limited || !limiter.IsFull(&Usage::connections))) {
-    if (!limiter.MayHold(&Usage::connections)) return ClientError::kConnectionLimit;
-    origin.connection = Holding(usage, &Usage::connections);
+    if (limiter.MayHold(&Usage::connections)) {
+      origin.connection = Holding(usage, &Usage::connections);
+    } else if (!route.dialect->serves_late_reads || route.changes) {
+      return ClientError::kConnectionLimit;
+    }
   }
   if (!route.is_limited || route.Has(kLimitsOwnRequests)) return ClientError::kOk;
   if (attempt == Attempt::kFirst)

@@ -150,6 +150,10 @@ void HttpExchange::Admit(const Route& route, Gate::Attempt attempt) {
   const std::string_view token = TokenOf(pending_, route);
   const ClientError error = core_->gate->Admit(peer().origin, route, token, attempt, &caller);
   if (error == ClientError::kOk) {
+    // The gate serves some calls on a connection beyond the user's limit.
+    if (caller.limiter() != nullptr && route.is_limited &&
+        peer().origin.connection.count() != &caller.usage()->connections)
+      CloseAfterAnswer();
     caller_ = caller;
     return CallHandler(caller);
   }
@@ -164,7 +168,7 @@ void HttpExchange::Admit(const Route& route, Gate::Attempt attempt) {
                         body = std::move(body)](ClientError refusal) {
                          if (self->aborted_) return;
                          // A client that has given up must not use up the rate of those that still wait.
-                         if (is_delayed && self->ClientHasLeft()) return self->Abort();
+                         if (is_delayed && self->ClientHasLeft()) refusal = ClientError::kRateLimit;
                          if (refusal == ClientError::kOk) return self->Admit(route, next);
                          self->Write(RefusalResponse(route, {refusal}, self->from_script_));
                        });

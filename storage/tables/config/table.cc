@@ -18,9 +18,11 @@ class ParsedConfigCommand final : public TableCommandOf<internal::ConfigCommand,
   }
   void VisitNeeds(NeedVisitor visit) const override { NeedsOf(message(), visit); }
   uint64_t Cost() const override { return SpaceCost(message()); }
-  // A rollback stores no item again, and must work in an emergency.
+  // A rollback or a removal of items adds a release, but no item. Both must work in an emergency.
   void VisitGrowth(GrowthVisitor visit) const override {
-    if (Cost() != 0 && !message().publish().has_restore())
+    const v1::ConfigEdit& edit = message().publish().edit();
+    const bool only_removes = !edit.remove().empty() && edit.set().empty() && !edit.has_schema();
+    if (Cost() != 0 && !message().publish().has_restore() && !only_removes)
       visit({Space::kSystem, ConfigHeadKey(message().namespace_()), Cost()});
   }
   bool IsMembersReport() const override { return message().has_totals(); }

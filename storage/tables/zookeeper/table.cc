@@ -42,14 +42,15 @@ std::string TargetsOfTreeWrites(std::string_view frames) {
   return lines;
 }
 
-// Only the stored record tells how much of it is data, so new data counts in full.
+// A node's record also holds its stat and its ACL, so new data can be that much larger without a charge. A
+// create of a node that exists costs nothing for the same reason, and can fail with NodeExists as usual.
 void GrowthOfOperation(const zookeeper::Operation& part, GrowthVisitor visit) {
   const bool changes = part.op == zookeeper::Op::kSetData || part.op == zookeeper::Op::kSetAcl;
   if (!(part.is_create() || changes) || !part.path.starts_with('/')) return;
   const std::string key = zookeeper::NodeKey(part.path);
-  const size_t bytes =
-      part.data.value_or("").size() + (part.op == zookeeper::Op::kSetData ? 0 : part.acl.size());
-  visit({Space::kSystem, key, changes ? bytes : QuotaBytesOf(key.size(), bytes)});
+  if (part.op == zookeeper::Op::kSetAcl) return visit({Space::kSystem, key, part.acl.size()});
+  const size_t bytes = part.data.value_or("").size() + (changes ? 0 : part.acl.size());
+  visit({Space::kSystem, key, QuotaBytesOf(key.size(), bytes), /*replaces=*/!part.is_sequential()});
 }
 
 void GrowthOfTreeCommand(const internal::ZooKeeperCommand& command, GrowthVisitor visit) {
