@@ -4,7 +4,11 @@
 
 namespace cairn::server {
 
-std::string MemberSet::NameOf(size_t number) const { return absl::StrCat(prefix, number); }
+std::string MemberSet::NameOf(size_t number) const {
+  if (number == own && observer.has_value())
+    return absl::StrCat(prefix, std::string(kObserverInfix), *observer);
+  return absl::StrCat(prefix, number);
+}
 
 Url MemberSet::PeerUrlOf(size_t number) const {
   return {absl::StrCat(NameOf(number), domain.empty() ? "" : ".", domain), peer_port, /*tls=*/true};
@@ -15,6 +19,12 @@ std::optional<size_t> MemberSet::NumberOf(std::string_view peer_url) const {
     if (PeerUrlOf(number).ToString() == peer_url) return number;
   }
   return std::nullopt;
+}
+
+bool MemberSet::IsUrlOfObserver(std::string_view peer_url) const {
+  const MemberSet observers{
+      .prefix = prefix + std::string(kObserverInfix), .domain = domain, .peer_port = peer_port};
+  return observers.NumberOf(peer_url).value_or(kMaxSetObservers) < kMaxSetObservers;
 }
 
 std::optional<size_t> NumberInName(std::string_view name) {

@@ -16,6 +16,9 @@
 namespace cairn::server {
 
 inline constexpr size_t kMaxSetSize = 9;
+// Observers have names like cairn-observer-0, with a number below this.
+inline constexpr size_t kMaxSetObservers = 8;
+inline constexpr std::string_view kObserverInfix = "observer-";
 
 struct MemberSet {
   std::string prefix;  // of the names, with the hyphen
@@ -25,11 +28,14 @@ struct MemberSet {
   size_t own = 0;   // this member's number
   // This member is outside the set. It hands its cluster to the set, and then leaves.
   bool takes_over = false;
+  // Set on an observer, to its own number among the observers. `own` is then kMaxSetSize, which no voter has.
+  std::optional<size_t> observer = std::nullopt;
 
   std::string NameOf(size_t number) const;
   Url PeerUrlOf(size_t number) const;
   // Returns nullopt for a URL that is not the set's. The number may be `size` or higher.
   std::optional<size_t> NumberOf(std::string_view peer_url) const;
+  bool IsUrlOfObserver(std::string_view peer_url) const;
 };
 
 // Returns the number at the end of a name such as cairn-2. For a host, only the first label counts.

@@ -42,6 +42,10 @@ initial-cluster: default=http://127.0.0.1:2380
 # member-set-domain: example.com
 # For one run on a restored data directory: all members of the set join this cluster (docs/member-sets.md).
 # member-set-take-over: false
+# Join the set as an observer, under a name like cairn-observer-0 (docs/observers.md).
+# member-set-observer: false
+# Learners that the cluster may have, up to 8. Observers do not count.
+# max-learners: 1
 initial-cluster-state: new
 # Give each cluster its own: members with different tokens refuse each other.
 initial-cluster-token: cairn-cluster
@@ -57,6 +61,9 @@ election-timeout: 1000
 max-txn-ops: 128
 max-request-bytes: 1572864
 watch-progress-notify-interval: 10m
+# Connections of each port, and blocking queries over HTTP. 0: the defaults in docs/limits.md.
+# max-connections: 0
+# max-waiting-requests: 0
 # Open gRPC calls of one connection, beyond which the client waits. 0: no limit.
 # max-concurrent-streams: 0
 # How often gRPC clients may ping, after which silence the member pings them, and how long it waits for the answer.

@@ -183,6 +183,13 @@ absl::Status Server::StartInSet(SetStart start) {
                           }},
       start);
   const OwnDirectory own = in_set_->DescribeDirectory();
+  // The voters do not ask observers, and would found a second cluster beside this one.
+  if (const internal::SetMember* row = RowOf(own.table, own.answer.member_id());
+      row != nullptr && !row->observer() && options_.member_set.value_or(MemberSet()).observer) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "--member-set-observer is set, but ", options_.data_dir,
+        " belongs to a voter: recover the data under the name of member 0, and into its data directory"));
+  }
   // The member's own state may say that it has been removed.
   const bool runs =
       start == SetStart::kUsual && own.answer.has_data() && !absl::IsUnauthenticated(CheckState());
@@ -211,6 +218,7 @@ void Server::RunAs(const absl::StatusOr<std::optional<JoinedAs>>& joined) {
       MemberInfo info = KnownMember(raft::NodeId(member.member_id()), member.name(),
                                     {member.peer_urls().begin(), member.peer_urls().end()});
       info.is_learner = member.learner();
+      info.is_observer = member.observer();
       known_members_.push_back(std::move(info));
     }
   } else if (joined.ok()) {
@@ -255,6 +263,7 @@ absl::Status Server::Run() {
   if (!status.ok()) return status;
   node_->Start();
   guard_->Start();
+  age_recorder_ = std::make_unique<AgeRecorder>(*node_, options_.data_dir, identity_.incarnation_id, log_);
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
   if (in_set_ != nullptr) in_set_->Serve(*node_, *transport_);
   if (!options_.mdns_cluster.empty()) {
@@ -447,6 +456,8 @@ void Server::MakeNode() {
   options.found_cluster = found_cluster_;
   options.build = OwnBuild();
   options.finish_upgrades_after = options_.finish_upgrades_after;
+  options.max_learners = options_.max_learners;
+  options.age_at_start = RecordedAge(options_.data_dir, identity_.incarnation_id);
   options.client_urls = Strings(options_.advertise_client_urls);
   options.heartbeat_interval = options_.heartbeat_interval;
   options.election_timeout = options_.election_timeout;
@@ -494,6 +505,7 @@ void Server::Shutdown() {
   node_->HandOver([this] {
     frontend_->Close(kShutdownGrace, [this] {
       mdns_.reset();
+      age_recorder_.reset();
       node_->Stop();
       transport_->Stop();
       log_.Info("stopped", {{"name", options_.name}});

@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "server/age_recorder.h"
 #include "server/core/guard/guard.h"
 #include "server/core/node/node.h"
 #include "server/frontend.h"
@@ -146,6 +147,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Transport> transport_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<Guard> guard_;
+  std::unique_ptr<AgeRecorder> age_recorder_;
   std::unique_ptr<Frontend> frontend_;
   std::unique_ptr<MemberMdns> mdns_;
   std::unique_ptr<MemberInSet> in_set_;

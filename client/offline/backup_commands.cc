@@ -47,7 +47,8 @@ Json MemberRecordJson(const internal::MemberRecord& member) {
   return {{"id", FormatId(member.member_id())},
           {"name", member.name()},
           {"peer_urls", std::vector<std::string>(member.peer_urls().begin(), member.peer_urls().end())},
-          {"is_learner", member.learner()}};
+          {"is_learner", member.learner()},
+          {"is_observer", member.observer()}};
 }
 
 int Status(Session& session, const StatusArguments& arguments) {

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/terminal/text.h"
+#include "storage/disk/observed_time.h"
 
 namespace cairn::client {
 namespace {
@@ -62,6 +63,20 @@ std::string NameOf(const Survivor& survivor) {
   return FormatId(id);
 }
 
+std::optional<std::string> WarningOfObserver(const Survivor& survivor) {
+  const storage::Identity& identity = survivor.survey.identity;
+  const auto is_observer = [&identity](const auto& member) {
+    return member.member_id() == identity.member_id.value() && member.observer();
+  };
+  if (std::ranges::none_of(survivor.survey.members, is_observer)) return std::nullopt;
+  const std::optional<absl::Time> time =
+      storage::ReadObservedTime(survivor.directory, identity.incarnation_id);
+  return absl::StrCat(
+      NameOf(survivor), " is an observer, so it can lack writes that were acknowledged",
+      time.has_value() ? absl::FormatTime(" after %Y-%m-%d %H:%M:%S UTC", *time, absl::UTCTimeZone()) : "",
+      ". The voters may only be cut off, and still take writes: make sure that they are stopped.");
+}
+
 absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
   if (absl::Status status = CheckThatTheyBelongTogether(survivors); !status.ok()) return status;
   Advice advice;
@@ -96,6 +111,8 @@ absl::StatusOr<Advice> Advise(const std::vector<Survivor>& survivors) {
         "Of ", voters, " voters ", here, here == 1 ? " is" : " are", " here, and ", needed,
         " make a majority. Writes that were acknowledged after log index ", std::min(committed, last).value(),
         " may be lost: they may be on the missing members alone."));
+    if (const std::optional<std::string> warning = WarningOfObserver(recommended))
+      advice.statements.push_back(*warning);
   }
   for (const Survivor& survivor : survivors) {
     if (survivor.survey.refused.ok()) continue;

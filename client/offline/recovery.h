@@ -5,6 +5,7 @@
 #define CAIRN_CLIENT_OFFLINE_RECOVERY_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ struct Survivor {
 
 // Its name in the table of members, or its id.
 std::string NameOf(const Survivor& survivor);
+
+// What to know before a recovery from an observer. Returns nothing for another member.
+std::optional<std::string> WarningOfObserver(const Survivor& survivor);
 
 struct Advice {
   // The newest log: highest term of the last entry, then highest index (Raft §5.4.1). With a quorum, of those

@@ -149,6 +149,8 @@ int MakeCluster(Session& session, const RecoverArguments& arguments) {
   if (!plan.ok()) return session.FailUsage(plan.status());
   const auto survivors = SurveyAll({arguments.from});
   if (!survivors.ok()) return session.Fail(survivors.status());
+  if (const std::optional<std::string> warning = WarningOfObserver(survivors->front()))
+    session.Note(*warning);
   const absl::Status confirmed =
       session.Confirm(absl::StrCat("a new cluster begins from the data of ", NameOf(survivors->front()),
                                    " as of log index ", survivors->front().survey.last_index.value(),

@@ -207,6 +207,7 @@ class Examination {
     size_t listed = 0;
     bool has_first = false;
     for (const MemberFacts& member : facts_.members) {
+      if (member.member.observer()) continue;
       const std::optional<size_t> number = NumberInSet(member.member);
       if (!number) return std::nullopt;
       has_first = has_first || *number == 0;
@@ -217,6 +218,8 @@ class Examination {
   }
 
   std::string StepForSilent(const v1::ClusterMember& member) const {
+    if (member.observer())
+      return "no write waits for an observer; look at its machine and its log, or run cairn member remove";
     const std::optional<size_t> size = SizeOfSmallerSet();
     return absl::StrCat("look at its machine and its log; if it is gone for good: cairn member replace",
                         size && NumberInSet(member) >= size

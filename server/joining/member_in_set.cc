@@ -25,6 +25,7 @@ JoinedAs JoinedBy(const SetStep& step) {
     member.set_name(row.name());
     *member.mutable_peer_urls() = row.peer_urls();
     member.set_learner(row.learner());
+    member.set_observer(row.observer());
   }
   return joined;
 }

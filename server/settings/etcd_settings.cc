@@ -36,7 +36,6 @@ constexpr std::string_view kAlwaysCompared =
 constexpr std::string_view kLeasesSurvive = "remaining TTLs always survive a change of leader";
 constexpr std::string_view kPeerTimeouts = "cairn sets the timeouts between members itself";
 constexpr std::string_view kNoDowngrade = "a downgrade needs no check in the background (see cairn upgrade)";
-constexpr std::string_view kOneLearner = "a cluster has at most one learner";
 constexpr std::string_view kNoMlock = "cairn does not lock its memory";
 constexpr std::string_view kSlowLog =
     "--warning-unary-request-duration decides which requests are logged as slow";
@@ -88,8 +87,6 @@ constexpr EtcdSetting kEtcdSettings[] = {
     {"initial-election-tick-advance", kSwitch, kAny, "cairn chooses the time of the first election itself"},
     {"force-new-cluster", kSwitch, "false", "a cluster that lost its quorum is made anew by cairn recover"},
     {"strict-reconfig-check", kSwitch, "true", "changes of members are always checked"},
-    {"max-learners", kNumber, "1", kOneLearner, kWasUnknown},
-    {"experimental-max-learners", kNumber, "1", kOneLearner, kWasUnknown},
     {"downgrade-check-time", kDuration, kAny, kNoDowngrade, kWasUnknown},
     {"experimental-downgrade-check-time", kDuration, kAny, kNoDowngrade, kWasUnknown},
     // Storage

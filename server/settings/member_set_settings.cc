@@ -1,10 +1,29 @@
 #include "server/settings/member_set_settings.h"
 
+#include <utility>
+
 #include "boost/asio/ip/host_name.hpp"
 #include "common/dns/dns_name.h"
 #include "server/settings/named_members.h"
 
 namespace cairn::server {
+namespace {
+
+// `set` was read as if cairn-observer-0 were member 0 of a set called cairn-observer.
+void MakeObserver(Converter* in, const std::string& name, MemberSet* set) {
+  if (set->takes_over) in->Fail("member-set-observer", "excludes --member-set-take-over: remove one of them");
+  if (!set->prefix.ends_with("-" + std::string(kObserverInfix)) || set->own >= kMaxSetObservers) {
+    return in->Fail(
+        "name",
+        absl::StrCat("\"", name,
+                     "\": an observer of a set needs a name like cairn-observer-0, with a number below ",
+                     kMaxSetObservers));
+  }
+  set->prefix.resize(set->prefix.size() - kObserverInfix.size());
+  set->observer = std::exchange(set->own, kMaxSetSize);
+}
+
+}  // namespace
 
 std::string ReadMemberName(const Converter& in) {
   if (in.IsSet("name") || in.Text("member-set-size").empty()) return in.Text("name");
@@ -17,7 +36,11 @@ void ReadMemberSet(Converter* in, Options* options) {
   MemberSet set;
   set.domain = in->Text("member-set-domain");
   set.takes_over = in->Boolean("member-set-take-over");
+  const bool observes = in->Boolean("member-set-observer");
   if (in->Text("member-set-size").empty()) {
+    if (observes)
+      in->Fail("member-set-observer",
+               "needs --member-set-size; without a set, use cairn member add --observer");
     if (set.takes_over) in->Fail("member-set-take-over", "needs --member-set-size");
     // Without the size, each machine would found a cluster of its own.
     if (!set.domain.empty()) in->Fail("member-set-domain", "needs --member-set-size");
@@ -38,6 +61,8 @@ void ReadMemberSet(Converter* in, Options* options) {
              absl::StrCat("\"", name, "\": a member of a set needs a name like cairn-0, with a number below ",
                           kMaxSetSize, "; the default is the host name"));
   }
+  set.prefix = name.substr(0, name.rfind('-') + 1);
+  if (observes) MakeObserver(in, name, &set);
   if (set.takes_over && set.own < set.size) {
     in->Fail("member-set-take-over",
              absl::StrCat("this member leaves afterwards, so give it a name with a number from ", set.size,
@@ -46,7 +71,6 @@ void ReadMemberSet(Converter* in, Options* options) {
   if (!set.domain.empty() && !ParseDnsDomain(set.domain).ok())
     in->Fail("member-set-domain", "write a domain like cairn.default.svc");
   if (!in->status().ok()) return;
-  set.prefix = name.substr(0, name.rfind('-') + 1);
   AdvertiseHost(in, "member-set-size", set.PeerUrlOf(set.own).host, options);
   if (!in->status().ok()) return;
   set.peer_port = options->initial_advertise_peer_urls.front().port;

@@ -12,6 +12,7 @@
 #include "absl/strings/str_split.h"
 #include "common/absl_view.h"
 #include "common/dns/srv_lookup.h"
+#include "server/settings/ceilings.h"
 #include "server/settings/mdns_settings.h"
 #include "server/settings/member_set_settings.h"
 #include "server/settings/named_members.h"
@@ -252,6 +253,35 @@ void ReadLimits(Converter* in, Options* options) {
                                        : in->Duration(kFinish, absl::ZeroDuration(), absl::Hours(24 * 365));
 }
 
+// etcd takes any number, so a start line with a larger one must still work.
+void ReadMaxLearners(Converter* in, StartRequest* request) {
+  constexpr int64_t kMostLearners = 8;
+  const int64_t wanted = in->Integer("max-learners", 0, std::numeric_limits<int64_t>::max());
+  const int64_t taken = std::clamp<int64_t>(wanted, 1, kMostLearners);
+  request->options.max_learners = static_cast<uint32_t>(taken);
+  if (taken == wanted || !in->status().ok()) return;
+  request->notes.push_back({LogLevel::kWarn, absl::StrCat("the limit on learners is ", taken),
+                            "--max-learners", absl::StrCat("use a number from 1 to ", kMostLearners)});
+}
+
+void ReadCeilings(Converter* in, Options* options) {
+  constexpr int64_t kHighestCeiling = 10'000'000;
+  constexpr size_t kFewestConnections = 10;
+  const auto connections = static_cast<size_t>(in->Integer("max-connections", 0, kHighestCeiling));
+  const auto waiting = static_cast<size_t>(in->Integer("max-waiting-requests", 0, kHighestCeiling));
+  if (connections != 0 && connections < kFewestConnections)
+    in->Fail("max-connections", absl::StrCat("use ", kFewestConnections, " or more, or 0 for the defaults"));
+  if (connections != 0 && waiting > MostWaitingOf(connections)) {
+    in->Fail(
+        "max-waiting-requests",
+        absl::StrCat("waiting requests would keep other calls out: lower it to ", MostWaitingOf(connections),
+                     ", or raise --max-connections to ", FewestConnectionsFor(waiting)));
+  }
+  options->max_connections = connections;
+  options->max_waiting_requests = waiting;
+  options->security.client_tls.max_handshakes = connections;
+}
+
 void ReadConnections(Converter* in, Options* options) {
   options->max_concurrent_streams =
       static_cast<uint32_t>(in->Integer("max-concurrent-streams", 0, std::numeric_limits<uint32_t>::max()));
@@ -374,6 +404,8 @@ void ReadOptions(Converter* in, StartRequest* request) {
   ReadDatacenter(in, &options);
   ReadHealth(in, &options);
   ReadLimits(in, &options);
+  ReadMaxLearners(in, request);
+  ReadCeilings(in, &options);
   ReadConnections(in, &options);
   ReadSpace(in, &options);
   DefaultCompactionByPorts(*in, request);

@@ -88,6 +88,7 @@ struct Options {
   // one.
   bool join_existing = false;
   absl::Duration finish_upgrades_after;  // infinite: only on request
+  uint32_t max_learners = 1;
 
   absl::Duration heartbeat_interval;
   absl::Duration election_timeout;
@@ -95,6 +96,8 @@ struct Options {
   int max_txn_ops = 0;
   uint32_t max_request_bytes = 0;
   uint32_t max_concurrent_streams = 0;  // 0 = no limit
+  size_t max_connections = 0;           // of each port; 0 = its default
+  size_t max_waiting_requests = 0;      // of each port and API; 0 = its default
   absl::Duration grpc_keepalive_min_time;
   absl::Duration grpc_keepalive_interval;  // 0 = no pings
   absl::Duration grpc_keepalive_timeout;   // 0 = no limit

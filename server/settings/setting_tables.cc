@@ -74,6 +74,11 @@ constexpr Setting kSettings[] = {
     {"member-set-take-over", kCluster, "", "false",
      "Restore a running set from this data directory: its members set their data aside and join this "
      "cluster, and then this member exits. Its number must be outside the set"},
+    {"member-set-observer", kCluster, "", "false",
+     "Join the set as an observer, which serves every call and never votes. Needs a name like "
+     "NAME-observer-0"},
+    {"max-learners", kCluster, "COUNT", "1",
+     "Learners that the cluster may have when this member adds one, up to 8; observers do not count"},
     {"datacenter", kCluster, "NAME", "dc1", "Datacenter name in Consul's API and DNS; same on every member"},
     {"finish-upgrades-after", kCluster, "DURATION", "24h",
      "How long all members must run a newer build before the feature level rises and going back ends; never: "
@@ -84,6 +89,11 @@ constexpr Setting kSettings[] = {
     {"max-txn-ops", kTiming, "COUNT", "128",
      "Operations in one list of a transaction; ten times as many in all nested lists together"},
     {"max-request-bytes", kTiming, "BYTES", "1572864", "Size of one request"},
+    {"max-connections", kTiming, "COUNT", "0",
+     "Open connections of each port for clients; 0: 20000 for gRPC and ZooKeeper, and 5000 or 10000 for "
+     "HTTP"},
+    {"max-waiting-requests", kTiming, "COUNT", "0",
+     "Blocking queries and streams over HTTP, of each port and each API; 0: 4000 or 9000"},
     {"max-concurrent-streams", kTiming, "COUNT", "0",
      "Open gRPC calls of one connection, beyond which the client waits; 0: no limit"},
     {"grpc-keepalive-min-time", kTiming, "DURATION", "5s",

@@ -28,6 +28,7 @@ constexpr size_t kHelpColumn = 42;  // where descriptions begin
 
 // Names that etcd 3.4 and 3.5 have for settings that cairn serves.
 constexpr std::pair<std::string_view, std::string_view> kOlderNames[] = {
+    {"experimental-max-learners", "max-learners"},
     {"experimental-peer-skip-client-san-verification", "peer-skip-client-san-verification"},
     {"experimental-watch-progress-notify-interval", "watch-progress-notify-interval"},
     {"experimental-warning-unary-request-duration", "warning-unary-request-duration"},
@@ -42,7 +43,7 @@ std::string_view CurrentName(std::string_view name) {
 
 // The first release ignored the variables of these served settings.
 bool WasUnknown(std::string_view name) {
-  return name == "datacenter" || name == "warning-unary-request-duration";
+  return name == "datacenter" || name == "max-learners" || name == "warning-unary-request-duration";
 }
 
 // etcd's file gives durations as nanoseconds. cairn's own settings need a unit, because 24 could mean hours.

@@ -98,7 +98,9 @@ void StoreImpl::RaiseLevel(Level level) {
 }
 
 ClientError StoreImpl::Check(const MemberChange& change) const {
-  return state_.cluster.members.Check(change, state_.cluster.configuration, state_.options.max_learners);
+  if ((change.observer() || change.max_learners() != 0) && level() < Level::kLimitsAndObservers)
+    return ClientError::kLevelTooLow;
+  return state_.cluster.members.Check(change, state_.cluster.configuration);
 }
 
 ClientError StoreImpl::ApplyMemberChange(const MemberChange& change, Outcome* outcome) {

@@ -57,11 +57,10 @@ MemberTable::Record* MemberTable::Mutable(uint64_t id) {
 
 // --- Checks ---
 
-ClientError MemberTable::Check(const Change& change, const raft::Configuration& configuration,
-                               int max_learners) const {
+ClientError MemberTable::Check(const Change& change, const raft::Configuration& configuration) const {
   switch (change.kind()) {
     case Change::ADD:
-      return CheckAdd(change, configuration, max_learners);
+      return CheckAdd(change, configuration);
     case Change::REMOVE:
       return CheckRemove(change, configuration);
     case Change::UPDATE:
@@ -96,8 +95,7 @@ MemberTable::Voters MemberTable::CountVoters(const raft::Configuration& configur
   return voters;
 }
 
-ClientError MemberTable::CheckAdd(const Change& change, const raft::Configuration& configuration,
-                                  int max_learners) const {
+ClientError MemberTable::CheckAdd(const Change& change, const raft::Configuration& configuration) const {
   if (change.peer_urls().empty()) return ClientError::kMemberBadUrls;
   if (!change.learner()) {
     const Voters voters = CountVoters(configuration);
@@ -108,10 +106,14 @@ ClientError MemberTable::CheckAdd(const Change& change, const raft::Configuratio
   const ClientError error = CheckNewId(change.member_id());
   if (error != ClientError::kOk) return error;
   if (UrlsInUse(change, {})) return ClientError::kPeerUrlExists;
-  const auto learners = std::count_if(records_.begin(), records_.end(), [](const auto& entry) {
-    return entry.second.learner() && !entry.second.removed();
+  if (!change.learner()) return ClientError::kOk;
+  // Observers stay for good, so they must not take the place of a member that joins as a learner.
+  const auto alike = std::ranges::count_if(records_, [&change](const auto& entry) {
+    return entry.second.learner() && !entry.second.removed() && entry.second.observer() == change.observer();
   });
-  return change.learner() && learners >= max_learners ? ClientError::kTooManyLearners : ClientError::kOk;
+  if (change.observer()) return alike >= kMaxObservers ? ClientError::kTooManyObservers : ClientError::kOk;
+  return alike >= std::max<int64_t>(change.max_learners(), 1) ? ClientError::kTooManyLearners
+                                                              : ClientError::kOk;
 }
 
 ClientError MemberTable::CheckRemove(const Change& change, const raft::Configuration& configuration) const {
@@ -145,6 +147,7 @@ ClientError MemberTable::CheckPromote(const Change& change, const raft::Configur
   const Record* member = FindMember(change.member_id());
   if (member == nullptr) return ClientError::kMemberNotFound;
   if (!member->learner()) return ClientError::kNotLearner;
+  if (member->observer()) return ClientError::kObserverNeverVotes;
   if (member->incarnation() == 0) return ClientError::kLearnerNotReady;
   Voters voters = CountVoters(configuration);
   ++voters.all;
@@ -177,7 +180,8 @@ void MemberTable::Apply(const Change& change, const raft::Configuration& configu
       record.set_member_id(id);
       *record.mutable_peer_urls() = change.peer_urls();
       record.set_learner(change.learner());
-      record.set_auto_promote(change.learner() && change.auto_promote());
+      record.set_observer(change.learner() && change.observer());
+      record.set_auto_promote(change.learner() && change.auto_promote() && !change.observer());
       changed_.insert(id);
       break;
     }
@@ -206,6 +210,7 @@ void MemberTable::Replace(const Change& change, const raft::Configuration& confi
   } else {
     // One that does not vote is not needed until the new one does; what it was meant to be goes over.
     record.set_learner(old.learner());
+    record.set_observer(old.observer());
     record.set_auto_promote(old.auto_promote());
     record.set_replaces(old.replaces());
     Remove(old.member_id(), index);

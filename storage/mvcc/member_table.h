@@ -31,6 +31,7 @@ namespace cairn::storage {
 // A removed member is told to stop when it connects, as long as its record is kept. A member whose record has
 // been dropped must be stopped by hand. It cannot win an election, because its log is behind.
 inline constexpr size_t kMaxRemovedMembers = 1000;
+inline constexpr int kMaxObservers = 8;
 
 class MemberTable {
  public:
@@ -46,7 +47,7 @@ class MemberTable {
   bool IsRemoved(uint64_t id) const;
 
   // Whether an operator's change is allowed: kOk or the error.
-  ClientError Check(const Change& change, const raft::Configuration& configuration, int max_learners) const;
+  ClientError Check(const Change& change, const raft::Configuration& configuration) const;
   // One that is allowed, in the entry `index`.
   void Apply(const Change& change, const raft::Configuration& configuration, uint64_t index);
 
@@ -66,8 +67,7 @@ class MemberTable {
   std::set<uint64_t> TakeChanged();
 
  private:
-  ClientError CheckAdd(const Change& change, const raft::Configuration& configuration,
-                       int max_learners) const;
+  ClientError CheckAdd(const Change& change, const raft::Configuration& configuration) const;
   ClientError CheckRemove(const Change& change, const raft::Configuration& configuration) const;
   ClientError CheckUpdate(const Change& change) const;
   ClientError CheckPromote(const Change& change, const raft::Configuration& configuration) const;

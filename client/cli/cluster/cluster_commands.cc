@@ -94,6 +94,14 @@ std::vector<Answer> AskEach(Session& session, const Endpoints& endpoints, Sessio
 
 absl::StatusOr<StatusResponse> AskStatus(Client& client) { return client.Status(); }
 
+// etcd's status shows an observer as a learner.
+bool IsObserver(Session& session, const std::string& endpoint, uint64_t id) {
+  const auto list = session.ClientOf(endpoint, Session::Absent::kTell)->ListMembers();
+  return list.ok() && std::ranges::any_of(list->members(), [id](const v1::ClusterMember& member) {
+           return member.id() == id && member.observer();
+         });
+}
+
 int ClusterStatus(Session& session, bool whole_cluster) {
   const auto endpoints = EndpointsToAsk(session, whole_cluster);
   if (!endpoints.ok()) return session.Fail(endpoints.status());
@@ -115,9 +123,9 @@ int ClusterStatus(Session& session, bool whole_cluster) {
     } else {
       const StatusResponse& status = *answers[i];
       json["status"] = ToJson(status);
-      const std::string role = status.leader() == status.header().member_id() ? "leader"
-                               : status.islearner()                           ? "learner"
-                                                                              : "follower";
+      const uint64_t id = status.header().member_id();
+      std::string role = status.leader() == id ? "leader" : "follower";
+      if (status.islearner()) role = IsObserver(session, endpoint, id) ? "observer" : "learner";
       table.Add({endpoint, FormatId(status.header().member_id()), role, absl::StrCat(status.raftterm()),
                  absl::StrCat(status.header().revision()), absl::StrCat(status.raftindex()),
                  absl::StrCat(status.raftappliedindex()), FormatBytes(status.dbsize()),

@@ -84,9 +84,12 @@ std::optional<uint64_t> ClusterView::LagOf(const v1::ClusterMember& member) cons
 
 std::string ClusterView::StateOf(const v1::ClusterMember& member) const {
   if (member.leader()) return "leader";
-  if (!member.started()) return "not started";
+  if (!member.started()) return member.observer() ? "observer, not started" : "not started";
   if (!member.problem().empty()) return "refused";
-  std::string state = member.votes() ? "voter" : member.learner() ? "learner" : "joining";
+  std::string state = member.votes()      ? "voter"
+                      : member.observer() ? "observer"
+                      : member.learner()  ? "learner"
+                                          : "joining";
   if (with_progress && !member.active()) state += ", silent";
   return state;
 }

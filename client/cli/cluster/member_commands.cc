@@ -33,6 +33,7 @@ struct MemberArguments {
   std::string existing;  // name or id of one that is there
   std::vector<std::string> peer_urls;
   bool learner = false;
+  bool observer = false;
   bool auto_promote = false;
   bool wait = false;
   std::string wait_limit = "10m";
@@ -51,6 +52,7 @@ Json MemberToJson(const ClusterView& view, const v1::ClusterMember& member) {
       {"started", member.started()},
       {"votes", member.votes()},
       {"leader", member.leader()}};
+  if (member.observer()) json["is_observer"] = true;
   if (member.auto_promote()) json["auto_promote"] = true;
   if (!member.problem().empty()) json["problem"] = member.problem();
   if (member.replaces() != 0) json["replaces"] = FormatId(member.replaces());
@@ -247,6 +249,11 @@ absl::Status WaitFor(Session& session, const Awaited& awaited, const std::string
   }
 }
 
+const char* ArrivalOf(const v1::ClusterMember& member) {
+  if (member.observer()) return " has started as an observer\n";
+  return member.learner() && !member.auto_promote() ? " has started as a learner\n" : " votes\n";
+}
+
 int Wait(Session& session, const MemberArguments& arguments) {
   const absl::Status arrived = WaitFor(session, {arguments.existing}, arguments.wait_limit);
   if (!arrived.ok()) return session.Fail(arrived);
@@ -257,7 +264,7 @@ int Wait(Session& session, const MemberArguments& arguments) {
   if (session.json()) {
     session.PrintJson({{"member", MemberToJson(*view, *member)}});
   } else {
-    session.out() << NameOf(*member) << (member->votes() ? " votes\n" : " has started as a learner\n");
+    session.out() << NameOf(*member) << ArrivalOf(*member);
   }
   return kExitOk;
 }
@@ -271,8 +278,9 @@ int Added(Session& session, const MemberArguments& arguments, const ClusterView&
       {"member", MemberToJson(before, member)}, {"initial_cluster", initial_cluster}, {"flags", flags}};
   if (!session.json()) {
     session.out() << "member " << arguments.name << " added with id " << FormatId(member.id()) << '\n'
-                  << (old != nullptr ? absl::StrCat("When it has started and caught up it votes, and ",
-                                                    NameOf(*old), " leaves in the same change.\n")
+                  << (member.observer() ? "It is an observer: it serves every call, and never votes.\n"
+                      : old != nullptr  ? absl::StrCat("When it has started and caught up it votes, and ",
+                                                       NameOf(*old), " leaves in the same change.\n")
                       : member.auto_promote() ? "It is a learner, and votes as soon as it has caught up.\n"
                       : member.learner()      ? "It is a learner: cairn member promote makes it a voter.\n"
                                               : "It votes as soon as it has started and caught up.\n");
@@ -286,8 +294,8 @@ int Added(Session& session, const MemberArguments& arguments, const ClusterView&
     if (session.json()) session.Note(absl::StrCat("start it now: cairnd ", absl::StrJoin(flags, " ")));
     const absl::Status arrived = WaitFor(session, {arguments.name, member.id()}, arguments.wait_limit);
     if (!arrived.ok()) return session.Fail(arrived);
-    if (!session.json()) session.out() << '\n' << arguments.name << " votes\n";
-    json["votes"] = true;
+    if (!session.json()) session.out() << '\n' << arguments.name << ArrivalOf(member);
+    json["votes"] = !member.learner() || member.auto_promote();
   }
   if (session.json()) session.PrintJson(json);
   return kExitOk;
@@ -304,16 +312,30 @@ absl::Status CheckNameIsFree(const ClusterView& view, const std::string& name, u
   return absl::OkStatus();
 }
 
+// An older member would ignore the request's field, and add a plain learner.
+absl::Status CheckLevelOfObservers(Client& client) {
+  constexpr uint32_t kLevelOfObservers = 11;
+  const absl::StatusOr<v1::GetUpgradeResponse> upgrade = client.GetUpgrade();
+  if (!upgrade.ok() && !absl::IsUnimplemented(upgrade.status())) return upgrade.status();
+  if (upgrade.ok() && upgrade->level() >= kLevelOfObservers) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("observers need feature level ", kLevelOfObservers,
+                                                    ": upgrade all members, and see cairn upgrade"));
+}
+
 int Add(Session& session, const MemberArguments& arguments) {
   const absl::StatusOr<ClusterView> before = ViewCluster(session);
   if (!before.ok()) return session.Fail(before.status());
   if (absl::Status free = CheckNameIsFree(*before, arguments.name); !free.ok()) return session.Fail(free);
   v1::ClusterMember member;
-  if (arguments.auto_promote) {
+  if (arguments.observer) {
+    if (absl::Status level = CheckLevelOfObservers(session.client()); !level.ok()) return session.Fail(level);
+  }
+  if (arguments.auto_promote || arguments.observer) {
     v1::AddMemberRequest request;
     *request.mutable_peer_urls() = {arguments.peer_urls.begin(), arguments.peer_urls.end()};
     request.set_learner(true);
-    request.set_auto_promote(true);
+    request.set_auto_promote(arguments.auto_promote);
+    request.set_observer(arguments.observer);
     const auto response = session.client().AddMember(request);
     if (!response.ok()) return session.Fail(response.status());
     member = response->member();
@@ -386,6 +408,10 @@ int Remove(Session& session, const MemberArguments& arguments) {
   if (!confirmed.ok()) return session.Fail(confirmed);
   const auto response = session.client().MemberRemove(member->id());
   if (LacksVotes(response.status())) NoteReplacementsInPlace(session, *view);
+  if (!response.ok() && member->votes() &&
+      std::ranges::count_if(view->members, &v1::ClusterMember::votes) == 1)
+    session.Note(absl::StrCat(NameOf(*member),
+                              " is the only voter: add another one first, or use cairn member replace"));
   if (!response.ok()) return session.Fail(response.status());
   if (session.json()) {
     session.PrintJson({{"header", ToJson(response->header())}, {"removed", FormatId(member->id())}});
@@ -490,13 +516,16 @@ void AddAdd(CLI::App& member, Action* action) {
       "comes costs nothing.\n\n"
       "Examples:\n"
       "  cairn member add m4 --peer-urls http://10.0.0.4:2380\n"
-      "  cairn member add m4 --peer-urls http://10.0.0.4:2380 --learner     reads and watches, no vote");
+      "  cairn member add m4 --peer-urls http://10.0.0.4:2380 --learner     reads and watches, no vote\n"
+      "  cairn member add o1 --peer-urls http://10.1.0.1:2380 --observer    every call, no vote");
   AddNewMember(*add, arguments);
   AddPeerUrls(*add, arguments);
   CLI::Option* learner = add->add_flag("--learner", arguments->learner, "It shall not vote until promoted");
   add->add_flag("--auto-promote", arguments->auto_promote,
                 "With --learner: it is promoted by itself once it has caught up")
       ->needs(learner);
+  add->add_flag("--observer", arguments->observer, "It serves every call, and never votes")
+      ->excludes(learner);
 }
 
 void AddReplace(CLI::App& member, Action* action) {
@@ -556,8 +585,9 @@ void AddWait(CLI::App& member, Action* action) {
   auto arguments = std::make_shared<MemberArguments>();
   CLI::App* wait = AddMemberCommand(member, action, "wait", "Wait until a new member votes", arguments, Wait);
   wait->footer(
-      "Until it has started, caught up and votes, and the one it replaces is gone; of a learner, until it "
-      "has started.\n\n"
+      "Until it has started, caught up and votes, and the one it replaces is gone. For a learner or an "
+      "observer:\n"
+      "until it has started.\n\n"
       "Example:\n  cairn member wait m4");
   wait->add_option("member", arguments->existing, "The name the member is started with, or its id")
       ->required();
@@ -567,7 +597,8 @@ void AddWait(CLI::App& member, Action* action) {
 void AddMemberList(CLI::App& app, const std::string& name, Action* action) {
   CLI::App* list = app.add_subcommand(name, "List the members");
   list->footer(
-      "STATE: leader, voter, learner; joining: it has started and will vote when it has caught up. Silent: "
+      "STATE: leader, voter, learner, observer; joining: it has started and will vote when it has caught up. "
+      "Silent: "
       "the leader\nhas not heard from it; refused: its build is too old, or it runs on an older copy of its "
       "data "
       "directory.\nLAG: log entries it has yet to get.\n\n"

@@ -24,6 +24,7 @@ namespace {
 struct ShrinkArguments {
   size_t size = 0;
   std::string wait_limit = "1m";
+  bool observers = false;
   bool yes = false;
 };
 
@@ -32,6 +33,7 @@ absl::StatusOr<std::vector<v1::ClusterMember>> MembersOutside(const ClusterView&
   std::vector<v1::ClusterMember> outside;
   std::set<size_t> voting;
   for (const v1::ClusterMember& member : view.members) {
+    if (member.observer()) continue;
     const std::optional<size_t> number = doctor::NumberInSet(member);
     if (!number) {
       return absl::FailedPreconditionError(absl::StrCat(
@@ -49,6 +51,21 @@ absl::StatusOr<std::vector<v1::ClusterMember>> MembersOutside(const ClusterView&
   std::ranges::sort(outside, std::greater<>(), [](const v1::ClusterMember& member) {
     return std::pair(doctor::NumberInSet(member), !member.votes());
   });
+  return outside;
+}
+
+// Returns the observers to remove, the highest number first. An observer that was added by hand stays.
+std::vector<v1::ClusterMember> ObserversOutside(const ClusterView& view, size_t size) {
+  std::vector<v1::ClusterMember> outside;
+  for (const v1::ClusterMember& member : view.members) {
+    const std::optional<size_t> number = doctor::NumberInSet(member);
+    if (!member.observer() || !number || *number < size) continue;
+    const std::string host = server::ParseUrl(member.peer_urls(0)).value_or(server::Url()).host;
+    if (host.substr(0, host.find('.'))
+            .ends_with(absl::StrCat("-", std::string(server::kObserverInfix), *number)))
+      outside.push_back(member);
+  }
+  std::ranges::sort(outside, std::greater<>(), doctor::NumberInSet);
   return outside;
 }
 
@@ -82,13 +99,17 @@ absl::Status RemoveUntil(Client& client, uint64_t id, std::chrono::steady_clock:
 }
 
 int Shrink(Session& session, const ShrinkArguments& arguments) {
+  if (arguments.size == 0 && !arguments.observers)
+    return session.FailUsage(
+        absl::InvalidArgumentError("at least one member must stay; only --observers can shrink to 0"));
   const absl::StatusOr<ClusterView> view = ViewCluster(session);
   if (!view.ok()) return session.Fail(view.status());
   // An old list could lack the very members that are to leave.
   if (!view->linearizable)
     return session.Fail(
         absl::UnavailableError("no quorum answers, so no member can be removed: see cairn doctor"));
-  const auto outside = MembersOutside(*view, arguments.size);
+  const auto outside =
+      arguments.observers ? ObserversOutside(*view, arguments.size) : MembersOutside(*view, arguments.size);
   if (!outside.ok()) return session.Fail(outside.status());
   std::vector<std::string> names;
   for (const v1::ClusterMember& member : *outside) names.push_back(Printable(NameOf(member)));
@@ -96,7 +117,8 @@ int Shrink(Session& session, const ShrinkArguments& arguments) {
     const absl::Status confirmed = session.Confirm(
         absl::StrCat("these members leave the cluster: ", absl::StrJoin(names, ", ")), arguments.yes);
     if (!confirmed.ok()) return session.Fail(confirmed);
-    const auto client = ClientOfStayingMember(session, *view, arguments.size);
+    const auto client =
+        ClientOfStayingMember(session, *view, arguments.observers ? server::kMaxSetSize : arguments.size);
     if (!client.ok()) return session.Fail(client.status());
     const auto deadline =
         std::chrono::steady_clock::now() +
@@ -110,7 +132,10 @@ int Shrink(Session& session, const ShrinkArguments& arguments) {
   if (session.json()) {
     session.PrintJson({{"size", arguments.size}, {"removed", names}});
   } else if (names.empty()) {
-    session.out() << "no member has the number " << arguments.size << " or a higher one\n";
+    session.out() << (arguments.observers ? "no observer of a set" : "no member") << " has the number "
+                  << arguments.size << " or a higher one\n";
+  } else if (arguments.observers) {
+    session.out() << "Now stop them. An observer that restarts joins again.\n";
   } else {
     session.out() << "Now stop them, and set --member-set-size to " << arguments.size
                   << ". A member that restarts joins again.\n";
@@ -127,10 +152,13 @@ void AddShrinkCommand(CLI::App& member, Action* action) {
       "Run it before you lower the number of replicas. It removes one member at a time, the highest first, "
       "and\n"
       "can be repeated.\n\n"
-      "Example:\n  cairn member shrink 3     removes cairn-4, then cairn-3");
+      "Examples:\n"
+      "  cairn member shrink 3                 removes cairn-4, then cairn-3\n"
+      "  cairn member shrink 1 --observers     removes cairn-observer-1 and higher ones");
   shrink->add_option("size", arguments->size, "How many members stay")
       ->required()
-      ->check(CLI::Range(size_t{1}, server::kMaxSetSize));
+      ->check(CLI::Range(size_t{0}, server::kMaxSetSize));
+  shrink->add_flag("--observers", arguments->observers, "Remove observers, and leave the voters alone");
   AddWaitLimit(*shrink, &arguments->wait_limit);
   shrink->add_flag("--yes", arguments->yes, "Do not ask");
   Runs(shrink, action, arguments, Shrink);

@@ -18,6 +18,7 @@ namespace {
 
 struct CapacityArguments {
   RegistrySize size;
+  int observers = 0;
   std::string ttl = "15s";
   std::string poll = "5s";
 };
@@ -38,6 +39,7 @@ std::string Saved(double with_watches, double with_polling) {
 
 int Plan(Session& session, const CapacityArguments& arguments) {
   RegistrySize size = arguments.size;
+  size.members += arguments.observers;  // An observer stores and applies as much as a follower.
   for (const auto& [text, seconds] :
        {std::pair(&arguments.ttl, &size.ttl_s), std::pair(&arguments.poll, &size.poll_interval_s)}) {
     const absl::StatusOr<absl::Duration> time = ParseTimeout(*text);
@@ -49,7 +51,8 @@ int Plan(Session& session, const CapacityArguments& arguments) {
   const CapacityNeed watches = model->Needs(size, Following::kWatches);
   const CapacityNeed polling = model->Needs(size, Following::kPolling);
   if (session.json()) {
-    session.PrintJson({{"members", size.members},
+    session.PrintJson({{"members", arguments.size.members},
+                       {"observers", arguments.observers},
                        {"watches", NeedToJson(watches)},
                        {"polling", NeedToJson(polling)},
                        {"measured_on", kMeasuredOn},
@@ -67,10 +70,15 @@ int Plan(Session& session, const CapacityArguments& arguments) {
              Saved(watches.network_bytes_per_s, polling.network_bytes_per_s),
              Saved(watches.memory_bytes, polling.memory_bytes)});
   table.Print(session.out());
+  const std::string observers =
+      arguments.observers == 0
+          ? ""
+          : absl::StrCat(" and ", arguments.observers, arguments.observers == 1 ? " observer" : " observers");
   session.out() << absl::StrFormat(
-      "%.0f members together. Coefficients of %s; CPU of loads that the fit had not seen was off by %.0f %%: "
+      "%.0f members%s together. Coefficients of %s; CPU of loads that the fit had not seen was off by %.0f "
+      "%%: "
       "plan for twice as much.\n",
-      size.members, kMeasuredOn, kMeasuredCpuError * 100);
+      arguments.size.members, observers, kMeasuredOn, kMeasuredCpuError * 100);
   return kExitOk;
 }
 
@@ -100,6 +108,8 @@ void AddPlanCommand(CLI::App& app, Action* action) {
   command->add_option("--members", size.members, "Members of the cluster")
       ->required()
       ->check(CLI::IsMember({1, 3, 5, 7}));
+  command->add_option("--observers", arguments->observers, "Observers beside those members")
+      ->check(CLI::Range(0, 8));
   number("--instances-per-service", &size.instances_per_service, "Instances that a service has", 1)
       ->capture_default_str();
   number("--services-per-client", &size.services_per_client, "Services that a client follows", 0)

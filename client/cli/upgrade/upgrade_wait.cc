@@ -183,6 +183,10 @@ class AgreementWait {
     if (!alarms.ok()) return StartOver("waiting for the list of alarms", alarms.status());
     for (const etcdserverpb::AlarmMember& alarm : alarms->alarms()) {
       if (alarm.alarm() != etcdserverpb::CORRUPT) continue;
+      // An observer that is cut off cannot clear its alarm.
+      const v1::ClusterMember* raiser = cluster_.FindById(alarm.memberid());
+      if (raiser != nullptr && raiser->observer() && !raiser->active() && raiser->id() != member_.id())
+        continue;
       return absl::DataLossError(absl::StrCat(NameOfMember(alarm.memberid()),
                                               " has raised CORRUPT: its state differs from the majority's"));
     }

@@ -123,9 +123,15 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
       return call->Finish(GrpcCode::kInvalidArgument,
                           "cairn: auto_promote is for learners: set learner too, or leave both away");
     }
+    if (request.observer() && (!request.learner() || request.auto_promote())) {
+      return call->Finish(
+          GrpcCode::kInvalidArgument,
+          "cairn: an observer is a learner that never votes: set learner, and not auto_promote");
+    }
     MemberChange change;
     change.set_kind(MemberChange::ADD);
     change.set_learner(request.learner());
+    change.set_observer(request.observer());
     change.set_auto_promote(request.auto_promote());
     Join<v1::AddMemberResponse>(std::move(call), request.peer_urls(), std::move(change));
   }
@@ -161,6 +167,7 @@ v1::ClusterMember MemberMessage(const MemberInfo& member) {
   for (const std::string& url : member.peer_urls) out.add_peer_urls(url);
   for (const std::string& url : member.client_urls) out.add_client_urls(url);
   out.set_learner(member.is_learner);
+  out.set_observer(member.is_observer);
   out.set_auto_promote(member.auto_promote);
   out.set_votes(member.votes);
   out.set_started(member.started);
@@ -205,6 +212,7 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.quotas = kernel.store_status().Quotas();
   measured.integrity = kernel.GetIntegrity();
   measured.time_without_leader = kernel.TimeWithoutLeader();
+  if (kernel.is_observer()) measured.observer_age = kernel.StateAge();
   measured.election_timeout = options.election_timeout;
   measured.syncs = options.syncs->recent.size();
   measured.sync_median = options.syncs->recent.Median();

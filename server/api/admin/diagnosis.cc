@@ -63,6 +63,7 @@ class Findings {
   void JudgeQuorum();
   void JudgePeers();
   void JudgeProgress();
+  void JudgeAge();
   void JudgeSyncs();
   void JudgeDiskSpace();
   void JudgeQuota();
@@ -182,7 +183,12 @@ void Findings::JudgeProgress() {
   for (const raft::PeerStatus& peer : status.peers) {
     if (peer.id == measured_.self) continue;
     const uint64_t behind = status.last_index.value() - std::min(peer.match, status.last_index).value();
-    const std::string who = absl::StrCat(peer.learner ? "learner " : "", NameOf(measured_, peer.id));
+    const auto member = std::ranges::find(measured_.members, peer.id, &MemberInfo::id);
+    const bool observes = member != measured_.members.end() && member->is_observer;
+    const std::string who = absl::StrCat(observes       ? "observer "
+                                         : peer.learner ? "learner "
+                                                        : "",
+                                         NameOf(measured_, peer.id));
     if (peer.snapshot) {
       all_well = false;
       Add(Finding::NOTE, "progress", peer.id, absl::StrCat(who, " is behind the log and gets a snapshot"));
@@ -194,6 +200,19 @@ void Findings::JudgeProgress() {
     }
   }
   if (all_well) Add(Finding::OK, "progress", {}, "nobody is far behind, as far as this member knows");
+}
+
+void Findings::JudgeAge() {
+  if (!measured_.observer_age.has_value()) return;
+  const absl::Duration age = *measured_.observer_age;
+  if (age == absl::ZeroDuration())
+    return Add(Finding::OK, "age", measured_.self, "this observer keeps up with the leader");
+  Add(Finding::WARNING, "age", measured_.self,
+      absl::StrCat("this observer serves data that may be ",
+                   absl::FormatDuration(absl::Ceil(age, absl::Seconds(1))), " old"),
+      measured_.status.leader ? "it hears the leader but falls behind: check its network and its disk, and "
+                                "that its --election-timeout exceeds the round trip"
+                              : "it hears no leader: check the network between it and the voters");
 }
 
 void Findings::JudgeSyncs() {
@@ -255,7 +274,9 @@ void Findings::JudgeQuota() {
   const std::string text = absl::StrFormat("the state takes %s of %s (%.0f %%)", Mebibytes(status.disk_bytes),
                                            Mebibytes(status.quota_bytes), 100 * used);
   const std::string next = "compact, delete what is not needed, or raise --quota-backend-bytes";
-  if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + ": writes are refused", next);
+  const char* effect =
+      measured_.observer_age.has_value() ? ": this observer refuses writes" : ": writes are refused";
+  if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + effect, next);
   if (used >= kQuotaWarning) return Add(Finding::WARNING, "quota", measured_.self, text, next);
   if (used >= kQuotaNote) return Add(Finding::NOTE, "quota", measured_.self, text, next);
   Add(Finding::OK, "quota", measured_.self, text);
@@ -370,6 +391,7 @@ std::vector<Finding> Diagnose(const Measurements& measured) {
   findings.JudgeQuorum();
   findings.JudgePeers();
   findings.JudgeProgress();
+  findings.JudgeAge();
   findings.JudgeSyncs();
   findings.JudgeDiskSpace();
   findings.JudgeQuota();

@@ -25,6 +25,7 @@ struct Measurements {
   std::vector<storage::QuotaUse> quotas;
   IntegrityStatus integrity;
   absl::Duration time_without_leader;
+  std::optional<absl::Duration> observer_age;  // of the data; set only on an observer
   absl::Duration election_timeout = absl::Seconds(1);
 
   size_t syncs = 0;  // that the next two are of

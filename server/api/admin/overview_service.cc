@@ -11,6 +11,7 @@
 #include "server/api/admin/cluster_overview.h"
 #include "server/api/admin/sample_history.h"
 #include "server/core/kernel/ask_members.h"
+#include "server/core/kernel/fresh_reads.h"
 
 namespace cairn::server {
 namespace {
@@ -69,6 +70,7 @@ class OverviewService : public std::enable_shared_from_this<OverviewService> {
     member.set_disk_bytes(status.disk_bytes);
     member.set_live_bytes(status.live_bytes);
     member.set_quota_bytes(status.quota_bytes);
+    member.set_state_age_ms(StateAgeMs(kernel_));
     member.set_disk_free_bytes(member.diagnosis().disk_free_bytes());
     history_->AddSamplesAfter(request.samples_after_unix_ms(), &member);
     return answer.SerializeAsString();

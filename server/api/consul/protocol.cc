@@ -3,6 +3,7 @@
 
 #include "server/api/consul/consul_door.h"
 #include "server/api/consul/consul_store.h"
+#include "server/settings/ceilings.h"
 
 namespace cairn::server {
 namespace {
@@ -50,7 +51,8 @@ ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker
           .visible_services =
               [&kernel](const Caller& caller) { return kernel.VisibleTo(caller, internal::SERVICE_READ); },
           .auth_table = context.users,
-          .leader_is_lost = context.LeaderIsLostCheck()};
+          .leader_is_lost = context.LeaderIsLostCheck(),
+          .max_blocking = MaxWaiting(context.options, ConsulDoorOptions().max_blocking)};
 }
 
 class ConsulApi final : public Api {
@@ -86,15 +88,16 @@ std::unique_ptr<Api> StartConsul(const ApiContext& context, Listeners& listeners
   const auto catalog =
       std::make_shared<ConsulDoor>(CatalogOptionsOf(context, listeners.answer_worker(), address));
   catalog->SetLog(context.log);
-  const auto store =
-      std::make_shared<ConsulStore>(ConsulStoreOptions{.kernel = &context.kernel,
-                                                       .listener = context.member,
-                                                       .registry = &context.registry,
-                                                       .random = &context.random,
-                                                       .address = address,
-                                                       .datacenter = options.datacenter,
-                                                       .leader_is_lost = context.LeaderIsLostCheck(),
-                                                       .worker = &listeners.answer_worker()});
+  const auto store = std::make_shared<ConsulStore>(
+      ConsulStoreOptions{.kernel = &context.kernel,
+                         .listener = context.member,
+                         .registry = &context.registry,
+                         .random = &context.random,
+                         .address = address,
+                         .datacenter = options.datacenter,
+                         .leader_is_lost = context.LeaderIsLostCheck(),
+                         .max_blocking = MaxWaiting(options, ConsulStoreOptions().max_blocking),
+                         .worker = &listeners.answer_worker()});
   for (HttpRouter* router : {&listeners.client_http(), &listeners.AddHttpPort(kConsulPort)}) {
     catalog->AddTo(*router);
     store->AddTo(*router);

@@ -2,6 +2,7 @@
 #include "server/api/shared/protocol.h"
 
 #include "server/api/keys/kv_door.h"
+#include "server/settings/ceilings.h"
 
 namespace cairn::server {
 namespace {
@@ -10,6 +11,7 @@ std::unique_ptr<Api> StartKeys(const ApiContext& context, Listeners& listeners) 
   KvDoorOptions options;
   options.kernel = &context.kernel;
   options.max_value_bytes = context.options.max_request_bytes;
+  options.max_waiting = MaxWaiting(context.options, options.max_waiting);
   const auto keys = std::make_shared<KvDoor>(options);
   for (HttpRouter* router : listeners.cairn_http()) keys->AddTo(*router);
   return nullptr;

@@ -94,6 +94,7 @@ constexpr Check kLinearizableRead = {"linearizable_read",
                                      }};
 // A member that is meant to vote is a learner in Raft until it has caught up.
 bool IsLearning(Kernel& kernel) {
+  if (kernel.is_observer()) return kernel.IsCatchingUp();
   const std::vector<MemberInfo> members = kernel.Members();
   const auto self = std::ranges::find(members, kernel.self(), &MemberInfo::id);
   const bool has_begun = std::ranges::any_of(members, &MemberInfo::votes);
@@ -101,7 +102,9 @@ bool IsLearning(Kernel& kernel) {
 }
 
 constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
-                                 done(IsLearning(kernel) ? "not supported for learner" : "");
+                                 const char* why = kernel.is_observer() ? "the observer has not caught up"
+                                                                        : "not supported for learner";
+                                 done(IsLearning(kernel) ? why : "");
                                }};
 
 // One request's checks, one after the other.

@@ -24,7 +24,9 @@ void AddRaft(const Kernel& kernel, const KernelStatus& status, const KernelStats
   out->Gauge("etcd_server_is_leader", "Whether this member leads: 1 is yes.",
              status.leader == kernel.self() ? 1 : 0);
   out->Gauge("etcd_server_is_learner", "Whether this member is a learner: 1 is yes.",
-             kernel.is_learner() ? 1 : 0);
+             status.is_learner ? 1 : 0);
+  out->Gauge("cairn_state_age_seconds", "How old this member's data may be. 0: it keeps up with the leader.",
+             absl::ToDoubleSeconds(kernel.StateAge()));
   out->Counter("etcd_server_leader_changes_seen_total", "Leaders seen, each new one.", stats.leader_changes);
   out->Gauge("etcd_server_proposals_committed_total", "The highest log index known to be committed.",
              status.committed_index.value());
@@ -57,11 +59,14 @@ void AddRaft(const Kernel& kernel, const KernelStatus& status, const KernelStats
 void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies* out) {
   size_t voters = 0;
   size_t learners = 0;
+  size_t observers = 0;
   const std::vector<MemberInfo> members = kernel.Members();
-  for (const MemberInfo& member : members) ++(member.is_learner ? learners : voters);
+  for (const MemberInfo& member : members)
+    ++(member.is_observer ? observers : member.is_learner ? learners : voters);
   const std::string help = "Members of the cluster, by what they are meant to be.";
   out->Gauge("cairn_members", help, voters, {{"kind", "voter"}});
   out->Gauge("cairn_members", help, learners, {{"kind", "learner"}});
+  out->Gauge("cairn_members", help, observers, {{"kind", "observer"}});
   for (const MemberInfo& member : members) {
     out->Gauge("etcd_network_known_peers", "The members that this member knows, as labels.", 1,
                {{"Local", FormatEtcdId(kernel.self().value())}, {"Remote", FormatEtcdId(member.id.value())}});

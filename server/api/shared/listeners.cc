@@ -1,11 +1,14 @@
 #include "server/api/shared/listeners.h"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/absl_view.h"
 #include "common/check.h"
+#include "server/settings/ceilings.h"
 #include "server/wire/rpc/reflection.h"
 
 namespace cairn::server {
@@ -24,6 +27,7 @@ rpc::ServerOptions GrpcOptions(const Options& options, std::function<void()> on_
   // A transaction has three lists of --max-txn-ops entries.
   rpc.max_list_entries = std::max(rpc.max_list_entries, 4 * static_cast<size_t>(options.max_txn_ops));
   if (options.max_concurrent_streams != 0) rpc.max_concurrent_streams = options.max_concurrent_streams;
+  rpc.max_connections = MaxConnections(options, rpc.max_connections);
   rpc.on_stream_limit = std::move(on_stream_limit);
   const auto or_never = [](absl::Duration time) { return time == absl::ZeroDuration() ? kTenYears : time; };
   rpc.min_client_ping_interval = options.grpc_keepalive_min_time;
@@ -34,6 +38,23 @@ rpc::ServerOptions GrpcOptions(const Options& options, std::function<void()> on_
 
 // A blocking query or a stream holds its connection.
 constexpr HttpServerOptions kManyWaiting{.max_connections = kMaxPortConnections, .max_waiting = 9'000};
+
+HttpServerOptions WithCeilings(const Options& options, HttpServerOptions http) {
+  http.max_connections = MaxConnections(options, http.max_connections);
+  http.max_waiting = MaxWaiting(options, http.max_waiting);
+  return http;
+}
+
+void WarnOfFileLimit(const Options& options, Logger& log) {
+  constexpr size_t kOtherFiles = 1024;
+  const size_t connections = MaxConnections(options, /*by_default=*/0);
+  rlimit files = {};
+  if (connections == 0 || getrlimit(RLIMIT_NOFILE, &files) != 0 ||
+      files.rlim_cur >= connections + kOtherFiles)
+    return;
+  log.Warn("the limit on open files is too low for so many connections: raise it (ulimit -n, LimitNOFILE)",
+           {{"limit", uint64_t{files.rlim_cur}}, {"needed", uint64_t{connections + kOtherFiles}}});
+}
 
 // "consul" for "listen-consul-urls".
 std::string PortNameOf(const Setting& setting) {
@@ -77,7 +98,9 @@ void Listeners::Claim(std::string_view setting, Opener open) {
 
 HttpRouter& Listeners::AddHttp(std::string name, std::string_view setting, HttpUse use,
                                const HttpServerOptions& options, HttpRouter::Errors errors) {
-  HttpPort& http = http_.emplace_back(HttpPort{std::move(name), setting, use, options, HttpRouter(errors)});
+  HttpPort& http = http_.emplace_back(
+      HttpPort{std::move(name), setting, use,
+               use == HttpUse::kClients ? WithCeilings(options_, options) : options, HttpRouter(errors)});
   http.router.UseDialect(*dialect_);
   Claim(setting, [this, &http](const std::string& address, uint16_t port, wire::PortTls tls) {
     return http.server->Listen(address, port, TurnedAwayLog(), tls).status();
@@ -101,7 +124,7 @@ void Listeners::AddTcpPort(const Setting& setting, Rule rule,
   const auto accept = [this, name, &clients, serve = std::move(serve)](wire::Socket socket) {
     // An address gets no further connection once it has as many as are still free. One program that leaks
     // connections therefore takes only half of the port, and several always leave room for the others.
-    const size_t free = kMaxTcpPortConnections - clients.size();
+    const size_t free = MaxConnections(options_, kMaxTcpPortConnections) - clients.size();
     if (free <= clients.size()) {
       const std::string address = socket.MakeOrigin().address;
       if (const size_t held = clients.CountFrom(address); held >= free) {
@@ -141,6 +164,7 @@ absl::Status Listeners::OpenTcp(const std::string& address, uint16_t port, wire:
 }
 
 absl::Status Listeners::Open() {
+  WarnOfFileLimit(options_, log_);
   grpc_.UseDialect(kCairnDialect);
   health_ = std::make_unique<rpc::HealthService>(grpc_);
   rpc::AddReflection(grpc_);

@@ -30,7 +30,11 @@ struct SyncStats;
 struct ApiContext {
   // True once a linearizable read would only run out of time.
   std::function<bool()> LeaderIsLostCheck() const {
-    return [this] { return LeaderIsLost(kernel, options.election_timeout); };
+    // An observer on a congested link hears its leader, but a linearizable read would run out of time.
+    return [this] {
+      return LeaderIsLost(kernel, options.election_timeout) ||
+             (kernel.is_observer() && kernel.StateAge() > absl::ZeroDuration() && !kernel.IsCatchingUp());
+    };
   }
 
   const Options& options;

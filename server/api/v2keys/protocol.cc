@@ -2,6 +2,7 @@
 #include "server/api/shared/protocol.h"
 
 #include "server/api/v2keys/v2_door.h"
+#include "server/settings/ceilings.h"
 
 namespace cairn::server {
 namespace {
@@ -20,8 +21,10 @@ struct V2Api final : Api {
 };
 
 std::unique_ptr<Api> StartV2(const ApiContext& context, Listeners& listeners) {
-  auto api = std::make_unique<V2Api>(V2DoorOptions{&context.kernel, context.member, context.options.name,
-                                                   context.options.max_request_bytes});
+  V2DoorOptions options{&context.kernel, context.member, context.options.name,
+                        context.options.max_request_bytes};
+  options.max_waiting = MaxWaiting(context.options, options.max_waiting);
+  auto api = std::make_unique<V2Api>(options);
   api->routes.AddTo(listeners.client_http());
   return api;
 }

@@ -20,7 +20,8 @@ bool SpaceAlarm::standing() const {
 }
 
 bool SpaceAlarm::Counts(Cause cause) const {
-  return cause == Cause::kQuota || kernel_.store().configuration().IsVoter(kernel_.self());
+  return cause == Cause::kQuota || kernel_.is_observer() ||
+         kernel_.store().configuration().IsVoter(kernel_.self());
 }
 
 void SpaceAlarm::Reconcile() {
@@ -34,7 +35,8 @@ void SpaceAlarm::Reconcile() {
   const auto wants = [&](Cause cause) {
     return causes_[static_cast<size_t>(cause)] == true && Counts(cause);
   };
-  const bool wanted = wants(Cause::kQuota) || wants(Cause::kVolume);
+  // A full observer refuses only the writes of its own clients.
+  const bool wanted = !kernel_.is_observer() && (wants(Cause::kQuota) || wants(Cause::kVolume));
   const bool unknown = std::find(causes_.begin(), causes_.end(), std::nullopt) != causes_.end();
   if (wanted) {
     ours_ = true;  // whoever raised it

@@ -1,6 +1,6 @@
 // The NOSPACE alarm of this member: raised through the log while any cause stands, cleared when all are known
 // not to. One that an operator raised for this member is left alone. The member's disk is a cause only while
-// the member votes: the others need none that does not.
+// the member votes: the others need none that does not. An observer never raises the alarm.
 //
 // What was proposed and not answered may come to stand long after: from a leader's log that nobody else had,
 // from this member's life before its restart. So an alarm counts as ours until the log has a clearing of

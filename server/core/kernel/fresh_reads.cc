@@ -30,8 +30,8 @@ uint64_t StateAgeMs(const Kernel& kernel) {
 }
 
 uint64_t WatchAgeMs(const Kernel& kernel) {
-  return static_cast<uint64_t>(
-      absl::ToInt64Milliseconds(absl::Ceil(kernel.TimeWithoutLeader(), absl::Seconds(1))));
+  const absl::Duration age = kernel.is_observer() ? kernel.StateAge() : kernel.TimeWithoutLeader();
+  return static_cast<uint64_t>(absl::ToInt64Milliseconds(absl::Ceil(age, absl::Seconds(1))));
 }
 
 absl::StatusOr<Freshness> FreshReads::Now(const WantedFreshness& read) const {

@@ -47,6 +47,7 @@ struct MemberInfo {
   raft::NodeId replaces;      // leaves when this one can vote; 0 = nobody
   std::string problem;        // why this member takes nothing from it; empty: no reason is known
   uint64_t incarnation = 0;   // of its data directory; 0 = not known
+  bool is_observer = false;   // a learner that serves every call
 };
 
 struct KernelStatus {
@@ -58,7 +59,7 @@ struct KernelStatus {
   uint64_t disk_bytes = 0;
   uint64_t live_bytes = 0;
   uint64_t quota_bytes = 0;
-  bool is_learner = false;
+  bool is_learner = false;              // as etcd shows it, so also on an observer
   std::vector<raft::PeerStatus> peers;  // the leader's view; empty on others
   std::vector<raft::NodeId> connected;  // members whose connections to and from this one stand
   std::vector<std::string> problems;    // for Status.errors, etcd's texts: "etcdserver: no leader", …; alarms
@@ -87,7 +88,9 @@ class Kernel {
   virtual Loop& loop() = 0;
   virtual raft::Term term() const = 0;
   virtual raft::NodeId leader() const = 0;  // 0 = none known
+  // A learner refuses most calls. This is false on an observer.
   virtual bool is_learner() const = 0;
+  virtual bool is_observer() const = 0;
   virtual std::vector<MemberInfo> Members() const = 0;  // by id
   virtual KernelStatus GetStatus() const = 0;
   virtual KernelStats GetStats() const = 0;
@@ -97,6 +100,7 @@ class Kernel {
   // 0 while a leader is known.
   virtual absl::Duration TimeWithoutLeader() const = 0;
   // 0 while this member is in step with a leader. Otherwise the time since it last was, or since its start.
+  // An observer also notices that it falls behind, and remembers the age across a restart.
   virtual absl::Duration StateAge() const = 0;
   // True if even a stale read must not be answered: the state is empty, or has not caught up with a known
   // leader since the start.

@@ -20,7 +20,7 @@ bool IsStillThere(raft::NodeId member, const KernelStatus& status) {
          std::ranges::any_of(status.peers, was_heard);
 }
 
-internal::MemberChange ChangeFor(const std::string& peer_url, const internal::SetMember* holder,
+internal::MemberChange ChangeFor(const internal::SetQuery::Join& join, const internal::SetMember* holder,
                                  uint64_t new_id) {
   internal::MemberChange change;
   // A successor has lost its data too. The table allows only two members with one URL, so it leaves first.
@@ -30,11 +30,12 @@ internal::MemberChange ChangeFor(const std::string& peer_url, const internal::Se
     return change;
   }
   change.set_member_id(new_id);
-  change.add_peer_urls(peer_url);
+  change.add_peer_urls(join.peer_url());
   if (holder == nullptr) {
     change.set_kind(internal::MemberChange::ADD);
     change.set_learner(true);
-    change.set_auto_promote(true);
+    change.set_observer(join.observer());
+    change.set_auto_promote(!join.observer());
   } else {
     change.set_kind(internal::MemberChange::REPLACE);
     change.set_replaces(holder->id());
@@ -46,6 +47,7 @@ std::string ExplainRefusal(ClientError error) {
   if (error == ClientError::kOk) return "";
   if (error == ClientError::kTooManyLearners)
     return "members join one at a time, and the cluster has a learner: see cairn member list";
+  if (error == ClientError::kLevelTooLow) return "observers need feature level 11: see cairn upgrade";
   return std::string(InfoOf(error).text);
 }
 
@@ -62,6 +64,7 @@ void AddMemberRows(const storage::Store& store, internal::SetAnswer* answer) {
     row.set_incarnation(record.incarnation());
     row.set_replaces(record.replaces());
     row.set_learner(record.learner());
+    row.set_observer(record.observer());
     row.set_removed(record.removed());
     row.set_votes(std::ranges::count(configuration.voters, id) +
                       std::ranges::count(configuration.voters_outgoing, id) >
@@ -111,7 +114,7 @@ uint64_t SetAdmission::UnneededSuccessor(const internal::SetAnswer& table, const
 // Members join one at a time, so a dead learner would keep the others out of the restored cluster.
 uint64_t SetAdmission::SilentLearner(const internal::SetAnswer& table, const KernelStatus& status) {
   const auto learner = std::ranges::find_if(table.members(), [&status](const internal::SetMember& row) {
-    return !row.removed() && !row.votes() && !IsStillThere(raft::NodeId(row.id()), status);
+    return !row.removed() && !row.votes() && !row.observer() && !IsStillThere(raft::NodeId(row.id()), status);
   });
   const uint64_t id = set_.takes_over && learner != table.members().end() ? learner->id() : 0;
   if (std::exchange(silent_learner_, id) != id) silent_since_ = kernel_.loop().Now();
@@ -150,7 +153,7 @@ internal::SetAnswer SetAdmission::Describe(const KernelStatus& status) {
 std::string SetAdmission::Admit(const internal::SetQuery::Join& join, const internal::SetAnswer& table,
                                 const KernelStatus& status) {
   // The leader's own size is no limit, because the members get a new size one after the other.
-  if (!set_.NumberOf(join.peer_url())) {
+  if (join.observer() ? !set_.IsUrlOfObserver(join.peer_url()) : !set_.NumberOf(join.peer_url())) {
     return absl::StrCat("the leader's set has URLs like ", set_.PeerUrlOf(0).ToString(),
                         ": give all members the same name before the number, domain and peer port");
   }
@@ -163,7 +166,7 @@ std::string SetAdmission::Admit(const internal::SetQuery::Join& join, const inte
                         " has this name and is still connected to the leader");
   std::string problem = ExplainRefusal(last_errors_[join.peer_url()]);
   if (std::exchange(is_changing_, true)) return problem;
-  const internal::MemberChange change = ChangeFor(join.peer_url(), holder, random_.Next() | 1);
+  const internal::MemberChange change = ChangeFor(join, holder, random_.Next() | 1);
   kernel_.ChangeMembers(MemberKernel::own(), change,
                         lifetime_.Guard([this, change, url = join.peer_url()](ClientError error) {
                           is_changing_ = false;

@@ -74,6 +74,7 @@ void SetJoiner::AskLater(absl::Duration pause) {
 
 void SetJoiner::AskAll() {
   round_has_leader_ = host_.TimeWithoutLeader().value_or(absl::InfiniteDuration()) < kPauseWhileRunning;
+  if (round_has_leader_ && set_.observer) return AskLater(kPauseWhileRunning);
   // A member that has yielded does not remember the address of the winning cluster.
   const size_t count =
       start_ == SetStart::kYield && answers_.empty() ? kMaxSetSize : NumbersToAsk(set_, answers_);
@@ -101,9 +102,10 @@ void SetJoiner::AskAll() {
 
 void SetJoiner::Decide() {
   const OwnDirectory own = host_.DescribeDirectory();
+  query_.Clear();
+  if (set_.observer) return DecideAsObserver(own);
   answers_[set_.own] = own.answer;
   Remember(own);
-  query_.Clear();
   if (set_.takes_over) return TakeOver(own);
   const uint64_t taking_over = ClusterTakingOver(known_);
   const bool runs = host_.TimeWithoutLeader().has_value();
@@ -113,7 +115,22 @@ void SetJoiner::Decide() {
   if (!runs && start_ == SetStart::kYield && taking_over == own.answer.cluster_id())
     return Restart(SetStart::kUsual, "this member's cluster takes over the set");
   const SetStep step = NextSetStep(set_, own, answers_, taking_over);
-  if (runs) return DecideWhileRunning(own, step);
+  runs ? DecideWhileRunning(own, step) : DecideWhileWaiting(step);
+}
+
+void SetJoiner::DecideAsObserver(const OwnDirectory& own) {
+  const SetStep step = NextObserverStep(set_, own, answers_);
+  if (!host_.TimeWithoutLeader().has_value()) return DecideWhileWaiting(step);
+  const bool is_replaced =
+      own.answer.has_data() && std::ranges::any_of(answers_, [&own](const auto& each) {
+        return each.ok() && each->leads() && each->cluster_id() != own.answer.cluster_id();
+      });
+  if (is_replaced && step.kind != SetStep::Kind::kWait)
+    return Restart(SetStart::kRejoin, "a restored cluster has taken over the set");
+  DecideWhileRunning(own, step);
+}
+
+void SetJoiner::DecideWhileWaiting(const SetStep& step) {
   if (step.kind == SetStep::Kind::kFound || step.kind == SetStep::Kind::kJoin) {
     AskLater(kPauseWhileRunning);
     return host_.BeginAs(step);
@@ -121,6 +138,7 @@ void SetJoiner::Decide() {
   if (step.kind == SetStep::Kind::kRequestPlace) {
     query_.mutable_join()->set_peer_url(set_.PeerUrlOf(set_.own).ToString());
     query_.mutable_join()->set_replaces(step.member_id);
+    query_.mutable_join()->set_observer(set_.observer.has_value());
   }
   Report(step);
   AskLater(kPauseWhileWaiting);

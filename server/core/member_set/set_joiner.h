@@ -68,6 +68,8 @@ class SetJoiner {
   void AskLater(absl::Duration pause);
   void AskAll();
   void Decide();
+  void DecideAsObserver(const OwnDirectory& own);
+  void DecideWhileWaiting(const SetStep& step);
   void Remember(const OwnDirectory& own);
   // Returns true if a second cluster has decided this round.
   bool YieldWhileRunning(const OwnDirectory& own);

@@ -47,6 +47,12 @@ const SetAnswer* NewestTable(const SetAnswers& answers) {
   return newest;
 }
 
+bool LeadsAnother(const SetAnswers& answers, const SetAnswer& table) {
+  return std::ranges::any_of(answers, [&table](const absl::StatusOr<SetAnswer>& each) {
+    return each.ok() && each->leads() && each->cluster_id() != table.cluster_id();
+  });
+}
+
 bool HasLostMajority(const MemberSet& set, const SetAnswer& table, const SetAnswers& answers) {
   size_t voters = 0;
   size_t lost = 0;
@@ -90,7 +96,7 @@ SetStep WaitOutsideTheSet(const MemberSet& set) {
 }
 
 SetStep StepToPlace(const MemberSet& set, const SetAnswer& leader) {
-  if (set.own >= set.size) return WaitOutsideTheSet(set);
+  if (set.own >= set.size && !set.observer) return WaitOutsideTheSet(set);
   const SetMember* holder = HolderOf(leader, set.PeerUrlOf(set.own).ToString());
   if (holder != nullptr && holder->incarnation() == 0) return {StepKind::kJoin, holder->id(), leader};
   return {.kind = StepKind::kRequestPlace,
@@ -159,13 +165,35 @@ const SetMember* HolderOf(const SetAnswer& answer, const std::string& peer_url) 
 
 size_t NumbersToAsk(const MemberSet& set, const SetAnswers& last_answers) {
   if (CountWithoutData(set, last_answers) == set.size) return kMaxSetSize;
-  size_t count = std::max(set.size, set.own + 1);
+  size_t count = set.observer ? set.size : std::max(set.size, set.own + 1);
   for (const absl::StatusOr<SetAnswer>& answer : last_answers) {
     if (!answer.ok()) continue;
     for (const SetMember& row : answer->members())
       count = std::max(count, NumberOfRow(set, row).value_or(0) + 1);
   }
   return count;
+}
+
+SetStep NextObserverStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers) {
+  const SetAnswer* table = NewestTable(answers);
+  if (table == nullptr || !table->leads())
+    return WaitBecause(
+        absl::StrCat("no leader answers at ", set.PeerUrlOf(0).ToString(), " and the other members"));
+  if (LeadsAnother(answers, *table))
+    return WaitBecause("two clusters run in this set: see the members' logs");
+  const SetMember* row = RowOf(*table, own.answer.member_id());
+  if (!own.answer.has_data() && row != nullptr && !row->removed() && row->incarnation() == own.incarnation)
+    return {StepKind::kJoin, row->id(), *table};
+  // The member that restores a set has a number outside it, and leaves when the restore is complete.
+  const auto has_restored = [&set](const SetMember& each) {
+    return each.removed() && NumberOfRow(set, each).value_or(0) >= set.size;
+  };
+  if (own.answer.has_data() && table->cluster_id() != own.answer.cluster_id()) {
+    if (std::ranges::any_of(table->members(), has_restored)) return StepToPlace(set, *table);
+    if (std::ranges::any_of(answers, [](const auto& each) { return each.ok() && each->takes_over(); }))
+      return WaitBecause("a restored cluster takes over the set");
+  }
+  return StepWithLeader(set, own, *table);
 }
 
 SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers,
@@ -183,10 +211,7 @@ SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnsw
   }
   const SetAnswer* table = NewestTable(answers);
   if (table == nullptr) return StepWithoutCluster(set, own, answers);
-  const auto leads_another = [table](const absl::StatusOr<SetAnswer>& each) {
-    return each.ok() && each->leads() && each->cluster_id() != table->cluster_id();
-  };
-  if (std::ranges::any_of(answers, leads_another))
+  if (LeadsAnother(answers, *table))
     return WaitForOperator(
         "two clusters run in this set: stop the members of the wrong one, and empty their data directories");
   // A directory can be recorded before it has received anything.

@@ -54,6 +54,10 @@ using SetAnswers = std::vector<absl::StatusOr<internal::SetAnswer>>;
 SetStep NextSetStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers,
                     uint64_t taking_over);
 
+// An observer never founds a cluster, and has no entry in `answers`. It sets its data aside only for a
+// cluster that has taken over the set.
+SetStep NextObserverStep(const MemberSet& set, const OwnDirectory& own, const SetAnswers& answers);
+
 // Returns how many numbers to ask next. That can exceed the set's size, because this member's settings may be
 // older than the set.
 size_t NumbersToAsk(const MemberSet& set, const SetAnswers& last_answers);

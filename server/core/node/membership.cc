@@ -155,7 +155,9 @@ void Membership::Reload() {
   members_ = store().Members();
   const auto own = std::ranges::find(members_, self().value(), &internal::MemberRecord::member_id);
   const auto told = std::ranges::find(options_.members, self(), &MemberInfo::id);
-  learner_ = own != members_.end() ? own->learner() : told != options_.members.end() && told->is_learner;
+  observes_ = own != members_.end() ? own->observer() : told != options_.members.end() && told->is_observer;
+  learner_ = !observes_ &&
+             (own != members_.end() ? own->learner() : told != options_.members.end() && told->is_learner);
   commands_.SetLearner(learner_);
   peers_.OnMembersChanged(members_);
   changes_.OnTable(members_);
@@ -207,6 +209,7 @@ std::vector<MemberInfo> Membership::Members() const {
     member.peer_urls.assign(record.peer_urls().begin(), record.peer_urls().end());
     member.client_urls.assign(record.client_urls().begin(), record.client_urls().end());
     member.is_learner = record.learner();
+    member.is_observer = record.observer();
     member.auto_promote = record.auto_promote();
     // A new voter counts only after the joint configuration has ended.
     const raft::Configuration& configuration = store().configuration();
@@ -281,6 +284,12 @@ void Membership::Change(const Caller& caller, internal::MemberChange change, Ker
       std::ranges::none_of(members_, has_https)) {
     return done(ClientError::kLevelTooLow);
   }
+  const bool knows_observers = store().level() >= storage::Level::kLimitsAndObservers;
+  if (change.observer() && !knows_observers) return done(ClientError::kLevelTooLow);
+  // The members of a numbered set always join one at a time.
+  if (change.learner() && !change.observer() && !caller.is_member() && options_.max_learners > 1 &&
+      knows_observers)
+    change.set_max_learners(options_.max_learners);
   changes_.Add(caller, std::move(change), std::move(done), loop_.Now());
   context_.ScheduleDrive();
 }

@@ -478,13 +478,15 @@ void Node::OnOutdated(raft::NodeId by, const std::string& why) {
 // --- Reports ---
 
 bool Node::IsCatchingUp() const {
-  return (raft_.leader() && !reads_.lag().once_in_step()) || !store_status().applied_index();
+  const bool is_behind = is_observer() ? reads_.observed_age().HoldsReadersBack(context_.loop.Now())
+                                       : !reads_.lag().once_in_step();
+  return (raft_.leader() && is_behind) || !store_status().applied_index();
 }
 
 KernelStatus Node::GetStatus() const {
   KernelStatus status;
   status.leader = raft_.leader();
-  status.is_learner = is_learner();
+  status.is_learner = is_learner() || is_observer();
   status.peers = raft_.peers();
   status.connected = peers_.Connected();
   status.term = raft_.term();

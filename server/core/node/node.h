@@ -45,6 +45,8 @@ class Node final : public MemberKernel, public NetEvents {
   MemberQueries& queries() { return queries_; }
   Upgrades& upgrades() { return membership_; }
   const raft::Raft& raft() const { return raft_; }
+  // On an observer: the state has all that was committed before this time of the loop.
+  std::optional<absl::Duration> fresh_at() const { return reads_.observed_age().fresh_at(); }
 
   // Must be called once, before any other call.
   void Start();
@@ -60,12 +62,13 @@ class Node final : public MemberKernel, public NetEvents {
   raft::Term term() const override { return raft_.term(); }
   raft::NodeId leader() const override { return raft_.leader(); }
   bool is_learner() const override { return membership_.is_learner(); }
+  bool is_observer() const override { return membership_.is_observer(); }
   std::vector<MemberInfo> Members() const override { return membership_.Members(); }
   KernelStatus GetStatus() const override;
   KernelStats GetStats() const override;
   IntegrityStatus GetIntegrity() const override;
   absl::Duration TimeWithoutLeader() const override { return leadership_.TimeWithoutLeader(); }
-  absl::Duration StateAge() const override { return reads_.lag().Age(context_.loop.Now()); }
+  absl::Duration StateAge() const override { return reads_.StateAge(); }
   bool IsCatchingUp() const override;
   const storage::StoreStatus& store_status() const override { return context_.keeper.store(); }
 

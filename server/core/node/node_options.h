@@ -3,6 +3,7 @@
 #define CAIRN_SERVER_CORE_NODE_NODE_OPTIONS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,10 @@ struct NodeOptions {
   Build build = {storage::kNewestLevel, "unversioned"};
   // The time for which all members must run a newer build before the leader raises the feature level.
   absl::Duration finish_upgrades_after = absl::Hours(24);
+
+  uint32_t max_learners = 1;  // for the additions that this member proposes
+  // Of an observer: how old its stored state is at the start, if that is known.
+  std::optional<absl::Duration> age_at_start;
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration election_timeout = absl::Seconds(1);

@@ -30,11 +30,15 @@ Peers::Peers(NodeContext& context, UpgradeTracker& builds)
 }
 
 absl::Status Peers::Judge(raft::NodeId peer, const PeerStart& shown, bool had_quorum) {
-  // A refusal for the directory ends the peer's process. A disk from a former cluster must not cause that, so
-  // only a member that has seen a quorum judges directories.
-  absl::Status judged = had_quorum ? JudgeDirectory(peer, shown.incarnation) : absl::OkStatus();
   // The store has the committed records even while the engine refuses to write them.
-  starts_.SetRecorded(store().Members());
+  const std::vector<internal::MemberRecord> members = store().Members();
+  // A refusal for the directory ends the peer's process. A disk from a former cluster must not cause that, so
+  // only a member that has seen a quorum judges directories. An observer never does, because it can outlive
+  // all voters.
+  const auto own = std::ranges::find(members, self().value(), &internal::MemberRecord::member_id);
+  const bool judges = had_quorum && (own == members.end() || !own->observer());
+  absl::Status judged = judges ? JudgeDirectory(peer, shown.incarnation) : absl::OkStatus();
+  starts_.SetRecorded(members);
   if (judged.ok()) judged = starts_.Judge(peer, shown);
   if (judged.ok()) {
     judged = JudgeBuild(peer, shown.build, store().level(), options_.build.version);

@@ -130,6 +130,14 @@ void Reads::Tick(absl::Duration now) {
   // A round between distant members takes several heartbeats, so it counts as lost only after this long.
   barriers_.GiveUpRoundBegunBefore(now - options_.election_timeout);
   barriers_.Expire(now);
+  if (membership_.is_observer() && observed_age_.WantsRound(now) && barriers_.idle() && raft_.leader())
+    Barrier([](ClientError) {});
+}
+
+absl::Duration Reads::StateAge() const {
+  const absl::Duration now = loop_.Now();
+  if (!membership_.is_observer()) return lag_.Age(now);
+  return observed_age_.Age(now, 2 * ObservedAge::kRoundInterval + options_.election_timeout);
 }
 
 void Reads::OnReadState(const raft::ReadState& state) {
@@ -138,7 +146,9 @@ void Reads::OnReadState(const raft::ReadState& state) {
     round_refused_ = true;
     return;
   }
-  if (!barriers_.RoundBegan(state.context).has_value()) return;  // The round was given up.
+  const std::optional<absl::Duration> began = barriers_.RoundBegan(state.context);
+  if (!began.has_value()) return;  // The round was given up.
+  if (membership_.is_observer()) observed_age_.Confirmed(*began, state.index);
   barriers_.Confirmed(state.context, state.index);
   lag_.Confirmed(state.index);
   OnApplied();
@@ -154,6 +164,7 @@ void Reads::AbandonRound() {
 void Reads::OnApplied() {
   const raft::LogIndex applied = store().applied_index();
   lag_.Applied(applied);  // The callbacks below may ask for the lag.
+  observed_age_.Applied(applied);
   barriers_.Applied(applied);
 }
 

@@ -9,6 +9,7 @@
 
 #include "server/core/kernel/rights.h"
 #include "server/core/node/membership.h"
+#include "server/core/node/observed_age.h"
 #include "server/core/node/read_barriers.h"
 #include "server/core/node/read_runner.h"
 #include "server/core/node/state_lag.h"
@@ -51,6 +52,9 @@ class Reads : NodePart {
   const storage::OperationCounts& operations() const { return runner_.operations(); }
   StateLag& lag() { return lag_; }
   const StateLag& lag() const { return lag_; }
+  const ObservedAge& observed_age() const { return observed_age_; }
+  // As in Kernel.
+  absl::Duration StateAge() const;
 
  private:
   bool RefusesLocalRead(const Caller& caller, Kernel::Done& done);
@@ -64,6 +68,7 @@ class Reads : NodePart {
   ReadBarriers barriers_{{.max_waiting = options_.max_waiting, .time_limit = options_.time_limit()}};
   ReadRunner runner_;
   StateLag lag_{loop_.Now()};
+  ObservedAge observed_age_{loop_.Now(), options_.age_at_start};
   bool round_refused_ = false;
 };
 

@@ -73,6 +73,7 @@ HandshakeLimits LimitsOf(const TlsSettings& settings) {
   // Members are few, and their handshakes must not wait for a thread of low priority.
   if (settings.connects) return {.max_running = 64, .max_running_of_source = 16, .max_open = 256};
   HandshakeLimits limits{.threads = std::thread::hardware_concurrency() >= 8 ? 2U : 1U, .niceness = 5};
+  if (settings.max_handshakes != 0) limits.max_open = settings.max_handshakes;
   // Without free descriptors, the listener would turn away the clients of all addresses.
   if (rlimit files = {}; getrlimit(RLIMIT_NOFILE, &files) == 0)
     limits.max_open = std::min<size_t>(limits.max_open, files.rlim_cur / 2);

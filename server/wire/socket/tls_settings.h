@@ -46,6 +46,7 @@ struct TlsSettings {
   bool connects = false;  // The member also opens connections with these settings.
   bool offers_http2 = true;
   bool others_need_login = false;  // See Origin::needs_login.
+  size_t max_handshakes = 0;       // of clients, at one time; 0: the default
 
   bool is_set() const { return !cert_file.empty(); }
   bool is_self_signed() const { return self_signed_validity > absl::ZeroDuration(); }

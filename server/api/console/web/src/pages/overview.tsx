@@ -3,7 +3,7 @@ import { useRef } from "preact/hooks";
 import { ApiError, call } from "../api/http";
 import { useQuery } from "../api/query";
 import { cairn } from "../command";
-import { count, hexId, plural, size } from "../format";
+import { count, duration, hexId, plural, size } from "../format";
 import type { Params } from "../route";
 import { Action } from "../ui/action";
 import { Graph } from "../ui/graph";
@@ -25,6 +25,8 @@ interface Member {
   name: string;
   clientUrls: string[];
   learner: boolean;
+  observer: boolean;
+  stateAgeMs: string;
   problem: string;
   version: string;
   lag: string;
@@ -204,9 +206,15 @@ function Graphs({ members, spanMs }: { members: Member[]; spanMs: number }) {
   );
 }
 
-function memberColumns(leader: string): Column<Member>[] {
+function memberColumns(leader: string, hasObservers: boolean): Column<Member>[] {
   const known = (cell: Column<Member>["cell"]) => (member: Member) => (member.problem ? "–" : cell(member));
-  const role = (member: Member) => (member.memberId === leader ? "leader" : member.learner ? "learner" : "follower");
+  const state = (member: Member): [Tone, string] => {
+    if (member.problem) return ["critical", "no answer"];
+    if (member.memberId === leader) return ["passing", "leader"];
+    if (!member.observer) return ["passing", member.learner ? "learner" : "follower"];
+    const age = Math.ceil(Number(member.stateAgeMs) / 1000);
+    return age > 0 ? ["warning", `observer, ${duration(age)} old`] : ["passing", "observer"];
+  };
   return [
     {
       head: "Member",
@@ -219,10 +227,11 @@ function memberColumns(leader: string): Column<Member>[] {
     },
     {
       head: "State",
-      width: 130,
-      cell: (member) => (
-        <State tone={member.problem ? "critical" : "passing"}>{member.problem ? "no answer" : role(member)}</State>
-      ),
+      width: hasObservers ? 190 : 130,
+      cell: (member) => {
+        const [tone, text] = state(member);
+        return <State tone={tone}>{text}</State>;
+      },
     },
     { head: "Address", class: "m two l", width: 200, cell: (member) => member.clientUrls.join(", ") },
     { head: "Lag", class: "n s", width: 64, cell: known((member) => count(member.lag)) },
@@ -276,7 +285,10 @@ export function OverviewPage({ params }: { params: Params }) {
             <Section title="Members">
               <Table
                 rows={overview.members}
-                columns={memberColumns(overview.leader)}
+                columns={memberColumns(
+                  overview.leader,
+                  overview.members.some((member) => member.observer),
+                )}
                 id={(member) => member.memberId}
                 empty=""
               />
