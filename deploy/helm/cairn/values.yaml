@@ -3,6 +3,16 @@
 # 1, 3, 5 or 7. Change it with helm, not with kubectl scale.
 replicas: 3
 
+# Members without a vote, which add capacity for reads and watches (docs/observers.md).
+observers:
+  replicas: 0  # up to 8. Change it with helm.
+  service: {}  # It has the fields of `service` below.
+  # Each of these is the members' if it is empty, but of their affinity only the nodeAffinity.
+  resources: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+
 # Build it from deploy/Containerfile, and push it where your nodes can pull it.
 image:
   repository: cairn

@@ -6,11 +6,11 @@ groups:
         # A pod that is pending, evicted or deleted is no target, and has no series.
         expr: >-
           0 * sum by (job) (last_over_time(up{job=~".*cairn.*"}[1d]))
-          unless sum by (job) (up{job=~".*cairn.*"}) > 0
+          unless sum by (job) (up{job=~".*cairn.*"} unless on (job, instance) etcd_server_is_learner{job=~".*cairn.*"} == 1) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No member of {{ $labels.job }} answers."
+          summary: "No voter of {{ $labels.job }} answers."
           runbook_url: docs/recovery.md#a-lost-quorum
       - alert: CairnMemberDown
         expr: up{job=~".*cairn.*"} == 0
@@ -20,12 +20,19 @@ groups:
           summary: "Member {{ $labels.instance }} does not answer."
           runbook_url: docs/recovery.md#a-dead-member
       - alert: CairnNoLeader
-        expr: etcd_server_has_leader{job=~".*cairn.*"} == 0
+        expr: etcd_server_has_leader{job=~".*cairn.*"} == 0 unless on (job, instance) etcd_server_is_learner{job=~".*cairn.*"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "Member {{ $labels.instance }} knows no leader, so it takes no writes."
           runbook_url: docs/recovery.md#a-lost-quorum
+      - alert: CairnOldData
+        expr: cairn_state_age_seconds{job=~".*cairn.*"} > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Member {{ $labels.instance }} serves data that may be more than a minute old."
+          runbook_url: docs/observers.md#when-an-observer-is-cut-off
       - alert: CairnPeerUnreachable
         expr: etcd_network_active_peers{job=~".*cairn.*"} == 0
         for: 5m

@@ -12,12 +12,22 @@
 {{ include "cairn.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}
 
+{{/* The number of observers, or nothing. The values of an older release lack the section. */}}
+{{- define "cairn.observers" -}}
+{{ with (.Values.observers | default dict).replicas }}{{ int . }}{{ end }}
+{{- end }}
+
 {{/* The names in the certificate of the client ports, as JSON. `localhost` is for kubectl port-forward. */}}
 {{- define "cairn.serverHosts" -}}
 {{- $name := include "cairn.name" . }}
 {{- $short := printf "%s.%s" $name .Release.Namespace }}
 {{- $members := printf "*.%s" (include "cairn.membersDomain" .) }}
-{{- concat (list $name $short (printf "%s.svc" $short) (include "cairn.serviceHost" .) $members "localhost") .Values.tls.extraHosts | toJson }}
+{{- $hosts := list $name $short (printf "%s.svc" $short) (include "cairn.serviceHost" .) $members "localhost" }}
+{{- if include "cairn.observers" . }}
+{{- $short = printf "%s-observers.%s" $name .Release.Namespace }}
+{{- $hosts = concat $hosts (list (printf "%s-observers" $name) $short (printf "%s.svc" $short) (printf "%s.svc.%s" $short .Values.clusterDomain)) }}
+{{- end }}
+{{- concat $hosts .Values.tls.extraHosts | toJson }}
 {{- end }}
 
 {{/* A common name is a login, so the members' own must not be a user's name. */}}
@@ -44,6 +54,17 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "cairn.memberLabels" -}}
 {{ include "cairn.instanceLabels" . }}
 app.kubernetes.io/component: member
+{{- end }}
+
+{{- define "cairn.observerLabels" -}}
+{{ include "cairn.instanceLabels" . }}
+app.kubernetes.io/component: observer
+{{- end }}
+
+{{/* A label selector for the voters and the observers, as JSON. */}}
+{{- define "cairn.anyMember" -}}
+{{- $component := dict "key" "app.kubernetes.io/component" "operator" "In" "values" (list "member" "observer") }}
+{{- dict "matchLabels" (include "cairn.instanceLabels" . | fromYaml) "matchExpressions" (list $component) | toJson }}
 {{- end }}
 
 {{/* The ports for clients, as JSON. `flag` is the setting that opens one. */}}

@@ -44,6 +44,15 @@ cairn -o json auth status | grep -q '"enabled":true' || cairn auth setup --passw
 {{- include "cairn.hook" (dict "root" . "name" "shrink" "when" "pre-upgrade" "script" $shrink) }}
 {{- end }}
 
+{{- $observers := int (include "cairn.observers" .) }}
+{{- $shrinkObservers := printf "cairn member shrink %d --observers --yes" $observers }}
+{{- $observing := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-observer" (include "cairn.name" .)) }}
+{{- if and $observing (gt (int $observing.spec.replicas) $observers) }}
+{{- include "cairn.hook" (dict "root" . "name" "shrink-observers" "when" "pre-upgrade" "script" $shrinkObservers) }}
+{{- end }}
+
 {{- /* A rollback uses the hooks of the revision that it returns to, which cannot know the size by then. */}}
 {{- $script := printf "cairn get cairn-is-ready --count-only || exit 0\n%s" $shrink }}
+{{- /* An older image has no observers. */}}
+{{- $script = printf "%s\ncairn member shrink --help | grep -q -e --observers || exit 0\n%s" $script $shrinkObservers }}
 {{- include "cairn.hook" (dict "root" . "name" "rollback" "when" "pre-rollback" "script" $script) }}

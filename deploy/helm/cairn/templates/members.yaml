@@ -1,20 +1,24 @@
+{{- /* The StatefulSet of the voters or of the observers. Besides the usual fields, it takes `component` and `count`. */}}
+{{- define "cairn.statefulSet" }}
 {{- $name := include "cairn.name" . }}
+{{- $observes := eq .component "observer" }}
+{{- $labels := printf "%s\napp.kubernetes.io/component: %s" (include "cairn.instanceLabels" .) .component }}
 {{- $ports := include "cairn.ports" . | fromJsonArray }}
 {{- $any := ternary "[::]" "0.0.0.0" .Values.ipv6 }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ $name }}{{ if $observes }}-observer{{ end }}
   labels: {{- include "cairn.labels" . | nindent 4 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ .count }}
   serviceName: {{ $name }}-members
   # No member is ready before the others run.
   podManagementPolicy: Parallel
   selector:
-    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+    matchLabels: {{- $labels | nindent 6 }}
   template:
-    metadata: {{- include "cairn.podMetadata" (dict "root" . "component" "member") | nindent 6 }}
+    metadata: {{- include "cairn.podMetadata" (dict "root" . "component" .component) | nindent 6 }}
     spec:
       {{- include "cairn.pod" . | nindent 6 }}
       {{- with deepCopy (.Values.affinity | default dict) }}
@@ -32,7 +36,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: {{ $rule }}
           labelSelector:
-            matchLabels: {{- include "cairn.memberLabels" $ | nindent 14 }}
+            matchLabels: {{- $labels | nindent 14 }}
         {{- end }}
       containers:
         - name: cairnd
@@ -40,6 +44,9 @@ spec:
           args:
             - --member-set-size={{ .Values.replicas }}
             - --member-set-domain={{ include "cairn.membersDomain" . }}
+            {{- if $observes }}
+            - --member-set-observer
+            {{- end }}
             - --data-dir=/var/lib/cairn/data
             - --listen-peer-urls=https://{{ $any }}:2380
             - --peer-cert-file=/tls/peer/tls.crt
@@ -95,7 +102,8 @@ spec:
             timeoutSeconds: 10
             failureThreshold: 8
           readinessProbe:
-            httpGet: {scheme: HTTPS, port: client, path: /readyz}
+            {{- /* An observer that is cut off must keep its clients. */}}
+            httpGet: {scheme: HTTPS, port: client, path: "/readyz{{ if $observes }}?exclude=linearizable_read{{ end }}"}
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{ toJson .Values.resources }}
@@ -130,6 +138,32 @@ spec:
         {{- end }}
         resources:
           requests: {storage: {{ .Values.storage.size }}}
+{{- end }}
+
+{{- $name := include "cairn.name" . }}
+{{- $root := pick . "Values" "Release" "Capabilities" "Chart" }}
+{{- include "cairn.statefulSet" (merge (dict "component" "member" "count" .Values.replicas) $root) }}
+{{- with include "cairn.observers" . }}
+{{- /* The members' rules about other pods would keep observers away from their nodes. */}}
+{{- $values := set (deepCopy $.Values) "affinity" (include "cairn.nodeAffinity" $ | fromJson) }}
+{{- range $key, $value := pick $.Values.observers "resources" "nodeSelector" "tolerations" "affinity" }}
+{{- if $value }}{{ $_ := set $values $key $value }}{{ end }}
+{{- end }}
+---
+{{- include "cairn.statefulSet" (set (merge (dict "component" "observer" "count" .) (omit $root "Values")) "Values" $values) }}
+{{- if gt (int .) 1 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}-observer
+  labels: {{- include "cairn.labels" $ | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "cairn.observerLabels" $ | nindent 6 }}
+{{- end }}
+{{- end }}
 {{- if gt (int .Values.replicas) 1 }}
 ---
 apiVersion: policy/v1

@@ -7,8 +7,7 @@ metadata:
   name: {{ $name }}
   labels: {{ toJson $labels }}
 spec:
-  selector:
-    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+  selector: {{ include "cairn.anyMember" . }}
   podMetricsEndpoints:
     - port: client
       scheme: https

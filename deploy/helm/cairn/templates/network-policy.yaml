@@ -5,14 +5,12 @@ metadata:
   name: {{ include "cairn.name" . }}
   labels: {{- include "cairn.labels" . | nindent 4 }}
 spec:
-  podSelector:
-    matchLabels: {{- include "cairn.memberLabels" . | nindent 6 }}
+  podSelector: {{ include "cairn.anyMember" . }}
   # Members may call anybody, because they run health checks.
   policyTypes: [Ingress]
   ingress:
     - from:
-        - podSelector:
-            matchLabels: {{- include "cairn.memberLabels" . | nindent 14 }}
+        - podSelector: {{ include "cairn.anyMember" . }}
       ports:
         - port: 2380
     - from:

@@ -1,22 +1,28 @@
 {{- $name := include "cairn.name" . }}
-{{- $service := .Values.service | default dict }}
+{{- $kinds := list (dict "name" $name "service" .Values.service "labels" "cairn.memberLabels") }}
+{{- if include "cairn.observers" . }}
+{{- $kinds = append $kinds (dict "name" (printf "%s-observers" $name) "service" .Values.observers.service "labels" "cairn.observerLabels") }}
+{{- end }}
+{{- range $kinds }}
+{{- $service := .service | default dict }}
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}
-  labels: {{- include "cairn.labels" . | nindent 4 }}
+  name: {{ .name }}
+  labels: {{- include "cairn.labels" $ | nindent 4 }}
   annotations: {{ $service.annotations | default dict | toJson }}
 spec:
   type: {{ $service.type | default "ClusterIP" }}
   {{- with $service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
-  selector: {{- include "cairn.memberLabels" . | nindent 4 }}
+  selector: {{- include .labels $ | nindent 4 }}
   ports:
-    {{- range include "cairn.ports" . | fromJsonArray }}
+    {{- range include "cairn.ports" $ | fromJsonArray }}
     - {name: {{ .name }}, port: {{ .port }}, targetPort: {{ .name }}, protocol: {{ .protocol }}}
     {{- end }}
 ---
+{{- end }}
 # It gives each member its name. The members need each other before they are ready.
 apiVersion: v1
 kind: Service
@@ -26,7 +32,8 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "cairn.memberLabels" . | nindent 4 }}
+  {{- /* A Service cannot select two components. Only pods with this subdomain get a name. */}}
+  selector: {{- include (include "cairn.observers" . | empty | ternary "cairn.memberLabels" "cairn.instanceLabels") . | nindent 4 }}
   ports:
     - {name: peer, port: 2380}
     - {name: client, port: 2379}
