@@ -63,6 +63,13 @@ def cut_off_the_leader(cluster):
     cluster.wait_until_ready()
 
 
+def cut_off_the_observer(cluster):
+    cluster.relay.cut_off(cluster.members[-1])
+    wait_for_writes(cluster)
+    cluster.relay.heal()
+    cluster.wait_until_ready()
+
+
 def depose_the_leader_unnoticed(cluster):
     """The leader wakes up cut off, so it still takes itself for the leader while another one writes."""
     leader = cluster.leader()

@@ -21,7 +21,7 @@ FLAGS = ["--heartbeat-interval=50", "--election-timeout=500", "--watch-progress-
 SHORT_LOG = "--snapshot-count=400"
 # `needs_relay` puts the links between members under the test's control. The members' logs must match `logged`.
 # More faults in one run would lengthen the search for an order steeply, so add runs instead.
-Run = collections.namedtuple("Run", ["fault", "members", "needs_relay", "logged", "times"], defaults=[False, "", 3])
+Run = collections.namedtuple("Run", "fault members needs_relay logged times observers", defaults=[False, "", 3, 0])
 LOADS_STATE = r"data loaded .* applied_index=[1-9]"
 PAUSE = Run(faults.pause_the_leader, 3)
 DEPOSE = Run(faults.depose_the_leader_unnoticed, 3, needs_relay=True)
@@ -37,6 +37,8 @@ RUNS = [
     DEPOSE,
     SNAPSHOT,
     Run(faults.replace_the_leader, 3),
+    Run(faults.cut_off_the_observer, 3, needs_relay=True, observers=1),
+    DEPOSE._replace(observers=1),
 ]
 RUN_SECONDS = 600
 
@@ -67,7 +69,8 @@ class Checker:
 def check(folder, traffic, run, server=None, options=()):
     """Runs the traffic under the fault, and returns the verdict."""
     with contextlib.ExitStack() as stack:
-        cluster = stack.enter_context(Cluster(find_server(server), run.members, [*FLAGS, SHORT_LOG], start=False))
+        cluster = Cluster(find_server(server), run.members, [*FLAGS, SHORT_LOG], start=False, observers=run.observers)
+        stack.enter_context(cluster)
         stack.callback(lambda: print(cluster.logs()))
         if run.needs_relay:
             cluster.relay = stack.enter_context(contextlib.closing(PeerRelay(cluster)))
@@ -100,7 +103,7 @@ def not_passed(verdict):
 
 
 @pytest.mark.parametrize("traffic", TRAFFICS)
-@pytest.mark.parametrize("run", RUNS, ids=lambda run: f"{run.fault.__name__}_of_{run.members}")
+@pytest.mark.parametrize("run", RUNS, ids=lambda run: f"{run.fault.__name__}_of_{run.members + run.observers}")
 def test_etcds_checkers_accept_the_history(tmp_path, run, traffic):
     verdict = check(tmp_path, traffic, run)
     assert not_passed(verdict) == {}

@@ -13,3 +13,24 @@ add_subdirectory(xds)
 add_subdirectory(zookeeper_reference)
 add_subdirectory(zookeeper)
 add_subdirectory(spring_reference)
+add_subdirectory(limited)
+
+# observers_test(NAME FILE [ONLY expression]): runs a file's cases again, with observers as the only members they reach.
+function(observers_test name file)
+  cmake_parse_arguments(ARG "" "ONLY" "" ${ARGN})
+  add_test(NAME observers_${name}
+    COMMAND /usr/bin/python3 -B -m pytest -q -rs -p no:cacheprovider --tb=short -k "${ARG_ONLY}"
+            ${CMAKE_SOURCE_DIR}/tests/${file})
+  set_tests_properties(observers_${name} PROPERTIES TIMEOUT 1800 LABELS conformance
+    SKIP_REGULAR_EXPRESSION "needs Maven and a JDK;it needs Go "
+    ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};CAIRN_OBSERVERS=1")
+  needs_packages(observers_${name})
+endfunction()
+
+observers_test(kubernetes_storage checkers/test_kubernetes_storage.py)
+observers_test(kazoo_suite conformance/zookeeper_reference/test_kazoo_suite.py)
+observers_test(curator conformance/zookeeper/test_curator.py ONLY "not flood")
+observers_test(consul_keys conformance/programs/test_consul_keys.py)
+observers_test(consul_programs conformance/programs/test_consul_programs.py)
+observers_test(spring_cloud_netflix conformance/clients/test_spring_cloud_netflix.py)
+observers_test(envoy integration/xds/test_envoy.py)

@@ -187,13 +187,14 @@ def open_ports(cluster):
 class AuthCluster(Cluster):
     """A cluster with all HTTP ports and cheap password hashes. Authentication is off until `enable`."""
 
-    def __init__(self, program, members=1, flags=()):
-        super().__init__(program, members, ["--bcrypt-cost=4", *flags], api=apis()[0], start=False)
+    def __init__(self, program, members=1, flags=(), observers=0, start=True):
+        super().__init__(program, members, ["--bcrypt-cost=4", *flags], api=apis()[0], start=False, observers=observers)
         self._callers = contextlib.ExitStack()
         self.root = self.caller()
         open_ports(self)
         try:
-            self.start()
+            if start:
+                self.start()
         except BaseException:
             self.close()
             raise

@@ -2,6 +2,7 @@
 
 import atexit
 import contextlib
+import json
 import os
 import pathlib
 import random
@@ -18,6 +19,7 @@ import weakref
 import grpc
 
 from .api import Api, Client
+from .program import find_build_directory
 from .waiting import wait_until
 
 START_SECONDS = 60
@@ -131,16 +133,26 @@ class Member:
 
 
 class Cluster:
-    """`members` processes of `program` (cairnd or etcd). A context manager; started and ready after construction."""
+    """`members` processes of `program` (cairnd or etcd). A context manager; started and ready after construction.
 
-    def __init__(self, program, members=3, flags=(), api=None, start=True):
+    `observers` more follow the voters in the list `members`. With CAIRN_OBSERVERS=1, all of that list are observers
+    of a hidden voter, and the first that runs counts as the leader. Neither works for members with TLS.
+    """
+
+    def __init__(self, program, members=3, flags=(), api=None, start=True, observers=0):
         self.program = str(program)
         self.api = api or Api()
         memory = pathlib.Path("/dev/shm")
         self.directory = pathlib.Path(
             tempfile.mkdtemp(prefix="cairn-test-", dir=memory if os.access(memory, os.W_OK) else None)
         )
-        self.members = self._describe(members, list(flags))
+        self.members = self._describe(members + observers, list(flags))
+        self._unadded, self._hidden_voter = self.members[members:], None
+        if os.environ.get("CAIRN_OBSERVERS") and self._flag(self.members[0], "listen-peer-urls").startswith("http:"):
+            (self._hidden_voter,) = Cluster._describe(self, 1, list(flags))
+            self._hidden_voter.name, self._hidden_voter.log_path = "voter", self.directory / "voter.log"
+            self._hidden_voter.set_flags(name="voter", data_dir=self.directory / "voter")
+            self._unadded = list(self.members)
         _open_clusters.add(self)
         if start:
             try:
@@ -185,10 +197,26 @@ class Cluster:
         return members
 
     def start(self):
+        if self._unadded:
+            self._add_observers()
         for member in self.members:
             if not member.running:
                 member.start()
         self.wait_until_ready()
+
+    def _add_observers(self):
+        voters = [member for member in self.members if member not in self._unadded] or [self._hidden_voter]
+        founders = ",".join(f"{voter.name}={voter.flag('initial-advertise-peer-urls')}" for voter in voters)
+        for voter in voters:
+            voter.set_flags(initial_cluster=founders)
+            voter.start()
+        cli = [find_build_directory() / "cairn", "--endpoints", voters[0].endpoint, "--timeout=60s", "-o", "json"]
+        wait_until(lambda: subprocess.check_output([*cli, "member", "wait", voters[0].name]), START_SECONDS, "a voter")
+        for member in self._unadded:
+            url = member.flag("initial-advertise-peer-urls")
+            added = subprocess.check_output([*cli, "member", "add", member.name, "--observer", "--peer-urls", url])
+            member.set_flags(initial_cluster=json.loads(added)["initial_cluster"], initial_cluster_state="existing")
+        self._unadded = []
 
     def connect(self, member):
         return Client(self.api, self.members[member].endpoint)
@@ -209,6 +237,8 @@ class Cluster:
         """The number of the member that leads, by what the running members say."""
         deadline = time.monotonic() + timeout
         ask = next(i for i, member in enumerate(self.members) if member.running)
+        if self._hidden_voter is not None:
+            return ask
 
         def find(client):
             status = client.Maintenance.Status(self.api.StatusRequest(), timeout=1, wait_for_ready=True)
@@ -224,6 +254,8 @@ class Cluster:
 
     def lead_from(self, target, timeout=START_SECONDS):
         """Makes that member lead. Asked for again when nothing came of it: somebody else had begun to lead, or it stood still."""
+        if self._hidden_voter is not None:
+            return
         with self.connect(target) as client:
             status = client.Maintenance.Status(self.api.StatusRequest(), timeout=10, wait_for_ready=True)
 
@@ -273,7 +305,7 @@ class Cluster:
     def close(self):
         """Kills what runs and removes the data. Safe to call twice."""
         _open_clusters.discard(self)
-        for member in self.members:
+        for member in filter(None, [*self.members, self._hidden_voter]):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 member.kill()
         shutil.rmtree(self.directory, ignore_errors=True)

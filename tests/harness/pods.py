@@ -13,25 +13,28 @@ _ENTER = 'mount --bind "$0" /etc/hosts && echo "$1" > /proc/sys/kernel/hostname 
 
 
 class Pods(NamespacedCluster):
-    """`members` are the pods cairn-0, cairn-1, … None runs yet."""
+    """`members` are the pods cairn-0, cairn-1, … and then cairn-observer-0, … None runs yet."""
 
-    def __init__(self, program, cli, count=5):
+    def __init__(self, program, cli, count=5, observers=0):
         self.cli = cli
-        super().__init__(program, count, start=False)
+        super().__init__(program, count + observers, start=False)
+        names = [f"cairn-{n}" for n in range(count)] + [f"cairn-observer-{n}" for n in range(observers)]
+        hosts = [f"{name}.{DOMAIN}" for name in names]
         self.certs, self.hosts = self.directory / "certs", self.directory / "hosts"
         Cairn(cli)("cert", "init", "--dir", self.certs)
-        Cairn(cli)("cert", "issue", "pod", "--dir", self.certs, "--host", ",".join(self.host(n) for n in range(count)))
+        Cairn(cli)("cert", "issue", "pod", "--dir", self.certs, "--host", ",".join(hosts))
         self.hosts.write_text(
-            "127.0.0.1 localhost\n" + "".join(f"{SUBNET}.{n + 1} {self.host(n)}\n" for n in range(count))
+            "127.0.0.1 localhost\n" + "".join(f"{SUBNET}.{n + 1} {host}\n" for n, host in enumerate(hosts))
         )
         for number, pod in enumerate(self.members):
-            pod.name, pod.endpoint = f"cairn-{number}", f"{pod.address}:2379"
+            pod.name, pod.endpoint = names[number], f"{pod.address}:2379"
             pod.command = [*self.inside(pod), self.program]
             pod.set_flags(
                 member_set_size=3, member_set_domain=DOMAIN, data_dir=self.directory / f"{pod.name}.data",
                 listen_client_urls="http://0.0.0.0:2379", insecure_listen="true", bcrypt_cost=4,
                 peer_cert_file=self.certs / "pod-peer.crt", peer_key_file=self.certs / "pod-peer.key",
                 peer_trusted_ca_file=self.certs / "peer-ca.crt",
+                member_set_observer="true" if number >= count else None,
             )  # fmt: skip
 
     @staticmethod
@@ -81,7 +84,8 @@ class Pods(NamespacedCluster):
 
         def ids():
             assert all(self.is_ready(number) for number in range(size))
-            members = sorted(self.listed(), key=lambda member: member["name"])
+            members = [each for each in self.listed() if not each.get("is_observer")]
+            members.sort(key=lambda member: member["name"])
             assert [(each["name"], each["votes"]) for each in members] == [(f"cairn-{n}", True) for n in range(size)], (
                 members
             )

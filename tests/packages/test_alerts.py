@@ -27,6 +27,7 @@ CASES = {
     "CairnClusterDown": values("up", "1x30", "0x30"),
     "CairnMemberDown": values("up", "1x16 0 0 1x12", "0x30"),
     "CairnNoLeader": values("etcd_server_has_leader", "1x19 0 1x10", "0x30"),
+    "CairnOldData": values("cairn_state_age_seconds", "0x17 70 130 0x11", "0+60x30"),
     "CairnPeerUnreachable": values("etcd_network_active_peers", "1x17 0 0 0 1x10", "0x30"),
     "CairnLeaderChanges": values("etcd_server_leader_changes_seen_total", "1x12 2 3x17", "0+1x30"),
     "CairnLateHeartbeats": values("etcd_server_heartbeat_send_failures_total", "0+1x30", "0+60x30"),
@@ -47,6 +48,11 @@ CASES = {
     "CairnBackupStopped": values("cairn_backup_last_report_age_seconds", "20x30", "0+60x30"),
     "CairnCertificateExpires": values("cairn_tls_certificate_expiry_timestamp_seconds", "2700000x30", "2500000x30"),
     "CairnCertificateUnusable": values("cairn_tls_reload_failed", "0x30", "1x30"),
+    "CairnUserOverLimit": (
+        {'cairn_user_limit_calls_total{effect="reported"}': "0+60x30"},
+        {'cairn_user_limit_calls_total{effect="delayed"}': "0+60x30"},
+    ),
+    "CairnDataQuotaNearlyFull": values("cairn_data_quota_fullest_ratio", "0.7x30", "0.9x30"),
     "CairnServicesDegraded": values("cairn_registry_degraded_services", "0x30", "1x30"),
     "CairnRolloutAborted": values("cairn_config_guard_aborts_total", "1x30", "0x15 1x15"),
     "CairnSecretKeyMissing": values("cairn_config_secret_keys_missing", "0x18 1 0x11", "1x30"),
@@ -87,6 +93,9 @@ def test_each_alert_fires_only_in_its_bad_case_and_only_for_cairn(tmp_path):
             rule_test(alert, bad, "etcd", False),
         ]
     tests.append(rule_test("CairnClusterDown", {"up": "1x5 stale"}, "without/cairn-pods", True))
+    observer = {"up": "1x30", "etcd_server_is_learner": "1x30", "etcd_server_has_leader": "0x30"}
+    tests.append(rule_test("CairnClusterDown", observer, "only/cairn-observer", True))
+    tests.append(rule_test("CairnNoLeader", observer, "only/cairn-observer", False))
     promtool(
         tmp_path,
         "test",

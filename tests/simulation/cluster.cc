@@ -476,6 +476,7 @@ void Cluster::Join(Member& member) {
       info.name = record.name();
       info.peer_urls.assign(record.peer_urls().begin(), record.peer_urls().end());
       info.is_learner = record.learner();
+      info.is_observer = record.observer();
       named = named || info.id == member.id();
       has_run = has_run || (info.id == member.id() && record.incarnation() != 0);
     }
@@ -523,7 +524,8 @@ Member* Cluster::PickRunning() {
   const bool voters_only = profile_.has(FaultKind::kMembers) && !dice_.Chance(0.15);
   for (auto& member : members_) {
     if (!member->running() || member->suspect()) continue;
-    if (!voters_only || member->configuration().IsVoter(member->id())) running.push_back(member.get());
+    if (!voters_only || member->configuration().IsVoter(member->id()) || member->node().is_observer())
+      running.push_back(member.get());
   }
   return running.empty() ? nullptr : running[dice_.Below(running.size())];
 }

@@ -187,6 +187,12 @@ void Operators::ChangeSomething() {
   if (voters.empty() || asking_ > 1) return;
   const size_t members = voters.size() + learners.size();
   const raft::NodeId any_voter = voters[dice_.Below(voters.size())];
+  if (profile_.observers && members < kMostMembers && (learners.empty() || dice_.Chance(0.2)))
+    return AddObserver();
+  if (profile_.observers && !learners.empty() && dice_.Chance(0.1)) {
+    const raft::NodeId learner = learners[dice_.Below(learners.size())];
+    return dice_.Chance(0.5) ? MoveHouse(learner) : Replace(learner);
+  }
   const uint64_t die = dice_.Below(100);
   if (die < 4 && !removed.empty()) return AddAgain(removed[dice_.Below(removed.size())]);
   if (die < 30 && members < kMostMembers) return Add(/*learner=*/dice_.Chance(0.5));
@@ -203,6 +209,14 @@ void Operators::Add(bool learner) {
   change.set_kind(Change::ADD);
   change.set_learner(learner);
   change.set_auto_promote(learner && dice_.Chance(0.5));
+  AskWithMachine(std::move(change));
+}
+
+void Operators::AddObserver() {
+  Change change;
+  change.set_kind(Change::ADD);
+  change.set_learner(true);
+  change.set_observer(true);
   AskWithMachine(std::move(change));
 }
 
@@ -401,6 +415,8 @@ std::string Operators::CheckWhole() {
     }
     if (member.peer_urls(0) != machine->url())
       return absl::StrCat("the table has a wrong address for member ", id.value());
+    if (member.observer() && !member.learner())
+      return absl::StrCat("observer ", id.value(), " has got a vote");
     (member.learner() ? expected.learners : expected.voters).push_back(id);
     if (member.incarnation() != machine->incarnation()) {
       return absl::StrCat("member ", id.value(), " is recorded with another disk than its own");

@@ -66,6 +66,7 @@ class Operators {
   void ChangeSomething();
 
   void Add(bool learner);
+  void AddObserver();
   void Replace(raft::NodeId old);
   // One that was removed: has to be refused.
   void AddAgain(raft::NodeId id);

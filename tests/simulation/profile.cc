@@ -152,7 +152,8 @@ void Profile::DrawBuilds(const RunOptions& options) {
 void Profile::DrawApart(const RunOptions& options) {
   Dice dice(options.seed * 0xD1342543DE82EF95ull + 7);
   enabled[static_cast<size_t>(FaultKind::kLogCut)] = dice.Chance(0.5);
-  enabled[static_cast<size_t>(FaultKind::kMembers)] = dice.Chance(0.4);
+  observers = options.observers;
+  enabled[static_cast<size_t>(FaultKind::kMembers)] = dice.Chance(0.4) || observers;
   enabled[static_cast<size_t>(FaultKind::kLostDisks)] = dice.Chance(0.6);
   change_every = dice.Spread(absl::Milliseconds(300), absl::Seconds(4));
   log_cut.entries = 1 + dice.Below(40);

@@ -73,6 +73,7 @@ struct RunOptions {
   bool wrong_states = false;                        // kBadMemory may be drawn
   bool levels = false;                              // every seed has kBuilds
   bool zookeeper = false;                           // every seed has ZooKeeper's clients
+  bool observers = false;                           // every seed adds observers, and clients use them
   bool member_set = false;  // simulates pods that join by themselves (pods.h), instead of a Cluster
   storage::Level newest_level = storage::kNewestLevel;  // if lower, all members run that older build
   size_t kept_events = 40;                              // for the report
@@ -109,6 +110,7 @@ struct Profile {
   bool health = false;                  // members check the instances of a service
   bool locks = false;                   // owners of sessions want the same locks
   bool zookeeper = false;               // ZooKeeper's clients use the members
+  bool observers = false;               // most learners are observers
   bool renew_at_moves = false;          // clients keep their leases alive just when a leader hands over
   bool certificates = false;            // each member's certificate fits only its current address
   bool slow_moves = false;              // leaders hand over slowly, to one that some do not hear

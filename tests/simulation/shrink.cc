@@ -87,6 +87,7 @@ std::string CommandLine(const RunOptions& options) {
     absl::StrAppend(&line, " --seconds ", absl::ToDoubleSeconds(options.faulty_time));
   }
   if (options.wrong_states) absl::StrAppend(&line, " --wrong-states");
+  if (options.observers) absl::StrAppend(&line, " --observers");
   if (options.levels) absl::StrAppend(&line, " --levels");
   if (options.member_set) absl::StrAppend(&line, " --member-set");
   if (options.zookeeper) absl::StrAppend(&line, " --zookeeper");

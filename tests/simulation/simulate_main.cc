@@ -278,6 +278,7 @@ int Main(int argc, char** argv) {
                  "Fails a check at this step, to show what is told when the code under test does; 0: never");
   app.add_flag("--wrong-states", arguments.run.wrong_states,
                "One seed in ten also has members whose state comes to differ from the log");
+  app.add_flag("--observers", arguments.run.observers, "Every seed adds observers, and clients use them");
   app.add_flag("--levels", arguments.run.levels,
                "Every seed exchanges the members' builds while the feature level rises, not only one in ten");
   app.add_flag("--zookeeper", arguments.run.zookeeper,

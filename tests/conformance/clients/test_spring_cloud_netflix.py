@@ -271,6 +271,22 @@ def test_it_registers_again_after_its_removal(cairn, shop):
     assert shop.logged("Re-registering") > before
 
 
+def test_it_stays_registered_and_informed_over_its_limit(cairn, shop):
+    wait_for_state(cairn, "passing")
+    before, (instance,) = shop.logged("Re-registering"), instances_of_shop(cairn)
+    cairn("user", "limit", LOGIN[0], "--rate=1")
+    try:
+        for _ in range(5):
+            shop.refresh()
+        assert any(each["over_limit_per_s"] for each in cairn.json("top")["callers"])
+        shop.wait_for_deltas(3)
+    finally:
+        cairn("user", "limit", LOGIN[0], "--clear")
+    wait_for_state(cairn, "passing")
+    assert shop.logged("Re-registering") == before
+    assert [each["id"] for each in instances_of_shop(cairn)] == [instance["id"]]
+
+
 def test_a_refresh_brings_a_new_release(cairn, shop):
     cairn("config", "set", "acme/prod/shop", "motto", "new")
     assert shop.property("motto") == "none"

@@ -2,6 +2,7 @@
 
 import pytest
 from harness.auth import change, fixed_token
+from harness.flood import FLOODED_KEYS, hard_times
 from harness.java import needs_maven
 from zookeeper_programs import dig, java_command, running, wait_for_dns
 
@@ -37,6 +38,18 @@ def test_recipes_need_only_their_own_path_on_a_closed_cluster(cluster, tmp_path)
     with curator(cluster, tmp_path, f"app:{fixed_token(cluster.root, 'app')}") as step:
         step("otherPathsAreRefused")
         lose_the_lock_holders_member(cluster, step)
+
+
+def test_recipes_survive_a_flood_and_a_limit(cluster, tmp_path):
+    cluster.enable()
+    cluster.user("app", FLOODED_KEYS)
+    grant = {"kind": "KIND_ZOOKEEPER", "action": "ACTION_WRITE", "path": "/app"}
+    change(cluster.root.Access.AddGrant, role="app", grant=grant)
+    with curator(cluster, tmp_path, f"app:{fixed_token(cluster.root, 'app')}") as step:
+        times = hard_times(cluster.root, cluster.endpoints, "app", rate=20, outstanding=60)
+        for steps, _ in zip((["start"], ["everythingIsStillHeld", "handOver"]), times, strict=True):
+            for name in steps:
+                step(name)
 
 
 @pytest.mark.mirror

@@ -3,9 +3,11 @@
 import contextlib
 import json
 
-from harness import find_build_directory, wait_until
+from harness import find_build_directory, find_server, wait_until
 from harness import zookeeper as zk
+from harness.auth import Caller, add_user, change, grant
 from harness.cluster import Member, free_port
+from harness.flood import FLOODED_KEYS, hard_times
 from harness.java import needs_maven
 from harness.logins import client_of, own_settings
 from harness.zookeeper_ensemble import Ensemble, needs_zookeeper
@@ -16,7 +18,7 @@ STARTED = "[KafkaServer id=1] started"
 
 
 @contextlib.contextmanager
-def kafka(folder, hosts):
+def kafka(folder, hosts, more_settings=None):
     """Yields a broker and its client. A second broker in the same folder has the same data."""
     port = free_port()
     settings = {
@@ -27,7 +29,7 @@ def kafka(folder, hosts):
         "auto.create.topics.enable": "false",
         "zookeeper.connect": f"{hosts}/kafka",
         "zookeeper.session.timeout.ms": 40000,
-    }
+    } | (more_settings or {})
     file = folder / "server.properties"
     file.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     java = java_command("kafka", folder)
@@ -57,8 +59,8 @@ def fill(ask, topic):
     return list(range(int(ask("stop"))))
 
 
-def broker_epoch(servers, member=0):
-    with servers.session(member) as client:
+def broker_epoch(servers, **options):
+    with servers.session(0, **options) as client:
         client.do(zk.sync())
         return client.do(zk.exists("/kafka/brokers/ids/1")).czxid
 
@@ -80,6 +82,36 @@ def test_a_broker_keeps_its_messages_and_its_session_while_leaders_are_killed(cl
         assert json.loads(ask("consume orders")) == list(range(count))
         wait_until(lambda: ask("topics") == "orders without-m0 without-m1 without-m2", SECONDS, "all topics", every=0.2)
         assert broker_epoch(cluster) == epoch
+
+
+def test_a_broker_keeps_its_session_beside_a_flood_and_under_a_limit(request, tmp_path):
+    """Kafka can log in only by a certificate."""
+    with (
+        zk.TlsZooKeeperCluster(find_server(request.config.getoption("--server")), 1, zk.STEADY) as cluster,
+        Caller(cluster.endpoints[0], credentials=cluster.credentials()) as root,
+    ):
+        add_user(root, "root")
+        add_user(root, "kafka", FLOODED_KEYS)
+        grant(root, "kafka", "zookeeper write", path="/kafka")
+        change(root.Auth.AuthEnable)
+        identity, keys = cluster.ca.issue("kafka"), tmp_path / "kafka.pem"
+        keys.write_text(identity.key.read_text() + identity.cert.read_text())
+        settings = {
+            "zookeeper.ssl.client.enable": "true",
+            "zookeeper.clientCnxnSocket": "org.apache.zookeeper.ClientCnxnSocketNetty",
+            "zookeeper.ssl.keystore.location": keys,
+            "zookeeper.ssl.keystore.type": "PEM",
+            "zookeeper.ssl.truststore.location": cluster.trusted,
+            "zookeeper.ssl.truststore.type": "PEM",
+        }
+        tls = [f"--cacert={cluster.trusted}", f"--cert={identity.cert}", f"--key={identity.key}"]
+        with kafka(tmp_path, cluster.hosts, settings) as (_, ask):
+            epoch = broker_epoch(cluster, tls=cluster.context())
+            for number, _ in enumerate(hard_times(root, cluster.endpoints, "kafka", 50, 20, *tls)):
+                ask(f"create topic-{number}")
+                sent = fill(ask, f"topic-{number}")
+                assert json.loads(ask(f"consume topic-{number}")) == sent
+            assert broker_epoch(cluster, tls=cluster.context()) == epoch
 
 
 @needs_zookeeper

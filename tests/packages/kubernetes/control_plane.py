@@ -1,4 +1,4 @@
-"""A real kube-apiserver and Kubernetes' own controllers, on loopback. A cairnd is their store."""
+"""A real kube-apiserver and Kubernetes' own controllers, on loopback. The last member of a cluster is their store."""
 
 import json
 import secrets
@@ -6,15 +6,16 @@ import ssl
 import subprocess
 import urllib.request
 
-from harness import Cluster, Member, wait_until
+from harness import Member, wait_until
 from harness.cluster import free_port
 
 CONTROLLERS = "statefulset,job,deployment,replicaset,serviceaccount,pvc-protection,garbagecollector,disruption"
 
 
 class ControlPlane:
-    def __init__(self, server):
-        self.store = Cluster(server, members=1)
+    def __init__(self, store, *flags):
+        """It takes over the Cluster `store`. The flags are for kube-apiserver."""
+        self.store = store
         self.folder = folder = self.store.directory
         port, self.token = free_port(), secrets.token_hex(16)
         self.url, self.kubeconfig = f"https://127.0.0.1:{port}", folder / "kubeconfig"
@@ -28,7 +29,8 @@ class ControlPlane:
         }))  # fmt: skip
         self.kubeconfig.chmod(0o600)
         self._run(
-            "kube-apiserver", f"--etcd-servers=http://{self.store.endpoints[0]}", f"--cert-dir={folder}/api",
+            "kube-apiserver", f"--etcd-servers={store.members[-1].flag('listen-client-urls')}",
+            f"--cert-dir={folder}/api", *flags,
             "--bind-address=127.0.0.1", f"--secure-port={port}", "--advertise-address=10.96.0.1",
             "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.96.0.0/24",
             f"--token-auth-file={folder}/tokens", "--service-account-issuer=https://localhost",

@@ -16,7 +16,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(0, str(ROOT / "tests"))
 
 from control_plane import ControlPlane  # noqa: E402
-from harness import wait_until  # noqa: E402
+from harness import Cluster, find_server, wait_until  # noqa: E402
 from node import Node, podman  # noqa: E402
 
 CHART = ROOT / "deploy/helm/cairn"
@@ -39,6 +39,7 @@ def rendered(*values):
     [
         ("replicas=4", "replicas"),
         ("replica=3", "replica"),
+        ("observers.replicas=9", "observers/replicas"),
         ("protocols.consul.enable=true", "enable"),
         ("protocols.consul.port=80", "consul/port"),
         ("tls.source=none", "tls/source"),
@@ -99,6 +100,15 @@ def test_all_pods_fit_openshift_and_get_the_operators_labels(tmp_path):
     assert members["containers"][0]["volumeMounts"][-1:] == values["extraVolumeMounts"]
     assert members["containers"][0]["env"][-1:] == values["extraEnv"]
     assert [each["spec"].get("type") for each in objects if each["kind"] == "Service"] == ["LoadBalancer", None]
+
+
+def test_observers_have_their_own_nodes_and_leave_the_voters_pods_alone():
+    common = ("nodeSelector.site=a", "tolerations[0].key=shared")
+    pods = pods_of(rendered(*common, "observers.replicas=2", "observers.nodeSelector.zone=b"))
+    assert pods["cairn"] == pods_of(rendered(*common))["cairn"]
+    observer = pods["cairn-observer"]["spec"]
+    assert (observer["nodeSelector"], observer["tolerations"]) == ({"zone": "b"}, [{"key": "shared"}])
+    assert observer["containers"][0]["readinessProbe"]["httpGet"]["path"] == "/readyz?exclude=linearizable_read"
 
 
 def test_certificates_take_names_and_addresses():
@@ -175,11 +185,21 @@ class Release:
             for number in numbers:
                 self.api.call("DELETE", f"{NAMESPACE}/pods/cairn-{number}")
 
+    def members(self):
+        return json.loads(self.cairn("-o", "json", "member", "list"))["members"]
+
+    def observers(self, count):
+        def are_there():
+            found = sorted((each["name"], each["state"]) for each in self.members() if each.get("is_observer"))
+            return found == [(f"cairn-observer-{n}", "observer") for n in range(count)]
+
+        wait_until(are_there, SECONDS, f"{count} observers", every=1)
+
     def voters(self, count):
-        """Returns their ids when they are the only members."""
+        """Returns their ids when they are the only members beside observers."""
 
         def ids():
-            members = json.loads(self.cairn("-o", "json", "member", "list"))["members"]
+            members = [each for each in self.members() if not each.get("is_observer")]
             assert sorted((each["name"], each["votes"]) for each in members) == [
                 (f"cairn-{n}", True) for n in range(count)
             ]
@@ -190,7 +210,7 @@ class Release:
 
 @pytest.fixture
 def release(tmp_path):
-    api = ControlPlane(pathlib.Path(os.environ["CAIRN_BUILD_DIR"], "cairnd"))
+    api = ControlPlane(Cluster(find_server(), members=1))
     labels = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "warn")}
     api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "shop", "labels": labels}})
     node = Node(api, "shop", tmp_path)
@@ -248,6 +268,26 @@ def test_a_release_is_secure_mends_itself_and_scales(release):
     assert release.secrets() == secrets
     assert "kept" in release.cairn("get", "k", "--serializable", pod="cairn-1")
     assert "CERTIFICATE" in release.cairn("config", "get", "acme/prod/shop", "--reveal", "--value-only", pod="cairn-1")
+
+
+def test_observers_come_serve_and_go(release):
+    release.helm("install", CHART, "--set", "image.tag=latest,networkPolicy.enabled=true")
+    founders = release.voters(3)
+    release.helm("upgrade", CHART, "--reuse-values", "--set", "observers.replicas=2")
+    release.observers(2)
+    endpoint = ("--endpoints", "https://cairn-observers.shop.svc.cluster.local:2379")
+    assert "put at revision" in release.cairn(*endpoint, "put", "k", "kept")
+    assert " observer " in release.cairn(*endpoint, "status")
+    for count in (1, 0):
+        release.helm("upgrade", CHART, "--reuse-values", "--set", f"observers.replicas={count}")
+        release.observers(count)
+    # This returns to two observers on their old volumes, and then to none.
+    release.helm("rollback", 2)
+    release.observers(2)
+    assert "kept" in release.cairn("get", "k", pod="cairn-observer-1")
+    release.helm("rollback", 1)
+    release.observers(0)
+    assert release.voters(3) == founders
 
 
 def test_a_release_of_c814ed1_is_upgraded_loses_all_volumes_and_is_restored_once(release, tmp_path):

@@ -25,6 +25,11 @@ class ClusterRun {
 
   void Run(int steps, int crashes) {
     h_.ChangeConfiguration(VotersOf({1, 2, 3}), {FoundingCommand(77, {1, 2, 3})});
+    if (Below(2) == 0) {
+      Command raise;
+      raise.mutable_raise_level()->set_level(NumberOf(kNewestLevel));
+      h_.ChangeConfiguration(VotersOf({1, 2, 3}), {raise});
+    }
     for (int step = 0; step < steps && !testing::Test::HasFatalFailure(); ++step) {
       const uint64_t dice = Below(100);
       if (dice < 30) {
@@ -52,7 +57,6 @@ class ClusterRun {
   StoreOptions Options() {
     StoreOptions options;
     options.flush_work = 5 + Below(100);
-    options.max_learners = 2;
     return options;
   }
 
@@ -64,6 +68,10 @@ class ClusterRun {
     change->set_learner(Below(3) == 0);
     change->set_auto_promote(Below(2) == 0);
     change->set_replaces(1 + Below(40));
+    if (h_.store().level() == kNewestLevel) {
+      change->set_max_learners(2);
+      change->set_observer(Below(3) == 0);
+    }
     const bool voted = Votes(change->member_id());
     const ClientError expected = h_.store().Check(*change);
     const Outcome outcome = h_.Propose({command});

@@ -35,6 +35,11 @@ MemberChange Add(uint64_t id, bool learner = false) {
   change.set_learner(learner);
   return change;
 }
+MemberChange AddObserver(uint64_t id) {
+  MemberChange change = Add(id, /*learner=*/true);
+  change.set_observer(true);
+  return change;
+}
 MemberChange Replace(uint64_t old_id, uint64_t id, uint64_t url_of = 0) {
   MemberChange change = Change(MemberChange::REPLACE, id, url_of == 0 ? id : url_of);
   change.set_replaces(old_id);
@@ -53,7 +58,7 @@ class MemberTableTest : public testing::Test {
       configuration_.voters.push_back(raft::NodeId(id));
     }
   }
-  ClientError Check(const MemberChange& change) const { return table_.Check(change, configuration_, 1); }
+  ClientError Check(const MemberChange& change) const { return table_.Check(change, configuration_); }
   ClientError Do(const MemberChange& change) {
     const ClientError error = Check(change);
     if (error == ClientError::kOk) table_.Apply(change, configuration_, ++index_);
@@ -140,9 +145,35 @@ TEST_F(MemberTableTest, RefusesMoreLearnersThanTheLimitAndVotersThatCatchUpDoNot
   configuration_.learners.push_back(raft::NodeId(4));
   ASSERT_EQ(Do(Add(5, true)), ClientError::kOk);
   EXPECT_EQ(Do(Add(6, true)), ClientError::kTooManyLearners);
-  EXPECT_EQ(table_.Check(Add(6, true), configuration_, 2), ClientError::kOk);
+  MemberChange second = Add(6, true);
+  second.set_max_learners(2);
+  EXPECT_EQ(Check(second), ClientError::kOk);
   ASSERT_EQ(Do(Remove(5)), ClientError::kOk);
   EXPECT_EQ(Do(Add(6, true)), ClientError::kOk);
+}
+
+TEST_F(MemberTableTest, CountsObserversAndLearnersApart) {
+  Begin(3);
+  ASSERT_EQ(Do(Add(4, true)), ClientError::kOk);
+  for (uint64_t id = 11; id <= 18; ++id) ASSERT_EQ(Do(AddObserver(id)), ClientError::kOk) << id;
+  EXPECT_EQ(Do(AddObserver(19)), ClientError::kTooManyObservers);
+  ASSERT_EQ(Do(Remove(4)), ClientError::kOk);
+  EXPECT_EQ(Do(Add(5, true)), ClientError::kOk);
+  EXPECT_EQ(Do(Add(6)), ClientError::kOk);
+  ASSERT_EQ(Do(Remove(11)), ClientError::kOk);
+  EXPECT_EQ(Do(AddObserver(19)), ClientError::kOk);
+}
+
+TEST_F(MemberTableTest, AnObserverNeverGetsAVoteAndNeitherDoesItsSuccessor) {
+  Begin(3);
+  MemberChange eager = AddObserver(4);
+  eager.set_auto_promote(true);
+  ASSERT_EQ(Do(eager), ClientError::kOk);
+  EXPECT_FALSE(table_.FindMember(4)->auto_promote());
+  EXPECT_EQ(Do(Promote(4)), ClientError::kObserverNeverVotes);
+  ASSERT_EQ(Do(Replace(4, 5)), ClientError::kOk);
+  EXPECT_TRUE(table_.IsRemoved(4));
+  EXPECT_EQ(Do(Promote(5)), ClientError::kObserverNeverVotes);
 }
 
 TEST_F(MemberTableTest, RefusesAVoterWhileThoseAddedBeforeHaveNotStarted) {

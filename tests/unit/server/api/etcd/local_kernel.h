@@ -163,6 +163,7 @@ class LocalKernel final : public MemberKernel {
     done(absl::UnimplementedError("this kernel has no log"));
   }
   bool is_learner() const override { return learner_; }
+  bool is_observer() const override { return false; }
   KernelStatus GetStatus() const override {
     KernelStatus status;
     status.leader = leader_;

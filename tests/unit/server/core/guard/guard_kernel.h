@@ -69,6 +69,8 @@ class GuardStore final : public FakeStore {
 
 class GuardKernel final : public MemberKernel {
  public:
+  bool observes = false;
+
   GuardKernel() : store_(&loop_) {}
 
   FakeLoop& fake_loop() { return loop_; }
@@ -135,6 +137,7 @@ class GuardKernel final : public MemberKernel {
   void TakeSnapshot(const Caller&, SnapshotDone) override { Unexpected(); }
   void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone) override { Unexpected(); }
   bool is_learner() const override { return false; }
+  bool is_observer() const override { return observes; }
   KernelStats GetStats() const override {
     KernelStats stats;
     stats.snapshots_installed = snapshots_installed;

@@ -57,6 +57,18 @@ class SpaceTest : public testing::Test {
   std::unique_ptr<Guard> guard_;
 };
 
+TEST_F(SpaceTest, AFullObserverRefusesItsOwnWritesAndRaisesNoAlarm) {
+  kernel_.observes = true;
+  Begin();
+  Used(kQuota);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
+  Used(0);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kOk);
+  Free(kMiB);
+  EXPECT_EQ(guard_->Admit(SpaceCost(Put())), ClientError::kNoSpace);
+  for (const internal::Command& command : kernel_.proposed) EXPECT_TRUE(command.alarm_change().clear());
+}
+
 // --- Quota
 
 TEST_F(SpaceTest, ZeroIsTheDefaultQuotaAndANegativeOneIsNone) {

@@ -1,7 +1,7 @@
 cairn_test(proposals_test SOURCES proposals_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(read_barriers_test SOURCES read_barriers_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(read_runner_test SOURCES read_runner_test.cc LINK mvcc_store_disk cairn_node LABELS unit sanitized)
-cairn_test(turns_test SOURCES turns_test.cc LINK mvcc_store_disk cairn_node LABELS unit sanitized)
+cairn_test(turns_test SOURCES turns_test.cc ../kernel/user_limiter_test.cc LINK mvcc_store_disk cairn_node LABELS unit sanitized)
 cairn_test(lease_desk_test SOURCES lease_desk_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(peer_queries_test SOURCES peer_queries_test.cc LINK cairn_node LABELS unit sanitized)
 cairn_test(log_cutter_test SOURCES log_cutter_test.cc LINK cairn_node LABELS unit sanitized)
@@ -17,6 +17,9 @@ cairn_test(node_parts_test
 cairn_test(node_test SOURCES node_test.cc LINK cairn_simulation LABELS unit sanitized)
 cairn_test(state_transfer_test SOURCES state_transfer_test.cc LINK cairn_simulation LABELS unit sanitized)
 cairn_test(integrity_scenes_test SOURCES copied_states_test.cc damage_scenes_test.cc integrity_scenes_test.cc rights_scenes_test.cc upgrade_scenes_test.cc LINK cairn_simulation LABELS unit sanitized levels)
-cairn_test(membership_scenes_test SOURCES membership_scenes_test.cc LINK cairn_simulation LABELS unit sanitized)
+cairn_test(membership_scenes_test
+  SOURCES membership_scenes_test.cc observer_scenes_test.cc quota_scenes_test.cc
+  LINK cairn_simulation
+  LABELS unit sanitized)
 cairn_test(registry_scenes_test SOURCES registry_scenes_test.cc LINK cairn_simulation LABELS unit sanitized)
 cairn_test(health_scenes_test SOURCES health_scenes_test.cc LINK cairn_simulation cairn_health LABELS unit sanitized)
