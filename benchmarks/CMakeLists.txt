@@ -30,6 +30,9 @@ if(CAIRN_TESTS)
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")
   add_test(NAME neighbours_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/neighbours --system cairn --only lists --seconds 1)
   set_tests_properties(neighbours_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks")
+  add_test(NAME observers_smoke
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/observers --only waiting --only frozen --queries 500 --seconds 0.5 --rounds 1)
+  set_tests_properties(observers_smoke PROPERTIES TIMEOUT 120 RESOURCE_LOCK load LABELS "benchmarks")
   add_test(NAME gossip_load_smoke COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/gossip --smoke)
   set_tests_properties(gossip_load_smoke PROPERTIES TIMEOUT 120 LABELS "benchmarks"
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR}")

@@ -152,6 +152,27 @@ class Cluster:
         self.traced.append(None)
         return len(self.processes) - 1
 
+    def cairn(self, *arguments: str) -> None:
+        """Runs cairn's command line as root."""
+        login = [f"--user=root:{LOGIN['password']}"] if self.auth else []
+        command = [str(ROOT / "build" / "cairn"), "--endpoints", self.endpoints[0], "--timeout=30s", *login]
+        subprocess.run([*command, *arguments], check=True, stdout=subprocess.DEVNULL)
+
+    def add_observer(self, relay: tuple[int, int] | None = None) -> int:
+        """Starts an observer, and returns its place. `relay` is its peer port, and the port that leads to."""
+        client, own = free_ports(2)
+        peer, listen = relay or (own, own)
+        place = len(self.processes)
+        self.cairn("member", "add", f"n{place + 1}", "--observer", f"--peer-urls=http://127.0.0.1:{peer}")
+        self.listen_peer_ports = [*self.listen_peer_ports, listen]
+        self.peer_ports = [*self.peer_ports, peer]
+        self.client_ports.append(client)
+        self.processes.append(None)
+        self.traced.append(None)
+        self.start(place, existing=True)
+        self.wait_ready()
+        return place
+
     def start(self, i, existing=False):
         names = [f"n{i + 1}" for i in range(len(self.processes))]
         scheme = "https" if self.tls else "http"
