@@ -84,7 +84,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::CreateWithSameLogin(const Client
 Client::Client(const ClientOptions& options, Login* shared_login)
     : options_(options),
       endpoints_(options.endpoints, TlsFilesOf(options), FirstEndpoint(options)),
-      own_login_(TokenSource()),
+      own_login_(TokenSource(), /*rotates=*/!options.token_file.empty()),
       login_(shared_login != nullptr ? *shared_login : own_login_) {}
 
 Login::Fetch Client::TokenSource() {

@@ -15,15 +15,20 @@ absl::StatusOr<std::string> Login::Token(TimePoint deadline) {
   if (!fetched_.wait_until(lock, deadline, [this] { return !is_fetching_; })) {
     return absl::DeadlineExceededError("no member has answered the login in time");
   }
-  if (token_.has_value()) return *token_;
+  const auto is_old = [this] {
+    return rotates_ && std::chrono::steady_clock::now() - fetched_at_ >= std::chrono::minutes(1);
+  };
+  if (token_.has_value() && !is_old()) return *token_;
   is_fetching_ = true;
   lock.unlock();
   absl::StatusOr<std::string> token = fetch_(deadline);
   lock.lock();
   is_fetching_ = false;
   if (token.ok()) token_ = *token;
+  fetched_at_ = std::chrono::steady_clock::now();
   fetched_.notify_all();
-  return token;
+  // The last token stands in for a file that is just being replaced.
+  return token_.has_value() ? *token_ : token;
 }
 
 bool Login::ForgetIfRefused(const std::string& token, const grpc::Status& status) {
@@ -40,7 +45,7 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   if (!token.ok()) return token;
   absl::StripAsciiWhitespace(&*token);
   // gRPC ends the process when metadata has other bytes, and members limit the size of metadata.
-  constexpr size_t kMaxTokenBytes = 4096;
+  constexpr size_t kMaxTokenBytes = 16 << 10;
   if (token->empty() || token->size() > kMaxTokenBytes ||
       !std::all_of(token->begin(), token->end(), absl::ascii_isgraph)) {
     return absl::InvalidArgumentError(

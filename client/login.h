@@ -29,7 +29,8 @@ class Login {
   using Fetch = std::function<absl::StatusOr<std::string>(TimePoint deadline)>;
 
   // Without `fetch` the token is always empty.
-  explicit Login(Fetch fetch) : fetch_(std::move(fetch)) {}
+  // With `rotates`, a token is also fetched again each minute.
+  explicit Login(Fetch fetch, bool rotates = false) : fetch_(std::move(fetch)), rotates_(rotates) {}
 
   // Returns the kept token, or fetches one. One thread fetches at a time, and the others wait for it.
   absl::StatusOr<std::string> Token(TimePoint deadline);
@@ -40,10 +41,12 @@ class Login {
 
  private:
   const Fetch fetch_;
+  const bool rotates_;
   std::mutex mutex_;
   std::condition_variable fetched_;
   bool is_fetching_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<std::string> token_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point fetched_at_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Returns the file's content without the white space around it. No error quotes the content.

@@ -180,6 +180,8 @@ insecure-listen: false
 # bcrypt-cost: 10
 # The keys for secrets in configurations: one a line, from openssl rand -base64 32. All members need the same file.
 # secret-key-file:
+# The token with which this member asks for the keys of an issuer that has --send-token (docs/issuers.md).
+# issuer-token-file:
 # Where audit events go: off, log, or a file that also gets every write. With audit-reads, the file also gets every read.
 # audit-log: log
 # audit-reads: false

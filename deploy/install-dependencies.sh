@@ -12,7 +12,7 @@ build_packages=(
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev libcrypt-dev zlib1g-dev libgoogle-perftools-dev
   libldns-dev libcli11-dev libfyaml-dev libspdlog-dev nlohmann-json3-dev libxxhash-dev prometheus-cpp-dev
-  libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev libexpat1-dev
+  libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev libexpat1-dev libcjose-dev libjansson-dev
 )
 quick_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
@@ -23,7 +23,7 @@ quick_packages=(
 test_packages=(
   etcd-server etcd-client nghttp2-client haproxy python3-h2
   python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
-  python3-kazoo python3-zeroconf
+  python3-kazoo python3-zeroconf python3-jwt python3-cryptography
   chromium chromium-driver python3-selenium fonts-dejavu-core
   strace faketime iproute2 nftables mount
 )

@@ -20,8 +20,11 @@ unset(cairn_unit)
 cairn_library(cairn_member COLD
   SOURCES access_control.cc age_recorder.cc etcd_data.cc frontend.cc main.cc member_events.cc member_tls.cc
           secret_key_file.cc server.cc systemd.cc
+  SEPARATE key_fetcher.cc
   LINK cairn_access_api cairn_crash_report cairn_guard cairn_joining cairn_node cairn_prober cairn_protocols
        cairn_storage)
+# GCC inlines the operator new of Asio's coroutines but not their operator delete, and reports a mismatch.
+set_source_files_properties(key_fetcher.cc PROPERTIES COMPILE_OPTIONS -Wno-mismatched-new-delete)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
 cairn_link_first(cairnd cairn_messages cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage
                  cairn_unit_wire cairn_unit_core cairn_unit_services cairn_unit_api cairn_unit_discovery)

@@ -6,6 +6,7 @@
 
 #include "server/api/access/access_service.h"
 #include "server/api/access/auth_service.h"
+#include "server/api/access/issuer_service.h"
 #include "server/api/access/limit_service.h"
 #include "server/api/etcd/etcd_error.h"
 #include "server/api/shared/protocol.h"
@@ -32,8 +33,10 @@ AccessControl::AccessControl(const Options& options, const Dependencies& depende
       catch_ups_(kernel_),
       hashes_(kernel_.loop(), std::thread::hardware_concurrency() >= 8 ? 2 : 1),
       logins_(kernel_, catch_ups_, hashes_, {options.security.token_ttl, options.security.bcrypt_cost}),
+      issuer_keys_(kernel_, log_, dependencies.fetch),
+      jwts_(kernel_, catch_ups_, hashes_, issuer_keys_),
       token_ends_(kernel_, [this] { kernel_.watches().RecheckRights(); }),
-      gate_(kernel_, catch_ups_, logins_, token_ends_, usage_, options.security.token_ttl,
+      gate_(kernel_, catch_ups_, logins_, jwts_, token_ends_, usage_, options.security.token_ttl,
             options.security.plain_needs_login),
       accounts_(kernel_, catch_ups_, hashes_, {options.security.bcrypt_cost, dependencies.has_instances}),
       callers_(kernel_, dependencies.queries, kernel_.rights().callers(),
@@ -55,10 +58,11 @@ AccessControl::~AccessControl() { kernel_.rights().SetOnNarrowed(nullptr); }
 void AccessControl::RegisterServices(const ApiContext& context, rpc::Server& server) {
   server.UseDialect(kEtcdDialect);
   RegisterAuthService(server, DoorContextPtr(new DoorContext(kernel_, EtcdOptionsOf(context))), accounts_,
-                      logins_);
+                      logins_, jwts_);
   server.UseDialect(kCairnDialect);
   RegisterAccessService(server, kernel_, accounts_, callers_, audit_lists_);
   RegisterLimitCalls(server, kernel_, accounts_, context.users);
+  RegisterIssuerCalls(server, kernel_, accounts_, issuer_keys_, jwts_);
 }
 
 void AccessControl::WarnOfOpenPeerPort() {
@@ -83,6 +87,12 @@ SecurityState AccessControl::State() const {
   state.clients_can_pose_as_members = tls_.clients_can_pose_as_members();
   if (tls_.clients() != nullptr) state.client_tls = tls_.clients()->status();
   if (tls_.peers() != nullptr) state.peer_tls = tls_.peers()->status();
+  for (const auto& [name, issuer] : table.issuers()) {
+    // Only the leader fetches regularly, so the error of another member may be over.
+    const IssuerKeys::LastFetch last = issuer_keys_.LastFetchOf(issuer);
+    if (!last.error.empty() && state.now - last.time < IssuerKeys::kUsualPause)
+      state.issuer_errors.emplace_back(name, last.error);
+  }
   return state;
 }
 
@@ -105,6 +115,12 @@ void AccessControl::AddMetrics(MetricFamilies* out) const {
   out->Counter("cairn_auth_refusals_total",
                "Calls and watches that this member has refused for a missing login or right.",
                rights.refusals());
+  out->Counter("cairn_auth_jwt_verifications_total", "Signatures of JWTs that this member has checked.",
+               jwts_.verifications());
+  out->Counter("cairn_auth_key_fetches_total", "Times that this member has asked an issuer for its keys.",
+               issuer_keys_.fetches());
+  out->Counter("cairn_auth_key_fetch_failures_total",
+               "Times that this member has not got the keys of an issuer.", issuer_keys_.failures());
   AddLimitMetrics(kernel_, usage_.limit_stats(), out);
   audit_.AddMetrics(out);
   tls_.AddMetrics(out);

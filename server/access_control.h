@@ -31,6 +31,7 @@ class AccessControl {
     Logger& log;
     std::function<bool()> has_instances;
     std::function<void()> recheck_calls;  // ends the calls that the gate no longer allows
+    FetchDocument fetch;
   };
 
   AccessControl(const Options& options, const Dependencies& dependencies);
@@ -58,6 +59,8 @@ class AccessControl {
   CatchUps catch_ups_;
   HashQueue hashes_;
   Logins logins_;
+  IssuerKeys issuer_keys_;
+  JwtLogins jwts_;
   TokenEnds token_ends_;
   UsageTable usage_{kernel_.loop(),
                     [this](std::string_view user) { return kernel_.rights().table().LimitsOf(user); }};

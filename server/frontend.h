@@ -11,6 +11,7 @@
 
 #include "server/access_control.h"
 #include "server/api/shared/protocol.h"
+#include "server/key_fetcher.h"
 #include "server/services/config/config_service.h"
 #include "server/services/health/asio_prober.h"
 #include "server/services/health/health_service.h"
@@ -49,6 +50,7 @@ class Frontend {
   ConfigService config_;
   AsioProber prober_;
   HealthService health_checks_;
+  KeyFetcher key_fetcher_;
   AccessControl access_;
   const ApiContext context_;
   std::vector<std::unique_ptr<Api>> apis_;

@@ -23,7 +23,27 @@ struct CallRights;
 class MemberKernel;
 }  // namespace server
 
-enum class LoginKind : uint8_t { kNone, kCertificate, kPassword, kSessionToken, kFixedToken, kBadToken };
+enum class LoginKind : uint8_t {
+  kNone,
+  kCertificate,
+  kPassword,
+  kSessionToken,
+  kFixedToken,
+  kBadToken,
+  kJwt
+};
+
+// What a verified JWT stands for.
+struct JwtLogin {
+  std::string user;
+  std::string subject;
+  int64_t expires_unix_s = 0;
+  // These four are from internal::IssuerRecord.
+  std::string issuer;
+  uint64_t issuer_version = 0;
+  uint64_t keys_version = 0;
+  uint64_t binding = 0;
+};
 
 // The calls of one connection with the same token or certificate share this object, unless they have `call`.
 struct Login {
@@ -35,6 +55,7 @@ struct Login {
   std::shared_ptr<server::CallRights> call = nullptr;  // only for a route with `keeps_rights`
   std::function<bool()> has_hung_up = nullptr;         // only after Caller::WithHangUpCheck()
   std::shared_ptr<Usage> usage = nullptr;
+  std::shared_ptr<const JwtLogin> jwt = nullptr;  // only with LoginKind::kJwt
 };
 
 class Caller {
@@ -64,6 +85,7 @@ class Caller {
   std::string_view fixed_token() const {
     return login_ == nullptr ? std::string_view() : login_->fixed_token;
   }
+  const JwtLogin* jwt() const { return login_ == nullptr ? nullptr : login_->jwt.get(); }
   server::CallRights* call_rights() const { return login_ == nullptr ? nullptr : login_->call.get(); }
   const Route* route() const { return route_; }
 

@@ -40,7 +40,8 @@ struct SecurityOptions {
   absl::Duration token_ttl;
   int bcrypt_cost = 0;
 
-  std::string secret_key_file;  // empty: none
+  std::string secret_key_file;    // empty: none
+  std::string issuer_token_file;  // empty: none
 
   bool audits = true;
   std::string audit_file;  // empty: the member's log

@@ -187,6 +187,7 @@ void ReadSecurity(Converter* in, StartRequest* request) {
   ReadLogins(in, request);
   ReadAudit(in, &security);
   security.secret_key_file = in->Text("secret-key-file");
+  security.issuer_token_file = in->Text("issuer-token-file");
   security.cors = ListSetting(*in, "cors");
   security.host_whitelist = ListSetting(*in, "host-whitelist");
 }

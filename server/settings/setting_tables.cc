@@ -176,6 +176,8 @@ constexpr Setting kSettings[] = {
     {"secret-key-file", kSecurity, "FILE", "",
      "Keys for secrets in configurations, the same on all members: one a line, from openssl rand -base64 32; "
      "the first encrypts"},
+    {"issuer-token-file", kSecurity, "FILE", "",
+     "The token with which this member asks for the keys of an issuer that has --send-token"},
     {"audit-log", kSecurity, "WHERE", "log",
      "off; log: failed logins, refusals and changes of rights or members; or a file, which also gets every "
      "write"},

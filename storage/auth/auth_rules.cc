@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/auth/issuer_rules.h"
 #include "storage/tables/all/all_tables.h"
 
 namespace cairn::storage {
@@ -71,6 +72,7 @@ class AuthChange {
     if (table_.FindUser(name) == nullptr) return ClientError::kUserNotFound;
     EndSessionTokensOf(name);
     for (const std::string& digest : table_.FixedTokensOf(name)) EndToken(digest);
+    RemoveBindingsOfUser(name, &txn_);
     txn_.DeleteRow(RowKey(kUserPrefix, name));
     return CountChange();
   }
@@ -265,6 +267,8 @@ class AuthChange {
     return ClientError::kOk;
   }
 
+  ClientError CountIfOk(ClientError error) { return error == ClientError::kOk ? CountChange() : error; }
+
  private:
   bool IsFull(size_t count, size_t limit) const { return count >= limit && txn_.knows_grants(); }
   bool IsFull(const internal::RoleRecord& role) const {
@@ -372,6 +376,16 @@ ClientError ApplyAuthCommand(const AuthCommand& command, AuthTxn* txn) {
       return change.SetQuota(command.set_quota());
     case AuthCommand::kRemoveQuota:
       return change.RemoveQuota(command.remove_quota());
+    case AuthCommand::kPutIssuer:
+      return change.CountIfOk(PutIssuer(command.put_issuer(), txn));
+    case AuthCommand::kRemoveIssuer:
+      return change.CountIfOk(RemoveIssuer(command.remove_issuer(), txn));
+    case AuthCommand::kAddBinding:
+      return change.CountIfOk(AddBinding(command.add_binding(), txn));
+    case AuthCommand::kRemoveBinding:
+      return change.CountIfOk(RemoveBinding(command.remove_binding(), txn));
+    case AuthCommand::kSetIssuerKeys:
+      return SetIssuerKeys(command.set_issuer_keys(), txn);
     case AuthCommand::CHANGE_NOT_SET:
       break;
   }
@@ -389,7 +403,8 @@ bool OnTokenLeaseExpired(int64_t lease, AuthTxn* txn) {
 bool MayNarrowRights(const AuthCommand& command) {
   return !command.has_add_user() && !command.has_add_role() && !command.has_grant_role() &&
          !command.has_add_token() && !command.has_add_grant() && !command.has_add_fixed_token() &&
-         !command.has_set_quota() && !command.has_remove_quota();
+         !command.has_set_quota() && !command.has_remove_quota() && !command.has_add_binding() &&
+         !command.has_set_issuer_keys();
 }
 
 }  // namespace cairn::storage

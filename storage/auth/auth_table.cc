@@ -70,6 +70,8 @@ bool AuthTable::SetRow(std::string_view key, std::string_view value) {
   } else if (key.starts_with(kQuotaPrefix)) {
     if (!ParseRow(value, &quotas_[std::string(key)])) return false;
     ++quotas_version_;
+  } else if (key.starts_with(kIssuerPrefix)) {
+    return ParseRow(value, &issuers_[std::string(key.substr(kIssuerPrefix.size()))]);
   } else {
     return false;
   }
@@ -86,6 +88,8 @@ void AuthTable::EraseRow(std::string_view key) {
   } else if (key.starts_with(kQuotaPrefix)) {
     quotas_.erase(std::string(key));
     ++quotas_version_;
+  } else if (key.starts_with(kIssuerPrefix)) {
+    issuers_.erase(std::string(key.substr(kIssuerPrefix.size())));
   } else if (const auto token = tokens_.find(DigestInRowKey(key)); token != tokens_.end()) {
     if (token->second.fixed()) fixed_tokens_.erase({token->second.user(), token->first});
     digests_.erase(token->second.lease());
@@ -116,6 +120,17 @@ const internal::RoleRecord* AuthTable::FindRole(std::string_view name) const {
 const internal::TokenRecord* AuthTable::FindToken(std::string_view digest) const {
   const auto found = tokens_.find(digest);
   return found == tokens_.end() ? nullptr : &found->second;
+}
+
+const internal::IssuerRecord* AuthTable::FindIssuer(std::string_view name) const {
+  const auto found = issuers_.find(name);
+  return found == issuers_.end() ? nullptr : &found->second;
+}
+
+bool AuthTable::HasBinding(std::string_view issuer, uint64_t version, uint64_t binding) const {
+  const internal::IssuerRecord* record = FindIssuer(issuer);
+  return record != nullptr && record->version() == version &&
+         std::ranges::binary_search(record->bindings(), binding, {}, &internal::IssuerBinding::id);
 }
 
 const std::string* AuthTable::DigestOfLease(int64_t lease) const {

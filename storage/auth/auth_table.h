@@ -1,5 +1,5 @@
-// Users, roles, tokens and quotas in memory. The table mirrors the rows below "auth/" in the state's meta
-// family.
+// Users, roles, tokens, issuers and quotas in memory. The table mirrors the rows below "auth/" in the state's
+// meta family.
 //
 // Thread safety: none, also for const methods, which fill a cache.
 // Survives a crash: the rows.
@@ -31,6 +31,7 @@ inline constexpr std::string_view kRolePrefix = "auth/role/";
 inline constexpr std::string_view kTokenPrefix = "auth/token/";
 inline constexpr std::string_view kFixedTokenPrefix = "auth/fixed/";
 inline constexpr std::string_view kQuotaPrefix = "auth/quota/";
+inline constexpr std::string_view kIssuerPrefix = "auth/issuer/";
 
 inline constexpr std::string_view kRootUser = "root";
 inline constexpr std::string_view kRootRole = "root";
@@ -66,8 +67,9 @@ class AuthTable {
   };
 
   using Roles = std::map<std::string, internal::RoleRecord, std::less<>>;
-  using Tokens = std::map<std::string, internal::TokenRecord, std::less<>>;  // by digest
-  using Quotas = std::map<std::string, internal::QuotaRecord, std::less<>>;  // by the row's key
+  using Tokens = std::map<std::string, internal::TokenRecord, std::less<>>;    // by digest
+  using Quotas = std::map<std::string, internal::QuotaRecord, std::less<>>;    // by the row's key
+  using Issuers = std::map<std::string, internal::IssuerRecord, std::less<>>;  // by name
 
   AuthTable() = default;
   AuthTable(AuthTable&&) = default;
@@ -86,6 +88,7 @@ class AuthTable {
   const User* FindUser(std::string_view name) const;
   const internal::RoleRecord* FindRole(std::string_view name) const;
   const internal::TokenRecord* FindToken(std::string_view digest) const;
+  const internal::IssuerRecord* FindIssuer(std::string_view name) const;
   const std::string* DigestOfLease(int64_t lease) const;
 
   std::vector<std::string> UserNames() const;  // sorted
@@ -99,6 +102,9 @@ class AuthTable {
   const Quotas& quotas() const { return quotas_; }
   // Rises with each change of a quota.
   uint64_t quotas_version() const { return quotas_version_; }
+  const Issuers& issuers() const { return issuers_; }
+  // True if the issuer still has this version and this binding.
+  bool HasBinding(std::string_view issuer, uint64_t version, uint64_t binding) const;
 
   const MergedRights& OwnRights(const User& user) const;
   // Includes the permissions of role `anonymous`. `user` is null for a caller that is not a user.
@@ -122,6 +128,7 @@ class AuthTable {
   absl::flat_hash_map<int64_t, std::string> digests_;           // by lease
   Quotas quotas_;
   uint64_t quotas_version_ = 0;
+  Issuers issuers_;
 };
 
 }  // namespace cairn::storage

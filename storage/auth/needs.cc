@@ -83,8 +83,11 @@ void NeedsOf(const internal::Command& command, NeedVisitor visit) {
     case Command::kMemberChange:
     case Command::kAlarmChange:
       return visit(Need::Cluster(internal::CLUSTER_OPERATE));
-    case Command::kAuth:
-      return visit({command.auth().has_add_token() || command.auth().has_reset_root() ? kMember : kRoot});
+    case Command::kAuth: {
+      const internal::AuthCommand& auth = command.auth();
+      return visit(
+          {auth.has_add_token() || auth.has_reset_root() || auth.has_set_issuer_keys() ? kMember : kRoot});
+    }
     case Command::kLeaseExpire:
     case Command::kLeaseCheckpoint:
     case Command::kMemberAttributes:

@@ -23,7 +23,7 @@ LIBRARIES = {
     "x509",
 }
 SERVER_DEPENDENCIES = (
-    "rocksdb|boost|cli11|yaml|spdlog|nlohmann|valijson|ctemplate|nghttp2|ldns|toml|prometheus|tcmalloc"
+    "rocksdb|boost|cli11|yaml|spdlog|nlohmann|valijson|ctemplate|nghttp2|ldns|toml|prometheus|tcmalloc|cjose"
 )
 
 

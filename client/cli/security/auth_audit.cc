@@ -26,6 +26,7 @@ Json AuditEventToJson(const v1::AuditEvent& event) {
                {"index", event.index()},
                {"revision", event.revision()}};
   if (!event.user().empty()) json["user"] = event.user();
+  if (!event.subject().empty()) json["subject"] = event.subject();
   json.update({{"login", event.login()},
                {"address", event.address()},
                {"api", event.api()},
@@ -47,8 +48,9 @@ int RunAuthAudit(Session& session, const AuditArguments& arguments) {
     const v1::AuditEvent& event = list->events(i);
     events.push_back(AuditEventToJson(event));
     table.Add({UtcTimeText(event.unix_ms() / 1000), AuditCell(event.member()), AuditCell(event.user()),
-               AuditCell(event.login()), AuditCell(event.address()), AuditCell(event.call()),
-               AuditCell(event.target()), AuditCell(event.result())});
+               AuditCell(event.subject().empty() ? event.login() : event.subject()),
+               AuditCell(event.address()), AuditCell(event.call()), AuditCell(event.target()),
+               AuditCell(event.result())});
   }
   if (session.json()) {
     session.PrintJson({{"events", std::move(events)}, {"sources", SourcesToJson(list->sources())}});

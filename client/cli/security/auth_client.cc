@@ -203,6 +203,37 @@ absl::Status AuthClient::RemoveToken(const std::string& user, const std::string&
   return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveToken, request).status();
 }
 
+absl::Status AuthClient::PutIssuer(const v1::PutIssuerRequest& request) {
+  const CallKind kind = request.replace() ? CallKind::kRepeatableWrite : CallKind::kWrite;
+  return CallStub(client_, kind, &AccessStub::PutIssuer, request).status();
+}
+
+absl::Status AuthClient::RemoveIssuer(const std::string& name) {
+  v1::RemoveIssuerRequest request;
+  request.set_name(name);
+  return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveIssuer, request).status();
+}
+
+absl::StatusOr<v1::ListIssuersResponse> AuthClient::ListIssuers(const std::string& name) {
+  v1::ListIssuersRequest request;
+  request.set_name(name);
+  return CallStub(client_, CallKind::kRead, &AccessStub::ListIssuers, request);
+}
+
+absl::Status AuthClient::AddBinding(const v1::ChangeBindingRequest& request) {
+  return CallStub(client_, CallKind::kRepeatableWrite, &AccessStub::AddBinding, request).status();
+}
+
+absl::Status AuthClient::RemoveBinding(const v1::ChangeBindingRequest& request) {
+  return CallStub(client_, CallKind::kWrite, &AccessStub::RemoveBinding, request).status();
+}
+
+absl::StatusOr<v1::CheckJwtResponse> AuthClient::CheckJwt(const std::string& jwt) {
+  v1::CheckJwtRequest request;
+  request.set_jwt(jwt);
+  return CallStub(client_, CallKind::kRead, &AccessStub::CheckJwt, request);
+}
+
 absl::Status AuthClient::SetLimits(const std::string& user, const v1::Limits& limits) {
   v1::SetLimitsRequest request;
   request.set_user(user);

@@ -72,6 +72,14 @@ class AuthClient {
 
   absl::StatusOr<v1::ListAuditEventsResponse> ListAuditEvents(uint32_t limit_for_each_member);
 
+  absl::Status PutIssuer(const v1::PutIssuerRequest& request);
+  absl::Status RemoveIssuer(const std::string& name);
+  // An empty `name` asks for all issuers, without their bindings.
+  absl::StatusOr<v1::ListIssuersResponse> ListIssuers(const std::string& name);
+  absl::Status AddBinding(const v1::ChangeBindingRequest& request);
+  absl::Status RemoveBinding(const v1::ChangeBindingRequest& request);
+  absl::StatusOr<v1::CheckJwtResponse> CheckJwt(const std::string& jwt);
+
  private:
   Client& client_;
 };

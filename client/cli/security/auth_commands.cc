@@ -41,8 +41,14 @@ int RunAuthWhoAmI(Session& session, const AuthArguments& /*arguments*/) {
     json["user"] = caller->user();
     json["roles"] = NamesAsJson(caller->roles());
     json["by_certificate"] = caller->by_certificate();
-    text = "user:  " + Printable(caller->user()) + "\nroles: " + NamesAsText(caller->roles()) +
-           "\nlogin: " + (caller->by_certificate() ? "client certificate" : "password or token");
+    text = "user:  " + Printable(caller->user()) + "\nroles: " + NamesAsText(caller->roles()) + "\nlogin: " +
+           (caller->by_certificate()   ? "client certificate"
+            : caller->issuer().empty() ? "password or token"
+                                       : "JWT");
+  }
+  if (!caller->issuer().empty()) {
+    json.update({{"issuer", caller->issuer()}, {"subject", caller->subject()}});
+    text += ", by issuer " + Printable(caller->issuer()) + " as " + Printable(caller->subject());
   }
   if (!caller->enabled()) text += "\nAuthentication is off, so members check no rights.";
   return ReportOutcome(session, caller.status(), json, text);

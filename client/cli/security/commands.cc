@@ -7,6 +7,7 @@ void AddSecurityCommands(CLI::App& app, Action* action) {
   AddAuthCommands(app, action);
   AddUserCommands(app, action);
   AddRoleCommands(app, action);
+  AddIssuerCommands(app, action);
   AddQuotaCommands(app, action);
 }
 

@@ -19,6 +19,7 @@ void AddAuthCommands(CLI::App& app, Action* action);
 void AddUserCommands(CLI::App& app, Action* action);
 // role add, list, get, delete, grant-permission, revoke-permission
 void AddRoleCommands(CLI::App& app, Action* action);
+void AddIssuerCommands(CLI::App& app, Action* action);
 void AddQuotaCommands(CLI::App& app, Action* action);  // quota set, list, remove
 
 // The functions above call these with their own command.

@@ -29,6 +29,7 @@ type login struct {
 	// The lock guards these fields. Until nextLogin, the last refusal stands in for a login.
 	wrongPassword error
 	nextLogin     time.Time
+	fileReadAt    time.Time
 }
 
 // token returns the current token. If there is none, it logs in through conn or reads the token file.
@@ -42,11 +43,15 @@ func (l *login) token(ctx context.Context, conn *grpc.ClientConn) (token string,
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
-	if current := l.current.Load(); current != nil {
+	current := l.current.Load()
+	if current != nil && (l.options.TokenFile == "" || time.Since(l.fileReadAt) < time.Minute) {
 		return *current, nil
 	}
 	if l.options.TokenFile != "" {
-		token, err = readToken(l.options.TokenFile)
+		l.fileReadAt = time.Now()
+		if token, err = readToken(l.options.TokenFile); err != nil && current != nil {
+			return *current, nil // The file may just be being replaced.
+		}
 	} else {
 		token, err = l.logIn(ctx, conn)
 	}
@@ -89,7 +94,7 @@ func (l *login) forgetIfRefused(token string, err error) bool {
 
 func isToken(text string) bool {
 	isOdd := func(r rune) bool { return r <= ' ' || r > '~' }
-	return text != "" && len(text) <= 4096 && strings.IndexFunc(text, isOdd) < 0
+	return text != "" && len(text) <= 16384 && strings.IndexFunc(text, isOdd) < 0
 }
 
 func readToken(path string) (string, error) {

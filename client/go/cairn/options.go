@@ -26,7 +26,7 @@ type Options struct {
 	User, Password string
 	// Token is a fixed token or a session token.
 	Token string
-	// TokenFile holds a token. The client reads the file again when a member refuses the token.
+	// TokenFile holds a token. The client reads the file again each minute, and after a refusal.
 	TokenFile string
 
 	// ClientName is what operators see beside each watch. The default is the first service that the client

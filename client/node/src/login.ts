@@ -9,11 +9,13 @@ import { api } from "./wire.js";
 // A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 const WRONG_PASSWORD_PAUSE_MS = 5000;
 const LIMITED_LOGIN_PAUSE_MS = 1000;
+const TOKEN_FILE_INTERVAL_MS = 60_000;
 
 /** Holds the token that all calls of a client share. The empty token means a certificate or no login. */
 export class Login {
   readonly #settings: LoginSettings;
   #token: string | undefined;
+  #fileReadAt = performance.now();
   #fetching: Promise<string> | undefined;
   /** The last refusal of the password. It stands in for a login until the given time. */
   #wrongPassword: { error: CairnError; until: number } | undefined;
@@ -23,6 +25,11 @@ export class Login {
   }
 
   async token(member: Member, timeoutMs: number): Promise<string> {
+    if (this.#settings.tokenFile && performance.now() - this.#fileReadAt >= TOKEN_FILE_INTERVAL_MS) {
+      this.#fileReadAt = performance.now();
+      // The last token stands in for a file that is just being replaced.
+      this.#token = await this.#givenToken().catch(() => this.#token);
+    }
     if (this.#token === undefined) {
       this.#fetching ??= this.#fetch(member, timeoutMs).finally(() => {
         this.#fetching = undefined;
@@ -65,7 +72,7 @@ export class Login {
     if (!token && !tokenFile) return "";
     try {
       const text = (token || (await readFile(tokenFile, "utf8"))).trim();
-      if (/^[!-~]{1,4096}$/.test(text)) return text;
+      if (/^[!-~]{1,16384}$/.test(text)) return text;
       throw new Error("it must be one word of printable ASCII");
     } catch (error) {
       throw new CairnError(status.INVALID_ARGUMENT, `the token is unusable: ${messageOf(error)}`);

@@ -15,7 +15,7 @@ export interface CairnOptions {
   user?: string;
   /** CAIRN_PASSWORD. */
   password?: string;
-  /** A file with a token. The client reads it again when a member refuses the token. CAIRN_TOKEN_FILE. */
+  /** A file with a token. The client reads it again each minute, and after a refusal. CAIRN_TOKEN_FILE. */
   tokenFile?: string;
   /** A token, in place of a file. */
   token?: string;

@@ -42,6 +42,10 @@ void AnswerWhoAmI(const rpc::CallPtr& call, const storage::AuthTable& table, boo
   response.set_user(std::string(caller.user()));
   response.set_by_certificate(caller.login_kind() == LoginKind::kCertificate);
   response.set_enabled(table.enabled());
+  if (const JwtLogin* jwt = caller.jwt()) {
+    response.set_issuer(jwt->issuer);
+    response.set_subject(jwt->subject);
+  }
   if (const auto* user = table.FindUser(caller.user())) *response.mutable_roles() = user->record().roles();
   if (with_rights) AddOwnRights(table, &response);
   call->Respond(response);

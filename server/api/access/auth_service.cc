@@ -9,6 +9,7 @@
 #include "proto/etcd/auth.pb.h"
 #include "server/api/access/root_rule.h"
 #include "server/core/kernel/client_status.h"
+#include "server/services/access/jwt.h"
 
 namespace cairn::server {
 namespace {
@@ -37,18 +38,21 @@ void AnswerNow(UnaryCall& call, const google::protobuf::MessageLite& response) {
 // Each request is copied field by field, so that fields of a later etcd stay out of the log.
 class AuthService {
  public:
-  AuthService(Accounts& accounts, Logins& logins) : accounts_(accounts), logins_(logins) {}
+  AuthService(Accounts& accounts, Logins& logins, JwtLogins& jwts)
+      : accounts_(accounts), logins_(logins), jwts_(jwts) {}
 
   void Authenticate(UnaryCall call, pb::AuthenticateRequest& request) {
     const auto shared = std::make_shared<UnaryCall>(std::move(call));
+    const auto answer = [shared](ClientError error, const Secret& token) {
+      if (error != ClientError::kOk) return shared->Fail(error);
+      pb::AuthenticateResponse response;
+      response.set_token(std::string(token.Reveal()));
+      AnswerNow(*shared, response);
+    };
+    if (HasFormOfJwt(request.password()) && request.password().size() <= kMaxJwtBytes)
+      return jwts_.Authenticate(shared->caller(), Secret::Take(request.mutable_password()), answer);
     logins_.Authenticate({shared->caller(), request.name(), Secret::Take(request.mutable_password()),
-                          [shared] { return shared->cancelled(); },
-                          [shared](ClientError error, const Secret& token) {
-                            if (error != ClientError::kOk) return shared->Fail(error);
-                            pb::AuthenticateResponse response;
-                            response.set_token(std::string(token.Reveal()));
-                            AnswerNow(*shared, response);
-                          }});
+                          [shared] { return shared->cancelled(); }, answer});
   }
 
   void AuthStatus(UnaryCall call, pb::AuthStatusRequest& /*request*/) {
@@ -223,13 +227,14 @@ class AuthService {
 
   Accounts& accounts_;
   Logins& logins_;
+  JwtLogins& jwts_;
 };
 
 }  // namespace
 
-void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts,
-                         Logins& logins) {
-  const auto service = std::make_shared<AuthService>(accounts, logins);
+void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts, Logins& logins,
+                         JwtLogins& jwts) {
+  const auto service = std::make_shared<AuthService>(accounts, logins, jwts);
   const auto add = [&]<typename Request>(const std::string& name, RouteRule rule,
                                          void (AuthService::*handle)(UnaryCall, Request&),
                                          OnLearner on_learner = OnLearner::kRefused) {

@@ -6,13 +6,15 @@
 
 #include "server/api/etcd/door_context.h"
 #include "server/services/access/accounts.h"
+#include "server/services/access/jwt_logins.h"
 #include "server/services/access/logins.h"
 #include "server/wire/rpc/server.h"
 
 namespace cairn::server {
 
-// `accounts` and `logins` must outlive the server.
-void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts, Logins& logins);
+// `accounts`, `logins` and `jwts` must outlive the server.
+void RegisterAuthService(rpc::Server& server, const DoorContextPtr& door, Accounts& accounts, Logins& logins,
+                         JwtLogins& jwts);
 
 }  // namespace cairn::server
 

@@ -67,6 +67,12 @@ std::vector<v1::Finding> JudgeSecurity(uint64_t member, const SecurityState& sta
   std::vector<v1::Finding> all;
   if (state.client_tls.has_value()) JudgeTls(member, "client", *state.client_tls, state.now, &all);
   if (state.peer_tls.has_value()) JudgeTls(member, "peer", *state.peer_tls, state.now, &all);
+  for (const auto& [name, reason] : state.issuer_errors) {
+    all.push_back(SecurityFinding(v1::Finding::WARNING, "issuer", member,
+                                  absl::StrCat("the keys of issuer ", name, " cannot be fetched: ", reason),
+                                  "tokens of its known keys still log in; mend the issuer or the network, or "
+                                  "use cairn issuer add --replace"));
+  }
   if (!state.auth_enabled) return all;
   all.push_back(
       state.is_open

@@ -6,6 +6,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -26,6 +28,7 @@ struct SecurityState {
   std::optional<wire::TlsStatus> peer_tls;
   std::vector<Url> listen_client_urls;
   std::vector<Url> listen_peer_urls;
+  std::vector<std::pair<std::string, std::string>> issuer_errors;  // name and reason
 };
 
 // Empty for a member without TLS and without authentication.

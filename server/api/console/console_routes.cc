@@ -18,12 +18,22 @@ namespace {
 
 // The icons are data URLs in the style sheet. Trusted Types make the browser refuse every assignment of HTML.
 constexpr std::string_view kConsolePolicy =
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; "
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; "
-    "trusted-types 'none'";
+    "trusted-types 'none'; connect-src 'self'";
 constexpr size_t kMaxConsoleFileBytes = size_t{4} << 20;
 
-HttpResponse ConsoleResponse(const HttpRequest& request) {
+// The page exchanges the code of a sign-on at the issuer. A stored URL has no character that ends a source.
+std::string PolicyFor(const storage::AuthTable& users) {
+  std::string policy(kConsolePolicy);
+  for (const auto& [name, issuer] : users.issuers()) {
+    const std::string& url = issuer.keys().token_url();
+    if (issuer.console() && !url.empty()) absl::StrAppend(&policy, " ", url.substr(0, url.find('?')));
+  }
+  return policy;
+}
+
+HttpResponse ConsoleResponse(const HttpRequest& request, const storage::AuthTable& users) {
   const auto files = ConsoleFiles();
   if (files.empty()) return HttpResponse::Text(404, "this cairnd was built with -DCAIRN_CONSOLE=OFF\n");
   const std::string name = request.below.empty() ? "index.html" : request.below;
@@ -37,7 +47,7 @@ HttpResponse ConsoleResponse(const HttpRequest& request) {
   response.headers = {{"etag", "W/" + tag},
                       {"cache-control", "no-cache"},
                       {"vary", "accept-encoding"},
-                      {"content-security-policy", std::string(kConsolePolicy)},
+                      {"content-security-policy", PolicyFor(users)},
                       {"cross-origin-opener-policy", "same-origin"},
                       {"referrer-policy", "same-origin"}};
   const std::string* cached = request.Header("if-none-match");
@@ -55,10 +65,11 @@ HttpResponse ConsoleResponse(const HttpRequest& request) {
 
 }  // namespace
 
-void RegisterConsole(HttpRouter& router) {
+void RegisterConsole(HttpRouter& router, const std::function<const storage::AuthTable&()>& users) {
   for (const char* path : {"/console", "/console/*"}) {
-    router.Add("GET", path, Rule::kOpen,
-               [](const HttpRequest& request, HttpReply reply) { reply(ConsoleResponse(request)); });
+    router.Add("GET", path, Rule::kOpen, [users](const HttpRequest& request, HttpReply reply) {
+      reply(ConsoleResponse(request, users()));
+    });
   }
   router.Add("GET", "/", Rule::kOpen, [](const HttpRequest&, HttpReply reply) {
     HttpResponse response = HttpResponse::Text(302, "the console is at /console\n");

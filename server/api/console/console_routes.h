@@ -4,11 +4,14 @@
 #ifndef CAIRN_SERVER_API_CONSOLE_CONSOLE_ROUTES_H_
 #define CAIRN_SERVER_API_CONSOLE_CONSOLE_ROUTES_H_
 
+#include <functional>
+
 #include "server/wire/http/http_router.h"
+#include "storage/auth/auth_table.h"
 
 namespace cairn::server {
 
-void RegisterConsole(HttpRouter& router);
+void RegisterConsole(HttpRouter& router, const std::function<const storage::AuthTable&()>& users);
 
 }  // namespace cairn::server
 

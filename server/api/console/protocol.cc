@@ -6,8 +6,8 @@
 namespace cairn::server {
 namespace {
 
-std::unique_ptr<Api> StartConsole(const ApiContext& /*context*/, Listeners& listeners) {
-  RegisterConsole(listeners.client_http());
+std::unique_ptr<Api> StartConsole(const ApiContext& context, Listeners& listeners) {
+  RegisterConsole(listeners.client_http(), context.users);
   return nullptr;
 }
 

@@ -6,6 +6,7 @@
 #include "server/api/zookeeper/connection.h"
 #include "server/api/zookeeper/identities.h"
 #include "server/services/access/fixed_token.h"
+#include "server/services/access/jwt.h"
 #include "storage/tables/zookeeper/records.h"
 #include "storage/tables/zookeeper/zookeeper_rules.h"
 
@@ -165,13 +166,16 @@ void Connection::Authenticate(const Request& request) {
     return FailAuthentication(request.xid, "a connection can have 16 identities of 1,024 bytes");
   const size_t colon = credentials.find(':');
   const std::string_view secret = colon == std::string_view::npos ? "" : credentials.substr(colon + 1);
-  if (!server::HasFormOfFixedToken(secret)) return Answer(request.xid, Code::kOk);
+  if (!server::HasFormOfFixedToken(secret) && !server::HasFormOfJwt(secret))
+    return Answer(request.xid, Code::kOk);
   LogInByToken(request.xid, credentials.substr(0, colon), secret);
 }
 
 void Connection::LogInByToken(int32_t xid, std::string_view user, std::string_view token) {
   if (access_.has_caller() && !access_.caller().user().empty()) {
-    if (access_.caller().user() == user) return Answer(xid, Code::kOk);
+    // A client repeats all its logins on each connection, and a JWT goes with any name.
+    const bool are_jwts = access_.caller().jwt() != nullptr && server::HasFormOfJwt(token);
+    if (are_jwts || access_.caller().user() == user) return Answer(xid, Code::kOk);
     return FailAuthentication(xid, "the connection has already logged in as another user");
   }
   auto on_login = [this, xid, user = std::string(user)](const absl::StatusOr<Caller>& caller) {
@@ -179,7 +183,7 @@ void Connection::LogInByToken(int32_t xid, std::string_view user, std::string_vi
     if (!caller.ok() && !access_.has_caller())
       return FailAuthentication(xid, std::string(caller.status().message()));
     // For a client that needs no login, a secret of this form can be the ordinary password of an ACL.
-    if (caller.ok() && !caller->user().empty() && caller->user() != user)
+    if (caller.ok() && !caller->user().empty() && caller->user() != user && caller->jwt() == nullptr)
       return FailAuthentication(xid, "the token belongs to another user");
     if (caller.ok()) SetCaller(*caller);
     // Clients ignore the zxid of this answer. The store may be ahead of the sent events here.

@@ -37,6 +37,14 @@ std::string TargetOfToken(const internal::AuthCommand::FixedToken& token) {
                       QuoteName(token.user()));
 }
 
+std::string TargetOfBinding(const internal::AuthCommand::Binding& change) {
+  std::string text =
+      absl::StrCat("user ", QuoteName(change.binding().user()), " at issuer ", QuoteName(change.issuer()));
+  for (const auto& claim : change.binding().claims())
+    absl::StrAppend(&text, " ", QuoteName(claim.name()), "=", QuoteName(claim.value()));
+  return text;
+}
+
 std::string TargetOfAuth(const internal::AuthCommand& change) {
   using internal::AuthCommand;
   switch (change.change_case()) {
@@ -85,6 +93,17 @@ std::string TargetOfAuth(const internal::AuthCommand& change) {
                           change.set_quota().bytes(), " bytes");
     case AuthCommand::kRemoveQuota:
       return "remove the quota of " + storage::DescribeQuota(change.remove_quota());
+    case AuthCommand::kPutIssuer:
+      return absl::StrCat("set issuer ", QuoteName(change.put_issuer().issuer().name()), " to ",
+                          QuoteName(change.put_issuer().issuer().url()));
+    case AuthCommand::kRemoveIssuer:
+      return "remove issuer " + QuoteName(change.remove_issuer());
+    case AuthCommand::kAddBinding:
+      return "bind " + TargetOfBinding(change.add_binding());
+    case AuthCommand::kRemoveBinding:
+      return "unbind " + TargetOfBinding(change.remove_binding());
+    case AuthCommand::kSetIssuerKeys:
+      return "store the keys of issuer " + QuoteName(change.set_issuer_keys().issuer());
     case AuthCommand::kAddToken:
     case AuthCommand::CHANGE_NOT_SET:
       break;

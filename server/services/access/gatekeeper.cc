@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/services/access/fixed_token.h"
+#include "server/services/access/jwt.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
@@ -63,7 +64,8 @@ ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_vi
   const bool prepared = attempt == Attempt::kFinal;
   // etcd's clients send their expired token along when they log in again.
   if (route.rule == Rule::kOpen) token = {};
-  if (origin.valid_in != version() || origin.token != token) {
+  if (origin.valid_in != version() || origin.token != token ||
+      (origin.login->jwt != nullptr && jwts_.HasExpired(*origin.login->jwt))) {
     const ClientError error = Identify(origin, route, token, prepared);
     if (error != ClientError::kOk) {
       std::shared_ptr<Usage> usage = usage_.Of({}, origin.address);
@@ -116,9 +118,11 @@ ClientError Gatekeeper::Identify(Origin& origin, const Route& route, std::string
   if (!token.empty()) {
     const std::optional<BasicLogin> basic = ReadBasicLogin(token);
     const bool has_password = basic.has_value() && !IsFixedToken(basic->password);
-    const ClientError error = has_password ? ReadPassword(*basic, route, &login)
-                                           : ReadToken(basic.has_value() ? basic->password.Reveal() : token,
-                                                       route, prepared, &login);
+    const std::string_view secret = basic.has_value() ? basic->password.Reveal() : WithoutBearer(token);
+    const std::optional<ClientError> by_jwt = ReadJwt(secret, &login);
+    const ClientError error = by_jwt.has_value() ? *by_jwt
+                              : has_password     ? ReadPassword(*basic, route, &login)
+                                                 : ReadToken(secret, route, prepared, &login);
     if (error != ClientError::kOk) return error;
   }
   login.usage = usage_.Of(login.user, login.address);
@@ -187,6 +191,27 @@ ClientError Gatekeeper::ReadToken(std::string_view token, const Route& route, bo
   return token_ends_.Admit(login->fixed_token, *record) ? ClientError::kOk : ClientError::kInvalidAuthToken;
 }
 
+std::optional<ClientError> Gatekeeper::ReadJwt(std::string_view token, Login* login) {
+  if (!HasFormOfJwt(token) || !rights_.table().enabled()) return std::nullopt;
+  login->jwt = jwts_.Recognize(token);
+  if (login->jwt == nullptr)
+    return jwts_.NamesKnownIssuer(token) ? std::optional(ClientError::kInvalidAuthToken) : std::nullopt;
+  login->user = login->jwt->user;
+  login->kind = LoginKind::kJwt;
+  return ClientError::kOk;
+}
+
+// The caller learns only that its token is invalid. The audit log gets the reason.
+void Gatekeeper::PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocable<void(ClientError)> done) {
+  jwts_.Verify(caller.address(), std::move(token),
+               [this, caller, done = std::move(done)](const JwtVerdict& verdict) mutable {
+                 const bool is_final = verdict.login == nullptr && !verdict.is_foreign &&
+                                       rights_.table().enabled() && !caller.route()->Has(kOutlivesBadToken);
+                 if (is_final) rights_.Refuse(caller, {verdict.error}, "a login by JWT: " + verdict.problem);
+                 done(is_final ? verdict.error : ClientError::kOk);
+               });
+}
+
 void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_view token, Attempt next,
                          absl::AnyInvocable<void(ClientError)> done) {
   if (next == Attempt::kAfterDelay) {
@@ -198,6 +223,13 @@ void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_v
                                               });
   }
   std::optional<BasicLogin> basic = ReadBasicLogin(token);
+  // A call with a valid JWT lacks a right, which this member may not have applied yet.
+  if (const std::string_view secret = basic.has_value() ? basic->password.Reveal() : WithoutBearer(token);
+      HasFormOfJwt(secret)) {
+    if (jwts_.Recognize(secret) != nullptr)
+      return catch_ups_.Wait(0, [done = std::move(done)]() mutable { done(ClientError::kOk); });
+    return PrepareJwt(CallerWith({.address = origin.address}, route), Secret(secret), std::move(done));
+  }
   if (!basic.has_value())
     return catch_ups_.Wait(IndexOfToken(token),
                            [done = std::move(done)]() mutable { done(ClientError::kOk); });

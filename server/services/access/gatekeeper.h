@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "absl/container/flat_hash_set.h"
@@ -17,6 +18,7 @@
 #include "server/core/kernel/member_kernel.h"
 #include "server/core/kernel/usage_table.h"
 #include "server/services/access/catch_ups.h"
+#include "server/services/access/jwt_logins.h"
 #include "server/services/access/logins.h"
 #include "server/services/access/presented_login.h"
 #include "server/services/access/token_ends.h"
@@ -25,12 +27,14 @@ namespace cairn::server {
 
 class Gatekeeper final : public Gate {
  public:
-  Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, TokenEnds& token_ends,
-             UsageTable& usage, absl::Duration token_ttl, bool plain_needs_login = false)
+  Gatekeeper(MemberKernel& kernel, CatchUps& catch_ups, Logins& logins, JwtLogins& jwts,
+             TokenEnds& token_ends, UsageTable& usage, absl::Duration token_ttl,
+             bool plain_needs_login = false)
       : kernel_(kernel),
         rights_(kernel.rights()),
         catch_ups_(catch_ups),
         logins_(logins),
+        jwts_(jwts),
         token_ends_(token_ends),
         usage_(usage),
         token_ttl_(token_ttl),
@@ -49,6 +53,9 @@ class Gatekeeper final : public Gate {
   ClientError Identify(Origin& origin, const Route& route, std::string_view token, bool prepared);
   ClientError ReadPassword(const BasicLogin& basic, const Route& route, Login* login);
   ClientError ReadToken(std::string_view token, const Route& route, bool prepared, Login* login);
+  // Returns nothing unless `token` is a JWT of a known issuer.
+  std::optional<ClientError> ReadJwt(std::string_view token, Login* login);
+  void PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocable<void(ClientError)> done);
   bool Ignores(const BasicLogin& basic) const;
   bool IsFixedToken(const Secret& password) const;
   void PreparePassword(const Caller& caller, BasicLogin basic, absl::AnyInvocable<void(ClientError)> done);
@@ -60,6 +67,7 @@ class Gatekeeper final : public Gate {
   Rights& rights_;
   CatchUps& catch_ups_;
   Logins& logins_;
+  JwtLogins& jwts_;
   TokenEnds& token_ends_;
   UsageTable& usage_;
   const absl::Duration token_ttl_;

@@ -15,8 +15,8 @@ namespace cairn::server {
 namespace {
 
 std::string_view NameOfLogin(const Caller& caller) {
-  constexpr std::string_view kNames[] = {"none",          "certificate", "password",
-                                         "session token", "fixed token", "none"};
+  constexpr std::string_view kNames[] = {"none",        "certificate", "password", "session token",
+                                         "fixed token", "none",        "jwt"};
   return caller.is_member() ? "member" : kNames[static_cast<size_t>(caller.login_kind())];
 }
 
@@ -84,6 +84,7 @@ v1::AuditEvent AuditLog::EventOf(const AuditEntry& entry) const {
   event.set_revision(entry.revision != 0 ? entry.revision : store.revision().value());
   event.set_user(ShownName(caller.user()));
   event.set_login(std::string(NameOfLogin(caller)));
+  if (const JwtLogin* jwt = caller.jwt()) event.set_subject(absl::StrCat(jwt->issuer, ":", jwt->subject));
   event.set_address(std::string(caller.address()));
   event.set_api(std::string(caller.route() == nullptr ? kCairnDialect.name : caller.route()->dialect->name));
   if (caller.route() != nullptr) event.set_call(caller.route()->name);
@@ -93,16 +94,17 @@ v1::AuditEvent AuditLog::EventOf(const AuditEntry& entry) const {
 }
 
 void AuditLog::WriteToLog(const v1::AuditEvent& event) {
-  log_.Info("audit", {{"member", event.member()},
-                      {"index", event.index()},
-                      {"revision", event.revision()},
-                      {"user", event.user()},
-                      {"login", event.login()},
-                      {"address", event.address()},
-                      {"api", event.api()},
-                      {"call", event.call()},
-                      {"target", event.target()},
-                      {"result", event.result()}});
+  log_.Info("audit",
+            {{"member", event.member()},
+             {"index", event.index()},
+             {"revision", event.revision()},
+             {"user", event.user()},
+             {"login", event.subject().empty() ? event.login() : event.login() + " " + event.subject()},
+             {"address", event.address()},
+             {"api", event.api()},
+             {"call", event.call()},
+             {"target", event.target()},
+             {"result", event.result()}});
 }
 
 void AuditLog::WriteToFile(const v1::AuditEvent& event) {
@@ -114,6 +116,7 @@ void AuditLog::WriteToFile(const v1::AuditEvent& event) {
   absl::StrAppend(&line, R"(,"index":)", event.index(), R"(,"revision":)", event.revision());
   AppendAuditField("user", event.user(), &line);
   AppendAuditField("login", event.login(), &line);
+  if (!event.subject().empty()) AppendAuditField("subject", event.subject(), &line);
   AppendAuditField("address", event.address(), &line);
   AppendAuditField("api", event.api(), &line);
   AppendAuditField("call", event.call(), &line);

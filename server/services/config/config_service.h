@@ -169,9 +169,7 @@ class ConfigService final : public Config, private TableFeed::Owner {
   bool CountsByUser() const;
   // True if the caller's user replaces the author that the client sent.
   bool IsAuthor(const Caller& caller) const;
-  std::string AuthorOf(const Caller& caller, const std::string& sent) const {
-    return IsAuthor(caller) ? std::string(caller.user()) : sent;
-  }
+  std::string AuthorOf(const Caller& caller, const std::string& sent) const;
 
   // --- How fresh (reads.cc) ---
   cairn::v1::ConfigHeader Header(storage::Revision revision, uint64_t age_ms = 0) const;

@@ -503,7 +503,7 @@ void ConfigService::Begin(const std::shared_ptr<Publishing>& publishing) {
     if (IsAuthor(publishing->caller())) {
       ConfigPublication& command = publishing->command;
       command.set_author_remark(command.author());
-      command.set_author(std::string(publishing->caller().user()));
+      command.set_author(AuthorOf(publishing->caller(), ""));
     }
     TakeTurn(publishing);
   });

@@ -128,4 +128,11 @@ bool ConfigService::IsAuthor(const Caller& caller) const {
   return IsAuthOn() && !caller.user().empty() && kernel_.store().level() >= storage::Level::kGrants;
 }
 
+// Many people can sign on as one user.
+std::string ConfigService::AuthorOf(const Caller& caller, const std::string& sent) const {
+  if (!IsAuthor(caller)) return sent;
+  const std::string user(caller.user());
+  return caller.jwt() == nullptr ? user : user + " (" + caller.jwt()->subject + ")";
+}
+
 }  // namespace cairn::server

@@ -31,7 +31,7 @@ std::string TooManyBytes(const HttpServerOptions& options) {
 }
 
 std::string_view TokenOf(const HttpRequest& request, const Route& route) {
-  constexpr size_t kMaxLoginBytes = 8 << 10;
+  constexpr size_t kMaxLoginBytes = 24 << 10;  // The largest JWT fits, also as a password in base64.
   const auto given = [](const std::string* text) { return text != nullptr && !text->empty(); };
   const std::string_view parameter = route.dialect->token_parameter;
   const std::string* token = parameter.empty() ? nullptr : request.Query(parameter);

@@ -10,9 +10,10 @@
 namespace cairn::rpc {
 namespace {
 
-constexpr size_t kFieldOverheadBytes = 32;  // a field's weight in a header list, RFC 9113 section 6.5.2
-constexpr size_t kMaxQuotedBytes = 256;     // of what a client sent, within an error text
-constexpr size_t kMaxTokenBytes = 256;      // No valid token is so long.
+constexpr size_t kFieldOverheadBytes = 32;   // a field's weight in a header list, RFC 9113 section 6.5.2
+constexpr size_t kMaxQuotedBytes = 256;      // of what a client sent, within an error text
+constexpr size_t kMaxTokenBytes = 24 << 10;  // The largest JWT fits, also as a password in base64.
+constexpr size_t kMaxReusedTokenBytes = 4096;
 
 bool AcceptsGzip(std::string_view list) {
   while (!list.empty()) {
@@ -51,6 +52,7 @@ void RequestHeaders::Reset() {
   method_ = nullptr;
   DropMetadata();
   token_.clear();
+  if (token_.capacity() > kMaxReusedTokenBytes) token_.shrink_to_fit();
   timeout_ = absl::InfiniteDuration();
   encoding_ = Encoding::kIdentity;
   encoding_name_.clear();

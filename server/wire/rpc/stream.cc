@@ -401,8 +401,9 @@ void Stream::GiveWindow() {
 void Stream::CountKept() {
   // A little of it costs no more than the call itself does, and calls may last.
   constexpr size_t kFreeMetadataBytes = 2048;
-  const size_t kept =
-      reader_.kept_bytes() + std::max(request_.metadata_bytes(), kFreeMetadataBytes) - kFreeMetadataBytes;
+  const size_t kept = reader_.kept_bytes() +
+                      std::max(request_.metadata_bytes() + request_.token().size(), kFreeMetadataBytes) -
+                      kFreeMetadataBytes;
   if (connection_ == nullptr || kept == counted_kept_) return;
   connection_->AddReceived(static_cast<ptrdiff_t>(kept) - static_cast<ptrdiff_t>(counted_kept_));
   const bool grown = kept > counted_kept_;

@@ -51,6 +51,7 @@ _HUNG_UP = re.compile(
 )
 _NEEDS_CERTIFICATE = "it probably needs a client certificate: set CAIRN_CERT and CAIRN_KEY"
 _MAX_NEW_LOGINS = 3
+_TOKEN_FILE_INTERVAL_S = 60.0
 # A member allows a user one failed login a second from an address. Beyond that, it refuses the right password too.
 _WRONG_PASSWORD_PAUSE_S = 5.0
 _LIMITED_LOGIN_PAUSE_S = 1.0
@@ -94,6 +95,7 @@ class Connection:
         self._endpoints, self._tls, self._login = endpoints, tls, login
         self._attempt_timeout = timeout / min(len(endpoints), 3)
         self._token: str | None = None  # None: the next call logs in. "": calls need no token.
+        self._token_read_at = time.monotonic()
         self._logging_in = threading.Lock()
         self._wrong_password = ("", "")  # The text and the code of the last refusal.
         self._next_login = 0.0
@@ -241,6 +243,8 @@ class Connection:
 
     def _log_in(self, channel: Any, timeout: float, stop: Stop) -> str:
         """Returns the token. Threads that need a new one share one login."""
+        if not self._login.user and time.monotonic() - self._token_read_at >= _TOKEN_FILE_INTERVAL_S:
+            self._token, self._token_read_at = None, time.monotonic()
         if (token := self._token) is not None:
             return token
         deadline = time.monotonic() + timeout

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 Path = str | os.PathLike[str]
 
 _ENDPOINT = re.compile(r"(?:(https?)://)?(\[[0-9A-Fa-f:.]+\]|[^\s/@?:\[\]]+)(?::([0-9]{1,5}))?/?")
-_TOKEN = re.compile(r"[!-~]{1,4096}")
+_TOKEN = re.compile(r"[!-~]{1,16384}")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -99,5 +99,5 @@ class Login:
 
 def _checked(token: str) -> str:
     if not _TOKEN.fullmatch(token):
-        raise ValueError("a token is one word of up to 4,096 ASCII characters")
+        raise ValueError("a token is one word of up to 16,384 ASCII characters")
     return token

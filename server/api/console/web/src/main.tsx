@@ -87,7 +87,8 @@ function Frame({ user }: { user: string }) {
 function Console() {
   const current = useStore(session);
   if (current.state === "starting") return <p class="door more loading">Loading…</p>;
-  return current.state === "login" ? <LoginPage ended={current.ended} /> : <Frame user={current.user} />;
+  if (current.state === "login") return <LoginPage ended={current.ended} problem={current.problem} />;
+  return <Frame user={current.user} />;
 }
 
 escapeDrawnText();

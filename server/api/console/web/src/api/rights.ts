@@ -14,6 +14,8 @@ export type Need =
 /** The answer to WhoAmI. */
 export interface Identity {
   user: string;
+  /** Whom a JWT names, or empty. */
+  subject: string;
   roles: string[];
   enabled: boolean;
   rights: Role[];

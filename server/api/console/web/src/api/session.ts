@@ -3,11 +3,13 @@ import { hexId } from "../format";
 import { Store } from "../store";
 import { ApiError, call, token } from "./http";
 import { type Identity, identity } from "./rights";
+import { finishSignOn, hasReturnedFromSignOn } from "./sign_on";
 import { markLogout } from "./stored_login";
 
 export type Session =
   | { state: "starting" }
-  | { state: "login"; ended: boolean }
+  /** `problem` says why a sign-on has failed. */
+  | { state: "login"; ended: boolean; problem?: string }
   /** `user` is empty without a login. `enabled` is true while authentication is on. */
   | { state: "open"; user: string; enabled: boolean };
 
@@ -83,7 +85,22 @@ otherTabs.onmessage = ({ data }: MessageEvent<TabMessage>) => {
   }
 };
 
+async function logInByIdToken(jwt: string): Promise<void> {
+  try {
+    await logIn("", jwt);
+  } catch (error) {
+    if (!(error instanceof ApiError) || !error.needsLogin) throw error;
+    const advice = "An operator finds the reason in the audit log, and may have to run cairn issuer bind.";
+    throw new Error(`You have signed on, but cairn does not let you in. ${advice}`);
+  }
+}
+
 export async function startSession(): Promise<void> {
+  if (hasReturnedFromSignOn()) {
+    return finishSignOn()
+      .then(logInByIdToken)
+      .catch((error: Error) => session.set({ state: "login", ended: false, problem: error.message }));
+  }
   await identify();
   if (session.value.state === "login") tellOtherTabs({ type: "ask" });
 }
@@ -98,7 +115,7 @@ async function tokenOf(name: string, password: string): Promise<string> {
   }
 }
 
-/** Without a name, the password is a fixed token. */
+/** Without a name, the password is a fixed token or a JWT. */
 export async function logIn(name: string, password: string): Promise<void> {
   token.set("");
   if (!name && !/^[!-~]+$/.test(password)) throw new ApiError(401, "A token has only printable ASCII characters.");

@@ -13,6 +13,8 @@ interface WireEvent {
   member: string;
   revision: string;
   user: string;
+  /** A member of an earlier release sends none. */
+  subject?: string;
   login: string;
   address: string;
   call: string;
@@ -77,9 +79,11 @@ const COLUMNS: Column<AuditEvent>[] = [
 
 export function AuditPage({ params: { filter = "", show, event: selected } }: { params: Params }) {
   const query = useQuery([], loadEvents, 10_000);
-  const matches = ({ user, call, target, address, member, result }: AuditEvent) =>
+  const matches = ({ user, subject = "", call, target, address, member, result }: AuditEvent) =>
     (!show || result !== "ok") &&
-    [user, call, target, address, member, result].some((text) => text.toLowerCase().includes(filter.toLowerCase()));
+    [user, subject, call, target, address, member, result].some((text) =>
+      text.toLowerCase().includes(filter.toLowerCase()),
+    );
   const rows = query.data?.events.filter(matches);
   const event = query.data?.events.find((each) => each.id === selected);
   return (
@@ -122,7 +126,7 @@ export function AuditPage({ params: { filter = "", show, event: selected } }: { 
             <Facts
               facts={[
                 ["User", event.user],
-                ["Login", event.login],
+                ["Login", event.subject ? `${event.login} of ${event.subject}` : event.login],
                 ["Address", event.address],
                 ["Call", event.call],
                 ["Target", event.target],

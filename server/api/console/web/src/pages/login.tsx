@@ -1,21 +1,24 @@
-// Asks for a name and a password, or for a fixed token.
+// Asks for a name and a password, or for a fixed token, and offers the sign-ons.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { logIn, openSession } from "../api/session";
+import { beginSignOn, listSignOns, type SignOn } from "../api/sign_on";
 import { Icon, usePage, Warning } from "../ui/parts";
 
-export function LoginPage({ ended }: { ended: boolean }) {
-  const [error, setError] = useState("");
+export function LoginPage({ ended, problem }: { ended: boolean; problem?: string }) {
+  const [error, setError] = useState(problem ?? "");
+  const [signOns, setSignOns] = useState<SignOn[]>([]);
   const name = useRef<HTMLInputElement>(null);
   const password = useRef<HTMLInputElement>(null);
   usePage("Log in", "");
   useLayoutEffect(() => name.current?.focus(), []);
+  // A password still works if this call fails.
+  useLayoutEffect(() => void listSignOns().then(setSignOns, () => {}), []);
+  const report = (failure: Error) => setError(failure.message);
 
   function submit(event: Event) {
     event.preventDefault();
     setError("");
-    logIn(name.current?.value ?? "", password.current?.value ?? "").catch((problem: Error) =>
-      setError(problem.message),
-    );
+    logIn(name.current?.value ?? "", password.current?.value ?? "").catch(report);
   }
   return (
     <div class="door">
@@ -41,6 +44,11 @@ export function LoginPage({ ended }: { ended: boolean }) {
           <button type="submit" class="btn main">
             Log in
           </button>
+          {signOns.map((issuer) => (
+            <button key={issuer.name} type="button" class="btn" onClick={() => beginSignOn(issuer).catch(report)}>
+              Sign on with {issuer.name}
+            </button>
+          ))}
           <button type="button" class="btn bare" onClick={() => openSession("", true)}>
             Continue without a login
           </button>

@@ -1,5 +1,6 @@
 // The list of pages, and the state of the connection.
 import { reachable, token } from "../api/http";
+import { identity } from "../api/rights";
 import { askForLogin, memberList, memberName, session } from "../api/session";
 import { href, route } from "../route";
 import { useStore } from "../store";
@@ -46,6 +47,7 @@ export function Navigation({ user, onFind }: { user: string; onFind: () => void 
   const { page } = useStore(route);
   const { header } = useStore(memberList);
   const isLive = useStore(reachable);
+  const subject = useStore(identity)?.subject;
   const self = header ? memberName(header.member_id) : location.host;
   const login = loginLabel();
   return (
@@ -74,7 +76,9 @@ export function Navigation({ user, onFind }: { user: string; onFind: () => void 
       </ul>
       <div class="foot">
         <State tone={isLive ? "passing" : "critical"}>{isLive ? `Live from ${self}` : `${self} does not answer`}</State>
-        <span class="cut">{user || "No login"}</span>
+        <span class="cut" title={subject || undefined}>
+          {user || "No login"}
+        </span>
         {login && (
           <button type="button" class="btn bare line" aria-label={login} title={login} onClick={askForLogin}>
             <Icon name="leave" />

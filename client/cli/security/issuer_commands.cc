@@ -1,0 +1,270 @@
+// `cairn issuer`.
+#include <algorithm>
+#include <cstdint>
+#include <iterator>
+#include <limits>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "client/cli/security/answers.h"
+#include "client/cli/security/auth_client.h"
+#include "client/cli/security/commands.h"
+#include "client/credential_files.h"
+#include "client/terminal/runs.h"
+#include "client/terminal/table.h"
+
+namespace cairn::client {
+namespace {
+
+struct IssuerArguments {
+  std::string name;
+  std::string url;
+  std::string audience;
+  std::string keys_url;
+  std::string keys_file;
+  std::string ca_file;
+  std::string max_lifetime = "24h";
+  std::vector<std::string> scopes;
+  bool send_token = false;
+  bool console = false;
+  bool replace = false;
+  std::string user;
+  std::vector<std::string> claims;
+  std::string token_file;
+};
+
+std::vector<std::string> ClaimsOfBinding(const v1::Binding& binding) {
+  std::vector<std::string> claims;
+  for (const v1::Binding::Claim& claim : binding.claims())
+    claims.push_back(claim.name() + "=" + claim.value());
+  return claims;
+}
+
+Json IssuerToJson(const v1::Issuer& issuer) {
+  Json json = {{"name", issuer.name()},
+               {"url", issuer.url()},
+               {"audience", issuer.audience()},
+               {"keys_url", issuer.keys_url()},
+               {"send_token", issuer.send_token()},
+               {"max_lifetime_s", issuer.max_lifetime_s()},
+               {"console", issuer.console()},
+               {"scopes", NamesAsJson(issuer.scopes())},
+               {"fixed_keys", issuer.fixed_keys()},
+               {"key_ids", NamesAsJson(issuer.key_ids())}};
+  if (issuer.last_fetch_unix_s() != 0) json["last_fetch_unix_s"] = issuer.last_fetch_unix_s();
+  if (!issuer.last_error().empty()) json["last_error"] = issuer.last_error();
+  for (const v1::Binding& binding : issuer.bindings())
+    json["bindings"].push_back({{"user", binding.user()}, {"claims", ClaimsOfBinding(binding)}});
+  return json;
+}
+
+std::string LastFetchText(const v1::Issuer& issuer) {
+  if (issuer.last_fetch_unix_s() == 0) return issuer.fixed_keys() ? "never: fixed keys" : "no answer yet";
+  return UtcTimeText(issuer.last_fetch_unix_s()) + (issuer.last_error().empty() ? "" : ", failed");
+}
+
+// Without a name, it shows all issuers.
+int RunIssuerShow(Session& session, const IssuerArguments& arguments) {
+  const auto list = AuthClient(session.client()).ListIssuers(arguments.name);
+  if (!list.ok()) return FailOrAskForUpgrade(session, list.status());
+  Json issuers = Json::array();
+  Table table({"ISSUER", "URL", "AUDIENCE", "CONSOLE", ">KEYS", "LAST FETCH"});
+  Table bindings({"USER", "CLAIMS"});
+  for (const v1::Issuer& issuer : list->issuers()) {
+    issuers.push_back(IssuerToJson(issuer));
+    table.Add({Cell(issuer.name()), Printable(issuer.url()), Printable(issuer.audience()),
+               issuer.console() ? "yes" : "no", absl::StrCat(issuer.key_ids_size()), LastFetchText(issuer)});
+    for (const v1::Binding& binding : issuer.bindings())
+      bindings.Add({Cell(binding.user()), NamesAsText(ClaimsOfBinding(binding))});
+  }
+  if (session.json()) {
+    session.PrintJson({{"issuers", issuers}});
+    return kExitOk;
+  }
+  table.Print(session.out());
+  if (list->issuers_size() == 1 && !list->issuers(0).bindings().empty())
+    bindings.Print(session.out() << '\n');
+  for (const v1::Issuer& issuer : list->issuers()) {
+    if (!issuer.last_error().empty()) session.Note(Printable(issuer.name() + ": " + issuer.last_error()));
+  }
+  return kExitOk;
+}
+
+absl::StatusOr<v1::Issuer> IssuerOfArguments(const IssuerArguments& arguments) {
+  const int64_t lifetime_s = absl::ToInt64Seconds(PeriodOrZero(arguments.max_lifetime));
+  if (lifetime_s < 1 || lifetime_s > std::numeric_limits<uint32_t>::max())
+    return absl::InvalidArgumentError("--max-lifetime " + Quoted(arguments.max_lifetime) +
+                                      " is no time: write it like 1h or 90d");
+  v1::Issuer issuer;
+  issuer.set_name(arguments.name);
+  issuer.set_url(arguments.url);
+  issuer.set_audience(arguments.audience);
+  issuer.set_keys_url(arguments.keys_url);
+  issuer.set_send_token(arguments.send_token);
+  issuer.set_max_lifetime_s(static_cast<uint32_t>(lifetime_s));
+  issuer.set_console(arguments.console);
+  issuer.mutable_scopes()->Add(arguments.scopes.begin(), arguments.scopes.end());
+  const auto read = [](const char* kind, const std::string& path, std::string* content) {
+    if (path.empty()) return absl::OkStatus();
+    const absl::StatusOr<std::string> bytes = ReadCredentialFile(kind, path);
+    *content = bytes.value_or("");
+    return bytes.ok() && bytes->empty()
+               ? absl::InvalidArgumentError(absl::StrCat("the ", kind, " file ", path, " is empty"))
+               : bytes.status();
+  };
+  absl::Status status = read("CA", arguments.ca_file, issuer.mutable_ca_pem());
+  status.Update(read("keys", arguments.keys_file, issuer.mutable_key_set()));
+  if (!status.ok()) return status;
+  return issuer;
+}
+
+int RunIssuerAdd(Session& session, const IssuerArguments& arguments) {
+  const absl::StatusOr<v1::Issuer> issuer = IssuerOfArguments(arguments);
+  if (!issuer.ok()) return session.FailUsage(issuer.status());
+  v1::PutIssuerRequest request;
+  *request.mutable_issuer() = *issuer;
+  request.set_replace(arguments.replace);
+  const absl::Status status = AuthClient(session.client()).PutIssuer(request);
+  return status.ok() ? RunIssuerShow(session, arguments) : FailOrAskForUpgrade(session, status);
+}
+
+int RunIssuerRemove(Session& session, const IssuerArguments& arguments) {
+  const absl::Status status = AuthClient(session.client()).RemoveIssuer(arguments.name);
+  if (!status.ok()) return FailOrAskForUpgrade(session, status);
+  return ReportOutcome(session, status, {{"issuer", arguments.name}},
+                       "issuer " + Printable(arguments.name) + " is removed");
+}
+
+template <bool kBinds>
+int RunIssuerBinding(Session& session, const IssuerArguments& arguments) {
+  v1::ChangeBindingRequest request;
+  request.set_issuer(arguments.name);
+  request.mutable_binding()->set_user(arguments.user);
+  for (const std::string& text : arguments.claims) {
+    const size_t equals = text.find('=');
+    if (equals == std::string::npos)
+      return session.FailUsage(
+          absl::InvalidArgumentError("--claim " + Quoted(text) + " needs the form NAME=VALUE"));
+    v1::Binding::Claim& claim = *request.mutable_binding()->add_claims();
+    claim.set_name(text.substr(0, equals));
+    claim.set_value(text.substr(equals + 1));
+  }
+  AuthClient auth(session.client());
+  const absl::Status status = kBinds ? auth.AddBinding(request) : auth.RemoveBinding(request);
+  if (!status.ok()) return FailOrAskForUpgrade(session, status);
+  const std::string which = arguments.claims.empty() ? "" : " with " + NamesAsText(arguments.claims);
+  return ReportOutcome(
+      session, status, {{"issuer", arguments.name}, {"user", arguments.user}, {"claims", arguments.claims}},
+      absl::StrCat("tokens of ", Printable(arguments.name), which,
+                   kBinds ? " log in as " : " no longer log in as ", Printable(arguments.user)));
+}
+
+int RunIssuerCheck(Session& session, const IssuerArguments& arguments) {
+  // The error would show a token that was given in place of its file.
+  if (arguments.token_file.starts_with("eyJ"))
+    return session.FailUsage(
+        absl::InvalidArgumentError("name a file with the token, or - for the standard input"));
+  const absl::StatusOr<std::string> token =
+      arguments.token_file == "-" ? std::string(std::istreambuf_iterator<char>(session.in()), {})
+                                  : ReadCredentialFile("token", arguments.token_file);
+  if (!token.ok()) return session.FailUsage(token.status());
+  const auto checked = AuthClient(session.client()).CheckJwt(std::string(absl::StripAsciiWhitespace(*token)));
+  if (!checked.ok()) return FailOrAskForUpgrade(session, checked.status());
+  if (!checked->problem().empty()) {
+    ReportOutcome(session, checked.status(), {{"problem", checked->problem()}},
+                  "refused: " + Printable(checked->problem()));
+    return kExitNo;
+  }
+  return ReportOutcome(
+      session, checked.status(),
+      {{"user", checked->user()},
+       {"issuer", checked->issuer()},
+       {"subject", checked->subject()},
+       {"expires_unix_s", checked->expires_unix_s()}},
+      absl::StrCat(Printable(checked->user()), ", by issuer ", Printable(checked->issuer()), " as ",
+                   Printable(checked->subject()), ", until ", UtcTimeText(checked->expires_unix_s())));
+}
+
+void AddIssuerSettings(CLI::App& add, IssuerArguments& arguments) {
+  add.add_option("--url", arguments.url,
+                 "Must equal the claim iss. Without other keys, its OIDC discovery names them")
+      ->required();
+  add.add_option("--audience", arguments.audience, "Must be in the claim aud; also the console's client id")
+      ->required();
+  CLI::Option* keys_url =
+      add.add_option("--keys-url", arguments.keys_url, "Members fetch the keys from this https URL");
+  add.add_option("--keys-file", arguments.keys_file, "A JSON Web Key Set, which is read once")
+      ->excludes(keys_url);
+  add.add_option("--ca-file", arguments.ca_file,
+                 "The authorities of the URLs; left out: the members' system's");
+  add.add_flag("--send-token", arguments.send_token, "Members send their --issuer-token-file to --keys-url")
+      ->needs(keys_url);
+  add.add_option("--max-lifetime", arguments.max_lifetime,
+                 "Refuse a token that ends later than this from now")
+      ->capture_default_str();
+  CLI::Option* console = add.add_flag("--console", arguments.console, "Offer a sign-on in the console");
+  add.add_option("--scope", arguments.scopes,
+                 "A further scope for the sign-on, such as groups; may be repeated")
+      ->needs(console)
+      ->allow_extra_args(false);
+  add.add_flag("--replace", arguments.replace, "Replace all settings of an issuer, and keep its bindings");
+}
+
+}  // namespace
+
+void AddIssuerCommands(CLI::App& app, Action* action) {
+  CLI::App* issuer = app.add_subcommand("issuer", "Logins by the JWTs of Kubernetes or an OIDC provider");
+  issuer->require_subcommand(1);
+  issuer->footer(
+      "Examples:\n  cairn issuer add staff --url https://id.example.com --audience cairn-console --console\n"
+      "  cairn issuer bind staff operator --claim groups=platform");
+  const auto arguments = std::make_shared<IssuerArguments>();
+  const auto add = [&](const char* name, const char* what, int (*run)(Session&, const IssuerArguments&),
+                       const char* footer) {
+    CLI::App* command = issuer->add_subcommand(name, what);
+    command->footer(footer);
+    Runs(command, action, arguments, run);
+    return command;
+  };
+  const auto with_name = [&](CLI::App* command) {
+    command->add_option("name", arguments->name, "The issuer's name")->required();
+    return command;
+  };
+  const auto with_binding = [&](CLI::App* command) {
+    with_name(command)->add_option("user", arguments->user, "The user's name")->required();
+    return command->add_option("--claim", arguments->claims, "NAME=VALUE; may be repeated")
+        ->allow_extra_args(false);
+  };
+  AddIssuerSettings(
+      *with_name(
+          add("add", "Trust the tokens of an issuer", RunIssuerAdd,
+              "No token logs in until cairn issuer bind maps it to a user.\n\nExample:\n"
+              "  cairn issuer add staff --url https://id.example.com --audience cairn-console --console")),
+      *arguments);
+  add("list", "Show the issuers and their last fetch of keys", RunIssuerShow,
+      "Example:\n  cairn issuer list");
+  with_name(add("get", "Show an issuer and its bindings", RunIssuerShow,
+                "Ends with 3 if there is no such issuer.\n\nExample:\n  cairn issuer get k8s"));
+  with_name(add("remove", "Remove an issuer, and end the streams of its tokens", RunIssuerRemove,
+                "Ends with 3 if there is no such issuer.\n\nExample:\n  cairn issuer remove k8s"));
+  with_binding(add("bind", "Let tokens with certain claims log in as a user", RunIssuerBinding<true>,
+                   "All claims must match. A list matches if it contains the value, and a trailing * matches "
+                   "any rest.\n"
+                   "Dots lead into nested claims. The oldest binding that matches wins.\n\nExamples:\n"
+                   "  cairn issuer bind k8s web --claim sub=system:serviceaccount:shop:web\n"
+                   "  cairn issuer bind staff operator --claim groups=platform"))
+      ->required();
+  with_binding(add("unbind", "Remove bindings, and end their streams", RunIssuerBinding<false>,
+                   "Without --claim, it removes all bindings of the user. Ends with 3 if there is "
+                   "none.\n\nExample:\n  cairn issuer unbind k8s web"));
+  add("check", "Say as whom a token logs in, or why it is refused", RunIssuerCheck,
+      "Ends with 3 if the token is refused.\n\nExample:\n  cairn issuer check web.jwt")
+      ->add_option("file", arguments->token_file, "A file with the token, or - for the standard input")
+      ->required();
+}
+
+}  // namespace cairn::client

@@ -1,0 +1,264 @@
+#include "server/api/access/issuer_service.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "common/crypto/x509.h"
+#include "proto/cairn/v1/access.pb.h"
+#include "server/api/access/root_rule.h"
+#include "server/api/shared/service_door.h"
+#include "server/core/kernel/client_status.h"
+#include "server/services/access/jwt.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr uint32_t kDefaultTokenLifetimeS = 24 * 3600;
+constexpr absl::Duration kLongestWaitForKeys = absl::Seconds(3);
+
+// Returns an empty text for valid settings.
+std::string ProblemOfIssuer(const v1::Issuer& issuer) {
+  const auto is_word = [](const std::string& text, size_t longest) {
+    return !text.empty() && text.size() <= longest && std::ranges::all_of(text, absl::ascii_isgraph);
+  };
+  const auto is_of_name = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_'; };
+  const bool has_keys = !issuer.key_set().empty();
+  if (!is_word(issuer.name(), 64) || !std::ranges::all_of(issuer.name(), is_of_name))
+    return "an issuer's name has 1 to 64 letters, digits, dots, hyphens and underscores";
+  if (!is_word(issuer.url(), 1024) || !is_word(issuer.audience(), 256))
+    return "an issuer needs a URL and an audience, without spaces";
+  if (has_keys && !issuer.keys_url().empty()) return "give either the keys or their URL";
+  if (!issuer.keys_url().empty() && !IsPlainHttpsUrl(issuer.keys_url()))
+    return "the URL of the keys must be a plain https URL";
+  if ((issuer.console() || (!has_keys && issuer.keys_url().empty())) && !IsPlainHttpsUrl(issuer.url()))
+    return "OIDC's discovery needs an https URL: use one, or give the keys or their URL and no console";
+  if (issuer.send_token() && issuer.keys_url().empty())
+    return "members send their token only to the URL of the keys: give one";
+  if (!issuer.ca_pem().empty() &&
+      (issuer.ca_pem().size() > (64 << 10) || ParseCertificates(issuer.ca_pem()).empty()))
+    return "the authorities must be certificates in PEM, of at most 64 KiB";
+  if (issuer.scopes_size() > 16 ||
+      !std::ranges::all_of(issuer.scopes(), [&](const auto& one) { return is_word(one, 256); }))
+    return "an issuer can have 16 scopes, each one word";
+  if (!issuer.scopes().empty() && !issuer.console()) return "only the console asks for scopes";
+  return "";
+}
+
+absl::StatusOr<internal::IssuerRecord> RecordOfIssuer(const v1::Issuer& issuer) {
+  if (const std::string problem = ProblemOfIssuer(issuer); !problem.empty())
+    return absl::InvalidArgumentError("cairn: " + problem);
+  internal::IssuerRecord record;
+  record.set_name(issuer.name());
+  record.set_url(issuer.url());
+  record.set_audience(issuer.audience());
+  record.set_keys_url(issuer.keys_url());
+  record.set_ca_pem(issuer.ca_pem());
+  record.set_send_token(issuer.send_token());
+  record.set_max_lifetime_s(issuer.max_lifetime_s() == 0 ? kDefaultTokenLifetimeS : issuer.max_lifetime_s());
+  record.set_console(issuer.console());
+  *record.mutable_scopes() = issuer.scopes();
+  if (issuer.key_set().empty()) return record;
+  if (issuer.key_set().size() > (256 << 10))
+    return absl::InvalidArgumentError("cairn: a key set can have 256 KiB");
+  absl::StatusOr<internal::IssuerKeys> keys = ParseKeySet(issuer.key_set());
+  if (!keys.ok()) return absl::InvalidArgumentError(absl::StrCat("cairn: ", keys.status().message()));
+  record.set_fixed_keys(true);
+  *record.mutable_keys() = *std::move(keys);
+  return record;
+}
+
+v1::Issuer MessageOfIssuer(const internal::IssuerRecord& record, const IssuerKeys::LastFetch& last,
+                           bool with_bindings) {
+  v1::Issuer issuer;
+  issuer.set_name(record.name());
+  issuer.set_url(record.url());
+  issuer.set_audience(record.audience());
+  issuer.set_keys_url(record.keys_url());
+  issuer.set_ca_pem(record.ca_pem());
+  issuer.set_send_token(record.send_token());
+  issuer.set_max_lifetime_s(record.max_lifetime_s());
+  issuer.set_console(record.console());
+  *issuer.mutable_scopes() = record.scopes();
+  issuer.set_fixed_keys(record.fixed_keys());
+  for (const auto& key : record.keys().keys()) issuer.add_key_ids(key.id());
+  issuer.set_last_fetch_unix_s(absl::ToUnixSeconds(last.time));
+  issuer.set_last_error(last.error);
+  if (!with_bindings) return issuer;
+  for (const internal::IssuerBinding& stored : record.bindings()) {
+    v1::Binding& binding = *issuer.add_bindings();
+    binding.set_user(stored.user());
+    for (const auto& claim : stored.claims()) {
+      v1::Binding::Claim& out = *binding.add_claims();
+      out.set_name(claim.name());
+      out.set_value(claim.value());
+    }
+  }
+  return issuer;
+}
+
+class IssuerService {
+ public:
+  IssuerService(MemberKernel& kernel, Accounts& accounts, IssuerKeys& keys, JwtLogins& jwts)
+      : kernel_(kernel), accounts_(accounts), keys_(keys), jwts_(jwts) {}
+
+  void Put(const rpc::CallPtr& call, const v1::PutIssuerRequest& request) {
+    absl::StatusOr<internal::IssuerRecord> record = RecordOfIssuer(request.issuer());
+    if (!record.ok()) return Fail(*call, record.status());
+    internal::AuthCommand change;
+    *change.mutable_put_issuer()->mutable_issuer() = *std::move(record);
+    change.mutable_put_issuer()->set_replace(request.replace());
+    Change<v1::PutIssuerResponse>(call, std::move(change));
+  }
+
+  void Remove(const rpc::CallPtr& call, const v1::RemoveIssuerRequest& request) {
+    internal::AuthCommand change;
+    change.set_remove_issuer(request.name());
+    Change<v1::RemoveIssuerResponse>(call, std::move(change));
+  }
+
+  void Bind(const rpc::CallPtr& call, const v1::ChangeBindingRequest& request) {
+    ChangeBinding(call, request, true);
+  }
+  void Unbind(const rpc::CallPtr& call, const v1::ChangeBindingRequest& request) {
+    ChangeBinding(call, request, false);
+  }
+
+  void List(const rpc::CallPtr& call, const v1::ListIssuersRequest& request) {
+    accounts_.Read(call->caller(), storage::Need::Kind::kRoot, "",
+                   [this, call, only = request.name()](ClientError error, const storage::AuthTable& table) {
+                     if (error != ClientError::kOk) return Fail(*call, StatusOf(error));
+                     std::vector<std::string> names;
+                     for (const auto& [name, issuer] : table.issuers()) {
+                       if (only.empty() || name == only) names.push_back(name);
+                     }
+                     if (names.empty() && !only.empty())
+                       return Fail(*call, StatusOf(ClientError::kIssuerNotFound));
+                     RefreshAndList(call, std::move(names), /*with_bindings=*/!only.empty());
+                   });
+  }
+
+  void Check(const rpc::CallPtr& call, v1::CheckJwtRequest& request) {
+    jwts_.Verify(call->caller().address(), Secret::Take(request.mutable_jwt()),
+                 [call](const JwtVerdict& verdict) {
+                   v1::CheckJwtResponse response;
+                   response.set_problem(verdict.problem);
+                   if (verdict.login != nullptr) {
+                     response.set_user(verdict.login->user);
+                     response.set_issuer(verdict.login->issuer);
+                     response.set_subject(verdict.login->subject);
+                     response.set_expires_unix_s(verdict.login->expires_unix_s);
+                   }
+                   call->Respond(response);
+                 });
+  }
+
+  // It needs no quorum, and neither does a login by JWT.
+  void ListSignOns(const rpc::CallPtr& call, const v1::ListSignOnsRequest& /*request*/) {
+    v1::ListSignOnsResponse response;
+    for (const auto& [name, issuer] : kernel_.rights().table().issuers()) {
+      if (!issuer.console() || issuer.keys().token_url().empty()) continue;
+      v1::ListSignOnsResponse::SignOn& sign_on = *response.add_sign_ons();
+      sign_on.set_name(name);
+      sign_on.set_url(issuer.url());
+      sign_on.set_client_id(issuer.audience());
+      sign_on.set_authorization_url(issuer.keys().authorization_url());
+      sign_on.set_token_url(issuer.keys().token_url());
+      *sign_on.mutable_scopes() = issuer.scopes();
+    }
+    call->Respond(response);
+  }
+
+ private:
+  template <typename Response>
+  void Change(const rpc::CallPtr& call, internal::AuthCommand change) {
+    accounts_.Change(call->caller(), std::move(change), [call](const storage::Result& result) {
+      result.error == ClientError::kOk ? call->Respond(Response()) : Fail(*call, StatusOf(result.error));
+    });
+  }
+
+  void ChangeBinding(const rpc::CallPtr& call, const v1::ChangeBindingRequest& request, bool adds) {
+    std::set<std::pair<std::string, std::string>> claims;
+    for (const auto& claim : request.binding().claims()) claims.emplace(claim.name(), claim.value());
+    const auto is_valid = [](const auto& claim) {
+      return !claim.first.empty() && claim.first.size() <= kMaxClaimNameBytes && !claim.second.empty() &&
+             claim.second.size() <= 1024;
+    };
+    if ((adds && claims.empty()) || claims.size() > 8 || !std::ranges::all_of(claims, is_valid)) {
+      return call->Finish(
+          GrpcCode::kInvalidArgument,
+          "cairn: a binding has 1 to 8 claims, each with a name of 1 to 128 bytes and a value of 1 to 1,024");
+    }
+    internal::AuthCommand change;
+    internal::AuthCommand::Binding& part =
+        adds ? *change.mutable_add_binding() : *change.mutable_remove_binding();
+    part.set_issuer(request.issuer());
+    part.mutable_binding()->set_user(request.binding().user());
+    for (const auto& [name, value] : claims) {
+      internal::IssuerBinding::Claim& claim = *part.mutable_binding()->add_claims();
+      claim.set_name(name);
+      claim.set_value(value);
+    }
+    Change<v1::ChangeBindingResponse>(call, std::move(change));
+  }
+
+  // Only the leader fetches by itself, so another member would have nothing to say about the last fetch.
+  void RefreshAndList(const rpc::CallPtr& call, std::vector<std::string> names, bool with_bindings) {
+    struct Listing {
+      std::vector<std::string> names;
+      size_t fetching = 0;
+      std::unique_ptr<Timer> time_limit = nullptr;
+    };
+    const auto listing = std::make_shared<Listing>(Listing{std::move(names)});
+    const auto answer = [this, call, with_bindings](Listing& done) {
+      if (std::exchange(done.time_limit, nullptr) == nullptr) return;
+      v1::ListIssuersResponse response;
+      for (const std::string& name : done.names) {
+        if (const internal::IssuerRecord* issuer = kernel_.rights().table().FindIssuer(name))
+          *response.add_issuers() = MessageOfIssuer(*issuer, keys_.LastFetchOf(*issuer), with_bindings);
+      }
+      call->Respond(response);
+    };
+    listing->time_limit = kernel_.loop().After(kLongestWaitForKeys, [answer, weak = std::weak_ptr(listing)] {
+      const auto late = answer;  // It destroys this callback.
+      if (const auto waiting = weak.lock()) late(*waiting);
+    });
+    listing->fetching = listing->names.size() + 1;
+    const auto one_done = [answer, listing] {
+      if (--listing->fetching == 0) answer(*listing);
+    };
+    for (const std::string& name : listing->names) keys_.Refresh(name, IssuerKeys::kShortestPause, one_done);
+    one_done();
+  }
+
+  MemberKernel& kernel_;
+  Accounts& accounts_;
+  IssuerKeys& keys_;
+  JwtLogins& jwts_;
+};
+
+}  // namespace
+
+void RegisterIssuerCalls(rpc::Server& server, MemberKernel& kernel, Accounts& accounts, IssuerKeys& keys,
+                         JwtLogins& jwts) {
+  const auto service = std::make_shared<IssuerService>(kernel, accounts, keys, jwts);
+  const auto add = [&]<typename Request>(const std::string& name, RouteRule rule,
+                                         void (IssuerService::*handle)(const rpc::CallPtr&, Request&)) {
+    server.AddUnary<std::remove_const_t<Request>>("/cairn.v1.Access/" + name, rule,
+                                                  std::bind_front(handle, service));
+  };
+  add("PutIssuer", kRootCall, &IssuerService::Put);
+  add("RemoveIssuer", kRootCall, &IssuerService::Remove);
+  add("ListIssuers", kRootCall, &IssuerService::List);
+  add("AddBinding", kRootCall, &IssuerService::Bind);
+  add("RemoveBinding", kRootCall, &IssuerService::Unbind);
+  add("CheckJwt", Rule::kRoot, &IssuerService::Check);
+  add("ListSignOns", Rule::kOpen, &IssuerService::ListSignOns);
+}
+
+}  // namespace cairn::server

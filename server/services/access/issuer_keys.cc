@@ -1,0 +1,160 @@
+#include "server/services/access/issuer_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "absl/time/clock.h"
+#include "common/names/check_url.h"
+#include "nlohmann/json.hpp"
+#include "server/services/access/jwt.h"
+#include "storage/ports/need_text.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kMaxWaitingForKeys = 1000;
+
+struct Discovered {
+  std::string keys_url;
+  std::string authorization_url;
+  std::string token_url;
+};
+
+absl::StatusOr<Discovered> ReadDiscovery(const std::string& text, const internal::IssuerRecord& issuer) {
+  const nlohmann::json json = nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  const auto field = [&json](const char* name) {
+    return json.is_object() && json.contains(name) && json[name].is_string() ? json[name].get<std::string>()
+                                                                             : "";
+  };
+  if (field("issuer") != issuer.url())
+    return absl::InvalidArgumentError("it names the issuer " + storage::QuoteName(field("issuer")) +
+                                      ", which must equal --url");
+  Discovered found{.keys_url = issuer.keys_url(), .authorization_url = "", .token_url = ""};
+  if (issuer.console()) {
+    found.authorization_url = field("authorization_endpoint");
+    found.token_url = field("token_endpoint");
+    if (!IsPlainHttpsUrl(found.authorization_url) || !IsPlainHttpsUrl(found.token_url))
+      return absl::InvalidArgumentError("it has no https URLs for a sign-on, which --console needs");
+  }
+  if (issuer.fixed_keys() || !found.keys_url.empty()) return found;
+  // Members call only hosts that root has named.
+  found.keys_url = field("jwks_uri");
+  const auto host = [](const std::string& url) {
+    return ParseCheckUrl(url).value_or(CheckUrl()).Authority();
+  };
+  if (IsPlainHttpsUrl(found.keys_url) && host(found.keys_url) == host(issuer.url())) return found;
+  return absl::InvalidArgumentError(
+      "its keys are at " + storage::QuoteName(found.keys_url) +
+      ", which is not on the issuer's host: if you trust that URL, give it as --keys-url");
+}
+
+}  // namespace
+
+bool IsPlainHttpsUrl(const std::string& url) {
+  const auto is_plain = [](char c) {
+    return absl::ascii_isalnum(c) || std::string_view("-._~:/?=&%+[]").find(c) != std::string_view::npos;
+  };
+  const absl::StatusOr<CheckUrl> parsed = ParseCheckUrl(url);
+  return url.size() <= 1024 && url.starts_with("https://") && std::ranges::all_of(url, is_plain) &&
+         parsed.ok() && !parsed->host.empty();
+}
+
+IssuerKeys::IssuerKeys(MemberKernel& kernel, Logger& log, FetchDocument fetch)
+    : kernel_(kernel), log_(log), fetch_(std::move(fetch)) {
+  Tick();
+}
+
+void IssuerKeys::Tick() {
+  timer_ = kernel_.loop().After(absl::Seconds(1), [this] { Tick(); });
+  const storage::AuthTable& table = kernel_.rights().table();
+  std::erase_if(states_, [&table](const auto& each) {
+    return !each.second.is_fetching && table.FindIssuer(each.first) == nullptr;
+  });
+  if (kernel_.leader() != kernel_.self()) return;
+  for (const auto& [name, issuer] : table.issuers())
+    Refresh(name, LastFetchOf(issuer).error.empty() ? kUsualPause : kShortestPause, nullptr);
+}
+
+IssuerKeys::LastFetch IssuerKeys::LastFetchOf(const internal::IssuerRecord& issuer) const {
+  const auto found = states_.find(issuer.name());
+  return found != states_.end() && found->second.version == issuer.version() ? found->second.last
+                                                                             : LastFetch();
+}
+
+void IssuerKeys::Refresh(const std::string& name, absl::Duration pause, absl::AnyInvocable<void()> done) {
+  const internal::IssuerRecord* issuer = kernel_.rights().table().FindIssuer(name);
+  if (issuer != nullptr && (!issuer->fixed_keys() || issuer->console())) {
+    State& state = states_[name];
+    const absl::Duration now = kernel_.loop().Now();
+    if (!state.is_fetching && (state.version != issuer->version() || now - state.began_at >= pause)) {
+      if (std::exchange(state.version, issuer->version()) != issuer->version()) state.last = {};
+      state.began_at = now;
+      state.is_fetching = true;
+      ++fetches_;
+      const auto fetching = std::make_shared<internal::IssuerRecord>(*issuer);
+      issuer->console() || issuer->keys_url().empty() ? Discover(fetching)
+                                                      : FetchKeys(fetching, issuer->keys_url());
+    }
+    if (done != nullptr && state.is_fetching && state.waiting.size() < kMaxWaitingForKeys)
+      return state.waiting.push_back(std::move(done));
+  }
+  if (done != nullptr) done();
+}
+
+void IssuerKeys::Discover(const Fetching& issuer) {
+  const std::string url =
+      absl::StrCat(absl::StripSuffix(issuer->url(), "/"), "/.well-known/openid-configuration");
+  fetch_({url, issuer->ca_pem()},
+         lifetime_.Guard([this, issuer, url](const absl::StatusOr<std::string>& text) {
+           const absl::StatusOr<Discovered> found = text.ok() ? ReadDiscovery(*text, *issuer) : text.status();
+           if (!found.ok()) return Finish(issuer, absl::StrCat(url, ": ", found.status().message()));
+           issuer->mutable_keys()->set_authorization_url(found->authorization_url);
+           issuer->mutable_keys()->set_token_url(found->token_url);
+           issuer->fixed_keys() ? Store(issuer) : FetchKeys(issuer, found->keys_url);
+         }));
+}
+
+void IssuerKeys::FetchKeys(const Fetching& issuer, const std::string& url) {
+  fetch_({url, issuer->ca_pem(), issuer->send_token() && url == issuer->keys_url()},
+         lifetime_.Guard([this, issuer, url](const absl::StatusOr<std::string>& text) {
+           const absl::StatusOr<internal::IssuerKeys> keys = text.ok() ? ParseKeySet(*text) : text.status();
+           if (!keys.ok()) return Finish(issuer, absl::StrCat(url, ": ", keys.status().message()));
+           *issuer->mutable_keys()->mutable_keys() = keys->keys();
+           Store(issuer);
+         }));
+}
+
+void IssuerKeys::Store(const Fetching& issuer) {
+  const internal::IssuerRecord* stored = kernel_.rights().table().FindIssuer(issuer->name());
+  if (stored == nullptr || stored->keys().SerializeAsString() == issuer->keys().SerializeAsString())
+    return Finish(issuer, "");
+  internal::Command command;
+  internal::AuthCommand::FetchedKeys& change = *command.mutable_auth()->mutable_set_issuer_keys();
+  change.set_issuer(issuer->name());
+  change.set_version(issuer->version());
+  *change.mutable_keys() = issuer->keys();
+  kernel_.Propose(
+      MemberKernel::own(), std::move(command), lifetime_.Guard([this, issuer](const storage::Result& result) {
+        if (result.error != ClientError::kOk)
+          return Finish(issuer, "the keys could not be stored: " + std::string(InfoOf(result.error).text));
+        log_.Info("the keys of an issuer have changed",
+                  {{"issuer", issuer->name()}, {"keys", issuer->keys().keys_size()}});
+        Finish(issuer, "");
+      }));
+}
+
+void IssuerKeys::Finish(const Fetching& issuer, const std::string& error) {
+  State& state = states_[issuer->name()];
+  failures_ += error.empty() ? 0 : 1;
+  if (!error.empty() && error != state.last.error)
+    log_.Warn("cannot fetch the keys of an issuer, so the old ones stay",
+              {{"issuer", issuer->name()}, {"reason", error}});
+  state.last = {absl::Now(), error};
+  state.is_fetching = false;
+  for (absl::AnyInvocable<void()>& done : std::exchange(state.waiting, {})) done();
+}
+
+}  // namespace cairn::server

@@ -1,0 +1,88 @@
+// Fetches the keys of issuers, and stores changed ones through the log, so that logins survive an issuer's
+// outage. A failed fetch keeps the old keys.
+//
+// The leader fetches every minute. Any member fetches when it is asked to, but at most once in ten seconds
+// for each issuer.
+//
+// Thread safety: the core loop's thread.
+#ifndef CAIRN_SERVER_SERVICES_ACCESS_ISSUER_KEYS_H_
+#define CAIRN_SERVER_SERVICES_ACCESS_ISSUER_KEYS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "common/lifetime.h"
+#include "server/core/kernel/member_kernel.h"
+#include "server/telemetry/log.h"
+
+namespace cairn::server {
+
+struct DocumentRequest {
+  std::string url;  // https
+  std::string ca_pem;
+  bool sends_token = false;
+};
+// Calls back on the core loop, in a later iteration.
+using FetchDocument =
+    std::function<void(DocumentRequest, absl::AnyInvocable<void(absl::StatusOr<std::string>)>)>;
+
+// True for an https URL without a login. It has no character that a header or a page would treat specially.
+bool IsPlainHttpsUrl(const std::string& url);
+
+class IssuerKeys {
+ public:
+  static constexpr absl::Duration kShortestPause = absl::Seconds(10);
+  static constexpr absl::Duration kUsualPause = absl::Minutes(1);
+
+  struct LastFetch {
+    absl::Time time = absl::UnixEpoch();
+    std::string error;
+  };
+
+  IssuerKeys(MemberKernel& kernel, Logger& log, FetchDocument fetch);
+
+  // Fetches unless this member has done so within `pause`. Calls `done` when no fetch is under way, possibly
+  // at once. Changed keys are applied by then.
+  void Refresh(const std::string& name, absl::Duration pause, absl::AnyInvocable<void()> done);
+
+  LastFetch LastFetchOf(const internal::IssuerRecord& issuer) const;
+  uint64_t fetches() const { return fetches_; }
+  uint64_t failures() const { return failures_; }
+
+ private:
+  struct State {
+    uint64_t version = 0;
+    absl::Duration began_at = -absl::InfiniteDuration();
+    bool is_fetching = false;
+    LastFetch last;
+    std::vector<absl::AnyInvocable<void()>> waiting;
+  };
+  // The issuer's settings, and what has been fetched so far.
+  using Fetching = std::shared_ptr<internal::IssuerRecord>;
+
+  void Tick();
+  void Discover(const Fetching& issuer);
+  void FetchKeys(const Fetching& issuer, const std::string& url);
+  void Store(const Fetching& issuer);
+  void Finish(const Fetching& issuer, const std::string& error);
+
+  MemberKernel& kernel_;
+  Logger& log_;
+  const FetchDocument fetch_;
+  std::map<std::string, State> states_;  // by name
+  uint64_t fetches_ = 0;
+  uint64_t failures_ = 0;
+  std::unique_ptr<Timer> timer_;
+  Lifetime lifetime_;
+};
+
+}  // namespace cairn::server
+
+#endif  // CAIRN_SERVER_SERVICES_ACCESS_ISSUER_KEYS_H_

@@ -1,0 +1,197 @@
+#include "server/services/access/jwt_logins.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
+#include "server/access/network.h"
+#include "server/services/access/jwt.h"
+#include "storage/ports/need_text.h"
+
+namespace cairn::server {
+namespace {
+
+constexpr size_t kMaxVerifiedTokens = 100'000;
+
+// Issuers may share a URL, and then differ in their audience.
+const internal::IssuerRecord* IssuerOfJwt(const Jwt& jwt, const storage::AuthTable& table) {
+  const internal::IssuerRecord* found = nullptr;
+  for (const auto& [name, issuer] : table.issuers()) {
+    if (issuer.url() != jwt.issuer) continue;
+    if (jwt.Has("aud", issuer.audience())) return &issuer;
+    found = &issuer;
+  }
+  return found;
+}
+
+JwtVerdict RefusedJwt(std::string problem, bool is_foreign = false) {
+  return {nullptr, ClientError::kInvalidAuthToken, std::move(problem), is_foreign};
+}
+
+}  // namespace
+
+struct JwtLogins::Attempt {
+  std::string network;
+  Secret token;
+  Done done;
+  Jwt jwt = {};
+  JwtLogin login = {};  // names the issuer whose keys are tried
+  bool is_signed = false;
+  bool has_caught_up = false;
+  bool has_refreshed = false;
+};
+
+// All tokens of one key share their first part, so the digest must cover the whole token.
+JwtLogins::Digest JwtLogins::DigestOf(std::string_view token) {
+  Digest digest;
+  SHA256(reinterpret_cast<const unsigned char*>(token.data()), token.size(), digest.data());
+  return digest;
+}
+
+std::shared_ptr<const JwtLogin> JwtLogins::Recognize(std::string_view token) {
+  if (verified_.empty()) return nullptr;
+  const auto found = verified_.find(DigestOf(token));
+  if (found == verified_.end()) return nullptr;
+  const JwtLogin& login = *found->second;
+  const storage::AuthTable& table = kernel_.rights().table();
+  now_unix_s_ = absl::ToUnixSeconds(absl::Now());
+  const bool is_valid = !HasExpired(login) &&
+                        table.HasBinding(login.issuer, login.issuer_version, login.binding) &&
+                        table.FindIssuer(login.issuer)->keys_version() == login.keys_version;
+  return is_valid ? found->second : nullptr;
+}
+
+bool JwtLogins::NamesKnownIssuer(std::string_view token) const {
+  const storage::AuthTable& table = kernel_.rights().table();
+  const std::optional<Jwt> jwt = table.issuers().empty() ? std::nullopt : ParseJwt(token);
+  return jwt.has_value() && IssuerOfJwt(*jwt, table) != nullptr;
+}
+
+void JwtLogins::Verify(std::string_view address, Secret token, Done done) {
+  const auto attempt =
+      std::make_shared<Attempt>(Attempt{NetworkOf(address), std::move(token), std::move(done)});
+  if (std::shared_ptr<const JwtLogin> known = Recognize(attempt->token.Reveal()))
+    return Finish(attempt, {std::move(known)});
+  std::optional<Jwt> jwt = ParseJwt(attempt->token.Reveal());
+  if (!jwt.has_value())
+    return Finish(attempt, RefusedJwt("this is no signed JWT of up to 16 KiB", /*is_foreign=*/true));
+  attempt->jwt = *std::move(jwt);
+  Examine(attempt);
+}
+
+void JwtLogins::Authenticate(const Caller& caller, Secret token,
+                             absl::AnyInvocable<void(ClientError, const Secret&)> done) {
+  Secret copy(token.Reveal());
+  Verify(caller.address(), std::move(copy),
+         [this, caller, token = std::move(token), done = std::move(done)](const JwtVerdict& verdict) mutable {
+           Rights& rights = kernel_.rights();
+           if (!rights.table().enabled()) return done(ClientError::kAuthNotEnabled, {});
+           if (verdict.login != nullptr) return done(ClientError::kOk, token);
+           const ClientError error =
+               verdict.error == ClientError::kInvalidAuthToken ? ClientError::kAuthFailed : verdict.error;
+           rights.Refuse(caller, {error}, "a login by JWT: " + verdict.problem);
+           done(error, {});
+         });
+}
+
+void JwtLogins::Examine(const AttemptPtr& attempt) {
+  const Jwt& jwt = attempt->jwt;
+  const internal::IssuerRecord* issuer = IssuerOfJwt(jwt, kernel_.rights().table());
+  attempt->login.issuer = issuer == nullptr ? "" : issuer->name();
+  if (issuer == nullptr)
+    return RetryOrRefuse(attempt, "no issuer has the URL " + storage::QuoteName(jwt.issuer),
+                         /*lacks_key=*/false);
+  if (std::string problem = WhyRefused(jwt, *issuer, absl::ToUnixSeconds(absl::Now())); !problem.empty())
+    return RetryOrRefuse(attempt, std::move(problem), /*lacks_key=*/false);
+  std::vector<internal::IssuerKeys::Key> keys = KeysFor(jwt, issuer->keys());
+  if (keys.empty()) {
+    return RetryOrRefuse(
+        attempt,
+        absl::StrCat("the issuer has no key ", storage::QuoteName(jwt.key_id), " for ", jwt.algorithm),
+        /*lacks_key=*/true);
+  }
+  attempt->login.issuer_version = issuer->version();
+  attempt->login.keys_version = issuer->keys_version();
+  hashes_.Add({
+      .network = attempt->network,
+      .is_needed = [] { return true; },
+      .work =
+          [&state = *attempt, keys = std::move(keys)] {
+            state.is_signed = std::ranges::any_of(
+                keys, [&state](const auto& key) { return IsSignedBy(state.token.Reveal(), state.jwt, key); });
+          },
+      .done =
+          [this, attempt](ClientError error) {
+            if (error != ClientError::kOk) return Finish(attempt, {nullptr, error, "too many logins wait"});
+            ++verifications_;
+            OnSignatureChecked(attempt);
+          },
+  });
+}
+
+void JwtLogins::OnSignatureChecked(const AttemptPtr& attempt) {
+  JwtLogin& login = attempt->login;
+  const internal::IssuerRecord* issuer = kernel_.rights().table().FindIssuer(login.issuer);
+  if (issuer == nullptr || issuer->version() != login.issuer_version ||
+      issuer->keys_version() != login.keys_version)
+    return Examine(attempt);
+  if (!attempt->is_signed)
+    return RetryOrRefuse(attempt, "no key of the issuer has made the signature", /*lacks_key=*/true);
+  const internal::IssuerBinding* binding = BindingOf(attempt->jwt, *issuer);
+  if (binding == nullptr) {
+    return RetryOrRefuse(
+        attempt,
+        absl::StrCat("no binding matches the claims of ", storage::QuoteName(SubjectOf(attempt->jwt)),
+                     ": add one with cairn issuer bind"),
+        /*lacks_key=*/false);
+  }
+  login.user = binding->user();
+  login.binding = binding->id();
+  login.subject = SubjectOf(attempt->jwt);
+  login.expires_unix_s = attempt->jwt.expires_unix_s.value_or(0);
+  const auto shared = std::make_shared<const JwtLogin>(login);
+  Remember(attempt->token.Reveal(), shared);
+  Finish(attempt, {shared});
+}
+
+void JwtLogins::RetryOrRefuse(const AttemptPtr& attempt, std::string problem, bool lacks_key) {
+  const std::string& issuer = attempt->login.issuer;
+  // Without a change of the users or the keys, a second signature check would only cost time.
+  auto again = lifetime_.Guard([this, attempt, problem, lacks_key, version = kernel_.rights().version()] {
+    kernel_.rights().version() == version ? RetryOrRefuse(attempt, problem, lacks_key) : Examine(attempt);
+  });
+  if (!std::exchange(attempt->has_caught_up, true)) return catch_ups_.Wait(0, std::move(again));
+  if (lacks_key && !std::exchange(attempt->has_refreshed, true))
+    return keys_.Refresh(issuer, IssuerKeys::kShortestPause, std::move(again));
+  Finish(attempt, RefusedJwt(issuer.empty() ? problem : absl::StrCat("issuer ", issuer, ": ", problem),
+                             issuer.empty()));
+}
+
+void JwtLogins::Finish(const AttemptPtr& attempt, JwtVerdict verdict) {
+  kernel_.loop().Post(lifetime_.Guard([attempt, verdict = std::move(verdict)] { attempt->done(verdict); }));
+}
+
+void JwtLogins::Remember(std::string_view token, std::shared_ptr<const JwtLogin> login) {
+  if (clock_ == nullptr) ReadClock();
+  const Digest digest = DigestOf(token);
+  if (verified_.insert_or_assign(digest, std::move(login)).second) oldest_first_.push_back(digest);
+  while (!oldest_first_.empty() &&
+         (oldest_first_.size() > kMaxVerifiedTokens || HasExpired(*verified_.at(oldest_first_.front())))) {
+    verified_.erase(oldest_first_.front());
+    oldest_first_.pop_front();
+  }
+}
+
+// The wall clock can jump, so the timer fires at each full second.
+void JwtLogins::ReadClock() {
+  const absl::Time now = absl::Now();
+  now_unix_s_ = absl::ToUnixSeconds(now);
+  clock_ = kernel_.loop().After(absl::FromUnixSeconds(now_unix_s_ + 1) - now, [this] { ReadClock(); });
+}
+
+}  // namespace cairn::server
