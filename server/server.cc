@@ -185,7 +185,8 @@ absl::Status Server::StartInSet(SetStart start) {
   const OwnDirectory own = in_set_->DescribeDirectory();
   // The voters do not ask observers, and would found a second cluster beside this one.
   if (const internal::SetMember* row = RowOf(own.table, own.answer.member_id());
-      row != nullptr && !row->observer() && options_.member_set.value_or(MemberSet()).observer) {
+      row != nullptr && !row->removed() && !row->observer() &&
+      options_.member_set.value_or(MemberSet()).observer) {
     return absl::InvalidArgumentError(absl::StrCat(
         "--member-set-observer is set, but ", options_.data_dir,
         " belongs to a voter: recover the data under the name of member 0, and into its data directory"));

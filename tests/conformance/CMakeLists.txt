@@ -31,6 +31,7 @@ observers_test(kubernetes_storage checkers/test_kubernetes_storage.py)
 observers_test(kazoo_suite conformance/zookeeper_reference/test_kazoo_suite.py)
 observers_test(curator conformance/zookeeper/test_curator.py ONLY "not flood")
 observers_test(consul_keys conformance/programs/test_consul_keys.py)
-observers_test(consul_programs conformance/programs/test_consul_programs.py)
+# That case counts the members, and would count the voter too.
+observers_test(consul_programs conformance/programs/test_consul_programs.py ONLY "not status_and_self")
 observers_test(spring_cloud_netflix conformance/clients/test_spring_cloud_netflix.py)
 observers_test(envoy integration/xds/test_envoy.py)

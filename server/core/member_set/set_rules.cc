@@ -186,7 +186,9 @@ SetStep NextObserverStep(const MemberSet& set, const OwnDirectory& own, const Se
     return {StepKind::kJoin, row->id(), *table};
   // The member that restores a set has a number outside it, and leaves when the restore is complete.
   const auto has_restored = [&set](const SetMember& each) {
-    return each.removed() && NumberOfRow(set, each).value_or(0) >= set.size;
+    // A removed member keeps its name, but not its URLs.
+    const size_t number = NumberInName(each.name()).value_or(0);
+    return each.removed() && number >= set.size && each.name() == absl::StrCat(set.prefix, number);
   };
   if (own.answer.has_data() && table->cluster_id() != own.answer.cluster_id()) {
     if (std::ranges::any_of(table->members(), has_restored)) return StepToPlace(set, *table);

@@ -9,8 +9,11 @@ from harness.cluster import free_port
 class MirroringCluster(zk.ZooKeeperCluster):
     """Registers the instances below /services, and answers DNS."""
 
+    def __init__(self, program, members, flags):
+        super().__init__(program, members=members, flags=[*flags, "--zookeeper-services-path=/services"])
+
     def _describe(self, count, flags):
-        members = super()._describe(count, [*flags, "--zookeeper-services-path=/services"])
+        members = super()._describe(count, flags)
         for member in members:
             member.set_flags(listen_dns_urls=f"dns://127.0.0.1:{free_port()}")
         return members

@@ -106,11 +106,11 @@ def test_a_broker_keeps_its_session_beside_a_flood_and_under_a_limit(request, tm
         }
         tls = [f"--cacert={cluster.trusted}", f"--cert={identity.cert}", f"--key={identity.key}"]
         with kafka(tmp_path, cluster.hosts, settings) as (_, ask):
-            epoch = broker_epoch(cluster, tls=cluster.context())
+            epoch, sent = broker_epoch(cluster, tls=cluster.context()), []
             for number, _ in enumerate(hard_times(root, cluster.endpoints, "kafka", 50, 20, *tls)):
                 ask(f"create topic-{number}")
-                sent = fill(ask, f"topic-{number}")
-                assert json.loads(ask(f"consume topic-{number}")) == sent
+                earlier, sent = len(sent), fill(ask, f"topic-{number}")
+                assert json.loads(ask(f"consume topic-{number}")) == sent[earlier:]
             assert broker_epoch(cluster, tls=cluster.context()) == epoch
 
 

@@ -151,7 +151,7 @@ def test_the_queries_of_a_consul_lock_never_fail(cluster):
 
 
 def test_eurekas_heartbeats_pass_and_its_metadata_is_limited(cluster):
-    grant(cluster.root, "ann", "service write", name="shop")
+    grant(cluster.root, "ann", "service write", "default", "shop")
     eureka = Eureka(cluster.member, basic("ann"))
     eureka.register("shop", "one")
     limit(cluster, "--rate=1")
