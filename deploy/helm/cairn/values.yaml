@@ -44,6 +44,9 @@ rootPasswordSecret: ""
 # A secret whose entry `keys` holds the keys for secrets in configurations (docs/secrets.md). Empty: there are none.
 secretKeySecret: ""
 
+# Gives the members a token with which they fetch Kubernetes' keys, so that pods can log in (docs/issuers.md).
+issuerToken: false
+
 # The client port 2379 always serves etcd's API, cairn's own, xDS and the console. `tls: false` sends logins in clear.
 protocols:
   consul: {enabled: false, port: 8500, tls: true}

@@ -61,6 +61,9 @@ spec:
             {{- if .Values.secretKeySecret }}
             - --secret-key-file=/secret-keys/keys
             {{- end }}
+            {{- if .Values.issuerToken }}
+            - --issuer-token-file=/issuer/token
+            {{- end }}
             {{- $plain := false }}
             {{- range $ports }}
             {{- if .flag }}
@@ -114,6 +117,9 @@ spec:
             {{- if .Values.secretKeySecret }}
             - {name: secret-keys, mountPath: /secret-keys, readOnly: true}
             {{- end }}
+            {{- if .Values.issuerToken }}
+            - {name: issuer, mountPath: /issuer, readOnly: true}
+            {{- end }}
             {{- range .Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
@@ -125,6 +131,14 @@ spec:
         {{- with .Values.secretKeySecret }}
         - name: secret-keys
           secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- if .Values.issuerToken }}
+        - name: issuer
+          projected:
+            defaultMode: 0440
+            sources:
+              - serviceAccountToken: {path: token}
+              - configMap: {name: kube-root-ca.crt}
         {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
