@@ -13,8 +13,9 @@ import pytest
 from drivers import NAMES, PATIENCE, Drivers
 from harness import wait_until
 from harness.api import SOURCE_ROOT
-from harness.auth import AuthCluster, grant, password_of, revoke, secured
+from harness.auth import OK, AuthCluster, grant, outcome, password_of, revoke, secured
 from harness.cluster import free_port
+from harness.issuer import Issuer, Key
 from harness.secret_keys import new_key, write_keys
 from harness.tls import TlsCluster
 from harness.waiting import despite_elections
@@ -198,6 +199,33 @@ def test_a_missing_client_certificate_is_called_that(server, start):
         drivers = start(cluster, seconds=4, CAIRN_CACERT=cluster.trusted)
         drivers("register", service="web", key="LIBRARY")
         drivers.expect_log("needs a client certificate: set CAIRN_CERT and CAIRN_KEY")
+
+
+def test_watches_follow_three_rotations_of_a_jwt(server, cli, start, tmp_path):
+    """A restart makes each watch log in again. The command line stands for the C++ library."""
+    file, printed = tmp_path / "token", tmp_path / "printed"
+    with secured(server) as cluster, Issuer(tmp_path) as issuer, printed.open("w") as output:
+        cluster.user("web")
+        grant(cluster.root, "web", "service read", "default", "web")
+        issuer.trust(cluster.root, "web")
+        file.write_text(issuer.token())
+        drivers = start(cluster, CAIRN_TOKEN_FILE=file)
+        drivers("watch", service="web")
+        watch = [cli, "--endpoints", cluster.endpoints[0], "--token-file", file, "service", "watch", "web"]
+        with subprocess.Popen(watch, stdout=output) as command, contextlib.ExitStack() as stack:
+            stack.callback(command.kill)
+            ids = []
+            for name in ("first", "second", "third"):
+                old, issuer.keys = cluster.caller(0, file.read_text()), [Key(name)]
+                file.write_text(issuer.token())
+                issuer.trust(cluster.root, key_set=issuer.key_set().encode())
+                cluster.members[0].kill()
+                cluster.start()
+                assert outcome(old.Access.WhoAmI) != OK
+                ids.append(name)
+                register(cluster.root, "web", name)
+                drivers.expect("instances", ids=ids, stale=False)
+                wait_until(lambda: ids[-1] in printed.read_text(), PATIENCE, "the command's watch", every=0.1)
 
 
 def test_watches_resume_when_a_revoked_right_is_granted_again(guarded, start):

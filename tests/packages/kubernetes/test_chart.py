@@ -67,6 +67,16 @@ def pods_of(objects):
     return {one["metadata"]["name"]: one["spec"]["template"] for one in objects if "template" in one.get("spec", {})}
 
 
+def test_only_members_get_the_token_for_kubernetes_keys():
+    pods = pods_of(rendered("issuerToken=true", "observers.replicas=1", "backup.enabled=true"))
+    with_token = {name: pod["spec"] for name, pod in pods.items() if "serviceAccountToken" in str(pod)}
+    assert set(with_token) == {"cairn", "cairn-observer"}
+    for pod in with_token.values():
+        assert "--issuer-token-file=/issuer/token" in pod["containers"][0]["args"]
+        assert {"name": "issuer", "mountPath": "/issuer", "readOnly": True} in pod["containers"][0]["volumeMounts"]
+    assert "serviceAccountToken" not in str(rendered("replicas=3"))
+
+
 def test_all_pods_fit_openshift_and_get_the_operators_labels(tmp_path):
     apart = {"labelSelector": {"matchLabels": {"app.kubernetes.io/component": "member"}}}
     rules = {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}

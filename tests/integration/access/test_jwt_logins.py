@@ -1,0 +1,185 @@
+"""A JWT logs in wherever a token or a password does, and no forged, expired or foreign one does."""
+
+import base64
+import hashlib
+import hmac
+import json
+import subprocess
+import time
+
+import jwt
+import pytest
+from cryptography.hazmat.primitives import serialization
+from harness import wait_until
+from harness import zookeeper as zk
+from harness.auth import (
+    BAD_TOKEN,
+    DENIED,
+    OK,
+    PATIENCE_SECONDS,
+    READWRITE,
+    WRONG_PASSWORD,
+    AuthCluster,
+    ask_http,
+    basic,
+    grant,
+    metric_total,
+    outcome,
+    password_of,
+)
+from harness.issuer import SUBJECT, Issuer, Key
+from harness.logins import Cairn, own_settings
+from kazoo.client import KazooClient
+
+ALGORITHMS = [kind + bits for kind in ("RS", "PS", "ES") for bits in ("256", "384", "512")]
+
+
+@pytest.fixture(scope="module")
+def issuer(tmp_path_factory):
+    with Issuer(tmp_path_factory.mktemp("issuer")) as running:
+        running.keys = [*(Key(name, name) for name in ALGORITHMS), Key("weak", "RS256", 1024), Key("one")]
+        yield running
+
+
+@pytest.fixture
+def cluster(server, cli, issuer, tmp_path):
+    """Tokens of SUBJECT log in as ann. Each test ends with a search for tokens in the logs."""
+    with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2, flags=zk.STEADY) as running:
+        running.enable()
+        running.user("ann", (READWRITE, b"a", b"b"))
+        issuer.trust(running.root, "ann", key_set=issuer.key_set().encode())
+        running.cairn = Cairn(cli, "--endpoints", running.endpoints[0], f"--user=root:{password_of('root')}")
+        yield running
+        assert not any("eyJ" in member.log(1 << 24) for member in running.members)
+        assert "eyJ" not in running.cairn("auth", "audit")
+
+
+def put(cluster, token, key=b"a"):
+    return outcome(cluster.caller(1, token).KV.Put, key=key)
+
+
+def part(value):
+    return base64.urlsafe_b64encode(value if isinstance(value, bytes) else json.dumps(value).encode()).decode().rstrip("=")
+
+
+def test_each_algorithm_logs_in_with_the_users_rights(cluster, issuer):
+    assert [put(cluster, issuer.token(key)) for key in issuer.keys[:9]] == [OK] * 9
+    assert put(cluster, issuer.token(), b"b") == DENIED
+    assert put(cluster, issuer.token(aud=["other", "cairn"], nbf=int(time.time()) + 30, more="x" * 11000)) == OK
+
+
+def test_bad_tokens_are_refused_and_the_check_says_why(cluster, issuer):
+    good, rsa, stranger = issuer.token(), issuer.keys[0], Key("one")
+    header, payload, signature = good.split(".")
+    assert put(cluster, good) == OK
+    public = rsa.private.public_key().public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.PKCS1)
+    by_public_key = f"{part({'alg': 'HS256', 'kid': rsa.name})}.{payload}"
+    by_public_key += "." + part(hmac.digest(public, by_public_key.encode(), hashlib.sha256))
+    for token, reason in [
+        (jwt.encode(issuer.claims(), None, "none"), 'algorithm "none"'),
+        (by_public_key, 'algorithm "HS256"'),
+        (f"{header}.{part(issuer.claims(seconds=900))}.{signature}", "made the signature"),
+        (f"{header}.{payload}.", "made the signature"),
+        (f"{header}.{payload}.{part(bytes(64))}", "made the signature"),
+        (f"{header}.{payload}.{signature[:-8]}", "made the signature"),
+        (issuer.token(stranger, {"jwk": stranger.jwk(), "jku": f"{issuer.url}/keys"}), "made the signature"),
+        (issuer.token(rsa, {"kid": "one"}), "has no key"),
+        (issuer.token(issuer.keys[-2]), "has no key"),
+        (issuer.token(headers={"crit": ["x"], "x": 1}), "crit"),
+        (issuer.token(aud="other"), 'the audience is "other"'),
+        (issuer.token(aud=None), "audience"),
+        (issuer.token(iss="https://127.0.0.1:1"), "no issuer has the URL"),
+        (issuer.token(sub=None), "`sub` is missing"),
+        (issuer.token(exp=None), "`exp` is missing"),
+        (issuer.token(seconds=-1), "has expired"),
+        (issuer.token(seconds=2 * 86400), "--max-lifetime"),
+        (issuer.token(nbf=int(time.time()) + 500), "compare the clocks"),
+        (issuer.token(sub=SUBJECT + "2"), "no binding matches"),
+    ]:
+        assert reason in cluster.cairn("issuer", "check", "-", stdin=token, code=3)
+        assert put(cluster, token) == BAD_TOKEN, reason
+    assert outcome(cluster.caller(1).Auth.Authenticate, name="ann", password=by_public_key) == WRONG_PASSWORD
+    assert ask_http(cluster.endpoints[1], "GET", "/kv/a", None, basic("ann", by_public_key))[0] == 401
+    assert not issuer.requests
+
+
+def test_a_jwt_is_a_password_with_any_name(cluster, issuer):
+    token, member = issuer.token(more="x" * 2000), cluster.members[1]
+    assert cluster.caller(1).log_in("anybody", token).Access.WhoAmI().user == "ann"
+    for headers in (basic("root", token), {"X-Consul-Token": token}, {"Authorization": f"Bearer {token}"}):
+        assert ask_http(member.ports["consul"], "GET", "/v1/agent/members", None, headers)[0] == 200
+        assert ask_http(member.endpoint, "PUT", "/kv/a", "1", headers)[0] in (200, 201)
+        assert ask_http(member.endpoint, "PUT", "/kv/b", "1", headers)[0] == 403
+    etcdctl = ["etcdctl", f"--endpoints={member.endpoint}", f"--user=anybody:{token}", "put", "a", "2"]
+    assert subprocess.check_output(etcdctl, timeout=PATIENCE_SECONDS) == b"OK\n"
+    grant(cluster.root, "ann", "zookeeper write", path="/ann")
+    client = KazooClient(member.zookeeper, auth_data=[("digest", f"anybody:{token}")])
+    client.start(PATIENCE_SECONDS)
+    try:
+        assert client.create("/ann") == "/ann"
+    finally:
+        client.stop()
+        client.close()
+
+
+def test_a_token_is_verified_once_and_outlives_other_changes(cluster, issuer):
+    token = issuer.token()
+    assert put(cluster, token) == OK
+    cluster.cairn("role", "add", "other")
+    cluster.cairn("issuer", "bind", "k8s", "root", "--claim", "groups=admins")
+    assert put(cluster, token) == OK
+    before = metric_total(cluster.members[1], "cairn_auth_jwt_verifications_total")
+    assert [put(cluster, token) for _ in range(5)] == [OK] * 5
+    assert metric_total(cluster.members[1], "cairn_auth_jwt_verifications_total") == before > 0
+
+
+def test_a_watch_outlives_its_token_but_not_its_binding(cluster, issuer):
+    ann = cluster.caller(1, issuer.token(seconds=4))
+    events = ann.Watch.Watch.stream(create_request={"key": b"a"})
+    assert next(events).created
+    wait_until(lambda: outcome(ann.KV.Range, key=b"a") == BAD_TOKEN, PATIENCE_SECONDS, "the token's end", every=0.2)
+    cluster.root.KV.Put(key=b"a", value=b"late")
+    assert next(events).events[0].kv.value == b"late"
+    fresh = issuer.token()
+    assert put(cluster, fresh) == OK
+    cluster.cairn("issuer", "unbind", "k8s", "ann")
+    assert "invalid auth token" in outcome(list, events)[1]
+    assert put(cluster, fresh) == BAD_TOKEN
+
+
+def test_the_first_matching_binding_wins_and_goes_with_its_user(cluster, issuer):
+    cluster.user("bob")
+    cluster.cairn("issuer", "bind", "k8s", "bob", "--claim", "groups=team-*", "--claim", "kubernetes.io.namespace=shop")
+    claims = {"groups": ["all", "team-a"], "kubernetes.io": {"namespace": "shop"}}
+    bob = issuer.token(sub="other", **claims)
+    assert cluster.caller(1, bob).Access.WhoAmI().user == "bob"
+    assert cluster.caller(1, issuer.token(**claims)).Access.WhoAmI().user == "ann"
+    assert put(cluster, issuer.token(sub="other", groups=["team-a"])) == BAD_TOKEN
+    cluster.cairn("user", "delete", "bob")
+    cluster.cairn("user", "add", "bob", "--no-password")
+    assert [each["user"] for each in cluster.cairn.json("issuer", "get", "k8s")["issuers"][0]["bindings"]] == ["ann"]
+    assert put(cluster, bob) == BAD_TOKEN
+    cluster.cairn("issuer", "bind", "k8s", "nobody", "--claim", "sub=x", code=3)
+    cluster.cairn("issuer", "remove", "k8s")
+    assert outcome(cluster.caller(0, issuer.token()).KV.Put, key=b"a") == BAD_TOKEN
+    cluster.cairn("issuer", "get", "k8s", code=3)
+
+
+def test_the_audit_log_and_a_release_name_the_person(cluster, issuer, cli, tmp_path):
+    grant(cluster.root, "ann", "config publish", "acme", prefix=True)
+    grant(cluster.root, "ann", "config draft", "acme", prefix=True)
+    (tmp_path / "token").write_text(issuer.token(email="ann@example.com", email_verified=True))
+    ann = Cairn(cli, "--endpoints", cluster.endpoints[0], "--token-file", tmp_path / "token")
+    assert "JWT, by issuer k8s as ann@example.com" in ann("auth", "whoami")
+    ann("config", "set", "acme/prod/shop", "port", "80")
+    assert "ann (ann@example.com)" in cluster.cairn("config", "history", "acme/prod/shop")
+    ann("put", "b", "1", code=1)
+    assert "k8s:ann@example.com" in cluster.cairn("auth", "audit")
+    assert cluster.caller(0, issuer.token(email="boss@example.com")).Access.WhoAmI().subject == SUBJECT
+
+
+def test_an_issuer_changes_nothing_while_authentication_is_off(server, issuer):
+    with AuthCluster(server) as cluster:
+        before = outcome(cluster.caller(0, issuer.token()).KV.Put, key=b"a")
+        issuer.trust(cluster.root, key_set=issuer.key_set().encode())
+        assert outcome(cluster.caller(0, issuer.token()).KV.Put, key=b"a") == before
