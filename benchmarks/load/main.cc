@@ -120,6 +120,7 @@ int main(int argc, char** argv) {
   CLI::Option* cert_option = app.add_option("--cert", cert, "The client's certificate")->needs(cacert_option);
   cert_option->needs(app.add_option("--key", key, "The key of that certificate"));
   app.add_option("--user", options.user, "Log in once, and send the token with each call");
+  app.add_option("--token", options.credentials.token, "Send this token with each call");
   app.add_option("--password", options.password, "The user's password");
   CLI11_PARSE(app, argc, argv);
 
