@@ -401,9 +401,10 @@ void Stream::GiveWindow() {
 void Stream::CountKept() {
   // A little of it costs no more than the call itself does, and calls may last.
   constexpr size_t kFreeMetadataBytes = 2048;
-  const size_t kept = reader_.kept_bytes() +
-                      std::max(request_.metadata_bytes() + request_.token().size(), kFreeMetadataBytes) -
-                      kFreeMetadataBytes;
+  // A closed stream keeps its token, but must leave no count behind for its next use.
+  const size_t token_bytes = connection_hook.is_linked() ? request_.token().size() : 0;
+  const size_t metadata_bytes = std::max(request_.metadata_bytes() + token_bytes, kFreeMetadataBytes);
+  const size_t kept = reader_.kept_bytes() + metadata_bytes - kFreeMetadataBytes;
   if (connection_ == nullptr || kept == counted_kept_) return;
   connection_->AddReceived(static_cast<ptrdiff_t>(kept) - static_cast<ptrdiff_t>(counted_kept_));
   const bool grown = kept > counted_kept_;

@@ -66,6 +66,7 @@ def test_each_algorithm_logs_in_with_the_users_rights(cluster, issuer):
     assert [put(cluster, issuer.token(key)) for key in issuer.keys[:9]] == [OK] * 9
     assert put(cluster, issuer.token(), b"b") == DENIED
     assert put(cluster, issuer.token(aud=["other", "cairn"], nbf=int(time.time()) + 30, more="x" * 11000)) == OK
+    assert put(cluster, issuer.token()) == OK  # The long token leaves no count behind.
 
 
 def test_bad_tokens_are_refused_and_the_check_says_why(cluster, issuer):
