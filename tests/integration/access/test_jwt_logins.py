@@ -160,7 +160,7 @@ def test_the_first_matching_binding_wins_and_goes_with_its_user(cluster, issuer)
     cluster.cairn("user", "add", "bob", "--no-password")
     assert [each["user"] for each in cluster.cairn.json("issuer", "get", "k8s")["issuers"][0]["bindings"]] == ["ann"]
     assert put(cluster, bob) == BAD_TOKEN
-    cluster.cairn("issuer", "bind", "k8s", "nobody", "--claim", "sub=x", code=3)
+    assert "user name not found" in cluster.cairn("issuer", "bind", "k8s", "nobody", "--claim", "sub=x", code=1)
     cluster.cairn("issuer", "remove", "k8s")
     assert outcome(cluster.caller(0, issuer.token()).KV.Put, key=b"a") == BAD_TOKEN
     cluster.cairn("issuer", "get", "k8s", code=3)
