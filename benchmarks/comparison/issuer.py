@@ -3,6 +3,7 @@
 import json
 import time
 import uuid
+from typing import Any
 
 import jwt
 from cryptography.hazmat.primitives.asymmetric import rsa
@@ -15,7 +16,7 @@ URL = "https://kubernetes.default.svc.cluster.local"
 class Issuer:
     def __init__(self, cluster: Cluster) -> None:
         """The tokens log in as the load's user."""
-        self._key = rsa.generate_private_key(65537, 2048)
+        self._key: Any = rsa.generate_private_key(65537, 2048)
         keys = cluster.directory / "keys.json"
         keys.write_text(json.dumps({"keys": [json.loads(jwt.algorithms.RSAAlgorithm.to_jwk(self._key.public_key()))]}))
         cluster.cairn("issuer", "add", "k8s", "--url", URL, "--audience=cairn", f"--keys-file={keys}")

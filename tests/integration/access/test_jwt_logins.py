@@ -59,7 +59,8 @@ def put(cluster, token, key=b"a"):
 
 
 def part(value):
-    return base64.urlsafe_b64encode(value if isinstance(value, bytes) else json.dumps(value).encode()).decode().rstrip("=")
+    raw = value if isinstance(value, bytes) else json.dumps(value).encode()
+    return base64.urlsafe_b64encode(raw).decode().rstrip("=")
 
 
 def test_each_algorithm_logs_in_with_the_users_rights(cluster, issuer):

@@ -55,7 +55,7 @@ def as_ann(cluster, method, target, body=None):
 
 def test_the_command_changes_single_limits_and_only_root_may(cluster):
     limit(cluster, "--rate=500", "--write-rate=1MiB", "--report-only")
-    assert limit(cluster, "--watches=3", "--enforce").split()[-8:] == "ann 500 1.0 MiB 3 - - enforced".split()
+    assert " ".join(limit(cluster, "--watches=3", "--enforce").split()[-8:]) == "ann 500 1.0 MiB 3 - - enforced"
     assert [each["user"] for each in cluster.cairn.json("user", "limit")["users"]] == ["ann"]
     assert outcome(cluster.ann.Access.SetLimits, user="ann")[0] == "PERMISSION_DENIED"
     assert "root cannot have limits" in cluster.cairn("user", "limit", "root", "--rate=1", code=1)

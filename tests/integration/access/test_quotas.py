@@ -125,9 +125,10 @@ def test_below_their_level_the_commands_name_the_upgrade(server, cli):
             caller.Auth.UserAdd(name="ann", password="secret")
         observer = ["member", "add", "o", "--observer", "--peer-urls=http://127.0.0.1:1"]
         issuer = ["issuer", "add", "k8s", "--url=https://127.0.0.1:1", "--audience=cairn"]
+        quota, limit = ["quota", "set", "keys", "a", "1MiB"], ["user", "limit", "ann", "--rate=1"]
         for member in cluster.members:
             cairn = Cairn(cli, "--endpoints", member.endpoint)
-            for command in (["quota", "set", "keys", "a", "1MiB"], ["user", "limit", "ann", "--rate=1"], observer, issuer):
+            for command in (quota, limit, observer, issuer):
                 assert "upgrade" in cairn(*command, code=1)
         with Caller(cluster.endpoints[0]) as caller:
             request = {"peer_urls": ["http://127.0.0.1:1"], "learner": True, "observer": True}

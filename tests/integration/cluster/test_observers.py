@@ -34,10 +34,12 @@ def states(cairn):
 @pytest.fixture
 def site(server):
     """A voter and an observer, with a relay between them."""
-    with zk.ZooKeeperCluster(server, observers=1, start=False) as cluster:
-        with contextlib.closing(PeerRelay(cluster)) as cluster.relay:
-            cluster.start()
-            yield cluster
+    with (
+        zk.ZooKeeperCluster(server, observers=1, start=False) as cluster,
+        contextlib.closing(PeerRelay(cluster)) as cluster.relay,
+    ):
+        cluster.start()
+        yield cluster
 
 
 def test_an_observer_serves_every_kind_of_call(site, cli):
@@ -128,7 +130,8 @@ def test_beside_a_frozen_observer_everything_goes_on(site, cli):
     for _ in range(40):  # This is more than the links to the observer can hold.
         site.root.KV.Put(key=b"k", value=bytes(1 << 20))
     report = Cairn(cli, "--endpoints", site.endpoints[0], "--timeout=2s").json("doctor", code=None)
-    (warning,) = [each for each in report["findings"] if each["severity"] not in ("ok", "note") and each["check"] == "peer"]
+    of_peers = [each for each in report["findings"] if each["check"] == "peer"]
+    (warning,) = [each for each in of_peers if each["severity"] not in ("ok", "note")]
     assert "no write waits for an observer" in warning["next_step"] and report["worst"] == "warning"
     cairn("config", "set", "acme/prod/shop", "colour", "blue", "--draft=next")
     cairn("config", "rollout", "start", "acme/prod/shop", "next", "--step=50%", "--max-rejected=0", "--yes")
@@ -165,7 +168,8 @@ def test_a_cluster_is_recovered_from_an_observer(site, cli):
     observer.kill()
     site.relay.heal()
     old, new, url = observer.flag("data-dir"), site.directory / "new", observer.flag("initial-advertise-peer-urls")
-    warning = r"m1 is an observer, so it can lack writes that were acknowledged after \d+-.* make sure that they are stopped"
+    warning = r"m1 is an observer, so it can lack writes that were acknowledged after \d+-.*"
+    warning += " make sure that they are stopped"
     assert re.search(warning, Cairn(cli)("recover", old))
     options = ["--from", old, "--data-dir", new, "--name=m1", f"--initial-cluster=m1={url}", "--yes"]
     assert re.search(warning, Cairn(cli)("recover", *options))
@@ -207,5 +211,6 @@ def test_the_ceilings_bound_waiting_requests_and_connections(server):
             stack.enter_context(zk.Client(member.zookeeper))
         with pytest.raises(zk.Closed):
             zk.Client(member.zookeeper)
-    refused = subprocess.run([server, flags[0], "--max-waiting-requests=19"], capture_output=True, text=True, check=False)
+    command = [server, flags[0], "--max-waiting-requests=19"]
+    refused = subprocess.run(command, capture_output=True, text=True, check=False)
     assert refused.returncode == 2 and "lower it to 18, or raise --max-connections to 22" in refused.stderr

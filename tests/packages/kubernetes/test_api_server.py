@@ -38,7 +38,8 @@ def test_beside_a_flood_and_under_a_limit():
         add_user(root, "kube", (READWRITE, b"/", b"0"), FLOODED_KEYS)
         change(root.Auth.AuthEnable)
         endpoints, own = store.endpoints, store.ca.issue("kube")
-        api = ControlPlane(store, f"--etcd-cafile={store.trusted}", f"--etcd-certfile={own.cert}", f"--etcd-keyfile={own.key}")
+        login = [f"--etcd-certfile={own.cert}", f"--etcd-keyfile={own.key}"]
+        api = ControlPlane(store, f"--etcd-cafile={store.trusted}", *login)
         tls = [f"--cacert={store.trusted}", f"--cert={own.cert}", f"--key={own.key}"]
         for number, _ in enumerate(hard_times(root, endpoints, "kube", 50, 20, *tls)):
             deploy(api, f"shop-{number}")
