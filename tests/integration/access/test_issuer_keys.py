@@ -38,7 +38,7 @@ def add(cluster, issuer, *options):
     return cluster.cairn.json(*command)["issuers"][0]
 
 
-def test_a_rotation_is_followed_and_unknown_keys_cause_one_fetch(cluster, issuer):
+def test_a_rotation_is_followed_and_unknown_keys_cause_few_fetches(cluster, issuer):
     issuer.trust(cluster.root, "ann")
     follower, old = 1 - cluster.leader(), issuer.token()
     assert log_in(cluster, old, 1 - follower) == OK
