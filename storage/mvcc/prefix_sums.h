@@ -52,7 +52,7 @@ class PrefixSums {
   bool has_uncounted_ = false;
 };
 
-// What a key takes of a quota in that version.
+// Returns the bytes that this version of a key counts toward a quota.
 uint64_t QuotaBytesOf(const KeyRecord& record, const KeyVersion& version);
 
 }  // namespace cairn::storage

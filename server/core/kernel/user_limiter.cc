@@ -8,7 +8,7 @@ namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kBucketDepth = absl::Seconds(1);
-// By then, a call that was released has usually shown its cost.
+// The limiter usually learns the cost of a released call within this time.
 constexpr absl::Duration kLongestPace = absl::Milliseconds(100);
 // Waiting calls are released in groups, so that their writes still share log entries.
 constexpr absl::Duration kReleaseInterval = absl::Milliseconds(2);
