@@ -15,17 +15,14 @@ absl::StatusOr<std::string> Login::Token(TimePoint deadline) {
   if (!fetched_.wait_until(lock, deadline, [this] { return !is_fetching_; })) {
     return absl::DeadlineExceededError("no member has answered the login in time");
   }
-  const auto is_old = [this] {
-    return rotates_ && std::chrono::steady_clock::now() - fetched_at_ >= std::chrono::minutes(1);
-  };
-  if (token_.has_value() && !is_old()) return *token_;
+  if (token_.has_value() && (!rotates_ || std::chrono::steady_clock::now() < next_fetch_)) return *token_;
   is_fetching_ = true;
   lock.unlock();
   absl::StatusOr<std::string> token = fetch_(deadline);
   lock.lock();
   is_fetching_ = false;
   if (token.ok()) token_ = *token;
-  fetched_at_ = std::chrono::steady_clock::now();
+  next_fetch_ = std::chrono::steady_clock::now() + std::chrono::minutes(1);
   fetched_.notify_all();
   // The last token stands in for a file that is just being replaced.
   return token_.has_value() ? *token_ : token;
@@ -36,7 +33,9 @@ bool Login::ForgetIfRefused(const std::string& token, const grpc::Status& status
   // A client that began while auth was off has no token. Members then take its certificate for its login.
   if (!RefusesLogin(status) && !(token.empty() && RefusesRight(status))) return false;
   const std::lock_guard lock(mutex_);
-  if (token_ == token) token_.reset();  // Another thread may have fetched a newer token already.
+  if (token_ != token) return true;  // Another thread has fetched a newer token already.
+  next_fetch_ = {};
+  if (!rotates_) token_.reset();
   return true;
 }
 
@@ -48,9 +47,9 @@ absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
   constexpr size_t kMaxTokenBytes = 16 << 10;
   if (token->empty() || token->size() > kMaxTokenBytes ||
       !std::all_of(token->begin(), token->end(), absl::ascii_isgraph)) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the token file ", path,
-                     " must hold one token, as cairn user token add or cairn auth login prints it"));
+    return absl::InvalidArgumentError(absl::StrCat(
+        "the token file ", path,
+        " must hold one token of up to 16 KiB, as cairn user token add or cairn auth login prints it"));
   }
   return token;
 }

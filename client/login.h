@@ -46,7 +46,7 @@ class Login {
   std::condition_variable fetched_;
   bool is_fetching_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<std::string> token_ ABSL_GUARDED_BY(mutex_);
-  std::chrono::steady_clock::time_point fetched_at_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point next_fetch_ ABSL_GUARDED_BY(mutex_);  // only with `rotates_`
 };
 
 // Returns the file's content without the white space around it. No error quotes the content.

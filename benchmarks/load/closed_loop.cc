@@ -33,6 +33,7 @@ class ClosedLoop {
     meter_.Open();
     reactor_.Run(After(options_.seconds));
     meter_.Close();
+    meter_.Set("successes", static_cast<double>(successes_));
     return absl::OkStatus();
   }
 
@@ -63,6 +64,8 @@ class ClosedLoop {
     if (code != kOk || !operation_.Check(place, reply)) {
       meter_.CountError();
       if (code == kUnavailable) return reactor_.Stop();  // the connection is gone: the run is worth nothing
+    } else if (meter_.open()) {
+      ++successes_;
     }
     Begin(place);
   }
@@ -77,6 +80,7 @@ class ClosedLoop {
   std::string message_;
   uint64_t begun_ = 0;
   uint64_t under_way_ = 0;
+  uint64_t successes_ = 0;  // while the meter is open
 };
 
 }  // namespace

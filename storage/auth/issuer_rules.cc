@@ -21,6 +21,17 @@ bool HaveSameClaims(const internal::IssuerBinding& a, const internal::IssuerBind
   });
 }
 
+std::string SettingsOf(internal::IssuerRecord issuer) {
+  issuer.clear_bindings();
+  issuer.clear_version();
+  issuer.clear_keys_version();
+  internal::IssuerKeys& keys = *issuer.mutable_keys();
+  keys.clear_authorization_url();
+  keys.clear_token_url();
+  if (!issuer.fixed_keys()) keys.clear_keys();
+  return issuer.SerializeAsString();
+}
+
 // Returns false if no binding was dropped.
 bool DropBindings(const internal::IssuerBinding& pattern, internal::IssuerRecord* issuer) {
   auto& all = *issuer->mutable_bindings();
@@ -43,6 +54,8 @@ ClientError PutIssuer(const internal::AuthCommand::PutIssuer& request, AuthTxn* 
     if (name == issuer.name() ? !request.replace() : takes_same_tokens) return ClientError::kIssuerExists;
   }
   if (const internal::IssuerRecord* old = table.FindIssuer(issuer.name())) {
+    // A new version would end the issuer's streams each time that a script runs again.
+    if (SettingsOf(*old) == SettingsOf(issuer)) return ClientError::kOk;
     *issuer.mutable_bindings() = old->bindings();
     // Logins must go on until the next fetch.
     if (!issuer.fixed_keys() && !old->fixed_keys() && old->url() == issuer.url() &&

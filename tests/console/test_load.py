@@ -1,7 +1,7 @@
-"""The page of the busiest callers."""
+"""The page of the busiest callers, their limits and the quotas."""
 
 from browser import PHONE
-from harness.auth import ask_http
+from harness.auth import Caller, ask_http, change
 
 
 def test_the_page_names_the_busiest_caller_in_the_chosen_order(console, cluster):
@@ -20,3 +20,18 @@ def test_the_page_names_the_busiest_caller_in_the_chosen_order(console, cluster)
     console.resize(PHONE)
     assert console.script("const page = document.documentElement; return page.scrollWidth <= page.clientWidth")
     ask_http(cluster.endpoints[2], "DELETE", "/kv/load")
+
+
+def test_the_page_shows_limits_and_quotas(console, cluster):
+    console.open("load")
+    console.expect("No user has limits", "No data has a quota")
+    quota = {"kind": "KIND_KEYS", "name": b"<b>quota/", "bytes": 10_000}
+    with Caller(cluster.endpoints[1]) as root:
+        change(root.Auth.UserAdd, name="limited", options={"no_password": True})
+        change(root.Access.SetLimits, user="limited", limits={"write_rate": 1 << 20, "report_only": True})
+        root.KV.Put(key=b"<b>quota/a", value=bytes(8_734))
+        change(root.Access.SetQuota, quota=quota)
+        console.expect("limited", "1.0 MiB", "report only", "keys <b>quota/", "90 %")
+        change(root.Access.RemoveQuota, quota=quota)
+        change(root.Auth.UserDelete, name="limited")
+        root.KV.DeleteRange(key=b"<b>quota/a")

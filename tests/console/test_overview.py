@@ -2,6 +2,8 @@
 
 import contextlib
 
+from browser import MEMBER_FLAGS, Console
+from harness import Cluster, find_build_directory, find_server
 from harness.waiting import wait_until
 
 
@@ -28,6 +30,16 @@ def test_the_overview_shows_members_leader_and_graphs(console, cluster):
     console.expect(*cluster.endpoints, "Requests", "Request latency", "Memory", "MiB")
     console.click("1 hour")
     console.wait(lambda: len(console.texts(".plot .line[d^=M]")) == 9, "three lines in each graph")
+
+
+def test_an_observer_does_not_count_as_a_voter_and_shows_its_age(driver):
+    with Cluster(find_server(None), 1, MEMBER_FLAGS, observers=1) as own:
+        page = Console(driver, own.endpoints[1], str(find_build_directory() / "cairn"))
+        page.open("overview")
+        page.expect("1 of 1 voting member", "observer")
+        own.members[0].kill()
+        page.wait(lambda: "observer, " in page.text() and " old" in page.text(), "the observer's age")
+        page.check_clean()
 
 
 def test_an_alarm_is_shown_and_cleared(console, calls):

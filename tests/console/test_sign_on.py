@@ -65,12 +65,16 @@ def test_a_person_returns_to_their_page_and_is_named_in_the_audit_log(console, c
     console.driver.refresh()
     console.fill("User, call, target or address", "ann@example.com")
     console.expect("made-by-ann")
+    console.driver.get(f"{console.url}?code=used&state=old")
+    console.expect("operator", within="nav")
 
 
-def test_a_person_without_a_binding_is_told_so(console):
+def test_a_person_without_a_binding_is_told_so_and_can_choose_another_account(console):
     console.open("overview")
     sign_on(console, "bob")
     console.expect("cairn issuer bind", BUTTON)
+    console.click(BUTTON)
+    console.expect("Sign-in", within="body")
 
 
 def test_a_refusal_and_a_foreign_answer_lead_back_to_the_login(console):

@@ -139,6 +139,32 @@ int RunIssuerRemove(Session& session, const IssuerArguments& arguments) {
                        "issuer " + Printable(arguments.name) + " is removed");
 }
 
+// True if each token that has the claim `narrow` also has `wide`.
+bool ClaimImplies(const v1::Binding::Claim& narrow, const v1::Binding::Claim& wide) {
+  const std::string_view value = wide.value();
+  return narrow.name() == wide.name() &&
+         (narrow.value() == value ||
+          (value.ends_with('*') && narrow.value().starts_with(value.substr(0, value.size() - 1))));
+}
+
+// The oldest matching binding wins, so a wider one of another user would take all tokens of the new one.
+absl::Status CheckNotHidden(AuthClient& auth, const v1::ChangeBindingRequest& request) {
+  const auto list = auth.ListIssuers(request.issuer());
+  if (!list.ok() || list->issuers().empty()) return list.status();
+  const auto is_implied = [&request](const v1::Binding::Claim& wide) {
+    return std::ranges::any_of(request.binding().claims(),
+                               [&wide](const auto& narrow) { return ClaimImplies(narrow, wide); });
+  };
+  for (const v1::Binding& older : list->issuers(0).bindings()) {
+    if (!std::ranges::all_of(older.claims(), is_implied)) continue;
+    if (older.user() == request.binding().user()) break;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "these tokens log in as ", Printable(older.user()), " by the older binding ",
+        NamesAsText(ClaimsOfBinding(older)), ": unbind that one first, and bind it again afterwards"));
+  }
+  return absl::OkStatus();
+}
+
 template <bool kBinds>
 int RunIssuerBinding(Session& session, const IssuerArguments& arguments) {
   v1::ChangeBindingRequest request;
@@ -154,7 +180,8 @@ int RunIssuerBinding(Session& session, const IssuerArguments& arguments) {
     claim.set_value(text.substr(equals + 1));
   }
   AuthClient auth(session.client());
-  const absl::Status status = kBinds ? auth.AddBinding(request) : auth.RemoveBinding(request);
+  absl::Status status = kBinds ? CheckNotHidden(auth, request) : auth.RemoveBinding(request);
+  if (kBinds && status.ok()) status = auth.AddBinding(request);
   if (!status.ok()) return FailOrAskForUpgrade(session, status);
   const std::string which = arguments.claims.empty() ? "" : " with " + NamesAsText(arguments.claims);
   return ReportOutcome(
@@ -164,10 +191,6 @@ int RunIssuerBinding(Session& session, const IssuerArguments& arguments) {
 }
 
 int RunIssuerCheck(Session& session, const IssuerArguments& arguments) {
-  // The error would show a token that was given in place of its file.
-  if (arguments.token_file.starts_with("eyJ"))
-    return session.FailUsage(
-        absl::InvalidArgumentError("name a file with the token, or - for the standard input"));
   const absl::StatusOr<std::string> token =
       arguments.token_file == "-" ? std::string(std::istreambuf_iterator<char>(session.in()), {})
                                   : ReadCredentialFile("token", arguments.token_file);
@@ -189,6 +212,11 @@ int RunIssuerCheck(Session& session, const IssuerArguments& arguments) {
                    Printable(checked->subject()), ", until ", UtcTimeText(checked->expires_unix_s())));
 }
 
+// An unset variable of a script must not select all issuers, or other keys.
+CLI::Validator IsNotEmpty() {
+  return CLI::Validator([](const std::string& text) { return text.empty() ? "it is empty" : ""; }, "");
+}
+
 void AddIssuerSettings(CLI::App& add, IssuerArguments& arguments) {
   add.add_option("--url", arguments.url,
                  "Must equal the claim iss. Without other keys, its OIDC discovery names them")
@@ -196,11 +224,14 @@ void AddIssuerSettings(CLI::App& add, IssuerArguments& arguments) {
   add.add_option("--audience", arguments.audience, "Must be in the claim aud; also the console's client id")
       ->required();
   CLI::Option* keys_url =
-      add.add_option("--keys-url", arguments.keys_url, "Members fetch the keys from this https URL");
+      add.add_option("--keys-url", arguments.keys_url, "Members fetch the keys from this https URL")
+          ->check(IsNotEmpty());
   add.add_option("--keys-file", arguments.keys_file, "A JSON Web Key Set, which is read once")
+      ->check(IsNotEmpty())
       ->excludes(keys_url);
   add.add_option("--ca-file", arguments.ca_file,
-                 "The authorities of the URLs; left out: the members' system's");
+                 "The authorities of the URLs; left out: the members' system's")
+      ->check(IsNotEmpty());
   add.add_flag("--send-token", arguments.send_token, "Members send their --issuer-token-file to --keys-url")
       ->needs(keys_url);
   add.add_option("--max-lifetime", arguments.max_lifetime,
@@ -231,7 +262,7 @@ void AddIssuerCommands(CLI::App& app, Action* action) {
     return command;
   };
   const auto with_name = [&](CLI::App* command) {
-    command->add_option("name", arguments->name, "The issuer's name")->required();
+    command->add_option("name", arguments->name, "The issuer's name")->check(IsNotEmpty())->required();
     return command;
   };
   const auto with_binding = [&](CLI::App* command) {

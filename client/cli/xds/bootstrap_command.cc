@@ -119,6 +119,8 @@ int PrintForEnvoy(Session& session, const XdsBootstrap& bootstrap, const std::st
     if (!token.ok()) return session.FailUsage(token.status());
     proxy.token = *std::move(token);
     session.Note("the output contains the token: keep it as secret as the token file");
+    if (proxy.token.starts_with("eyJ"))
+      session.Note("Envoy cannot renew a JWT, and then cannot connect again: use cairn user token add");
   } else if (!options.user.empty()) {
     session.Note("Envoy sends no password: it needs --token-file, --cert and --key, or role anonymous");
   }

@@ -24,6 +24,7 @@ const (
 type login struct {
 	options  *Options
 	current  atomic.Pointer[string] // nil until a token is fetched; empty while authentication is off
+	refused  atomic.Bool            // a member has refused the token from the file
 	fetching chan struct{}          // a lock that a context can interrupt
 
 	// The lock guards these fields. Until nextLogin, the last refusal stands in for a login.
@@ -44,7 +45,7 @@ func (l *login) token(ctx context.Context, conn *grpc.ClientConn) (token string,
 		return "", ctx.Err()
 	}
 	current := l.current.Load()
-	if current != nil && (l.options.TokenFile == "" || time.Since(l.fileReadAt) < time.Minute) {
+	if current != nil && (l.options.TokenFile == "" || !l.refused.Swap(false) && time.Since(l.fileReadAt) < time.Minute) {
 		return *current, nil
 	}
 	if l.options.TokenFile != "" {
@@ -86,7 +87,11 @@ func (l *login) forgetIfRefused(token string, err error) bool {
 		return false
 	}
 	// Another goroutine may have fetched a newer token already.
-	if current := l.current.Load(); current != nil && *current == token {
+	if current := l.current.Load(); current == nil || *current != token {
+		return true
+	} else if l.options.TokenFile != "" {
+		l.refused.Store(true)
+	} else {
 		l.current.CompareAndSwap(current, nil)
 	}
 	return true
@@ -99,7 +104,9 @@ func isToken(text string) bool {
 
 func readToken(path string) (string, error) {
 	content, err := os.ReadFile(path)
-	if err != nil {
+	if err != nil && strings.HasPrefix(path, "eyJ") { // The usual error would show the JWT.
+		return "", errors.New("cairn: name the token file, and not the token itself")
+	} else if err != nil {
 		return "", fmt.Errorf("cairn: cannot read the token: %w", err)
 	}
 	token := strings.TrimSpace(string(content))

@@ -15,6 +15,8 @@ const TOKEN_FILE_INTERVAL_MS = 60_000;
 export class Login {
   readonly #settings: LoginSettings;
   #token: string | undefined;
+  /** It stands in for a file that is just being replaced. */
+  #lastGivenToken = "";
   #fileReadAt = performance.now();
   #fetching: Promise<string> | undefined;
   /** The last refusal of the password. It stands in for a login until the given time. */
@@ -27,8 +29,7 @@ export class Login {
   async token(member: Member, timeoutMs: number): Promise<string> {
     if (this.#settings.tokenFile && performance.now() - this.#fileReadAt >= TOKEN_FILE_INTERVAL_MS) {
       this.#fileReadAt = performance.now();
-      // The last token stands in for a file that is just being replaced.
-      this.#token = await this.#givenToken().catch(() => this.#token);
+      this.#token = undefined;
     }
     if (this.#token === undefined) {
       this.#fetching ??= this.#fetch(member, timeoutMs).finally(() => {
@@ -72,10 +73,13 @@ export class Login {
     if (!token && !tokenFile) return "";
     try {
       const text = (token || (await readFile(tokenFile, "utf8"))).trim();
-      if (/^[!-~]{1,16384}$/.test(text)) return text;
-      throw new Error("it must be one word of printable ASCII");
+      if (!/^[!-~]{1,16384}$/.test(text)) throw new Error("it must be one word of printable ASCII, of up to 16 KiB");
+      this.#lastGivenToken = text;
     } catch (error) {
-      throw new CairnError(status.INVALID_ARGUMENT, `the token is unusable: ${messageOf(error)}`);
+      // The usual error would show the JWT.
+      const reason = tokenFile.startsWith("eyJ") ? "name the token file, and not the token itself" : messageOf(error);
+      if (!this.#lastGivenToken) throw new CairnError(status.INVALID_ARGUMENT, `the token is unusable: ${reason}`);
     }
+    return this.#lastGivenToken;
   }
 }

@@ -212,11 +212,12 @@ class IssuerService {
     struct Listing {
       std::vector<std::string> names;
       size_t fetching = 0;
+      bool is_answered = false;
       std::unique_ptr<Timer> time_limit = nullptr;
     };
     const auto listing = std::make_shared<Listing>(Listing{std::move(names)});
     const auto answer = [this, call, with_bindings](Listing& done) {
-      if (std::exchange(done.time_limit, nullptr) == nullptr) return;
+      if (std::exchange(done.is_answered, true)) return;
       v1::ListIssuersResponse response;
       for (const std::string& name : done.names) {
         if (const internal::IssuerRecord* issuer = kernel_.rights().table().FindIssuer(name))
@@ -225,8 +226,7 @@ class IssuerService {
       call->Respond(response);
     };
     listing->time_limit = kernel_.loop().After(kLongestWaitForKeys, [answer, weak = std::weak_ptr(listing)] {
-      const auto late = answer;  // It destroys this callback.
-      if (const auto waiting = weak.lock()) late(*waiting);
+      if (const auto waiting = weak.lock()) answer(*waiting);
     });
     listing->fetching = listing->names.size() + 1;
     const auto one_done = [answer, listing] {

@@ -195,7 +195,7 @@ std::optional<ClientError> Gatekeeper::ReadJwt(std::string_view token, Login* lo
   if (!HasFormOfJwt(token) || !rights_.table().enabled()) return std::nullopt;
   login->jwt = jwts_.Recognize(token);
   if (login->jwt == nullptr)
-    return jwts_.NamesKnownIssuer(token) ? std::optional(ClientError::kInvalidAuthToken) : std::nullopt;
+    return jwts_.IsMeantForCluster(token) ? std::optional(ClientError::kInvalidAuthToken) : std::nullopt;
   login->user = login->jwt->user;
   login->kind = LoginKind::kJwt;
   return ClientError::kOk;
@@ -205,10 +205,13 @@ std::optional<ClientError> Gatekeeper::ReadJwt(std::string_view token, Login* lo
 void Gatekeeper::PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocable<void(ClientError)> done) {
   jwts_.Verify(caller.address(), std::move(token),
                [this, caller, done = std::move(done)](const JwtVerdict& verdict) mutable {
-                 const bool is_final = verdict.login == nullptr && !verdict.is_foreign &&
-                                       rights_.table().enabled() && !caller.route()->Has(kOutlivesBadToken);
-                 if (is_final) rights_.Refuse(caller, {verdict.error}, "a login by JWT: " + verdict.problem);
-                 done(is_final ? verdict.error : ClientError::kOk);
+                 const storage::AuthTable& table = rights_.table();
+                 const bool is_like_any_token =
+                     verdict.is_foreign && (table.is_open() || table.issuers().empty());
+                 if (verdict.login != nullptr || is_like_any_token || !table.enabled())
+                   return done(ClientError::kOk);
+                 rights_.Refuse(caller, {verdict.error}, "a login by JWT: " + verdict.problem);
+                 done(caller.route()->Has(kOutlivesBadToken) ? ClientError::kOk : verdict.error);
                });
 }
 

@@ -53,7 +53,7 @@ class Gatekeeper final : public Gate {
   ClientError Identify(Origin& origin, const Route& route, std::string_view token, bool prepared);
   ClientError ReadPassword(const BasicLogin& basic, const Route& route, Login* login);
   ClientError ReadToken(std::string_view token, const Route& route, bool prepared, Login* login);
-  // Returns nothing unless `token` is a JWT of a known issuer.
+  // Returns nothing unless `token` is a JWT with the URL and the audience of an issuer.
   std::optional<ClientError> ReadJwt(std::string_view token, Login* login);
   void PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocable<void(ClientError)> done);
   bool Ignores(const BasicLogin& basic) const;

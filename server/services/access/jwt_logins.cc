@@ -29,6 +29,24 @@ const internal::IssuerRecord* IssuerOfJwt(const Jwt& jwt, const storage::AuthTab
   return found;
 }
 
+std::optional<Jwt> ParseIfSigned(std::string_view token, const std::vector<internal::IssuerKeys::Key>& keys) {
+  std::optional<Jwt> jwt = ParseJwt(token);
+  for (const internal::IssuerKeys::Key& key : keys) {
+    if (jwt.has_value() && IsSignedBy(token, *jwt, key)) return jwt;
+  }
+  return std::nullopt;
+}
+
+std::string NamesOfClaims(const Jwt& jwt) {
+  constexpr size_t kMaxListBytes = 512;
+  std::string names;
+  for (const auto& [name, values] : jwt.claims) {
+    if (names.size() > kMaxListBytes) return names + " and more";
+    absl::StrAppend(&names, names.empty() ? "" : ", ", storage::QuoteName(name));
+  }
+  return names;
+}
+
 JwtVerdict RefusedJwt(std::string problem, bool is_foreign = false) {
   return {nullptr, ClientError::kInvalidAuthToken, std::move(problem), is_foreign};
 }
@@ -39,9 +57,9 @@ struct JwtLogins::Attempt {
   std::string network;
   Secret token;
   Done done;
-  Jwt jwt = {};
   JwtLogin login = {};  // names the issuer whose keys are tried
-  bool is_signed = false;
+  // Parsed claims can take 30 times the token's size, so a waiting attempt keeps only signed ones.
+  std::optional<Jwt> signed_jwt = std::nullopt;
   bool has_caught_up = false;
   bool has_refreshed = false;
 };
@@ -66,10 +84,11 @@ std::shared_ptr<const JwtLogin> JwtLogins::Recognize(std::string_view token) {
   return is_valid ? found->second : nullptr;
 }
 
-bool JwtLogins::NamesKnownIssuer(std::string_view token) const {
+bool JwtLogins::IsMeantForCluster(std::string_view token) const {
   const storage::AuthTable& table = kernel_.rights().table();
   const std::optional<Jwt> jwt = table.issuers().empty() ? std::nullopt : ParseJwt(token);
-  return jwt.has_value() && IssuerOfJwt(*jwt, table) != nullptr;
+  const internal::IssuerRecord* issuer = jwt.has_value() ? IssuerOfJwt(*jwt, table) : nullptr;
+  return issuer != nullptr && jwt->Has("aud", issuer->audience());
 }
 
 void JwtLogins::Verify(std::string_view address, Secret token, Done done) {
@@ -77,10 +96,6 @@ void JwtLogins::Verify(std::string_view address, Secret token, Done done) {
       std::make_shared<Attempt>(Attempt{NetworkOf(address), std::move(token), std::move(done)});
   if (std::shared_ptr<const JwtLogin> known = Recognize(attempt->token.Reveal()))
     return Finish(attempt, {std::move(known)});
-  std::optional<Jwt> jwt = ParseJwt(attempt->token.Reveal());
-  if (!jwt.has_value())
-    return Finish(attempt, RefusedJwt("this is no signed JWT of up to 16 KiB", /*is_foreign=*/true));
-  attempt->jwt = *std::move(jwt);
   Examine(attempt);
 }
 
@@ -100,7 +115,10 @@ void JwtLogins::Authenticate(const Caller& caller, Secret token,
 }
 
 void JwtLogins::Examine(const AttemptPtr& attempt) {
-  const Jwt& jwt = attempt->jwt;
+  const std::optional<Jwt> parsed = ParseJwt(attempt->token.Reveal());
+  if (!parsed.has_value())
+    return Finish(attempt, RefusedJwt("this is no signed JWT of up to 16 KiB", /*is_foreign=*/true));
+  const Jwt& jwt = *parsed;
   const internal::IssuerRecord* issuer = IssuerOfJwt(jwt, kernel_.rights().table());
   attempt->login.issuer = issuer == nullptr ? "" : issuer->name();
   if (issuer == nullptr)
@@ -120,11 +138,8 @@ void JwtLogins::Examine(const AttemptPtr& attempt) {
   hashes_.Add({
       .network = attempt->network,
       .is_needed = [] { return true; },
-      .work =
-          [&state = *attempt, keys = std::move(keys)] {
-            state.is_signed = std::ranges::any_of(
-                keys, [&state](const auto& key) { return IsSignedBy(state.token.Reveal(), state.jwt, key); });
-          },
+      .work = [&state = *attempt,
+               keys = std::move(keys)] { state.signed_jwt = ParseIfSigned(state.token.Reveal(), keys); },
       .done =
           [this, attempt](ClientError error) {
             if (error != ClientError::kOk) return Finish(attempt, {nullptr, error, "too many logins wait"});
@@ -136,24 +151,25 @@ void JwtLogins::Examine(const AttemptPtr& attempt) {
 
 void JwtLogins::OnSignatureChecked(const AttemptPtr& attempt) {
   JwtLogin& login = attempt->login;
+  const std::optional<Jwt> jwt = std::exchange(attempt->signed_jwt, std::nullopt);
   const internal::IssuerRecord* issuer = kernel_.rights().table().FindIssuer(login.issuer);
   if (issuer == nullptr || issuer->version() != login.issuer_version ||
       issuer->keys_version() != login.keys_version)
     return Examine(attempt);
-  if (!attempt->is_signed)
+  if (!jwt.has_value())
     return RetryOrRefuse(attempt, "no key of the issuer has made the signature", /*lacks_key=*/true);
-  const internal::IssuerBinding* binding = BindingOf(attempt->jwt, *issuer);
+  const internal::IssuerBinding* binding = BindingOf(*jwt, *issuer);
   if (binding == nullptr) {
     return RetryOrRefuse(
         attempt,
-        absl::StrCat("no binding matches the claims of ", storage::QuoteName(SubjectOf(attempt->jwt)),
-                     ": add one with cairn issuer bind"),
+        absl::StrCat("no binding matches the claims of ", storage::QuoteName(SubjectOf(*jwt)), ", which are ",
+                     NamesOfClaims(*jwt), ": add one with cairn issuer bind"),
         /*lacks_key=*/false);
   }
   login.user = binding->user();
   login.binding = binding->id();
-  login.subject = SubjectOf(attempt->jwt);
-  login.expires_unix_s = attempt->jwt.expires_unix_s.value_or(0);
+  login.subject = SubjectOf(*jwt);
+  login.expires_unix_s = jwt->expires_unix_s.value_or(0);
   const auto shared = std::make_shared<const JwtLogin>(login);
   Remember(attempt->token.Reveal(), shared);
   Finish(attempt, {shared});

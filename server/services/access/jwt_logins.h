@@ -39,7 +39,8 @@ class JwtLogins {
 
   // Returns the login of a token that was verified and is still valid, or null.
   std::shared_ptr<const JwtLogin> Recognize(std::string_view token);
-  bool NamesKnownIssuer(std::string_view token) const;
+  // True if the token claims the URL and the audience of an issuer.
+  bool IsMeantForCluster(std::string_view token) const;
   // For the hot path. It is up to a second late, and valid only for a login that Recognize() has returned.
   bool HasExpired(const JwtLogin& login) const { return login.expires_unix_s <= now_unix_s_; }
 

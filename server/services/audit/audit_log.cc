@@ -1,5 +1,6 @@
 #include "server/services/audit/audit_log.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -20,8 +21,9 @@ std::string_view NameOfLogin(const Caller& caller) {
   return caller.is_member() ? "member" : kNames[static_cast<size_t>(caller.login_kind())];
 }
 
-// A stranger chooses the name of a failed login.
+// A stranger chooses the name of a failed login, and a confused client sends its token there.
 std::string ShownName(std::string_view name) {
+  if (name.starts_with("eyJ") && std::ranges::count(name, '.') == 2) return "(a JWT)";
   constexpr size_t kMaxShownNameBytes = 256;
   name = name.substr(0, kMaxShownNameBytes);
   return IsUtf8(name) ? std::string(name) : absl::CHexEscape(ToAbsl(name));

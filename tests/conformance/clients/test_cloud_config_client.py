@@ -7,6 +7,7 @@ import shutil
 import pytest
 from harness import find_server, node
 from harness.auth import grant, password_of, secured
+from harness.issuer import Issuer
 
 SOURCES = pathlib.Path(__file__).parent / "cloud_config"
 
@@ -48,3 +49,10 @@ def test_the_client_merges_the_profiles_and_sees_a_new_release(cluster, load):
 
 def test_the_client_reports_a_wrong_password(load):
     assert load(name="shop", auth={"user": "shop", "pass": "wrong"}) == {"error": "Invalid response: 401"}
+
+
+def test_a_jwt_is_the_clients_password(cluster, load, tmp_path):
+    publish(cluster, "acme/default/by-jwt", "server: {port: 82}")
+    with Issuer(tmp_path) as issuer:
+        issuer.trust(cluster.root, "shop")
+        assert load(name="by-jwt", auth={"user": "anybody", "pass": issuer.token()})["port"] == 82

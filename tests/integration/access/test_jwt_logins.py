@@ -7,6 +7,7 @@ import json
 import subprocess
 import time
 
+import consul
 import jwt
 import pytest
 from cryptography.hazmat.primitives import serialization
@@ -105,6 +106,35 @@ def test_bad_tokens_are_refused_and_the_check_says_why(cluster, issuer):
     assert not issuer.requests
 
 
+def test_the_audit_log_has_each_reason_and_no_misplaced_token(cluster, issuer, cli):
+    assert put(cluster, issuer.token(iss="https://127.0.0.1:1")) == BAD_TOKEN
+    assert put(cluster, issuer.token(more="x" * 13000)) == BAD_TOKEN
+    assert cluster.caller(1, issuer.token(aud="other")).Watch.Watch(create_request={"key": b"a"}).canceled
+    assert outcome(cluster.caller(1).Auth.Authenticate, name=issuer.token(), password="x") == WRONG_PASSWORD
+    audit = cluster.cairn("auth", "audit")
+    assert all(text in audit for text in ("no issuer has the URL", "up to 16 KiB", "the audience is", "(a JWT)"))
+    printed = Cairn(cli, "--endpoints", cluster.endpoints[0], "--token-file", issuer.token())("get", "a", code=2)
+    assert "not the token itself" in printed and "eyJ" not in printed
+
+
+def test_an_open_cluster_ignores_a_token_for_another_audience(cluster, issuer):
+    cluster.cairn("role", "add", "anonymous")
+    cluster.cairn("role", "grant", "anonymous", "everything")
+    for changes, status in (({"aud": "proxy"}, 200), ({"seconds": -1}, 401)):
+        headers = {"Authorization": f"Bearer {issuer.token(**changes)}"}
+        assert ask_http(cluster.members[0].ports["consul"], "GET", "/v1/catalog/services", None, headers)[0] == status
+
+
+def test_only_changed_settings_end_the_streams_of_an_issuer(cluster, issuer):
+    events = cluster.caller(0, issuer.token()).Watch.Watch.stream(create_request={"key": b"a"})
+    assert next(events).created
+    issuer.trust(cluster.root, "ann", key_set=issuer.key_set().encode())
+    cluster.root.KV.Put(key=b"a")
+    assert next(events).events
+    issuer.trust(cluster.root, key_set=issuer.key_set().encode(), audience="other")
+    assert "invalid auth token" in outcome(list, events)[1]
+
+
 def test_a_jwt_is_a_password_with_any_name(cluster, issuer):
     token, member = issuer.token(more="x" * 2000), cluster.members[1]
     assert cluster.caller(1).log_in("anybody", token).Access.WhoAmI().user == "ann"
@@ -112,6 +142,8 @@ def test_a_jwt_is_a_password_with_any_name(cluster, issuer):
         assert ask_http(member.ports["consul"], "GET", "/v1/agent/members", None, headers)[0] == 200
         assert ask_http(member.endpoint, "PUT", "/kv/a", "1", headers)[0] in (200, 201)
         assert ask_http(member.endpoint, "PUT", "/kv/b", "1", headers)[0] == 403
+    host, port = member.ports["consul"].split(":")
+    assert consul.Consul(host, int(port), token=token).agent.members()
     etcdctl = ["etcdctl", f"--endpoints={member.endpoint}", f"--user=anybody:{token}", "put", "a", "2"]
     assert subprocess.check_output(etcdctl, timeout=PATIENCE_SECONDS) == b"OK\n"
     grant(cluster.root, "ann", "zookeeper write", path="/ann")
@@ -157,6 +189,8 @@ def test_the_first_matching_binding_wins_and_goes_with_its_user(cluster, issuer)
     assert cluster.caller(1, bob).Access.WhoAmI().user == "bob"
     assert cluster.caller(1, issuer.token(**claims)).Access.WhoAmI().user == "ann"
     assert put(cluster, issuer.token(sub="other", groups=["team-a"])) == BAD_TOKEN
+    hidden = ["--claim", "groups=team-a", "--claim", "kubernetes.io.namespace=shop", "--claim", "sub=x"]
+    assert "log in as bob by the older binding" in cluster.cairn("issuer", "bind", "k8s", "ann", *hidden, code=1)
     cluster.cairn("user", "delete", "bob")
     cluster.cairn("user", "add", "bob", "--no-password")
     assert [each["user"] for each in cluster.cairn.json("issuer", "get", "k8s")["issuers"][0]["bindings"]] == ["ann"]
@@ -165,6 +199,7 @@ def test_the_first_matching_binding_wins_and_goes_with_its_user(cluster, issuer)
     cluster.cairn("issuer", "remove", "k8s")
     assert outcome(cluster.caller(0, issuer.token()).KV.Put, key=b"a") == BAD_TOKEN
     cluster.cairn("issuer", "get", "k8s", code=3)
+    cluster.cairn("issuer", "get", "", code=2)
 
 
 def test_the_audit_log_and_a_release_name_the_person(cluster, issuer, cli, tmp_path):

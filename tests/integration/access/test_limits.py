@@ -77,9 +77,23 @@ def test_held_calls_leave_room_for_keep_alives_revocations_and_other_users(clust
     bob.KV.Put(key=b"b")
     assert sum(not put.done() for put in puts) > 30
     assert {outcome(put.result) for put in puts} == {OK, OVER_RATE}
-    assert "cairn user limit" in cluster.cairn("doctor", code=None)
-    (first, *_) = cluster.cairn.json("top", "--sort=over-limit")["callers"]
-    assert first["user"] == "ann" and first["over_limit_per_s"] > 0
+
+
+def test_the_doctor_and_top_name_a_user_while_it_is_over_its_limit(cluster):
+    limit(cluster, "--rate=20")
+    has_ended = threading.Event()
+
+    def call_without_a_pause():
+        while not has_ended.is_set():
+            cluster.ann.KV.Range(key=b"a")
+
+    with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        stack.callback(has_ended.set)
+        pool.submit(call_without_a_pause)
+        wait_until(lambda: metric_total(cluster.member, EFFECTS) > 0, PATIENCE_SECONDS, "a held call")
+        assert "the limits of user ann delay" in cluster.cairn("doctor", code=None)
+        (first, *_) = cluster.cairn.json("top", "--sort=over-limit")["callers"]
+        assert first["user"] == "ann" and first["over_limit_per_s"] > 0
 
 
 def test_lifting_a_limit_frees_the_calls_that_wait(cluster):

@@ -118,6 +118,8 @@ TEST_F(LoginTest, TheTokenFileIsReadAgainWhenItsTokenIsRefused) {
   EXPECT_TRUE(client->Put({}).ok());
   valid_token_ = 7;
   EXPECT_TRUE(absl::IsUnauthenticated(client->Put({}).status()));
+  Write("token", "");  // The last token stands in, so that a stream tries again.
+  EXPECT_TRUE(absl::IsUnauthenticated(client->Put({}).status()));
   Write("token", "token7\n");
   EXPECT_TRUE(client->Put({}).ok());
   Write("token", "two\nlines\n");

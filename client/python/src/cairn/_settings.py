@@ -82,6 +82,8 @@ class Login:
         self.password = self.password or os.environ.get("CAIRN_PASSWORD", "")
         if user and not (self.user and self.password):
             raise ValueError("a login needs a name and a password: set CAIRN_PASSWORD, or write NAME:PASSWORD")
+        if str(token_file).startswith("eyJ") and not os.path.exists(token_file or ""):  # OSError would show the JWT.
+            raise ValueError("name the token file, and not the token itself")
         self._token_file = token_file
         self._token = self._read() if token_file else _checked(token) if token else ""
         self.is_renewable = bool(user or token_file)

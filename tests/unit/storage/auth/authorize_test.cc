@@ -35,7 +35,8 @@ TEST_F(AuthorizeTest, EveryAuthCommandNeedsMoreThanTheGrantEverything) {
     const std::string command = "auth {" + field->name() + value + "}";
     EXPECT_EQ(Ask({}, command).error, ClientError::kUserEmpty) << command;
     EXPECT_EQ(Ask(ann_, command).error, ClientError::kPermissionDenied) << command;
-    const bool is_members_own = field->name() == "add_token" || field->name() == "reset_root";
+    const bool is_members_own =
+        field->name() == "add_token" || field->name() == "reset_root" || field->name() == "set_issuer_keys";
     EXPECT_EQ(Ask({.user = "root"}, command).error == ClientError::kOk, !is_members_own) << command;
   }
 }

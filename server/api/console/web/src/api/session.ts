@@ -3,7 +3,7 @@ import { hexId } from "../format";
 import { Store } from "../store";
 import { ApiError, call, token } from "./http";
 import { type Identity, identity } from "./rights";
-import { finishSignOn, hasReturnedFromSignOn } from "./sign_on";
+import { askForAccountNextTime, finishSignOn, hasReturnedFromSignOn } from "./sign_on";
 import { markLogout } from "./stored_login";
 
 export type Session =
@@ -90,6 +90,7 @@ async function logInByIdToken(jwt: string): Promise<void> {
     await logIn("", jwt);
   } catch (error) {
     if (!(error instanceof ApiError) || !error.needsLogin) throw error;
+    askForAccountNextTime();
     const advice = "An operator finds the reason in the audit log, and may have to run cairn issuer bind.";
     throw new Error(`You have signed on, but cairn does not let you in. ${advice}`);
   }
@@ -97,9 +98,12 @@ async function logInByIdToken(jwt: string): Promise<void> {
 
 export async function startSession(): Promise<void> {
   if (hasReturnedFromSignOn()) {
-    return finishSignOn()
-      .then(logInByIdToken)
-      .catch((error: Error) => session.set({ state: "login", ended: false, problem: error.message }));
+    try {
+      return await logInByIdToken(await finishSignOn());
+    } catch (error) {
+      // The browser's history can bring an old answer back to a tab that is logged in.
+      if (!token.value) return session.set({ state: "login", ended: false, problem: (error as Error).message });
+    }
   }
   await identify();
   if (session.value.state === "login") tellOtherTabs({ type: "ask" });
@@ -129,6 +133,7 @@ export async function logIn(name: string, password: string): Promise<void> {
 export function askForLogin(): void {
   if (token.value) {
     markLogout();
+    askForAccountNextTime();
     tellOtherTabs({ type: "logout" });
   }
   showLogin(false);

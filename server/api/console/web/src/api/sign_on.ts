@@ -1,5 +1,6 @@
 // Signs on at an OIDC provider: the authorization code flow with PKCE, as a public client.
 import { call } from "./http";
+import { withStorage } from "./stored_login";
 
 /** proto/cairn/v1/access.proto describes the fields. */
 export interface SignOn {
@@ -21,6 +22,7 @@ interface Begun {
 }
 
 const BEGUN = "cairn-sign-on";
+const ASKS_FOR_ACCOUNT = "cairn-ask-for-account";
 const TIMEOUT_MS = 10_000;
 
 const returnUrl = () => `${location.origin}/console`;
@@ -36,6 +38,11 @@ const randomText = () => base64Url(crypto.getRandomValues(new Uint8Array(32)));
 
 export async function listSignOns(): Promise<SignOn[]> {
   return (await call<{ signOns: SignOn[] }>("/cairn.v1.Access/ListSignOns")).signOns;
+}
+
+/** The provider remembers the person. After a logout or a refusal, they must be able to choose another account. */
+export function askForAccountNextTime(): void {
+  withStorage(() => sessionStorage.setItem(ASKS_FOR_ACCOUNT, "yes"));
 }
 
 /** Leaves the console for the provider's page. */
@@ -59,6 +66,7 @@ export async function beginSignOn(issuer: SignOn): Promise<void> {
     nonce: begun.nonce,
     code_challenge: base64Url(new Uint8Array(challenge)),
     code_challenge_method: "S256",
+    ...(sessionStorage.getItem(ASKS_FOR_ACCOUNT) && { prompt: "login" }),
   };
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
   sessionStorage.setItem(BEGUN, JSON.stringify(begun));
@@ -112,5 +120,6 @@ export async function finishSignOn(): Promise<string> {
   if (!code) throw refusal(begun.issuer, answer.get("error_description") ?? answer.get("error"));
   const jwt = await exchange(begun, code);
   if (nonceOf(jwt) !== begun.nonce) throw foreign;
+  sessionStorage.removeItem(ASKS_FOR_ACCOUNT);
   return jwt;
 }

@@ -5,7 +5,7 @@ const LOGIN = "cairn-login";
 const LOGOUT_MARK = "cairn-logout";
 
 /** A browser can forbid storage. The login then lasts until the next reload. */
-function withStorage<T>(use: () => T): T | undefined {
+export function withStorage<T>(use: () => T): T | undefined {
   try {
     return use();
   } catch {
