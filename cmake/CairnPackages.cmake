@@ -3,7 +3,8 @@
 set(CPACK_GENERATOR DEB)
 set(CPACK_SOURCE_GENERATOR "")
 set(CPACK_PACKAGE_CONTACT "The cairn developers" CACHE STRING "The Maintainer field of the Debian packages")
-set(CPACK_STRIP_FILES OFF) # A crash report takes the names of functions from the symbol table.
+set(CPACK_STRIP_FILES OFF) # before_archiving.cmake keeps some symbols.
+set(CPACK_CAIRN_STRIP ${CMAKE_STRIP})
 # The settings go to /etc, which is outside the prefix.
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)

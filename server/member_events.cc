@@ -139,8 +139,6 @@ std::string Server::NameOf(raft::NodeId member) const {
 
 // --- Of the Raft log ---
 
-void Server::OnSlowSync(absl::Duration took) { log_.Warn("slow sync of the log", {{"took", took}}); }
-
 void Server::OnLogStalled(const absl::Status& reason) {
   log_.Error("the log takes no writes, requests wait: make room on the disk", {{"reason", reason}});
   guard_->OnWriteRefused();

@@ -272,6 +272,7 @@ absl::Status Server::Run() {
         std::make_unique<MemberMdns>(options_, loop_, log_, [this] { return PeerUrlsIn(node_->store()); });
   }
   memory_trimmer_ = std::make_unique<MemoryTrimmer>(loop_, MemoryTrimmer::ProcessMemory());
+  pause_watch_ = std::make_unique<PauseWatch>(loop_, std::bind_front(&PauseLog::OnLateLoop, &pauses_));
   return absl::OkStatus();
 }
 
@@ -344,7 +345,7 @@ absl::Status Server::OpenStorage() {
   const storage::PostFn post = [this](absl::AnyInvocable<void()> fn) { loop_.Post(std::move(fn)); };
   options.log.post = post;
   options.log.on_sync = [this](absl::Duration took) { syncs_.Add(took); };
-  options.log.on_slow_sync = [this](absl::Duration took) { OnSlowSync(took); };
+  options.log.on_slow_sync = [this](absl::Duration took) { pauses_.OnSlowSync(took); };
   options.log.on_full = [this](const absl::Status& reason) { OnLogStalled(reason); };
   options.keeper.engine.post = post;
   options.keeper.engine.on_fatal = [this](absl::Status reason) { OnFatal(reason); };
@@ -479,6 +480,7 @@ void Server::MakeNode() {
 absl::Status Server::OpenFrontend() {
   const auto add_metrics = [this](MetricFamilies* out) {
     AddTransportMetrics(identity_.member_id, transport_->stats(), out);
+    pauses_.AddMetrics(out);
   };
   frontend_ = std::make_unique<Frontend>(
       options_, Frontend::Dependencies{loop_, random_, *node_, node_->queries(), node_->upgrades(), tls_,

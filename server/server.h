@@ -24,6 +24,7 @@
 #include "server/loop/asio_loop.h"
 #include "server/loop/memory_trimmer.h"
 #include "server/member_tls.h"
+#include "server/pause_log.h"
 #include "server/secret_key_file.h"
 #include "server/settings/options.h"
 #include "server/telemetry/log.h"
@@ -120,7 +121,6 @@ class Server final : private NodeObserver {
   void OnOutdated(raft::NodeId by, const std::string& why) override;
   void TellSystemd(std::string_view state);
   std::string NameOf(raft::NodeId member) const;
-  void OnSlowSync(absl::Duration took);
   void OnLogStalled(const absl::Status& reason);
 
   Options options_;  // changes only when DNS has named the initial members
@@ -139,6 +139,8 @@ class Server final : private NodeObserver {
   std::optional<SetStart> next_start_;
   SyncStats syncs_;
   std::unique_ptr<MemoryTrimmer> memory_trimmer_;
+  PauseLog pauses_{log_};
+  std::unique_ptr<PauseWatch> pause_watch_;
   bool stopping_ = false;
   absl::Status ends_with_;
 

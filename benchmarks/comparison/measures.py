@@ -26,7 +26,7 @@ class Plan:
         self.many_keys = 100_000 if quick else 1_000_000
         self.idle_watches = 6_000 if quick else 30_000
         self.sync_puts = 5_000 if quick else 20_000
-        self.superseded = 50_000 if quick else 200_000
+        self.superseded = 50_000 if quick else 1_000_000
         self.quiet_seconds = 3 if quick else 10
         self.gaps = 3 if quick else 5
         self.keys = 100_000
@@ -150,11 +150,12 @@ def failover(cluster, plan):
 
 
 def many_keys(cluster, plan):
-    """A large store: memory, counting, the first page, and a restart after kill -9."""
+    """A large store: loading, memory, counting, the first page, and a restart after kill -9."""
     keys = {"keys": plan.many_keys, "key_bytes": 64}
+    before = cluster.cpu_seconds()
     cluster.load.run("fill", connections=6, outstanding=12, value_bytes=256, **keys)
-    time.sleep(2 * plan.settle_seconds)
-    results = {"resident_mib": max(cluster.resident_bytes()) / MIB}
+    time.sleep(2 * plan.settle_seconds)  # The flushes that follow belong to the load.
+    results = {"load_cpu_s": cluster.cpu_seconds() - before, "resident_mib": max(cluster.resident_bytes()) / MIB}
     one_at_a_time = {"connections": 3, "outstanding": 1, **plan.length()}
     results["count_ms"] = cluster.load.run("count", **one_at_a_time, **keys)["p50_us"] / 1000
     results["page_ms"] = cluster.load.run("page", **one_at_a_time, **keys)["p50_us"] / 1000

@@ -40,6 +40,7 @@ ROWS = [
     _cpu("event to 1,000 watchers on 10 streams, full speed", "watch-full-speed"),
     Row("memory of an idle watch, a stream each, shared connection", "idle-watches", "kib_per_watch", "KiB"),
     Row("many keys of 64 B + 256 B: memory a member", "many-keys", "resident_mib", "MiB"),
+    Row("many keys: loading them in transactions of 64", "many-keys", "load_cpu_s", "s CPU"),
     Row("many keys: kill -9, restart, first linearizable get", "many-keys", "restart_s", "s"),
     Row("many keys: count of all", "many-keys", "count_ms", "ms"),
     Row("many keys: first 500 and count of all", "many-keys", "page_ms", "ms"),

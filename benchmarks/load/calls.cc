@@ -18,7 +18,7 @@ constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
 constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kTxn = "/etcdserverpb.KV/Txn";
 constexpr std::string_view kLeaseGrant = "/etcdserverpb.Lease/LeaseGrant";
-constexpr uint64_t kFillAtOnce = 100;  // puts in one transaction
+constexpr uint64_t kFillAtOnce = 64;  // puts in one transaction
 constexpr int64_t kPage = 500;
 
 class Keys {

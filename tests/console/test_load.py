@@ -31,7 +31,7 @@ def test_the_page_shows_limits_and_quotas(console, cluster):
         change(root.Access.SetLimits, user="limited", limits={"write_rate": 1 << 20, "report_only": True})
         root.KV.Put(key=b"<b>quota/a", value=bytes(8_734))
         change(root.Access.SetQuota, quota=quota)
-        console.expect("limited", "1.0 MiB", "report only", "keys <b>quota/", "90 %")
+        console.expect("limited", "1 MiB", "report only", "keys <b>quota/", "90 %")
         change(root.Access.RemoveQuota, quota=quota)
         change(root.Auth.UserDelete, name="limited")
         root.KV.DeleteRange(key=b"<b>quota/a")

@@ -113,7 +113,13 @@ class IssuerService {
     internal::AuthCommand change;
     *change.mutable_put_issuer()->mutable_issuer() = *std::move(record);
     change.mutable_put_issuer()->set_replace(request.replace());
-    Change<v1::PutIssuerResponse>(call, std::move(change));
+    accounts_.Change(call->caller(), std::move(change),
+                     [this, call, name = request.issuer().name()](const storage::Result& result) {
+                       if (result.error != ClientError::kOk) return Fail(*call, StatusOf(result.error));
+                       // Equal settings change nothing, but root may have mended the issuer.
+                       keys_.Refresh(name, absl::ZeroDuration(), nullptr);
+                       call->Respond(v1::PutIssuerResponse());
+                     });
   }
 
   void Remove(const rpc::CallPtr& call, const v1::RemoveIssuerRequest& request) {

@@ -16,6 +16,7 @@ from harness import zookeeper as zk
 from harness.auth import (
     BAD_TOKEN,
     DENIED,
+    EVERYTHING,
     OK,
     PATIENCE_SECONDS,
     READWRITE,
@@ -23,6 +24,7 @@ from harness.auth import (
     AuthCluster,
     ask_http,
     basic,
+    change,
     grant,
     metric_total,
     outcome,
@@ -119,7 +121,7 @@ def test_the_audit_log_has_each_reason_and_no_misplaced_token(cluster, issuer, c
 
 def test_an_open_cluster_ignores_a_token_for_another_audience(cluster, issuer):
     cluster.cairn("role", "add", "anonymous")
-    cluster.cairn("role", "grant", "anonymous", "everything")
+    change(cluster.root.Access.AddGrant, **EVERYTHING)
     for changes, status in (({"aud": "proxy"}, 200), ({"seconds": -1}, 401)):
         headers = {"Authorization": f"Bearer {issuer.token(**changes)}"}
         assert ask_http(cluster.members[0].ports["consul"], "GET", "/v1/catalog/services", None, headers)[0] == status
@@ -143,7 +145,7 @@ def test_a_jwt_is_a_password_with_any_name(cluster, issuer):
         assert ask_http(member.endpoint, "PUT", "/kv/a", "1", headers)[0] in (200, 201)
         assert ask_http(member.endpoint, "PUT", "/kv/b", "1", headers)[0] == 403
     host, port = member.ports["consul"].split(":")
-    assert consul.Consul(host, int(port), token=token).agent.members()
+    assert consul.Consul(host, int(port), token=token).kv.put("a", "1")
     etcdctl = ["etcdctl", f"--endpoints={member.endpoint}", f"--user=anybody:{token}", "put", "a", "2"]
     assert subprocess.check_output(etcdctl, timeout=PATIENCE_SECONDS) == b"OK\n"
     grant(cluster.root, "ann", "zookeeper write", path="/ann")

@@ -200,6 +200,7 @@ def test_log_tells_the_story_of_a_cluster(cluster):
         return line_with(cluster.members[leader], " warn  slow request ", "method=/etcdserverpb.KV/Put", "took=")
 
     wait_until(put_slowly, 30, "a slow request in the log")
+    wait_for_line(cluster.members[followers[1]], " warn  pause cause=host ", "took=", "no thread ran")
     cluster.members[gone].start()
     cluster.wait_until_ready()
 

@@ -11,6 +11,7 @@ cairn_test(server_base_test
     loop/loop_test.cc
     loop/memory_trimmer_test.cc
     loop/name_lookups_test.cc
+    loop/pause_watch_test.cc
     ${CMAKE_SOURCE_DIR}/server/protocols.cc
   LINK cairn_options cairn_protocols
   LABELS unit sanitized threads)
