@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/check.h"
+#include "google/protobuf/arena.h"
 #include "storage/mvcc/store_impl.h"
 #include "storage/mvcc/wire.h"
 #include "storage/ports/coding.h"
@@ -54,9 +55,13 @@ void StoreImpl::ApplyEntry(const raft::Entry& entry, Outcome* outcome) {
   if (entry.type == raft::EntryType::kConfChange) {
     ApplyConfChange(entry, outcome);
   } else if (entry.data != nullptr) {
-    CAIRN_CHECK(commands_.ParseFromString(*entry.data)) << "entry " << entry.index << " does not parse";
-    flusher_.Count(static_cast<uint64_t>(commands_.commands_size()));
-    for (const Command& command : commands_.commands()) ApplyCommand(entry.term.value(), command, outcome);
+    // The arena saves four allocations for each put.
+    alignas(8) char first_block[16 << 10];
+    google::protobuf::Arena arena(first_block, sizeof first_block);
+    auto& batch = *google::protobuf::Arena::CreateMessage<cairn::internal::CommandBatch>(&arena);
+    CAIRN_CHECK(batch.ParseFromString(*entry.data)) << "entry " << entry.index << " does not parse";
+    flusher_.Count(static_cast<uint64_t>(batch.commands_size()));
+    for (const Command& command : batch.commands()) ApplyCommand(entry.term.value(), command, outcome);
   }
   outcome->every_hash.emplace_back(entry.index, applied_.state_hash);
   const bool begins_term = entry.type == raft::EntryType::kCommand && entry.data == nullptr;

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "storage/mvcc/wire.h"
 #include "storage/ports/coding.h"
 
@@ -150,7 +151,7 @@ void CheckpointEncoder::Add(const KeyRecord& record) {
     space_ = record.space;
     last_key_.clear();
   }
-  std::vector<KeyVersion> versions;
+  absl::InlinedVector<KeyVersion, 4> versions;
   if (record.history != nullptr) versions.assign(record.history->begin(), record.history->end());
   versions.push_back(record.newest);
   while (!versions.empty() && versions.back().mod > header_.revision) versions.pop_back();

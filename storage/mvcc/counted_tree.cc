@@ -49,6 +49,7 @@ struct CountedTree::Node {
   }
   // In an inner node: the child in whose part of the key space `key` lies.
   int ChildOf(std::string_view key) const {
+    if (size > 1 && entries[size - 1].first->key() <= key) return size - 1;  // Keys often come in order.
     const Entry* after =
         std::upper_bound(entries + 1, entries + size, key,
                          [](std::string_view k, const Entry& e) { return k < e.first->key(); });
@@ -128,7 +129,8 @@ CountedTree::Node* CountedTree::InsertIntoLeaf(Node* leaf, int at, KeyRecord* re
 std::pair<CountedTree::Node*, bool> CountedTree::InsertInto(Node* node, std::string_view key,
                                                             KeyRecord* record) {
   if (node->is_leaf) {
-    const int at = node->LowerBound(key);
+    const bool is_last = node->size > 0 && node->records[node->size - 1]->key() < key;
+    const int at = is_last ? node->size : node->LowerBound(key);
     return {InsertIntoLeaf(node, at, record), at == 0};
   }
   const int at = node->ChildOf(key);

@@ -43,6 +43,8 @@ class KeyIndex {
   explicit KeyIndex(Space space = Space::kEtcd) : space_(space) {}
 
   const KeyRecord* Find(std::string_view key) const { return table_.Find(key); }
+  // Starts to load the memory that Find() will need.
+  void Prefetch(std::string_view key) const { table_.Prefetch(key); }
   CountedTree::Cursor Seek(std::string_view key) const { return tree_.Seek(key); }
   // Visits the live keys that have the prefix and are not below `from`, until `visit` returns false.
   void VisitLive(std::string_view prefix, std::string_view from,

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstddef>
 
 #include "common/check.h"
 
@@ -14,6 +15,7 @@ namespace {
 constexpr size_t kMinCapacity = 1024;
 constexpr int kTagShift = 48;
 constexpr uint64_t kAddressMask = (uint64_t{1} << kTagShift) - 1;
+constexpr size_t kCacheLineBytes = 64;
 constexpr size_t kMoveAtOnce = 16;  // slots that an insertion moves
 
 }  // namespace
@@ -63,6 +65,12 @@ KeyRecord* KeyTable::Find(std::string_view key) const {
   return slot == nullptr ? nullptr : RecordOf(*slot);
 }
 
+void KeyTable::Prefetch(std::string_view key) const {
+  const uint64_t hash = HashOf(key);
+  current_.Prefetch(hash);
+  old_.Prefetch(hash);
+}
+
 void KeyTable::Insert(KeyRecord* record) {
   CAIRN_CHECK(reinterpret_cast<uintptr_t>(record) <= kAddressMask) << "an address of more than 48 bits";
   if (current_.full()) {
@@ -82,6 +90,11 @@ void KeyTable::Insert(KeyRecord* record) {
 void KeyTable::Move(size_t slots) {
   const size_t end = std::min(old_.capacity, moved_ + slots);
   for (; moved_ < end; ++moved_) {
+    // The records lie anywhere in memory, so the next call's records are loaded now.
+    if (moved_ + slots < old_.capacity) {
+      const Slot key = (old_.slots[moved_ + slots] & kAddressMask) + offsetof(KeyRecord, key_bytes);
+      for (const Slot line : {key, key + kCacheLineBytes}) __builtin_prefetch(RecordOf(line));
+    }
     Slot& slot = old_.slots[moved_];
     if (slot != kEmpty && slot != kGone) {
       KeyRecord* record = RecordOf(slot);

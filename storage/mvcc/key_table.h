@@ -24,6 +24,7 @@ class KeyTable {
 
   // nullptr when it is not here. The record stays the tree's.
   KeyRecord* Find(std::string_view key) const;
+  void Prefetch(std::string_view key) const;
   // The record's key is not here yet.
   void Insert(KeyRecord* record);
   // The record is here.
@@ -49,6 +50,9 @@ class KeyTable {
     Slots() = default;
     Slot* Find(std::string_view key, uint64_t hash) const;
     void Insert(uint64_t hash, KeyRecord* record);
+    void Prefetch(uint64_t hash) const {
+      if (capacity != 0) __builtin_prefetch(&slots[hash & (capacity - 1)]);
+    }
     bool full() const { return used >= capacity / 4 * 3; }
 
     size_t capacity = 0;  // a power of two

@@ -101,6 +101,15 @@ bool CollectChanges(const OpList& ops, Changes* changes) {
   return true;
 }
 
+// Bulk writers usually send their keys in order, and then no key can be there twice.
+bool AreAscendingPuts(const OpList& ops) {
+  std::string_view last;
+  return std::ranges::all_of(ops, [&last](const RequestOp& op) {
+    const std::string_view key = op.request_put().key();
+    return std::exchange(last, key) < key;
+  });
+}
+
 ClientError CheckOps(const TxnRequest& request, int depth, TxnLimits* limits) {
   limits->left -= int64_t{request.compare_size()} + request.success_size() + request.failure_size();
   if (std::max({request.compare_size(), request.success_size(), request.failure_size()}) > limits->max_ops ||
@@ -163,7 +172,7 @@ ClientError CheckTxn(const TxnRequest& request, int max_ops) {
   if (error != ClientError::kOk) return error;
   for (const OpList* list : {&request.success(), &request.failure()}) {
     Changes changes;
-    if (!CollectChanges(*list, &changes)) return ClientError::kDuplicateKey;
+    if (!AreAscendingPuts(*list) && !CollectChanges(*list, &changes)) return ClientError::kDuplicateKey;
   }
   return ClientError::kOk;
 }

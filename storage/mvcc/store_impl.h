@@ -226,9 +226,8 @@ class StoreImpl : public Store {
   EventPosition newest_event_;                                    // as in FamilyRecord
   std::unique_ptr<StateBatch> batch_ = state_.engine.NewBatch();  // of Apply, until Commit
   uint64_t batch_entries_ = 0;
-  bool batch_sealed_ = false;               // the state record is in it
-  cairn::internal::CommandBatch commands_;  // reused
-  std::string record_buffer_;               // reused
+  bool batch_sealed_ = false;  // the state record is in it
+  std::string record_buffer_;  // reused
   AnswerBuilder answer_{values_, state_.options.max_answer_bytes};
 
   Flusher flusher_{state_};

@@ -69,6 +69,13 @@ bool AsksForPreviousPair(const etcdserverpb::PutRequest& put) {
   return put.prev_kv() || put.ignore_value() || put.ignore_lease();
 }
 
+bool MayNeedExistingKey(const TxnRequest& request) {
+  const auto may_need = [](const RequestOp& op) {
+    return op.has_request_txn() || op.request_put().ignore_value() || op.request_put().ignore_lease();
+  };
+  return std::ranges::any_of(request.success(), may_need) || std::ranges::any_of(request.failure(), may_need);
+}
+
 ReadTurn AtOnce() { return {ReadMode::kAtOnce, WorkBudget::Unlimited(), nullptr}; }
 
 // Checks of the branches taken, before anything is written. First all puts, then all ranges, as etcd does: it
@@ -80,6 +87,7 @@ class TxnChecker {
 
   ClientError Run(const TxnRequest& request, const std::vector<bool>& path) {
     size_t at = 0;
+    tracks_puts_ = MayNeedExistingKey(request);
     const ClientError error = Walk(request, path, &at, true);
     at = 0;
     return error != ClientError::kOk ? error : Walk(request, path, &at, false);
@@ -115,7 +123,8 @@ class TxnChecker {
     if ((put.ignore_value() || put.ignore_lease()) && !WouldExist(put.key()))
       return ClientError::kKeyNotFound;
     if (!leases_->MayAttach(put.lease())) return ClientError::kLeaseNotFound;
-    put_.insert(put.key());
+    if (tracks_puts_) put_.insert(put.key());
+    index_->Prefetch(put.key());
     return ClientError::kOk;
   }
 
@@ -129,6 +138,7 @@ class TxnChecker {
   const KeyIndex* const index_;
   const LeaseTable* const leases_;
   const StateRecord* const state_;
+  bool tracks_puts_ = false;
   std::set<std::string_view> put_;  // by this transaction, and not deleted by it since
   KeyRangeSet deleted_;
 };

@@ -7,7 +7,9 @@
 namespace cairn::storage {
 
 void ValueFetcher::AddPending(EventPosition position, SharedWire wire) {
-  cache_.Insert(position, wire);
+  // A bulk write would only push out the values that clients read.
+  constexpr int64_t kCachedOfRevision = 16;
+  if (position.sub < kCachedOfRevision) cache_.Insert(position, wire);
   pending_.emplace_back(position, std::move(wire));
 }
 

@@ -31,14 +31,8 @@ uint32_t EventChecksum(EventPosition position, std::string_view header, std::str
 }  // namespace
 
 void AppendVarint(std::string* out, uint64_t value) {
-  char bytes[10];
-  size_t n = 0;
-  while (value >= 0x80) {
-    bytes[n++] = static_cast<char>(value | 0x80);
-    value >>= 7;
-  }
-  bytes[n++] = static_cast<char>(value);
-  out->append(bytes, n);
+  for (; value >= 0x80; value >>= 7) out->push_back(static_cast<char>(value | 0x80));
+  out->push_back(static_cast<char>(value));
 }
 
 bool ReadVarint(std::string_view* in, uint64_t* value) {

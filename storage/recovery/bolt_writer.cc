@@ -30,62 +30,73 @@ void BoltWriter::AddBucket(std::string_view name) { buckets_.try_emplace(std::st
 void BoltWriter::Put(std::string_view bucket, std::string_view key, std::string_view value) {
   const auto found = buckets_.find(bucket);
   CAIRN_CHECK(found != buckets_.end()) << "a row names a bucket that was not added";
-  Add(&found->second, 0, {.key = std::string(key), .value = std::string(value)});
+  Add(&found->second, 0, {key.size(), value.size()}, key, value);
 }
 
-void BoltWriter::Add(Tree* tree, size_t level, Element element) {
+void BoltWriter::Add(Tree* tree, size_t level, Element element, std::string_view key,
+                     std::string_view value) {
   if (level == tree->levels.size()) tree->levels.emplace_back();
   Node& node = tree->levels[level];
-  const size_t bytes = bolt::kElementBytes + element.key.size() + element.value.size();
+  const size_t bytes = bolt::kElementBytes + element.key_bytes + element.value_bytes;
   // A full branch leaves one child to its successor, which also gets the new child.
   const size_t kept = level == 0 ? 0 : kFewestChildren - 1;
   const bool full = PagesForElements(node.bytes + bytes) > PagesForElements(node.bytes);
   if (full && node.elements.size() >= kFewestChildren + kept) Spill(tree, level, node.elements.size() - kept);
   node.bytes += bytes;
-  node.elements.push_back(std::move(element));
+  node.elements.push_back(element);
+  if (!only_counts_) node.data.append(key).append(value);
 }
 
 // Writes the first `count` elements of a level as one node, and adds that node to its parent.
 void BoltWriter::Spill(Tree* tree, size_t level, size_t count) {
-  Element child{.key = tree->levels[level].elements.front().key, .value = {}};
-  child.child = WriteNode(tree, level, count);
-  Add(tree, level + 1, std::move(child));
+  const Node& node = tree->levels[level];
+  const size_t key_bytes = node.elements.front().key_bytes;
+  const std::string key = node.data.substr(0, key_bytes);
+  Add(tree, level + 1, {.key_bytes = key_bytes, .child = WriteNode(tree, level, count)}, key);
 }
 
 uint64_t BoltWriter::WriteNode(Tree* tree, size_t level, size_t count) {
   Node& node = tree->levels[level];
-  const std::span<const Element> elements(node.elements.data(), count);
-  size_t bytes = 0;
-  for (const Element& element : elements)
-    bytes += bolt::kElementBytes + element.key.size() + element.value.size();
-  const size_t pages = PagesForElements(bytes);
-  const uint64_t id = std::exchange(next_page_, next_page_ + pages);
+  size_t data_bytes = 0;
+  for (const Element& element : std::span(node.elements).first(count))
+    data_bytes += element.key_bytes + element.value_bytes;
+  const size_t bytes = count * bolt::kElementBytes + data_bytes;
+  const uint64_t id = std::exchange(next_page_, next_page_ + PagesForElements(bytes));
+  if (!only_counts_) MakePages(*tree, level, count, id);
+  node.bytes -= bytes;
+  node.data.erase(0, data_bytes);
+  node.elements.erase(node.elements.begin(), node.elements.begin() + static_cast<ptrdiff_t>(count));
+  return id;
+}
+
+// Makes the pages from `id` to next_page_.
+void BoltWriter::MakePages(const Tree& tree, size_t level, size_t count, uint64_t id) {
+  const Node& node = tree.levels[level];
+  const size_t pages = next_page_ - id;
   const size_t begin = pages_.size();
   pages_.resize(begin + pages * kPageBytes);
   char* header = pages_.data() + begin;
   StorePageHeader(header, id, level == 0 ? bolt::kLeaf : bolt::kBranch, count, pages);
   header += bolt::kPageHeaderBytes;
-  char* data = header + count * bolt::kElementBytes;
-  for (const Element& element : elements) {
+  char* const first = header + count * bolt::kElementBytes;
+  char* data = first;
+  for (const Element& element : std::span(node.elements).first(count)) {
     const auto position = static_cast<uint32_t>(data - header);
-    const auto key_bytes = static_cast<uint32_t>(element.key.size());
+    const auto key_bytes = static_cast<uint32_t>(element.key_bytes);
     if (level == 0) {
-      StoreLittle32(header, tree->leaf_flags);
+      StoreLittle32(header, tree.leaf_flags);
       StoreLittle32(header + 4, position);
       StoreLittle32(header + 8, key_bytes);
-      StoreLittle32(header + 12, static_cast<uint32_t>(element.value.size()));
+      StoreLittle32(header + 12, static_cast<uint32_t>(element.value_bytes));
     } else {
       StoreLittle32(header, position);
       StoreLittle32(header + 4, key_bytes);
       StoreLittle64(header + 8, element.child);
     }
     header += bolt::kElementBytes;
-    data += element.key.copy(data, element.key.size());
-    data += element.value.copy(data, element.value.size());
+    data += element.key_bytes + element.value_bytes;
   }
-  node.bytes -= bytes;
-  node.elements.erase(node.elements.begin(), node.elements.begin() + static_cast<ptrdiff_t>(count));
-  return id;
+  node.data.copy(first, static_cast<size_t>(data - first));
 }
 
 // Returns the root's page.
@@ -101,7 +112,7 @@ std::string BoltWriter::Finish() {
   for (auto& [name, tree] : buckets_) {
     std::string bucket(bolt::kBucketBytes, '\0');
     StoreLittle64(bucket.data(), FinishTree(&tree));
-    Add(&list, 0, {.key = name, .value = std::move(bucket)});
+    Add(&list, 0, {name.size(), bucket.size()}, name, bucket);
   }
   const uint64_t root = FinishTree(&list);
 
@@ -123,6 +134,10 @@ std::string BoltWriter::Finish() {
   return head;
 }
 
-std::string BoltWriter::TakePages() { return std::exchange(pages_, {}); }
+std::string BoltWriter::TakePages() {
+  std::string next;
+  next.reserve(pages_.size() + pages_.size() / 8);  // The next call probably takes as many.
+  return std::exchange(pages_, std::move(next));
+}
 
 }  // namespace cairn::storage

@@ -21,6 +21,9 @@ class BoltWriter {
  public:
   static constexpr size_t kPageBytes = 4096;
 
+  // A writer that only counts makes the same head, but no pages.
+  explicit BoltWriter(bool only_counts = false) : only_counts_(only_counts) {}
+
   void AddBucket(std::string_view name);
   // The bucket must exist, and its keys must ascend. Rows of different buckets may alternate.
   void Put(std::string_view bucket, std::string_view key, std::string_view value);
@@ -36,12 +39,13 @@ class BoltWriter {
   static constexpr uint64_t kHeadPages = 3;  // two meta pages and an empty freelist
 
   struct Element {
-    std::string key;
-    std::string value;   // only in a leaf
-    uint64_t child = 0;  // only in a branch
+    size_t key_bytes = 0;
+    size_t value_bytes = 0;  // only in a leaf
+    uint64_t child = 0;      // only in a branch
   };
   struct Node {
     std::vector<Element> elements;
+    std::string data;  // the key and the value of each element; empty if the writer only counts
     size_t bytes = 0;  // without the page header
   };
   struct Tree {
@@ -49,11 +53,13 @@ class BoltWriter {
     uint32_t leaf_flags = 0;
   };
 
-  void Add(Tree* tree, size_t level, Element element);
+  void Add(Tree* tree, size_t level, Element element, std::string_view key, std::string_view value = {});
   void Spill(Tree* tree, size_t level, size_t count);
   uint64_t WriteNode(Tree* tree, size_t level, size_t count);
+  void MakePages(const Tree& tree, size_t level, size_t count, uint64_t id);
   uint64_t FinishTree(Tree* tree);
 
+  bool only_counts_;
   std::map<std::string, Tree, std::less<>> buckets_;
   std::string pages_;
   uint64_t next_page_ = kHeadPages;

@@ -22,7 +22,7 @@ namespace {
 
 // The bytes that one call handles. Making pages takes small steps, because those pages wait in memory.
 constexpr size_t kPreparingStepBytes = 4 << 20;
-constexpr size_t kMakingStepBytes = 384 << 10;
+constexpr size_t kMakingStepBytes = 448 << 10;
 
 struct StoredEvent {
   EventPosition position;
@@ -119,8 +119,13 @@ class EtcdExport::DeadEventSearch {
 // Turns the state into pages once.
 class EtcdExport::Walk {
  public:
-  Walk(const StateEngine& engine, const SnapshotManifest& manifest, const std::vector<bool>& dead)
-      : engine_(engine), manifest_(manifest), dead_(dead), events_(engine, manifest.revision) {
+  Walk(const StateEngine& engine, const SnapshotManifest& manifest, const std::vector<bool>& dead,
+       bool only_counts)
+      : engine_(engine),
+        manifest_(manifest),
+        dead_(dead),
+        only_counts_(only_counts),
+        events_(engine, manifest.revision) {
     seal_.level = manifest.level;
     for (const std::string_view bucket : etcd::kDataBuckets) writer_.AddBucket(bucket);
     writer_.AddBucket(etcd::kMetaBucket);
@@ -147,7 +152,7 @@ class EtcdExport::Walk {
 
  private:
   void Put(std::string_view bucket, std::string_view key, std::string_view value) {
-    seal_.Add(bucket, key, value);
+    if (!only_counts_) seal_.Add(bucket, key, value);
     writer_.Put(bucket, key, value);
   }
 
@@ -278,12 +283,13 @@ class EtcdExport::Walk {
   const StateEngine& engine_;
   const SnapshotManifest& manifest_;
   const std::vector<bool>& dead_;
+  const bool only_counts_;
   EventSteps events_;
   size_t events_seen_ = 0;
   Revision last_row_{1};
   std::set<int64_t> lent_;  // by the id that etcd sees
   etcd::Seal seal_;
-  BoltWriter writer_;
+  BoltWriter writer_{only_counts_};
   std::string head_;
 };
 
@@ -297,15 +303,16 @@ absl::StatusOr<std::string> EtcdExport::Next(size_t max_bytes) {
     taken_ = 0;
     if (absl::Status status = Advance(); !status.ok()) return status;
   }
-  std::string part = queued_.substr(taken_, max_bytes);
-  taken_ += part.size();
+  const bool takes_all = taken_ == 0 && queued_.size() <= max_bytes;
+  std::string part = takes_all ? std::exchange(queued_, {}) : queued_.substr(taken_, max_bytes);
+  if (!takes_all) taken_ += part.size();
   remaining_bytes_ -= part.size();
   return part;
 }
 
-void EtcdExport::Queue(const std::string& bytes) {
+void EtcdExport::Queue(std::string bytes) {
   sha256_.Add(bytes);
-  queued_ += bytes;
+  queued_ = std::move(bytes);
 }
 
 absl::Status EtcdExport::Advance() {
@@ -325,17 +332,16 @@ absl::Status EtcdExport::Advance() {
       if (!status.ok() || !search_->done()) break;
       dead_ = search_->TakeDead();
       search_.reset();
-      walk_ = std::make_unique<Walk>(*engine_, manifest, dead_);
+      walk_ = std::make_unique<Walk>(*engine_, manifest, dead_, /*only_counts=*/true);
       stage_ = Stage::kCounting;
       break;
     case Stage::kCounting:
       status = walk_->Step(kPreparingStepBytes);
-      walk_->writer().TakePages();
       if (!status.ok() || !walk_->done()) break;
       head_ = walk_->head();
       remaining_bytes_ = walk_->writer().file_bytes() + kSha256Bytes;
       Queue(head_);
-      walk_ = std::make_unique<Walk>(*engine_, manifest, dead_);
+      walk_ = std::make_unique<Walk>(*engine_, manifest, dead_, /*only_counts=*/false);
       stage_ = Stage::kMaking;
       break;
     case Stage::kMaking:

@@ -42,7 +42,7 @@ class EtcdExport {
   enum class Stage : uint8_t { kOpening, kSearching, kCounting, kMaking, kMade };
 
   absl::Status Advance();
-  void Queue(const std::string& bytes);
+  void Queue(std::string bytes);  // Nothing may be queued.
 
   const std::shared_ptr<SnapshotSource> source_;
   std::unique_ptr<StateEngine> engine_;

@@ -12,6 +12,7 @@ constexpr absl::Duration kBucketDepth = absl::Seconds(1);
 constexpr absl::Duration kLongestPace = absl::Milliseconds(100);
 // Waiting calls are released in groups, so that their writes still share log entries.
 constexpr absl::Duration kReleaseInterval = absl::Milliseconds(2);
+constexpr size_t kRefusalsAtOnce = UserLimiter::kMaxSurplus / 2'000;  // in each kReleaseInterval
 
 }  // namespace
 
@@ -40,8 +41,8 @@ void UserLimiter::SetLimits(const internal::UserLimits& limits) {
     written_ = {.rate = static_cast<double>(limits.write_rate())};
   limits_ = limits;
   if (limits.report_only() || (limits.rate() == 0 && limits.write_rate() == 0)) {
-    for (std::deque<Waiter>& queue : waiting_) {
-      for (Waiter& waiter : std::exchange(queue, {}))
+    for (std::deque<Waiter>* queue : {&QueueOf(Lane::kReads), &QueueOf(Lane::kWrites), &surplus_}) {
+      for (Waiter& waiter : std::exchange(*queue, {}))
         loop_.Post([done = std::move(waiter.done)]() mutable { done(true); });
     }
   }
@@ -77,7 +78,11 @@ void UserLimiter::Wait(Lane lane, Late late, absl::AnyInvocable<void(bool)> done
   // A call that must be served has a connection or a stream of its own, and those have ceilings.
   if (late == Late::kRefused && waiting_[0].size() + waiting_[1].size() >= kMaxWaiting) {
     ++stats_.refused;
-    return loop_.Post([done = std::move(done)]() mutable { done(false); });
+    if (surplus_.size() >= kMaxSurplus)
+      return loop_.Post([done = std::move(done)]() mutable { done(false); });
+    surplus_.push_back({loop_.Now(), late, std::move(done)});
+    if (surplus_.size() == 1) RefuseSomeLater();
+    return;
   }
   ++stats_.delayed;
   QueueOf(lane).push_back({loop_.Now() + kLongestWait, late, std::move(done)});
@@ -128,6 +133,17 @@ void UserLimiter::ScheduleRelease() {
   timer_.reset();
   if (next != absl::InfiniteDuration())
     timer_ = loop_.After(std::max(next - loop_.Now(), kReleaseInterval), [this] { Release(); });
+}
+
+void UserLimiter::RefuseSomeLater() {
+  refusal_timer_ = loop_.After(kReleaseInterval, [this] {
+    for (size_t left = kRefusalsAtOnce; left > 0 && !surplus_.empty(); --left) {
+      Waiter waiter = std::move(surplus_.front());
+      surplus_.pop_front();
+      waiter.done(false);
+    }
+    if (!surplus_.empty()) RefuseSomeLater();
+  });
 }
 
 void UserLimiter::Release() {

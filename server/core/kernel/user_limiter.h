@@ -1,7 +1,8 @@
 // Paces one user's calls by two token buckets of one second: one for calls, and one for written bytes.
 //
 // The size of an answer or a write is known only after its call has started, so a bucket can go into debt.
-// Calls wait during a debt, in the order of their arrival.
+// Calls wait during a debt, in the order of their arrival. Calls that find no place there are refused at a
+// steady rate, because a client that repeats each refused call at once would keep the loop busy.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_KERNEL_USER_LIMITER_H_
@@ -36,6 +37,8 @@ class UserLimiter final : public Limiter {
   // are.
   static constexpr absl::Duration kLargestDebt = absl::Seconds(4);
   static constexpr size_t kMaxWaiting = 1000;
+  // The member refuses these within kLongestWait, and further calls at once.
+  static constexpr size_t kMaxSurplus = 10'000;
   static constexpr size_t kAnswerBytesPerCall = 16 << 10;
 
   // The arguments outlive the limiter. `usage` points to the limiter while it lives.
@@ -87,6 +90,7 @@ class UserLimiter final : public Limiter {
   bool CountExcess();
   void ScheduleRelease();
   void Release();
+  void RefuseSomeLater();
 
   Loop& loop_;
   Usage& usage_;
@@ -96,6 +100,8 @@ class UserLimiter final : public Limiter {
   Bucket written_;
   std::array<std::deque<Waiter>, 2> waiting_;  // by lane
   std::unique_ptr<Timer> timer_;
+  std::deque<Waiter> surplus_;
+  std::unique_ptr<Timer> refusal_timer_;
 };
 
 }  // namespace cairn::server

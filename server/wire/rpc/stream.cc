@@ -189,6 +189,7 @@ void Stream::RefuseAtStart(ClientError error) {
 
 void Stream::AdmitAgain(Gate::Attempt attempt, ClientError refusal) {
   held_bytes_ = {};
+  if (state_.stage == Stage::kDropped) refusal = ClientError::kRateLimit;
   if (admitting()) state_.stage = Stage::kHeadersRead;
   if (connection_ == nullptr || finished()) return;
   refusal == ClientError::kOk ? Admit(attempt) : RefuseAtStart(refusal);
@@ -239,6 +240,7 @@ void Stream::OnData(std::string_view chunk) {
     if (request_.http() != nullptr) request_.http()->OnData(chunk);
     return;
   }
+  if (state_.stage == Stage::kDropped) return;
   reader_.Feed(chunk);
   if (method_->factory) {
     Deliver();
@@ -410,8 +412,13 @@ void Stream::CountKept() {
   const bool grown = kept > counted_kept_;
   counted_kept_ = kept;
   held_bytes_.Set(kept);
-  if (grown && !finished() && held_bytes_.count() != nullptr && *held_bytes_.count() > Limiter::kMaxHeldBytes)
-    return RefuseAtStart(ClientError::kRateLimit);
+  // A client would answer an immediate refusal with the next call, and keep the loop busy.
+  if (grown && admitting() && held_bytes_.count() != nullptr &&
+      *held_bytes_.count() > Limiter::kMaxHeldBytes) {
+    state_.stage = Stage::kDropped;
+    reader_.Clear();
+    CountKept();
+  }
   const ServerCore& core = connection_->core();
   if (grown && !finished() &&
       (connection_->received_bytes() > core.options.max_connection_received_bytes ||

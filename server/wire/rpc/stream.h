@@ -99,6 +99,7 @@ class Stream final : public Call, private TimerEntry {
     kReadingHeaders,
     kHeadersRead,  // Ordinary HTTP stays here, and so does a call that its headers have refused.
     kAdmitting,    // The request waits until the gate is prepared.
+    kDropped,      // It still waits, but its body found no room. A refusal follows.
     kStarted,      // The method counts the call.
   };
   enum class Outcome : uint8_t { kOpen, kFinished, kCancelled };
@@ -124,7 +125,7 @@ class Stream final : public Call, private TimerEntry {
     Payment payment = Payment::kPaid;
   };
 
-  bool admitting() const { return state_.stage == Stage::kAdmitting; }
+  bool admitting() const { return state_.stage == Stage::kAdmitting || state_.stage == Stage::kDropped; }
   bool started() const { return state_.stage == Stage::kStarted; }
   bool finished() const { return state_.outcome != Outcome::kOpen; }
   bool paused() const { return state_.reading != Reading::kFlowing || state_.payment == Payment::kAwaited; }

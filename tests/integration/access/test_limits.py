@@ -79,6 +79,16 @@ def test_held_calls_leave_room_for_keep_alives_revocations_and_other_users(clust
     assert {outcome(put.result) for put in puts} == {OK, OVER_RATE}
 
 
+def test_calls_beyond_the_held_bytes_are_refused_and_store_nothing(cluster):
+    limit(cluster, "--rate=10")
+    puts = {b"a%d" % n: cluster.ann.KV.Put.future(key=b"a%d" % n, value=bytes(200_000)) for n in range(200)}
+    outcomes = {key: outcome(put.result) for key, put in puts.items()}
+    assert set(outcomes.values()) == {OK, OVER_RATE}
+    stored = cluster.root.KV.Range(key=b"a", range_end=b"b", keys_only=True).kvs
+    assert {each.key for each in stored} == {key for key, result in outcomes.items() if result == OK}
+    assert outcome(cluster.ann.KV.Put, key=b"a", value=bytes(200_000)) == OK
+
+
 def test_the_doctor_and_top_name_a_user_while_it_is_over_its_limit(cluster):
     limit(cluster, "--rate=20")
     has_ended = threading.Event()

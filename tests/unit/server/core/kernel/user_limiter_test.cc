@@ -116,8 +116,21 @@ TEST_F(UserLimiterTest, OnlySoManyCallsWait) {
   Limit(1);
   limiter_.ChargeAnswer(3 * UserLimiter::kAnswerBytesPerCall);
   for (size_t i = 0; i < UserLimiter::kMaxWaiting + 7; ++i) Call(Lane::kReads, [] {});
+  loop_.Advance(absl::Milliseconds(10));
+  EXPECT_EQ(refused_, 7);
+}
+
+TEST_F(UserLimiterTest, SurplusCallsAreRefusedAtASteadyRateAndInTime) {
+  Limit(1);
+  limiter_.ChargeAnswer(10 * UserLimiter::kAnswerBytesPerCall);
+  for (size_t i = 0; i < UserLimiter::kMaxWaiting + UserLimiter::kMaxSurplus + 7; ++i)
+    Call(Lane::kReads, [] {});
   loop_.RunUntilIdle();
   EXPECT_EQ(refused_, 7);
+  loop_.Advance(absl::Seconds(1));
+  EXPECT_NEAR(refused_, 2500, 20);
+  loop_.Advance(absl::Milliseconds(3500));
+  EXPECT_EQ(refused_, static_cast<int>(UserLimiter::kMaxSurplus) + 7);
 }
 
 TEST_F(UserLimiterTest, RemovingTheLimitReleasesWaitingCalls) {
