@@ -104,6 +104,14 @@ void IssuerKeys::Refresh(const std::string& name, absl::Duration pause, absl::An
   if (done != nullptr) done();
 }
 
+void IssuerKeys::RefreshForUnknownKey(const std::string& name, absl::AnyInvocable<void()> done) {
+  State& state = states_[name];
+  const absl::Duration now = kernel_.loop().Now();
+  const bool is_due = now - state.unknown_key_at >= kShortestPause;
+  if (is_due) state.unknown_key_at = now;
+  Refresh(name, is_due ? absl::ZeroDuration() : absl::InfiniteDuration(), std::move(done));
+}
+
 void IssuerKeys::Discover(const Fetching& issuer) {
   const std::string url =
       absl::StrCat(absl::StripSuffix(issuer->url(), "/"), "/.well-known/openid-configuration");
@@ -129,7 +137,9 @@ void IssuerKeys::FetchKeys(const Fetching& issuer, const std::string& url) {
 
 void IssuerKeys::Store(const Fetching& issuer) {
   const internal::IssuerRecord* stored = kernel_.rights().table().FindIssuer(issuer->name());
-  if (stored == nullptr || stored->keys().SerializeAsString() == issuer->keys().SerializeAsString())
+  // Keys that another member has stored during this fetch may be the newer ones.
+  if (stored == nullptr || stored->keys_version() != issuer->keys_version() ||
+      stored->keys().SerializeAsString() == issuer->keys().SerializeAsString())
     return Finish(issuer, "");
   internal::Command command;
   internal::AuthCommand::FetchedKeys& change = *command.mutable_auth()->mutable_set_issuer_keys();

@@ -1,8 +1,8 @@
 // Fetches the keys of issuers, and stores changed ones through the log, so that logins survive an issuer's
 // outage. A failed fetch keeps the old keys.
 //
-// The leader fetches every minute. Any member fetches when it is asked to, but at most once in ten seconds
-// for each issuer.
+// The leader fetches every minute. Any member fetches for an unknown key, at most once in ten seconds for
+// each issuer.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_SERVICES_ACCESS_ISSUER_KEYS_H_
@@ -51,6 +51,8 @@ class IssuerKeys {
   // Fetches unless this member has done so within `pause`. Calls `done` when no fetch is under way, possibly
   // at once. Changed keys are applied by then.
   void Refresh(const std::string& name, absl::Duration pause, absl::AnyInvocable<void()> done);
+  // The same, but only fetches for unknown keys count. A key that is newer than a regular fetch must work.
+  void RefreshForUnknownKey(const std::string& name, absl::AnyInvocable<void()> done);
 
   LastFetch LastFetchOf(const internal::IssuerRecord& issuer) const;
   uint64_t fetches() const { return fetches_; }
@@ -60,6 +62,7 @@ class IssuerKeys {
   struct State {
     uint64_t version = 0;
     absl::Duration began_at = -absl::InfiniteDuration();
+    absl::Duration unknown_key_at = -absl::InfiniteDuration();
     bool is_fetching = false;
     LastFetch last;
     std::vector<absl::AnyInvocable<void()>> waiting;

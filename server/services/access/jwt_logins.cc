@@ -61,6 +61,7 @@ struct JwtLogins::Attempt {
   // Parsed claims can take 30 times the token's size, so a waiting attempt keeps only signed ones.
   std::optional<Jwt> signed_jwt = std::nullopt;
   bool has_caught_up = false;
+  bool has_awaited_fetch = false;
   bool has_refreshed = false;
 };
 
@@ -182,8 +183,11 @@ void JwtLogins::RetryOrRefuse(const AttemptPtr& attempt, std::string problem, bo
     kernel_.rights().version() == version ? RetryOrRefuse(attempt, problem, lacks_key) : Examine(attempt);
   });
   if (!std::exchange(attempt->has_caught_up, true)) return catch_ups_.Wait(0, std::move(again));
+  // A fetch that is under way may bring the key, but it may also have begun too early.
+  if (lacks_key && !std::exchange(attempt->has_awaited_fetch, true))
+    return keys_.Refresh(issuer, absl::InfiniteDuration(), std::move(again));
   if (lacks_key && !std::exchange(attempt->has_refreshed, true))
-    return keys_.Refresh(issuer, IssuerKeys::kShortestPause, std::move(again));
+    return keys_.RefreshForUnknownKey(issuer, std::move(again));
   Finish(attempt, RefusedJwt(issuer.empty() ? problem : absl::StrCat("issuer ", issuer, ": ", problem),
                              issuer.empty()));
 }

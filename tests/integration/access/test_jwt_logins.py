@@ -122,7 +122,7 @@ def test_the_audit_log_has_each_reason_and_no_misplaced_token(cluster, issuer, c
 def test_an_open_cluster_ignores_a_token_for_another_audience(cluster, issuer):
     cluster.cairn("role", "add", "anonymous")
     change(cluster.root.Access.AddGrant, **EVERYTHING)
-    for changes, status in (({"aud": "proxy"}, 200), ({"seconds": -1}, 401)):
+    for changes, status in (({"aud": "proxy"}, 200), ({"seconds": -1}, 403)):
         headers = {"Authorization": f"Bearer {issuer.token(**changes)}"}
         assert ask_http(cluster.members[0].ports["consul"], "GET", "/v1/catalog/services", None, headers)[0] == status
 

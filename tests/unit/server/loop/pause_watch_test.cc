@@ -31,7 +31,9 @@ bool WatchNames(PauseCause cause, const std::function<void()>& pause) {
 }
 
 TEST(PauseWatchTest, NamesALoopThatWaits) {
-  EXPECT_TRUE(WatchNames(PauseCause::kBlockedLoop, [] { absl::SleepFor(absl::Milliseconds(300)); }));
+  EXPECT_TRUE(WatchNames(PauseCause::kBlockedLoop, [] {
+    absl::SleepFor(absl::Milliseconds(300));  // allowed-sleep: it is the pause
+  }));
 }
 
 TEST(PauseWatchTest, NamesALoopThatComputes) {
