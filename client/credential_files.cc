@@ -99,7 +99,7 @@ class MemberVerifier final : public grpc::experimental::ExternalCertificateVerif
 absl::StatusOr<std::string> ReadCredentialFile(const char* kind, const std::string& path) {
   const auto failure = [&](int error) {
     // The usual error would show the token. A JWT begins with these letters.
-    if (path.starts_with("eyJ"))
+    if (path.starts_with("eyJ") || path.starts_with("Bearer "))
       return absl::InvalidArgumentError(absl::StrCat("name the ", kind, " file, and not the token itself"));
     return absl::InvalidArgumentError(
         absl::StrCat("cannot read the ", kind, " file ", path, ": ", std::generic_category().message(error)));

@@ -88,7 +88,8 @@ std::shared_ptr<const JwtLogin> JwtLogins::Recognize(std::string_view token) {
 bool JwtLogins::IsMeantForCluster(std::string_view token) const {
   const storage::AuthTable& table = kernel_.rights().table();
   const std::optional<Jwt> jwt = table.issuers().empty() ? std::nullopt : ParseJwt(token);
-  const internal::IssuerRecord* issuer = jwt.has_value() ? IssuerOfJwt(*jwt, table) : nullptr;
+  if (!jwt.has_value()) return false;
+  const internal::IssuerRecord* issuer = IssuerOfJwt(*jwt, table);
   return issuer != nullptr && jwt->Has("aud", issuer->audience());
 }
 

@@ -133,7 +133,7 @@ export async function logIn(name: string, password: string): Promise<void> {
 export function askForLogin(): void {
   if (token.value) {
     markLogout();
-    askForAccountNextTime();
+    if (identity.value?.subject) askForAccountNextTime();
     tellOtherTabs({ type: "logout" });
   }
   showLogin(false);
