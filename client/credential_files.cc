@@ -98,7 +98,7 @@ class MemberVerifier final : public grpc::experimental::ExternalCertificateVerif
 
 absl::StatusOr<std::string> ReadCredentialFile(const char* kind, const std::string& path) {
   const auto failure = [&](int error) {
-    // The usual error would show the token. A JWT begins with these letters.
+    // The usual error names the path, which here is a JWT or a whole Authorization header.
     if (path.starts_with("eyJ") || path.starts_with("Bearer "))
       return absl::InvalidArgumentError(absl::StrCat("name the ", kind, " file, and not the token itself"));
     return absl::InvalidArgumentError(

@@ -19,7 +19,7 @@ void PauseLog::OnLateLoop(PauseCause cause, absl::Duration took) {
   }
 }
 
-// A pause takes so long that these lines need no limit.
+// Each pause lasts 80 ms or more, so these lines cannot flood the log.
 void PauseLog::Record(const char* cause, absl::Duration took, const char* reason) {
   ++counts_[cause];
   log_.Warn("pause", {{"cause", cause}, {"took", took}, {"reason", reason}});

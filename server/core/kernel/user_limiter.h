@@ -37,7 +37,7 @@ class UserLimiter final : public Limiter {
   // are.
   static constexpr absl::Duration kLargestDebt = absl::Seconds(4);
   static constexpr size_t kMaxWaiting = 1000;
-  // The member refuses these within kLongestWait, and further calls at once.
+  // So many calls beyond kMaxWaiting can wait for their refusal. Further calls are refused at once.
   static constexpr size_t kMaxSurplus = 10'000;
   static constexpr size_t kAnswerBytesPerCall = 16 << 10;
 

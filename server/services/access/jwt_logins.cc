@@ -184,7 +184,7 @@ void JwtLogins::RetryOrRefuse(const AttemptPtr& attempt, std::string problem, bo
     kernel_.rights().version() == version ? RetryOrRefuse(attempt, problem, lacks_key) : Examine(attempt);
   });
   if (!std::exchange(attempt->has_caught_up, true)) return catch_ups_.Wait(0, std::move(again));
-  // A fetch that is under way may bring the key, but it may also have begun too early.
+  // The login first awaits a running fetch. That fetch may be older than the key, so a new one follows.
   if (lacks_key && !std::exchange(attempt->has_awaited_fetch, true))
     return keys_.Refresh(issuer, absl::InfiniteDuration(), std::move(again));
   if (lacks_key && !std::exchange(attempt->has_refreshed, true))
