@@ -28,7 +28,14 @@ void Raft::HandleReadIndex(const Message& message) {
     Refuse(request);
     return;
   }
-  read_queue_.Add(request);
+  // The sender was in this term after its read began, and so is this leader. If the two are a quorum, no
+  // later term had a leader when the read began. A round would prove nothing more.
+  const bool is_confirmed = quorum_.Has([&](NodeId id) { return id == options_.self || id == message.from; });
+  if (!is_confirmed || log_.commit() < first_of_term_) return read_queue_.Add(request);
+  Message reply = MessageTo(message.from, MessageType::kReadIndexReply);
+  reply.context = message.context;
+  reply.index = log_.commit();
+  Send(std::move(reply));
 }
 
 // A new leader does not know yet what its predecessors committed: its reads wait for its no-op.

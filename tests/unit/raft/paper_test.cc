@@ -190,6 +190,34 @@ TEST_F(PaperTest, S8_AReadWaitsForTheNoOpAndForAQuorum) {
   EXPECT_TRUE(cluster_.node(1).reads.at(9).ok);
 }
 
+TEST_F(PaperTest, Thesis64_AFollowersRequestCountsForTheQuorumOfItsOwnRead) {
+  Lead();
+  Message request = From(2, MessageType::kReadIndex, 1);
+  request.context = 7;
+  Step(request);
+  EXPECT_TRUE(Sent(MessageType::kReadIndexReply).empty()) << "the leader has committed nothing in its term";
+  Step(Accept(2, 1, 1));
+  EXPECT_EQ(Sent(MessageType::kHeartbeat).size(), 2u);
+  ASSERT_TRUE(raft().ReadIndex(9));
+  request.context = 8;
+  Step(request);
+  const std::vector<Message> replies = Sent(MessageType::kReadIndexReply);
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_EQ(replies[0].context, 8u);
+  EXPECT_EQ(replies[0].index, LogIndex(1));
+  EXPECT_FALSE(replies[0].reject);
+  EXPECT_TRUE(cluster_.node(1).reads.empty()) << "the request may be older than the leader's own read";
+}
+
+TEST_F(PaperTest, Thesis64_ARequestWithoutAVoteOrOfAnOlderTermConfirmsNothing) {
+  Lead();
+  Step(Accept(2, 1, 1));
+  Step(From(2, MessageType::kReadIndex, 0));
+  Step(From(4, MessageType::kReadIndex, 1));
+  EXPECT_TRUE(Sent(MessageType::kReadIndexReply).empty());
+  EXPECT_EQ(Sent(MessageType::kHeartbeat).size(), 2u);
+}
+
 TEST_F(PaperTest, Thesis96_APreVoteChangesNoTermAndNoVote) {
   Message request = VoteRequest(2, 4);
   request.type = MessageType::kPreVote;
