@@ -8,7 +8,7 @@ namespace cairn::server {
 namespace {
 
 // How much later a spare follower may apply an entry, and so tell its watchers.
-constexpr absl::Duration kLongestLag = absl::Milliseconds(1);
+constexpr absl::Duration kLongestLag = absl::Milliseconds(2);
 constexpr absl::Duration kLongestSlack = absl::Microseconds(500);
 // More than this leaves at once, because a larger message saves little.
 constexpr size_t kMostHeldBytes = 64 << 10;

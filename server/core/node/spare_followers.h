@@ -2,7 +2,7 @@
 //
 // An entry goes at once to the followers whose clients wait for it, and to as many others as the quorum
 // needs. The rest are spare. Their entries and the news of commits stay in the outbox until another message
-// takes them along, or until they would apply an entry 1 ms late. This happens only while entries follow each
+// takes them along, or until they would apply an entry 2 ms late. This happens only while entries follow each
 // other so closely that another message is likely.
 //
 // Raft sees only a slower network, so its safety does not depend on this class.

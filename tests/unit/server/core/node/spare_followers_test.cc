@@ -89,11 +89,11 @@ TEST_F(SpareFollowersTest, FollowersTakeTurnsForTheLeadersOwnCommands) {
   }
 }
 
-TEST_F(SpareFollowersTest, NothingIsHeldForMoreThanAMillisecond) {
+TEST_F(SpareFollowersTest, NothingIsHeldForMoreThanTwoMilliseconds) {
   BeginLoad();
   PutAt(kOne);
   Reply();
-  EXPECT_THAT(Wait(999), ElementsAre());
+  EXPECT_THAT(Wait(1999), ElementsAre());
   drives_ = 0;
   EXPECT_THAT(Wait(1), ElementsAre(kTwo, kThree));
   EXPECT_EQ(drives_, 1);
@@ -103,7 +103,7 @@ TEST_F(SpareFollowersTest, ASilentFollowerDelaysOnlyOneEntry) {
   BeginLoad();
   silent_ = kTwo;
   EXPECT_THAT(PutAt(kOne), ElementsAre(kTwo));
-  EXPECT_THAT(Wait(1000), ElementsAre(kThree));
+  EXPECT_THAT(Wait(2000), ElementsAre(kThree));
   Exchange();
   for (int i = 0; i < 4; ++i) {
     EXPECT_THAT(PutAt(i % 2 == 0 ? kOne : kTwo), testing::Contains(kThree));
