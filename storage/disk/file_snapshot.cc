@@ -9,12 +9,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "rocksdb/options.h"
-#include "rocksdb/sst_file_reader.h"
 #include "storage/disk/file_util.h"
 #include "storage/disk/gradual_delete.h"
 #include "storage/disk/rocksdb_state_engine.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/snapshot_meta.h"
+#include "storage/disk/table_check.h"
 #include "storage/ports/free_space.h"
 
 namespace cairn::storage {
@@ -47,14 +47,6 @@ absl::Status SyncFile(rocksdb::Env* env, const std::string& path) {
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = file->Close();
   return FromRocksDb(status, absl::StrCat("syncing ", path));
-}
-
-// The checksum of damaged bytes would be right, and nobody could open what is made of them.
-absl::Status CheckTable(const rocksdb::Options& options, const std::string& path) {
-  rocksdb::SstFileReader table(options);
-  rocksdb::Status status = table.Open(path);
-  if (status.ok()) status = table.VerifyChecksum();
-  return FromRocksDb(status, absl::StrCat("verifying ", path));
 }
 
 bool BelongsToDatabase(const std::string& name) {
@@ -90,8 +82,6 @@ absl::StatusOr<std::vector<SnapshotFile>> DescribeFiles(rocksdb::Env* env, const
   std::sort(names.begin(), names.end());
   std::vector<SnapshotFile> files;
   ChecksumCache still_there;
-  rocksdb::Options options;
-  options.env = env;
   for (const std::string& name : names) {
     if (!BelongsToDatabase(name)) continue;
     if (ended) return absl::CancelledError("the member stops");
@@ -105,11 +95,8 @@ absl::StatusOr<std::vector<SnapshotFile>> DescribeFiles(rocksdb::Env* env, const
     if (cache != nullptr && table && cache->contains(key)) {
       file.checksum = cache->at(key);
     } else {
-      absl::StatusOr<uint64_t> checksum = FileChecksum(env, path);
+      absl::StatusOr<uint64_t> checksum = table ? ChecksumOfSoundTable(env, path) : FileChecksum(env, path);
       if (!checksum.ok()) return checksum.status();
-      if (table) {
-        if (absl::Status sound = CheckTable(options, path); !sound.ok()) return sound;
-      }
       file.checksum = *checksum;
     }
     if (table) still_there[key] = file.checksum;

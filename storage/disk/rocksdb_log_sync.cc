@@ -41,6 +41,7 @@ rocksdb::WriteOptions RocksDbLogStore::SyncedWrite() {
 }
 
 void RocksDbLogStore::RunSyncs() {
+  SkipPerfCounters();
   absl::Status failed;
   rocksdb::WriteBatch batch;
   for (;;) {

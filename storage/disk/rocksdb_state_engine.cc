@@ -16,6 +16,7 @@
 #include "rocksdb/utilities/checkpoint.h"
 #include "rocksdb/write_batch.h"
 #include "storage/disk/gradual_delete.h"
+#include "storage/disk/read_ahead.h"
 #include "storage/disk/rocksdb_util.h"
 #include "storage/disk/steady_rate_limiter.h"
 #include "storage/disk/table_choice.h"
@@ -229,6 +230,10 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override {
     if (info.new_bg_error.ok()) SetError(rocksdb::Status::OK());
   }
+  // RocksDB calls this on the thread that flushes.
+  void OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*info*/) override {
+    SkipPerfCounters();
+  }
   void OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) override {
     SetFlushed(info.largest_seqno);
     if (info.cf_name == kFamilyNames[0]) SetFlushedTables(flushed_tables_ + 1);
@@ -286,6 +291,7 @@ class RocksDbStateEngine::BackgroundWatch : public rocksdb::EventListener {
 
 absl::StatusOr<std::unique_ptr<RocksDbStateEngine>> RocksDbStateEngine::Open(
     RocksDbStateEngineOptions options) {
+  SkipPerfCounters();
   auto alive = std::make_shared<bool>(true);
   const std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(options.block_cache_bytes);
   std::vector<rocksdb::ColumnFamilyDescriptor> families = {
@@ -456,6 +462,11 @@ std::unique_ptr<StateIterator> RocksDbStateEngine::Scan(Family family, std::stri
   return std::make_unique<RocksDbStateIterator>(db_.get(), handle(family), begin, end);
 }
 
+std::unique_ptr<StateIterator> RocksDbStateEngine::LongScan(Family family, std::string_view begin,
+                                                            std::string_view end) const {
+  return ReadAhead(Scan(family, begin, end));
+}
+
 rocksdb::Status RocksDbStateEngine::FlushAll() const {
   // A flush that is asked for after another has failed, and before the database has recovered, keeps it from
   // recovering for ever (RocksDB's pull request 11872).
@@ -503,6 +514,7 @@ bool RocksDbStateEngine::CanReadEvents() const {
 // families without waiting for a running write. That flush stores half of the write.
 rocksdb::Status RocksDbStateEngine::CompactTables(Family family, std::string_view begin,
                                                   std::string_view end) const {
+  SkipPerfCounters();
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kNoCompression;
   options.output_file_size_limit = kTableBytes;

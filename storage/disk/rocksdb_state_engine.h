@@ -73,6 +73,8 @@ class RocksDbStateEngine : public StateEngine {
                                      std::vector<std::string>* values) const override;
   std::unique_ptr<StateIterator> Scan(Family family, std::string_view begin,
                                       std::string_view end) const override;
+  std::unique_ptr<StateIterator> LongScan(Family family, std::string_view begin,
+                                          std::string_view end) const override;
   void Flush(absl::AnyInvocable<void(absl::Status)> done) override;
   void CompactRange(Family family, std::string_view begin, std::string_view end,
                     absl::AnyInvocable<void(absl::Status)> done) override;

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/absl_view.h"
+#include "rocksdb/perf_level.h"
 #include "storage/disk/gradual_delete.h"
 
 namespace cairn::storage {
@@ -62,6 +63,8 @@ rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env) {
   options.bytes_per_sync = 256 << 10;
   return options;
 }
+
+void SkipPerfCounters() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
 
 rocksdb::BlockBasedTableOptions CommonTableOptions() {
   rocksdb::BlockBasedTableOptions table;

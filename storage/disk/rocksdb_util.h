@@ -35,6 +35,9 @@ absl::Status FromFailedOpen(const rocksdb::Status& status, std::string_view doin
 // after a failed write or sync. `env` nullptr: DefaultEnv().
 rocksdb::DBOptions CommonDbOptions(rocksdb::Env* env);
 
+// Stops RocksDB's counting of each key comparison on the calling thread. Nothing reads those counts.
+void SkipPerfCounters();
+
 // The table options of both databases. They pin everything that decides the layout of a table file. Tables
 // travel in snapshots and backups, so RocksDB 7.8 must be able to read what a newer RocksDB writes.
 rocksdb::BlockBasedTableOptions CommonTableOptions();

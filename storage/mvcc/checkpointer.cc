@@ -1,7 +1,9 @@
 #include "storage/mvcc/checkpointer.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include "storage/mvcc/checkpoint.h"
@@ -9,8 +11,36 @@
 
 namespace cairn::storage {
 namespace {
+
 constexpr size_t kCheckpointsKept = 2;
 constexpr size_t kWriteBytes = 1 << 20;
+
+// Applies events to an index in small groups, so that their cache misses in its hash table overlap.
+class PrefetchingInserter {
+ public:
+  void Add(KeyIndex& index, std::string_view key, const KeyVersion& version) {
+    if (size_ == group_.size()) Finish();
+    index.Prefetch(key);
+    Waiting& event = group_[size_++];
+    event.index = &index;
+    event.key.assign(key);
+    event.version = version;
+  }
+  void Finish() {
+    for (const Waiting& event : std::span(group_).first(size_)) event.index->Apply(event.key, event.version);
+    size_ = 0;
+  }
+
+ private:
+  struct Waiting {
+    KeyIndex* index = nullptr;
+    std::string key;
+    KeyVersion version;
+  };
+  std::array<Waiting, 16> group_;
+  size_t size_ = 0;
+};
+
 }  // namespace
 
 // A checkpoint that is being written. The offloaded write may outlive the store.
@@ -60,7 +90,8 @@ absl::Status Checkpointer::LoadIndex(DeadRevisions* unremoved) {
 
 absl::Status Checkpointer::ReplayEvents(int64_t after) {
   const EventKey begin = EncodeEventKey({Revision(after + 1), 0});
-  auto events = state_.engine.Scan(Family::kEvents, View(begin), {});
+  auto events = state_.engine.LongScan(Family::kEvents, View(begin), {});
+  PrefetchingInserter inserter;
   for (; events->Valid(); events->Next()) {
     EventPosition position;
     EventRecord record;
@@ -72,9 +103,10 @@ absl::Status Checkpointer::ReplayEvents(int64_t after) {
     if (!status.ok()) return status;
     if (!ParseEventWire(record.wire, &event)) return absl::DataLossError("a stored event does not parse");
     event.version.sub = static_cast<uint32_t>(position.sub);
-    state_.keys.of(record.space).Apply(event.key, event.version);
+    inserter.Add(state_.keys.of(record.space), event.key, event.version);
     ++events_since_;
   }
+  inserter.Finish();
   return events->status();
 }
 

@@ -307,6 +307,13 @@ uint64_t CountedTree::CountLive(std::string_view begin, std::string_view end, bo
 KeyRecord* CountedTree::Cursor::record() const { return leaf_->records[at_]; }
 
 void CountedTree::Cursor::Next() {
+  // The records lie anywhere in memory, so a later one is loaded now.
+  constexpr int kAhead = 4;
+  if (at_ + kAhead < leaf_->size) {
+    const KeyRecord* later = leaf_->records[at_ + kAhead];
+    __builtin_prefetch(later);
+    __builtin_prefetch(&later->key_bytes);
+  }
   if (++at_ < leaf_->size) return;
   leaf_ = leaf_->next;
   at_ = 0;

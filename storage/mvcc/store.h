@@ -179,7 +179,7 @@ struct StoreOptions {
   uint64_t self = 0;         // this member's id, compared with Command.origin
   uint64_t database_id = 0;  // names the data directory in index checkpoints: one of another is not used
   int max_txn_ops = 128;     // of each list of a transaction
-  size_t hot_value_bytes = 32 << 20;  // budget for values kept in memory
+  size_t hot_value_bytes = 64 << 20;  // budget for values kept in memory
   // Of a command that writes: beyond it the caller is told kAnswerTooLarge, and all is written all the same.
   size_t max_answer_bytes = 256 << 20;
   // Flush when so many commands and events are unflushed: what a restart after a crash replays. An entry may

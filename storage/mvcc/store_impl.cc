@@ -116,7 +116,7 @@ absl::Status StoreImpl::Commit() {
   batch_->Clear();
   batch_entries_ = 0;
   batch_sealed_ = false;
-  values_.ClearPending();
+  values_.CachePending();
   // A quota on up to 10,000 keys is exact at once.
   if (quotas_.is_outdated()) UpdateQuotas(WorkBudget(absl::Milliseconds(1)));
   compactor_.OnCommitted();

@@ -24,7 +24,7 @@ using SharedWire = std::shared_ptr<const std::string>;
 
 class ValueCache {
  public:
-  explicit ValueCache(size_t budget_bytes) : budget_(budget_bytes), limit_(budget_bytes / 32) {}
+  explicit ValueCache(size_t budget_bytes) : budget_(budget_bytes), limit_(budget_bytes / 64) {}
 
   // nullptr when it is not here.
   const SharedWire* Find(EventPosition position) {

@@ -7,10 +7,21 @@
 namespace cairn::storage {
 
 void ValueFetcher::AddPending(EventPosition position, SharedWire wire) {
-  // A bulk write would only push out the values that clients read.
-  constexpr int64_t kCachedOfRevision = 16;
-  if (position.sub < kCachedOfRevision) cache_.Insert(position, wire);
   pending_.emplace_back(position, std::move(wire));
+}
+
+void ValueFetcher::CachePending() {
+  for (auto first = pending_.begin(); first != pending_.end();) {
+    const Revision revision = first->first.main;
+    const auto end = std::find_if(first, pending_.end(),
+                                  [revision](const auto& entry) { return entry.first.main != revision; });
+    // A bulk write would only push out the values that clients read.
+    if (std::cmp_less_equal(end - first, kFewItems)) {
+      for (; first != end; ++first) cache_.Insert(first->first, std::move(first->second));
+    }
+    first = end;
+  }
+  pending_.clear();
 }
 
 SharedWire ValueFetcher::FindInMemory(EventPosition position) {

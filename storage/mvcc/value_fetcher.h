@@ -50,12 +50,13 @@ class ValueFetcher {
   // One event, from memory or the disk. NOT_FOUND; DATA_LOSS and others: it cannot be read.
   absl::StatusOr<SharedWire> FetchOne(EventPosition position);
 
-  // Events written but not yet in the engine. They stay findable until ClearPending.
+  // Events written but not yet in the engine. They stay findable until CachePending.
   void AddPending(EventPosition position, SharedWire wire);
-  void ClearPending() { pending_.clear(); }
+  // The engine has the pending events now. Those of small revisions move to the cache.
+  void CachePending();
 
  private:
-  static constexpr size_t kFewItems = 16;  // larger reads do not push the hot values out
+  static constexpr size_t kFewItems = 16;  // larger reads and writes do not push the hot values out
 
   SharedWire FindInMemory(EventPosition position);
   absl::Status FetchFromEngine(std::span<Item> items, ReadTier tier);

@@ -70,6 +70,11 @@ class StateEngine {
   // A stable view of keys in [begin, end); an empty `end` = to the last.
   virtual std::unique_ptr<StateIterator> Scan(Family family, std::string_view begin,
                                               std::string_view end) const = 0;
+  // As Scan, for a long scan off the core loop. Another thread may read ahead of the caller.
+  virtual std::unique_ptr<StateIterator> LongScan(Family family, std::string_view begin,
+                                                  std::string_view end) const {
+    return Scan(family, begin, end);
+  }
 
   // Starts a flush of everything written so far, atomically over the families. `done` runs on the core loop.
   virtual void Flush(absl::AnyInvocable<void(absl::Status)> done) = 0;

@@ -34,7 +34,7 @@ struct StoredEvent {
 class EventSteps {
  public:
   EventSteps(const StateEngine& engine, Revision last)
-      : rows_(engine.Scan(Family::kEvents, {}, View(EncodeEventKey({last + 1, 0})))) {}
+      : rows_(engine.LongScan(Family::kEvents, {}, View(EncodeEventKey({last + 1, 0})))) {}
 
   bool done() const { return !rows_->Valid(); }
 

@@ -7,6 +7,7 @@ cairn_library(storage_fault_fs COLD SOURCES fault_fs.cc LINK cairn_memory_engine
 
 cairn_test(storage_log_tail_test SOURCES log_tail_test.cc steady_rate_limiter_test.cc LINK cairn_memory_engines LABELS unit sanitized)
 cairn_test(storage_rocksdb_log_store_test SOURCES rocksdb_log_store_test.cc LINK storage_fault_fs LABELS unit sanitized threads)
+cairn_test(storage_long_scans_test SOURCES read_ahead_test.cc table_check_test.cc LINK cairn_storage LABELS unit sanitized threads)
 cairn_test(storage_wal_reserve_test SOURCES wal_reserve_test.cc LINK cairn_storage LABELS unit sanitized)
 cairn_test(storage_log_store_crash_test SOURCES log_store_crash_test.cc LINK storage_fault_fs LABELS unit sanitized threads)
 cairn_test(storage_rocksdb_state_engine_test SOURCES rocksdb_state_engine_test.cc LINK storage_fault_fs LABELS unit sanitized threads)
