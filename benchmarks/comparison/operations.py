@@ -112,7 +112,7 @@ def compaction(cluster, plan):
         return {"compaction_s": cluster.load.run("compact")["took_s"]}
 
     # Members write files anew for some seconds after the answer.
-    result = _during(cluster, plan, compact, aftermath=0 if plan.operations else 12)
+    result = _during(cluster, plan, compact, aftermath=0 if plan.operations else 8)
 
     def defragment():
         took = 0

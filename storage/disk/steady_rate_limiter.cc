@@ -11,12 +11,10 @@ constexpr int64_t kPiecesASecond = 400;
 }  // namespace
 
 SteadyRateLimiter::SteadyRateLimiter(int64_t bytes_per_second, Clock clock)
-    : RateLimiter(Mode::kAllIo),
-      clock_(std::move(clock)),
+    : clock_(std::move(clock)),
       bytes_per_second_(bytes_per_second),
       free_at_(clock_.now()),
-      compactions_free_at_(free_at_),
-      reads_free_at_(free_at_) {}
+      compactions_free_at_(free_at_) {}
 
 SteadyRateLimiter::Clock SteadyRateLimiter::RealClock() {
   return {std::chrono::steady_clock::now, [](Time time) { std::this_thread::sleep_until(time); }};
@@ -26,23 +24,12 @@ void SteadyRateLimiter::Request(int64_t bytes, rocksdb::Env::IOPriority priority
   bytes_ += bytes;
   ++requests_;
   const bool compacts = priority == rocksdb::Env::IO_LOW && !hurry_;
-  Await(compacts ? bytes * kCompactionShare : bytes, compacts ? compactions_free_at_ : free_at_);
-}
-
-void SteadyRateLimiter::Request(int64_t bytes, rocksdb::Env::IOPriority priority,
-                                rocksdb::Statistics* /*statistics*/, OpType type) {
-  if (type == OpType::kWrite) return Request(bytes, priority);
-  if (priority != rocksdb::Env::IO_LOW || hurry_) return;
-  // RocksDB asks for each block. A sleep for each would cost more than the block.
-  if ((unpaid_reads_ += bytes) >= GetSingleBurstBytes()) Await(unpaid_reads_.exchange(0), reads_free_at_);
-}
-
-void SteadyRateLimiter::Await(int64_t bytes, Time& free_at) {
-  const std::chrono::duration<double> cost(static_cast<double>(bytes) /
+  const std::chrono::duration<double> cost(static_cast<double>(compacts ? bytes * kCompactionShare : bytes) /
                                            static_cast<double>(bytes_per_second_));
   Time begin;
   {
     std::lock_guard lock(mutex_);
+    Time& free_at = compacts ? compactions_free_at_ : free_at_;
     begin = std::max(free_at, clock_.now());
     free_at = begin + std::chrono::duration_cast<Time::duration>(cost);
   }

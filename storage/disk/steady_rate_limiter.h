@@ -6,9 +6,6 @@
 // that writers wait for as for a flush. That is too late for a long one: HurryCompactions. All is granted in
 // small pieces, for log syncs come between them.
 //
-// A compaction also reads at most at the whole rate. One that only drops old values writes nothing, and would
-// otherwise take a processor and the disk for seconds.
-//
 // Thread safety: all calls from any thread; Request blocks. Requests of a kind are served in the order they
 // come.
 #ifndef CAIRN_STORAGE_DISK_STEADY_RATE_LIMITER_H_
@@ -37,8 +34,6 @@ class SteadyRateLimiter : public rocksdb::RateLimiter {
   void SetBytesPerSecond(int64_t bytes_per_second) override { bytes_per_second_ = bytes_per_second; }
   using RateLimiter::Request;
   void Request(int64_t bytes, rocksdb::Env::IOPriority priority) override;
-  void Request(int64_t bytes, rocksdb::Env::IOPriority priority, rocksdb::Statistics* statistics,
-               OpType type) override;
   // From now on they are granted the same as flushes, or no longer.
   void HurryCompactions(bool hurry) { hurry_ = hurry; }
   int64_t GetSingleBurstBytes() const override;
@@ -49,17 +44,15 @@ class SteadyRateLimiter : public rocksdb::RateLimiter {
 
  private:
   static Clock RealClock();
-  void Await(int64_t bytes, Time& free_at);
 
   const Clock clock_;
   std::atomic<int64_t> bytes_per_second_;
   std::atomic<int64_t> bytes_{0};
   std::atomic<int64_t> requests_{0};
-  std::atomic<int64_t> unpaid_reads_{0};  // bytes
   std::atomic<bool> hurry_{false};
   std::mutex mutex_;
   // Guarded by mutex_: when what has been granted is written at the agreed speed.
-  Time free_at_, compactions_free_at_, reads_free_at_;
+  Time free_at_, compactions_free_at_;
 };
 
 }  // namespace cairn::storage

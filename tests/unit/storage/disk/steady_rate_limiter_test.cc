@@ -49,21 +49,6 @@ TEST_F(SteadyRateLimiterTest, CompactionsAreSlowerAndHoldUpNoFlush) {
   EXPECT_EQ(ElapsedMs(), 80);
 }
 
-TEST_F(SteadyRateLimiterTest, ACompactionReadsAtTheWholeRateUnlessWritersWaitForIt) {
-  const auto read_100_ms = [this](rocksdb::Env::IOPriority priority) {
-    for (int i = 0; i < 100; ++i)
-      limiter_.RequestToken(1000, 0, priority, nullptr, rocksdb::RateLimiter::OpType::kRead);
-  };
-  read_100_ms(rocksdb::Env::IO_LOW);
-  EXPECT_EQ(ElapsedMs(), 95) << "five blocks share a wait";
-  Request(20'000);
-  Compact(20'000);
-  read_100_ms(rocksdb::Env::IO_USER);
-  limiter_.HurryCompactions(true);
-  read_100_ms(rocksdb::Env::IO_LOW);
-  EXPECT_EQ(ElapsedMs(), 95);
-}
-
 TEST_F(SteadyRateLimiterTest, HurriedCompactionsHaveTheWholeRate) {
   limiter_.HurryCompactions(true);
   Compact(20'000);
