@@ -28,8 +28,8 @@ void Raft::HandleReadIndex(const Message& message) {
     Refuse(request);
     return;
   }
-  // The sender was in this term after its read began, and so is this leader. If the two are a quorum, no
-  // later term had a leader when the read began. A round would prove nothing more.
+  // The request proves that its sender was still in this term after the read began. If the sender and this
+  // leader are a quorum, no later term had a leader by then. A new leader still waits for its no-op.
   const bool is_confirmed = quorum_.Has([&](NodeId id) { return id == options_.self || id == message.from; });
   if (!is_confirmed || log_.commit() < first_of_term_) return read_queue_.Add(request);
   Message reply = MessageTo(message.from, MessageType::kReadIndexReply);

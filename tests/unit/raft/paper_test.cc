@@ -215,7 +215,12 @@ TEST_F(PaperTest, Thesis64_ARequestWithoutAVoteOrOfAnOlderTermConfirmsNothing) {
   Step(From(2, MessageType::kReadIndex, 0));
   Step(From(4, MessageType::kReadIndex, 1));
   EXPECT_TRUE(Sent(MessageType::kReadIndexReply).empty());
-  EXPECT_EQ(Sent(MessageType::kHeartbeat).size(), 2u);
+  Message answer = From(3, MessageType::kHeartbeatReply, 1);
+  answer.context = 1;  // the first round
+  Step(answer);
+  const std::vector<Message> replies = Sent(MessageType::kReadIndexReply);
+  ASSERT_EQ(replies.size(), 1u);
+  EXPECT_EQ(replies[0].to, NodeId(4));
 }
 
 TEST_F(PaperTest, Thesis96_APreVoteChangesNoTermAndNoVote) {
