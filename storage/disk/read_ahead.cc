@@ -24,7 +24,7 @@ class ReadAheadIterator final : public StateIterator {
   bool Valid() const override { return at_ < current_.rows.size(); }
   void Next() override {
     if (++at_ < current_.rows.size() || current_.is_last) return;
-    filled_.wait();
+    filled_.get();
     TakeNext();
   }
   std::string_view key() const override {

@@ -52,7 +52,7 @@ class ValueFetcher {
 
   // Events written but not yet in the engine. They stay findable until CachePending.
   void AddPending(EventPosition position, SharedWire wire);
-  // The engine has the pending events now. Those of small revisions move to the cache.
+  // The engine has the pending events now. They move to the cache, unless their revision has many.
   void CachePending();
 
  private:

@@ -70,6 +70,24 @@ TEST_F(SpaceReclaimTest, AfterARestartSpaceIsAskedForAgainWhilePutsAreRefused) {
   EXPECT_EQ(reclaims(), before + 1);
 }
 
+TEST_F(SpaceReclaimTest, TheNextCompactionFreesWhatTheLastProcessLeft) {
+  for (int i = 0; i < 100; ++i) {
+    h_.Propose({PutCommand("k", std::string(300'000, 'v'))});
+    if (i % 20 == 0) h_.Flush();
+  }
+  Put();
+  h_.Flush();
+  h_.disk().no_room = true;
+  CompactAll();
+  h_.disk().no_room = false;
+  h_.Flush();
+  h_.CrashAndReplay(0);
+  ASSERT_GT(h_.store().disk_bytes(), 20'000'000u);
+  Put(2);
+  CompactAll();
+  EXPECT_LT(h_.store().disk_bytes(), 1'000'000u);
+}
+
 // A deletion is kept while an older index checkpoint has its key. With a small quota that alone may fill it.
 TEST(SpaceHeldByCheckpointsTest, DeletionsGiveTheirSpaceBackWhilePutsAreRefused) {
   StoreOptions options;
