@@ -85,6 +85,7 @@ TEST_F(SpaceReclaimTest, TheNextCompactionFreesWhatTheLastProcessLeft) {
   ASSERT_GT(h_.store().disk_bytes(), 20'000'000u);
   Put(2);
   CompactAll();
+  while (h_.store().FreeSpace()) h_.disk().WaitAndDrain();
   EXPECT_LT(h_.store().disk_bytes(), 1'000'000u);
 }
 
