@@ -30,6 +30,8 @@ void Client::GrantLease(Member& member, bool kept) {
           [this, lease, kept, began = scheduler_.now()](const storage::Result* result) {
             if (OutcomeOf(result) != Outcome::kOk) return;
             history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
+            // The grant may have waited for its turn, and the lease's time runs only from its entry.
+            history_.LeaseMayLive(lease.id, scheduler_.now() + absl::Seconds(lease.ttl_s));
             for (int i = 0; i < kKeysOfLease; ++i) PutLeaseKey(lease, i, /*attach=*/true);
             if (!kept) return;
             leases_.push_back(lease);
@@ -50,6 +52,7 @@ void Client::GrantManyLeases(Member& member) {
                             [this, lease, began](storage::Result&& result) {
                               if (OutcomeOf(&result) != Outcome::kOk) return;
                               history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
+                              history_.LeaseMayLive(lease.id, scheduler_.now() + absl::Seconds(lease.ttl_s));
                               PutLeaseKey(lease, 0, /*attach=*/true);
                             });
     });

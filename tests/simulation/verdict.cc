@@ -137,11 +137,16 @@ void Cluster::MakeSpace() {
 }
 
 raft::NodeId Cluster::WithoutSpace() {
+  // Only the newest state counts. A removed member that nobody has told keeps its old alarms.
+  Member* newest = nullptr;
   for (Member* member : Active()) {
     if (!member->running()) continue;
-    for (const etcdserverpb::AlarmMember& alarm : member->store().Alarms()) {
-      if (alarm.alarm() == etcdserverpb::NOSPACE) return raft::NodeId(alarm.memberid());
-    }
+    if (newest == nullptr || member->store().applied_index() > newest->store().applied_index())
+      newest = member;
+  }
+  if (newest == nullptr) return raft::NodeId();
+  for (const etcdserverpb::AlarmMember& alarm : newest->store().Alarms()) {
+    if (alarm.alarm() == etcdserverpb::NOSPACE) return raft::NodeId(alarm.memberid());
   }
   return raft::NodeId();
 }
