@@ -111,28 +111,30 @@ TEST_F(IntegrityScenesTest, ALeaderThatDiffersFailsNoRenewalOfOtherMembersClient
 TEST_F(IntegrityScenesTest, WhatWasSentBeforeTheQuarantineIsNotCalledRefused) {
   Begin(3);
   Put(10);
-  Member& wrong = *Leader();
-  MakeWrong(wrong);
-  // Some are always under way.
-  std::map<std::string, ClientError> answers;
-  size_t asked = 0;
-  while (!Quarantined(wrong)) {
-    ASSERT_LT(asked, 10'000u);
-    const std::string key = "u" + std::to_string(asked++);
-    wrong.node().Propose(Caller::Anonymous(), PutOf(key, "sent"),
-                         [&answers, key](storage::Result&& result) { answers[key] = result.error; });
-    RunFor(absl::Microseconds(200));
-  }
-  ASSERT_TRUE(RunUntil([&] { return answers.size() == asked && AllWell(); }));
   int unknown = 0;
-  for (const auto& [key, error] : answers) {
-    if (error == ClientError::kOk) continue;
-    std::string value;
-    ASSERT_EQ(Read(*Leader(), /*serializable=*/false, &value, key), ClientError::kOk);
-    if (InfoOf(error).retry == Retry::kUnknown) {
-      ++unknown;
-    } else {
-      EXPECT_EQ(value, "") << key << " was refused: " << InfoOf(error).text;
+  // A quarantine can also begin between two entries, so several paces are tried.
+  for (const int pause_us : {70, 130, 200, 330}) {
+    Member& wrong = *Leader();
+    MakeWrong(wrong);
+    std::map<std::string, ClientError> answers;
+    size_t asked = 0;
+    while (!Quarantined(wrong)) {
+      ASSERT_LT(asked, 10'000u);
+      const std::string key = std::to_string(pause_us) + "/" + std::to_string(asked++);
+      wrong.node().Propose(Caller::Anonymous(), PutOf(key, "sent"),
+                           [&answers, key](storage::Result&& result) { answers[key] = result.error; });
+      RunFor(absl::Microseconds(pause_us));
+    }
+    ASSERT_TRUE(RunUntil([&] { return answers.size() == asked && AllWell(); }));
+    for (const auto& [key, error] : answers) {
+      if (error == ClientError::kOk) continue;
+      std::string value;
+      ASSERT_EQ(Read(*Leader(), /*serializable=*/false, &value, key), ClientError::kOk);
+      if (InfoOf(error).retry == Retry::kUnknown) {
+        ++unknown;
+      } else {
+        EXPECT_EQ(value, "") << key << " was refused: " << InfoOf(error).text;
+      }
     }
   }
   EXPECT_GT(unknown, 0);
