@@ -50,9 +50,9 @@ class ValueFetcher {
   // One event, from memory or the disk. NOT_FOUND; DATA_LOSS and others: it cannot be read.
   absl::StatusOr<SharedWire> FetchOne(EventPosition position);
 
-  // Events written but not yet in the engine. They stay findable until CachePending.
+  // Keeps an event readable while the engine does not have it yet.
   void AddPending(EventPosition position, SharedWire wire);
-  // The engine has the pending events now. They move to the cache, unless their revision has many.
+  // Call this once the engine has the pending events. It caches those of revisions with few events.
   void CachePending();
 
  private:

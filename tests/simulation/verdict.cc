@@ -137,7 +137,7 @@ void Cluster::MakeSpace() {
 }
 
 raft::NodeId Cluster::WithoutSpace() {
-  // Only the newest state counts. A removed member that nobody has told keeps its old alarms.
+  // Only the newest state counts, because a member that missed its own removal keeps old alarms.
   Member* newest = nullptr;
   for (Member* member : Active()) {
     if (!member->running()) continue;

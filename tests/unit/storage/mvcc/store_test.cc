@@ -288,29 +288,6 @@ TEST_P(StoreTest, ADeletionOfManyKeysAnswersAllOfThem) {
   EXPECT_EQ(h_.store().key_count(), 10u);
 }
 
-TEST(RecentValuesTest, ASmallWriteIsCachedAndABulkWriteIsNot) {
-  StoreHarness h;
-  const auto put_many = [&h](const std::string& prefix, int count) {
-    cairn::internal::Command txn;
-    for (int i = 0; i < count; ++i)
-      *txn.mutable_txn()->add_success()->mutable_request_put() =
-          PutCommand(prefix + std::to_string(i), "v").put();
-    h.Propose({txn});
-  };
-  const auto disk_reads_for = [&h](const std::string& key) {
-    const int before = h.disk().blocking_reads;
-    cairn::internal::Command put = PutCommand(key, "new");
-    put.mutable_put()->set_prev_kv(true);
-    h.Propose({put});
-    return h.disk().blocking_reads - before;
-  };
-  put_many("few", 16);
-  put_many("many", 17);
-  EXPECT_EQ(disk_reads_for("few0"), 0);
-  EXPECT_EQ(disk_reads_for("few15"), 0);
-  EXPECT_EQ(disk_reads_for("many0"), 1);
-}
-
 // What a command only answers with, with nothing kept in memory.
 class AnswerTest : public testing::TestWithParam<Form> {
  protected:

@@ -112,7 +112,7 @@ TEST_F(IntegrityScenesTest, WhatWasSentBeforeTheQuarantineIsNotCalledRefused) {
   Begin(3);
   Put(10);
   int unknown = 0;
-  // A quarantine can also begin between two entries, so several paces are tried.
+  // The test needs an entry under way when the quarantine begins, so it writes at several rates.
   for (const int pause_us : {70, 130, 200, 330}) {
     Member& wrong = *Leader();
     MakeWrong(wrong);
