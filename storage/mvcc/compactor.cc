@@ -148,7 +148,7 @@ void Compactor::StartSpaceReclaim(bool however_little) {
   const bool needed = state_.cluster.no_space() && (removed_ > 0 || left_by_last_process_);
   if (reclaiming_ || !(many || large || needed || however_little)) return;
   reclaiming_ = true;
-  if ((large || state_.cluster.no_space()) && std::exchange(left_by_last_process_, false)) removed_from_ = 0;
+  if (state_.cluster.no_space() && std::exchange(left_by_last_process_, false)) removed_from_ = 0;
   const EventKey begin = EncodeEventKey({Revision(removed_from_), 0});
   const EventKey end = EncodeEventKey({Revision(physical_), 0});
   state_.engine.CompactRange(Family::kEvents, View(begin), View(end),

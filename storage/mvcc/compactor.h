@@ -70,7 +70,7 @@ class Compactor {
   uint64_t removed_ = 0;      // events, since space was last reclaimed
   int64_t removed_from_ = 0;  // the oldest of those events
   // The previous process may have died while it reclaimed space. The cure rewrites all events, so it runs
-  // only when puts are refused, or when most of the stored bytes are dead.
+  // only when puts are refused.
   bool left_by_last_process_ = true;
   bool reclaiming_ = false;
   bool reclaim_failed_ = false;  // The next compaction tries again.
