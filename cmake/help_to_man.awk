@@ -13,6 +13,12 @@ function escape(text,    parts, count, i) {
   return text ~ /^\./ ? "\\&" text : text
 }
 
+# An option's list of choices has no blanks and can be longer than a line, so troff may break it after a comma.
+function breakable(text) {
+  gsub(/,/, ",\\:", text)
+  return text
+}
+
 function trim(text) {
   sub(/^ +/, "", text)
   sub(/ +$/, "", text)
@@ -33,7 +39,7 @@ function print_entry(i, is_command,    term, description) {
   term = trim(term)
   print ".TP"
   if (is_command) print "\\fB" escape(page "-" term) "\\fR(" section ")"
-  else print "\\fB" escape(term) "\\fR"
+  else print "\\fB" breakable(escape(term)) "\\fR"
   if (description != "") print escape(description)
 }
 
