@@ -640,7 +640,8 @@ with cairn.Client(sys.argv[1]) as client:
 def test_a_forked_child_notices_that_its_follower_is_dead_and_leaves_the_parent_alone(cluster, cli):
     run(cli, "--endpoints", cluster.endpoints[0], "config", "set", "acme/prod/forked", "level", "old")
     command = [sys.executable, "-c", FORKING_PROGRAM, ",".join(cluster.endpoints)]
-    variables = os.environ | {"PYTHONPATH": str(PACKAGE / "src")}
+    # The program must not inherit the setting that this process got from its own import of cairn.
+    variables = os.environ | {"PYTHONPATH": str(PACKAGE / "src"), "GRPC_EXPERIMENTS": ""}
     done = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=WAIT, check=True)
     assert done.stdout == "old True ForkedError\nraised\nraised\nold False 1\n"
     assert done.stderr.count("open no client before the fork") == 1

@@ -3,6 +3,7 @@
 from ._client import AsyncClient, Client
 from ._config import ConfigFollower
 from ._errors import ClosedError, Error, ForkedError, NoInstanceError, RefusedError, RejectedError, UnavailableError
+from ._grpc_setup import keep_fork_from_hanging as _keep_fork_from_hanging
 from ._instance import Check, Instance, Port, Selector, State
 from ._registration import Registration
 from ._service import Service
@@ -28,3 +29,5 @@ __all__ = [
     "State",
     "UnavailableError",
 ]
+
+_keep_fork_from_hanging()
