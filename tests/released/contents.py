@@ -5,11 +5,14 @@ import json
 import pathlib
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 import harness
+import jwt
 import members
+from harness import issuer
 from harness import zookeeper as zk
 from members import Failure, cli, request
 
@@ -19,6 +22,9 @@ YEARS = 300_000_000
 SHOP = "acme/prod/shop"
 VAULT, HEIR = "acme/secret/vault", "acme/secret/heir"
 PASSWORD = "recorded"
+ISSUER_URL = "https://issuer.test"
+ISSUER_KEY = issuer.Key("recorded")  # Only its public part is stored.
+TOKEN_LIFETIME_S = 60 * 365 * 86_400  # Later builds must still accept the recorded tokens.
 
 
 class Writer:
@@ -385,6 +391,37 @@ def fill_level_10(w):
     w.cli("service", "edit", "web", "a", "--weight", "5", "--meta", "edited=yes", "--remove-meta", "a")
 
 
+def fill_level_11(w):
+    """Stores limits of users, quotas of every kind, an issuer with bindings, and both repairs of ZooKeeper's tree."""
+
+    def as_root(line):
+        w.cli("--user", f"root:{PASSWORD}", *line.split())
+
+    as_root("user limit ann --rate 777 --write-rate 1MiB --watches 50 --leases 60 --connections 70")
+    as_root("user limit web --rate 5 --report-only")
+    for quota in ("keys odd/ 64KiB", "keys gone/ 1MiB", "config acme 50MiB", "zookeeper /app 2MiB"):
+        as_root(f"quota set {quota}")
+    as_root("quota remove keys gone/")
+
+    with tempfile.NamedTemporaryFile("w") as keys:
+        json.dump({"keys": [ISSUER_KEY.jwk()]}, keys)
+        keys.flush()
+        settings = f"--audience cairn --keys-file {keys.name} --max-lifetime {TOKEN_LIFETIME_S}s"
+        as_root(f"issuer add staff --url {ISSUER_URL} {settings}")
+        as_root(f"issuer add gone --url {ISSUER_URL}/gone {settings}")
+    as_root("issuer remove gone")
+    as_root("issuer bind staff ann --claim sub=ann --claim team=shop")
+    as_root("issuer bind staff web --claim sub=web")
+    as_root("issuer unbind staff web")
+
+    with zk.Client(w.member.zookeeper) as client:
+        for path in ("/repaired", "/repaired/kept", "/repaired/gone", "/repaired/gone/below"):
+            client.do(zk.create(path, b"r"))
+        client.do(zk.close_session())
+    as_root("zookeeper delete --recursive --yes /repaired/gone")
+    as_root("zookeeper set-acl --recursive --yes /repaired world:anyone:r ip:10.0.0.0/8:cdrwa")
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -398,9 +435,18 @@ def fill(w):
     fill_levels_6_and_7(w)
     fill_level_9(w)
     fill_level_10(w)
+    fill_level_11(w)
 
 
 # --- The questions ---
+
+
+def login_by_jwt(subject):
+    """Returns the header with a token of the recorded issuer."""
+    claims = {"iss": ISSUER_URL, "aud": "cairn", "sub": subject, "team": "shop"}
+    claims["exp"] = int(time.time()) + TOKEN_LIFETIME_S
+    token = jwt.encode(claims, ISSUER_KEY.private, ISSUER_KEY.algorithm, {"kid": ISSUER_KEY.name})
+    return {"Authorization": f"Bearer {token}"}
 
 
 def questions(compacted):
@@ -428,8 +474,13 @@ def questions(compacted):
             ("root", "user token list web"),
             ("ann", "config history acme/signed/shop"),
             ("ann", "auth can ann register web-2"),
+            ("root", "user limit"),
+            ("root", "issuer get staff"),
+            ("root", "issuer list"),
+            ("root", "quota list"),
         )
     ]
+    asked += [{"http": "/kv/app/counter", "send": login_by_jwt(subject)} for subject in ("ann", "web")]
     for past in (3, 6, 8):
         asked.append({"cli": ["-o", "json", "get", "--rev", str(compacted + past), "--prefix", "app/"]})
     asked.append({"cli": ["-o", "json", "get", "--rev", str(compacted - 1), "app/counter"]})
@@ -477,7 +528,8 @@ def questions(compacted):
         {"http": "/v2/keys/v2/missing"},
     ]
 
-    asked.append({"cli": ["-o", "json", "zookeeper", "ls", "/app"]})
+    asked += [{"cli": ["-o", "json", "zookeeper", "ls", path]} for path in ("/app", "/repaired")]
+    asked.append({"cli": ["-o", "json", "zookeeper", "get", "/repaired/kept"]})
     asked += [
         {"cli": ["-o", "json", "zookeeper", "get", path]}
         for path in ("/", "/app", "/app/null", "/app/private", "/app/box", "/app/box/owned", "/app/timed")

@@ -225,8 +225,8 @@ def ask(question, member, cairn):
         return member.wait_for(lambda: _if_in_sync(_ask_cli(question, member, cairn)), "all members to catch up")
     if "cli" in question:
         return _ask_cli(question, member, cairn)
-    method = question.get("method", "GET")
-    status, headers, body = request(member.endpoint, method, question["http"], question.get("body"))
+    method, path = question.get("method", "GET"), question["http"]
+    status, headers, body = request(member.endpoint, method, path, question.get("body"), question.get("send"))
     answer = {"status": status, **_recordable(body)}
     if status >= 400:
         error = answer["json"] if isinstance(answer.get("json"), dict) else {}

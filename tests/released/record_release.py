@@ -30,7 +30,7 @@ import replay_logs
 from contents import CHECKED, PASSWORD, Writer, fill, questions
 from members import ANY, Failure, Member, ask, differences, request, start_members
 
-PEERS = {"m1": 34117, "m2": 34127, "m3": 34137, "m4": 34147, "s1": 34157}
+PEERS = {"m1": 34117, "m2": 34127, "m3": 34137, "m4": 34147, "s1": 34157, "o1": 34177}
 # These seeds were chosen to cover many fields of commands in a small archive.
 LOG_SEEDS = (2, 5, 11, 13, 15, 20, 24, 25, 30, 35, 55, 62, 64, 74, 76, 86, 91, 92, 93, 94, 95, 98)
 LOG_SECONDS = 5
@@ -143,7 +143,10 @@ class Recorder:
         m4.start()
         w.cli("member", "wait", "m4")
         w.cli("member", "remove", "m2", "--yes")
-        self.record_cluster("three", [m1, m3, m4], w)
+        w.cli("member", "add", "o1", "--peer-urls", f"http://127.0.0.1:{PEERS['o1']}", "--observer")
+        o1 = self.member("o1", ("m1", "m3", "m4", "o1"), "--initial-cluster-state=existing")
+        start_members([o1])
+        self.record_cluster("three", [m1, m3, m4, o1], w)
 
     def record_one_member(self):
         alone = self.member("s1", ["s1"])
