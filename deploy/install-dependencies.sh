@@ -1,18 +1,25 @@
 #!/usr/bin/env bash
-# Installs the missing packages with apt. `build` installs what the programs and their Debian packages need. `quick`
-# adds what ./test --quick needs, `test` adds what ./test needs, and `all` adds debootstrap, systemd, Avahi, podman,
-# promtool and ZooKeeper for ./test --all. `fuzz` adds clang to `quick`, for tests/fuzz/run. The script prints nothing if
-# all packages are installed.
+# Checks the system, and installs the missing packages with apt. It prints nothing if all packages are installed.
+#
+#   release   what the programs and their Debian packages need
+#   build     also clang, if the system offers it; ./run builds faster with it
+#   quick     also what ./test --quick needs
+#   fuzz      `quick`, and what tests/fuzz/run needs
+#   test      `quick`, and what ./test needs
+#   all       also debootstrap, systemd, Avahi, podman, promtool and ZooKeeper, for ./test --all
+#
+# Everything up to the check of the system must work in the bash 3.2 of macOS.
 set -euo pipefail
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
 build_packages=(
-  ca-certificates cmake ninja-build g++ ccache pkg-config git dpkg-dev file
-  libgrpc++-dev protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
+  ca-certificates 'cmake (>= 3.25)' ninja-build g++ ccache pkg-config git dpkg-dev file
+  'libgrpc++-dev (>= 1.51)' protobuf-compiler-grpc libprotobuf-dev protobuf-compiler libabsl-dev
   librocksdb-dev libnghttp2-dev 'libboost-dev (>= 1.81) | libboost1.83-dev | libboost1.81-dev'
   libssl-dev libcrypt-dev zlib1g-dev libgoogle-perftools-dev
   libldns-dev libcli11-dev libfyaml-dev libspdlog-dev nlohmann-json3-dev libxxhash-dev prometheus-cpp-dev
-  libre2-dev libtomlplusplus-dev libvalijson-dev libctemplate-dev libexpat1-dev libcjose-dev libjansson-dev
+  libre2-dev libtomlplusplus-dev libctemplate-dev libexpat1-dev libcjose-dev libjansson-dev
+  'libvalijson-dev | cairn-valijson-headers' # install-packages.sh makes the second one.
 )
 quick_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
@@ -21,7 +28,7 @@ quick_packages=(
   bind9-dnsutils
 )
 test_packages=(
-  etcd-server etcd-client nghttp2-client haproxy python3-h2
+  libclang-rt-19-dev etcd-server etcd-client nghttp2-client haproxy python3-h2
   python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
   python3-kazoo python3-zeroconf python3-jwt python3-cryptography
   chromium chromium-driver python3-selenium fonts-dejavu-core
@@ -34,24 +41,64 @@ command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)
 command -v npm >/dev/null || build_packages+=(npm)
 
+wanted=("${build_packages[@]}")
+optional=(clang-19)
 case "${1:-}" in
-  build) wanted=("${build_packages[@]}") ;;
-  quick) wanted=("${build_packages[@]}" "${quick_packages[@]}") ;;
-  fuzz) wanted=("${build_packages[@]}" "${quick_packages[@]}" clang-19 libclang-rt-19-dev llvm-19) ;;
-  test) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}") ;;
-  all) wanted=("${build_packages[@]}" "${quick_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
+  release) optional=() ;;
+  build) ;;
+  quick) wanted+=("${quick_packages[@]}") ;;
+  fuzz) wanted+=("${quick_packages[@]}" clang-19 libclang-rt-19-dev llvm-19) ;;
+  test) wanted+=("${quick_packages[@]}" "${test_packages[@]}") ;;
+  all) wanted+=("${quick_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
   *)
-    echo "usage: $0 build|quick|fuzz|test|all" >&2
+    echo "usage: $0 release|build|quick|fuzz|test|all" >&2
     exit 2
     ;;
 esac
 
-if ! command -v apt-get >/dev/null; then
-  echo "This system has no apt, so nothing is installed. CMake lists the libraries that are missing."
-  if [ "$1" != build ]; then
+# system_field NAME: prints a field of os-release.
+system_field() { { sed -n "s/^$1=//p" /etc/os-release || true; } 2>/dev/null | tr -d "\"'"; }
+
+# refuse REASON
+refuse() {
+  cat >&2 <<TEXT
+cairn cannot be built here: $1.
+Nothing was installed. cairn builds on Debian 12 and 13. On any system with Docker, this starts three members:
+
+  docker compose -f deploy/compose.yaml up -d --build
+  docker compose -f deploy/compose.yaml exec cairn-0 cairn doctor
+
+docs/installation.md, "Systems", has the other ways.
+TEXT
+  exit 1
+}
+
+case $(uname -s) in
+  Linux) ;;
+  Darwin) refuse "it needs Linux, and this is macOS" ;;
+  *) refuse "it needs Linux, and this is $(uname -s)" ;;
+esac
+system=$(system_field PRETTY_NAME)
+system=${system:-this system}
+family="$(system_field ID) $(system_field ID_LIKE)"
+
+if [[ ! $family =~ debian|ubuntu ]] || ! command -v apt-get >/dev/null; then
+  # Whoever has these programs has installed the libraries by hand. CMake lists those that are still missing.
+  if ! hash cmake ninja protoc 2>/dev/null || [[ -z ${CMAKE_PREFIX_PATH:-}$(command -v grpc_cpp_plugin) ]]; then
+    refuse "$system does not have Debian's packages"
+  fi
+  echo "$system does not have Debian's packages, so nothing is installed. CMake lists the libraries that are missing."
+  if [ ${#wanted[@]} -gt ${#build_packages[@]} ]; then
     echo "The tests need these programs and modules too (Debian's names): ${wanted[*]:${#build_packages[@]}}"
   fi
   exit 0
+fi
+
+# Releases up to da54308 wrote this file, and left it behind after Ctrl-C. Images for containers have one on purpose.
+policy=/usr/sbin/policy-rc.d
+if [[ -d /run/systemd/system && -x $policy && $(<"$policy") = $'#!/bin/sh\nexit 101' ]]; then
+  echo "$policy keeps all packages from starting their services. An interrupted ./run of an older cairn may have" >&2
+  echo "left it. Unless you want that, run: sudo rm $policy" >&2
 fi
 
 # is_installed DEPENDENCY: succeeds if one of the alternatives is installed in a recent enough version.
@@ -70,34 +117,43 @@ missing=()
 for dependency in "${wanted[@]}"; do
   is_installed "$dependency" || missing+=("$dependency")
 done
-[ ${#missing[@]} -gt 0 ] || exit 0
+extras=()
+for dependency in "${optional[@]}"; do
+  is_installed "$dependency" || extras+=("$dependency")
+done
 
 as_root=()
-if [ "$(id -u)" -ne 0 ]; then
-  if ! command -v sudo >/dev/null; then
-    echo "These packages are missing: ${missing[*]}" >&2
-    echo "Run '$0 $1' as root, or install sudo. Then try again." >&2
-    exit 1
+[ "$(id -u)" -eq 0 ] || as_root=(sudo)
+installer=("${as_root[@]}" "$(dirname "$(readlink -f "$0")")/install-packages.sh")
+trap 'echo "The installation was interrupted. The next run finishes it." >&2; exit 130' INT
+
+if [ ${#missing[@]} -eq 0 ]; then
+  # The build works without the optional packages, so they cause neither a question for a password nor a failure.
+  [ ${#extras[@]} -gt 0 ] && apt-get --simulate satisfy "${extras[@]}" >/dev/null 2>&1 || exit 0
+  if [ ${#as_root[@]} -gt 0 ] && ! sudo -n true 2>/dev/null; then
+    echo "The build is faster after: sudo apt-get install --no-install-recommends ${extras[*]}"
+    exit 0
   fi
-  as_root=(sudo)
+  "${installer[@]}" --optional "${extras[@]}" || echo "The build goes on without ${extras[*]}, which takes longer."
+  exit 0
 fi
-echo "Installing ${#missing[@]} packages with apt: ${missing[*]}"
-log=$(mktemp)
-if ! "${as_root[@]}" sh -c '
-  set -e
-  export DEBIAN_FRONTEND=noninteractive
-  # This policy keeps the service of etcd-server from starting.
-  if [ ! -e /usr/sbin/policy-rc.d ]; then
-    printf "#!/bin/sh\nexit 101\n" > /usr/sbin/policy-rc.d
-    chmod +x /usr/sbin/policy-rc.d
-    trap "rm -f /usr/sbin/policy-rc.d" EXIT
-  fi
-  # Another apt may hold the package lists on a machine that has just started. The timeout below covers only dpkg.
-  for _ in 1 2 3 4 5 6; do apt-get update -qq && break; sleep 10; done
-  apt-get -o DPkg::Lock::Timeout=300 satisfy -y -qq --no-install-recommends --no-remove "$@"
-' sh "${missing[@]}" >"$log" 2>&1; then
-  tail -n 30 "$log" >&2
-  echo "apt-get failed. The whole output is in $log." >&2
+
+# Systems that derive from Ubuntu name its release in UBUNTU_CODENAME.
+if [[ "$(system_field VERSION_CODENAME) $(system_field UBUNTU_CODENAME)" =~ buster|bullseye|bionic|focal|jammy ]]; then
+  refuse "the CMake, gRPC and Boost of $system are too old"
+fi
+if [ ${#as_root[@]} -gt 0 ] && ! command -v sudo >/dev/null; then
+  echo "These packages are missing: ${missing[*]}" >&2
+  echo "Run '$0 $1' as root, or install sudo. Then try again." >&2
   exit 1
 fi
-rm -f "$log"
+
+echo "Installing ${#missing[@]} packages with apt: ${missing[*]}"
+status=0
+"${installer[@]}" "${missing[@]}" --optional "${extras[@]}" || status=$?
+if [[ $status -eq 3 && ! "$(system_field ID) $(system_field VERSION_ID)" =~ ^debian\ 1[23]$ ]]; then
+  refuse "apt on $system does not offer the packages that are named above"
+elif [ "$status" -ne 0 ]; then
+  echo "The installation has failed. Check apt's errors above, the network and apt's sources. Then try again." >&2
+  exit 1
+fi
