@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Lints every file that lint_exempt.txt does not list.
 
-usage: lint.py clang-tidy|ruff|shellcheck|mypy|gofmt BUILD_DIRECTORY
+usage: lint.py clang-tidy|ruff|shellcheck|mypy|gofmt|console BUILD_DIRECTORY
 
 With CAIRN_LINT=changed, it lints only the files that differ from the last commit, and those that may use them.
+With CAIRN_LINT=own, it lints only the files that this clone has changed, in commits or not.
 With CAIRN_LINT=unreleased, it lints only the files that differ from the newest release, if git has that commit.
 clang-tidy needs a configured build in which the target cairn_proto_headers is up to date.
 """
@@ -61,16 +62,27 @@ def new_files(wanted: str) -> list[str]:
     return [name for name in sorted(names - exempt) if not (ROOT / name).is_symlink() and language(name) == wanted]
 
 
+def git_line(*arguments: str) -> str | None:
+    done = subprocess.run(["git", *arguments], cwd=ROOT, check=False, capture_output=True, text=True)
+    return done.stdout.strip() or None
+
+
 def newest_release() -> str | None:
     """Returns the newest commit that has a folder in tests/released, or None in a copy without history."""
     names = [path.parent.name for path in ROOT.glob("tests/released/*/SHA256SUMS")]
-    command = ["git", "rev-list", "--ignore-missing", "--topo-order", "--max-count=1", *names, "--"]
-    return subprocess.run(command, cwd=ROOT, check=False, capture_output=True, text=True).stdout.strip() or None
+    return git_line("rev-list", "--ignore-missing", "--topo-order", "--max-count=1", *names, "--")
+
+
+def start_of_own_changes() -> str | None:
+    """Returns the newest commit that this clone shares with its origin. Without an origin, all new code counts."""
+    shared = git_line("merge-base", "HEAD", "origin/HEAD") or git_line("merge-base", "HEAD", "@{upstream}")
+    return shared or newest_release()
 
 
 def changed_files(tool: str, mode: str | None) -> set[str] | None:
     """Returns the files that differ from the mode's commit, or None if the tool must check all files."""
-    commit = "HEAD" if mode == "changed" else newest_release() if mode == "unreleased" else None
+    bases = {"changed": lambda: "HEAD", "own": start_of_own_changes, "unreleased": newest_release}
+    commit = bases[mode]() if mode in bases else None
     if commit is None:
         return None
     changed = git_files("diff", "--name-only", "--no-renames", commit, "--")
@@ -117,13 +129,23 @@ def mypy(files: list[str], build: pathlib.Path) -> int:
         return run("mypy", *options, "--scripts-are-modules", f"--cache-dir={cache}", *files)
 
 
+def console(changed: set[str] | None, build: pathlib.Path) -> int:
+    script = "tests/console/lint.sh"
+    if changed is not None and not any(name.startswith(("server/api/console/web/", script)) for name in changed):
+        print("The console has not changed.")
+        return 0
+    return run(script, build / "lint/console")
+
+
 def main(arguments: list[str]) -> int:
-    if len(arguments) != 2 or arguments[0] not in LANGUAGES:
+    if len(arguments) != 2 or arguments[0] not in (*LANGUAGES, "console"):
         sys.exit(__doc__)
     tool, build = arguments[0], pathlib.Path(arguments[1]).resolve()
-    files = [name for name in new_files(LANGUAGES[tool]) if tool != "mypy" or not name.startswith("tests/")]
     mode = os.environ.get("CAIRN_LINT")
     changed = changed_files(tool, mode)
+    if tool == "console":
+        return console(changed, build)
+    files = [name for name in new_files(LANGUAGES[tool]) if tool != "mypy" or not name.startswith("tests/")]
     if changed is not None and not any(name.endswith(IMPORTED.get(tool, ())) for name in changed):
         files = [name for name in files if name in changed]
     if tool == "clang-tidy" and files:

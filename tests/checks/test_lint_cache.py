@@ -134,7 +134,24 @@ def test_the_quick_mode_lints_what_differs_from_the_last_commit(clone):
     assert clone.lint(CAIRN_LINT="changed") == (1, ["server/shape.cc", "server/shape.h", "server/untracked.cc"])
 
 
-def test_the_default_mode_lints_what_differs_from_the_newest_release(clone):
+def test_without_ci_only_the_clones_own_changes_are_linted(clone):
+    clone.write("server/other.cc", "// released\n")
+    clone.write(f"tests/released/{clone.commit()}/SHA256SUMS", "")
+    clone.write("server/other.cc", FINDING)
+    clone.commit()
+    assert clone.lint(CAIRN_LINT="own") == (1, ["server/other.cc"]), "without an origin, all new code counts"
+
+    origin = shutil.move(clone.root, clone.root.with_name("origin"))
+    subprocess.run(["git", "clone", "--quiet", origin, clone.root], check=True)
+    clone.configure()
+    assert clone.lint(CAIRN_LINT="own") == (0, [])
+    clone.write("server/shape.h", HEADER + FINDING)
+    clone.commit()
+    clone.write("server/untracked.cc", "")
+    assert clone.lint(CAIRN_LINT="own") == (1, ["server/shape.h", "server/untracked.cc"])
+
+
+def test_ci_lints_what_differs_from_the_newest_release(clone):
     for name in ("first", "second"):
         clone.write("server/other.cc", f"// {name}\n")
         clone.write(f"tests/released/{clone.commit()}/SHA256SUMS", "")
