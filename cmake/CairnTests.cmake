@@ -11,6 +11,9 @@ endif()
 
 set(CAIRN_SANITIZED_TESTS "." CACHE STRING "A sanitizer build has only the tests whose names match this expression")
 
+# A test that may download or build something has no TIMEOUT. Its command starts with `${time_limit} SECONDS` instead.
+set(time_limit ${PROJECT_SOURCE_DIR}/tests/harness/time_limit.py)
+
 # The programs of the tests that have the label `unit`, and of the tests of a sanitizer build.
 add_custom_target(unit_tests)
 add_custom_target(sanitized_tests)

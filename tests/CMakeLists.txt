@@ -16,12 +16,11 @@ add_subdirectory(fuzz)
 if(CAIRN_SANITIZE)
   cairn_finish_test_units()
   # ctest builds the tests of a sanitizer first, at the lowest priority. The compiler thus uses the time in which
-  # the cluster tests of the release build wait.
+  # the cluster tests of the main build wait.
   cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
   add_test(NAME ${cairn_test_prefix}build
            COMMAND nice -n 19 ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} -j ${cores} --target sanitized_tests)
-  set_tests_properties(${cairn_test_prefix}build PROPERTIES
-    FIXTURES_SETUP ${cairn_test_prefix}programs TIMEOUT 5400 COST 10000)
+  set_tests_properties(${cairn_test_prefix}build PROPERTIES FIXTURES_SETUP ${cairn_test_prefix}programs COST 10000)
   if(CAIRN_SANITIZE MATCHES thread)
     # A member exits at its first race, which fails the test.
     add_dependencies(sanitized_tests cairnd)

@@ -6,11 +6,13 @@ import subprocess
 
 import pytest
 from harness import find_build_directory
+from harness.time_limit import untimed
 from reference.build import missing_go
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 
+@untimed()
 def go(*arguments):
     environment = {**os.environ, "GOTOOLCHAIN": "local", "GOFLAGS": "-mod=readonly -buildvcs=false"}
     done = subprocess.run(["go", *arguments], cwd=HERE, env=environment, capture_output=True, text=True, check=False)

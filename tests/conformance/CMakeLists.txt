@@ -19,9 +19,9 @@ add_subdirectory(limited)
 function(observers_test name file)
   cmake_parse_arguments(ARG "" "ONLY" "" ${ARGN})
   add_test(NAME observers_${name}
-    COMMAND /usr/bin/python3 -B -m pytest -q -rs -p no:cacheprovider --tb=short -k "${ARG_ONLY}"
+    COMMAND ${time_limit} 1800 /usr/bin/python3 -B -m pytest -q -rs -p no:cacheprovider --tb=short -k "${ARG_ONLY}"
             ${CMAKE_SOURCE_DIR}/tests/${file})
-  set_tests_properties(observers_${name} PROPERTIES TIMEOUT 1800 LABELS conformance
+  set_tests_properties(observers_${name} PROPERTIES LABELS conformance
     SKIP_REGULAR_EXPRESSION "needs Maven and a JDK;it needs Go "
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};CAIRN_OBSERVERS=1")
   needs_packages(observers_${name})

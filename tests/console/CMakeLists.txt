@@ -3,20 +3,21 @@ if(NOT CAIRN_CONSOLE)
   return()
 endif()
 
-set(pytest /usr/bin/python3 -m pytest -q -p no:cacheprovider)
+set(pytest ${time_limit} 1200 /usr/bin/python3 -m pytest -q -p no:cacheprovider)
 set(large ${CMAKE_CURRENT_SOURCE_DIR}/test_large_cluster.py)
 set(sign_on ${CMAKE_CURRENT_SOURCE_DIR}/test_sign_on.py)
 # The files share one browser and their clusters, so they are one test.
 add_test(NAME console_pages COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR} --ignore ${large} --ignore ${sign_on})
 add_test(NAME console_sign_on COMMAND ${pytest} ${sign_on})
 add_test(NAME console_large COMMAND ${pytest} ${large})
-set_tests_properties(console_pages console_large console_sign_on PROPERTIES LABELS console TIMEOUT 1200 COST 300
+set_tests_properties(console_pages console_large console_sign_on PROPERTIES LABELS console COST 300
   ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 set_property(TEST console_large APPEND PROPERTY LABELS long)
 set_property(TEST console_sign_on APPEND PROPERTY LABELS packages)
 
-add_test(NAME lint_console COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint.sh ${CMAKE_BINARY_DIR}/lint/console)
-set_tests_properties(lint_console PROPERTIES LABELS lint TIMEOUT 600)
+add_test(NAME lint_console
+         COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/checks/lint.py console ${CMAKE_BINARY_DIR})
+set_tests_properties(lint_console PROPERTIES LABELS lint)
 
 # Without the console, no step of cairnd's build uses Node or npm.
 add_test(NAME tree_builds-without-console

@@ -20,7 +20,7 @@ def cluster(tmp_path_factory):
     """The group `platform` signs on as the user operator, who has role root."""
     folder = tmp_path_factory.mktemp("sign-on")
     project = shutil.copytree(pathlib.Path(__file__).parent / "provider", folder / "provider")
-    node.run(["npm", "ci", *node.NPM_FLAGS], project)
+    node.install_packages(project)
     ca, port = Authority(folder / "ca"), free_port()
     own = ca.issue("provider", ["127.0.0.1"])
     with own_settings(folder), secured(find_server(None), flags=MEMBER_FLAGS) as running:

@@ -12,6 +12,7 @@ import time
 
 from .api import SOURCE_ROOT
 from .program import find_build_directory
+from .time_limit import untimed
 
 KEPT_FOLDERS = 3
 # Another run may still read a folder that it asked for within this time.
@@ -30,6 +31,7 @@ def key_of(sources, *tools):
     return digest.hexdigest()[:32]
 
 
+@untimed()
 def cached_folder(name, key, fill):
     """Returns the folder that `fill(folder)` has built for this key. The caller must not change it.
 

@@ -6,6 +6,8 @@ import subprocess
 
 import pytest
 
+from .time_limit import untimed
+
 QUICK_START = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 
 needs_maven = pytest.mark.skipif(
@@ -14,6 +16,7 @@ needs_maven = pytest.mark.skipif(
 )
 
 
+@untimed()
 def build_java(sources, build_directory):
     """Compiles a copy of the sources, and returns the command that runs a class of it."""
     directory = build_directory / sources.name

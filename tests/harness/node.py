@@ -6,16 +6,30 @@ import subprocess
 
 from .api import SOURCE_ROOT
 from .cache import LEFTOVERS
+from .time_limit import untimed
 
 NPM_FLAGS = ["--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"]
 SOURCES = ("client/node", "proto")
 LIBRARY = "checkout/client/node"
 
 
-def run(command, directory, **options):
-    done = subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=600, check=False, **options)
+def run(command, directory, timeout=600, **options):
+    done = subprocess.run(
+        command, cwd=directory, capture_output=True, text=True, timeout=timeout, check=False, **options
+    )
     assert done.returncode == 0, f"{command} ended with {done.returncode}\n{done.stdout}{done.stderr}"
     return done.stdout
+
+
+@untimed()
+def build(command, directory):
+    """Runs a command that downloads or compiles, without a time limit."""
+    return run(command, directory, timeout=None)
+
+
+def install_packages(directory):
+    """Installs what the folder's package-lock.json names."""
+    build(["npm", "ci", *NPM_FLAGS], directory)
 
 
 def copy_library(directory):
@@ -25,19 +39,19 @@ def copy_library(directory):
         ignored = shutil.ignore_patterns(*LEFTOVERS)
         shutil.copytree(SOURCE_ROOT / name, directory / "checkout" / name, ignore=ignored)
     library = directory / LIBRARY
-    run(["npm", "ci", *NPM_FLAGS], library)
+    install_packages(library)
     return library
 
 
 def install_library(directory):
     """Makes `directory` a project that has installed the file of `npm pack`. Returns the copy that was packed."""
     library = copy_library(directory)
-    packed = library / run(["npm", "pack", "--silent"], library).split()[-1]
+    packed = library / build(["npm", "pack", "--silent"], library).split()[-1]
     locked = json.loads((library / "package-lock.json").read_text())["packages"]
     pinned = [f"{name}@{locked[f'node_modules/{name}']['version']}" for name in ("@grpc/grpc-js", "@types/node")]
     shutil.rmtree(directory / "node_modules", ignore_errors=True)
     (directory / "package.json").write_text('{"private": true}')
-    run(["npm", "install", "--no-package-lock", *NPM_FLAGS, packed, *pinned], directory)
+    build(["npm", "install", "--no-package-lock", *NPM_FLAGS, packed, *pinned], directory)
     return library
 
 
@@ -52,4 +66,4 @@ def compile_strictly(library, directory, *files):
     """Type-checks programs in `directory` against the packages installed there, and compiles them into its out/."""
     flags = ["--strict", "--allowJs", "--checkJs", "--module", "node16", "--target", "es2022", "--lib", "es2022"]
     flags += ["--skipDefaultLibCheck", "--types", "node", "--outDir", "out"]
-    run([library / "node_modules/.bin/tsc", *flags, *files], directory)
+    build([library / "node_modules/.bin/tsc", *flags, *files], directory)

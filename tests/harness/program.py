@@ -7,6 +7,7 @@ import subprocess
 import threading
 
 from .api import SOURCE_ROOT
+from .time_limit import untimed
 
 
 def find_build_directory():
@@ -23,6 +24,7 @@ def find_server(name=None):
     return found
 
 
+@untimed()
 def build_go(directory, output, package="."):
     """Runs `go build` where a go.mod is. It fetches modules from the network, which may be away for a moment: tried three times."""
     command = ["nice", "go", "build", "-mod=readonly", "-o", output, package]

@@ -11,8 +11,8 @@ function(integration_test name file)
     set(ARG_TIMEOUT 180)
   endif()
   add_test(NAME integration_${name}
-    COMMAND ${python} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/${file})
-  set_tests_properties(integration_${name} PROPERTIES LABELS integration TIMEOUT ${ARG_TIMEOUT}
+    COMMAND ${time_limit} ${ARG_TIMEOUT} ${python} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/${file})
+  set_tests_properties(integration_${name} PROPERTIES LABELS integration
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -133,8 +133,7 @@ integration_test(recover storage/test_recover.py TIMEOUT 120)
 integration_test(etcd_files etcd_files TIMEOUT 400)
 integration_test(etcd_files_reference etcd_files TIMEOUT 400)
 add_test(NAME reference_etcdutl COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference etcdutl)
-set_tests_properties(reference_etcdutl PROPERTIES FIXTURES_SETUP etcdutl FIXTURES_REQUIRED reference TIMEOUT 900
-  SKIP_RETURN_CODE 77)
+set_tests_properties(reference_etcdutl PROPERTIES FIXTURES_SETUP etcdutl FIXTURES_REQUIRED reference SKIP_RETURN_CODE 77)
 set_tests_properties(integration_etcd_files_reference PROPERTIES FIXTURES_REQUIRED "reference;etcdutl")
 set_property(TEST integration_etcd_files_reference APPEND PROPERTY ENVIRONMENT CAIRN_ETCD_DIR=${CMAKE_BINARY_DIR}/reference)
 set_property(TEST integration_etcd_files_reference reference_etcdutl APPEND PROPERTY LABELS packages)

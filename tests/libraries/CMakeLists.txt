@@ -5,7 +5,8 @@ foreach(path ${library_tests})
   cmake_path(GET path STEM name)
   string(REGEX REPLACE "^test_" "library_" name ${name})
   add_test(NAME ${name}
-    COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST} ${path})
-  set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS libraries COST 100 # They are long, so they start early.
+    COMMAND ${time_limit} 900 /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST}
+            ${path})
+  set_tests_properties(${name} PROPERTIES LABELS libraries COST 100 # They are long, so they start early.
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()

@@ -12,6 +12,7 @@ import pytest
 from harness import build_go, node
 from harness.api import SOURCE_ROOT
 from harness.cache import cached_folder, key_of
+from harness.time_limit import untimed
 
 HERE = pathlib.Path(__file__).resolve().parent
 GO_LIBRARY = SOURCE_ROOT / "client/go"
@@ -85,12 +86,14 @@ def node_project():
     return types.SimpleNamespace(directory=directory, library=directory / node.LIBRARY)
 
 
+@untimed()
 def make_venv(folder):
     """Returns the interpreter."""
     run([sys.executable, "-m", "venv", folder])
     return folder / "bin" / "python"
 
 
+@untimed()
 def pip(python, *arguments, **options):
     # Without bytecode files, each step of a build would compile the build tools again.
     variables = {"PYTHONDONTWRITEBYTECODE": "", "PIP_DISABLE_PIP_VERSION_CHECK": "1"}

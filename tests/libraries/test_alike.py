@@ -17,6 +17,7 @@ from harness.auth import OK, AuthCluster, grant, outcome, password_of, revoke, s
 from harness.cluster import free_port
 from harness.issuer import Issuer, Key
 from harness.secret_keys import new_key, write_keys
+from harness.time_limit import untimed
 from harness.tls import TlsCluster
 from harness.waiting import despite_elections
 from projects import (
@@ -389,6 +390,7 @@ def test_secrets_are_read_and_stay_out_of_logs_reports_and_printed_objects(serve
 # --- Installation ---
 
 
+@untimed()
 def install_from_git(library, repository, python, folder):
     """Returns the command that runs the README's program."""
     if library == "python":

@@ -13,6 +13,7 @@ from google.protobuf import descriptor_pb2
 from harness import Cluster, wait_until
 from harness.api import SOURCE_ROOT
 from harness.auth import AuthCluster, grant, metric_total, password_of, revoke
+from harness.time_limit import untimed
 from harness.tls import ROOT_PASSWORD, TlsCluster, enable_auth
 from projects import ENVIRONMENT, GO_LIBRARY, go_project, run
 
@@ -164,7 +165,8 @@ def test_the_generated_code_matches_the_proto_file(name, tmp_path):
 
 def test_gofmt_and_go_vet_find_nothing(project):
     assert run(["gofmt", "-l", project]) == ""
-    run(["nice", "go", "vet", "-mod=readonly", "./...", "cairn.dev/..."], cwd=project)
+    with untimed():
+        run(["nice", "go", "vet", "-mod=readonly", "./...", "cairn.dev/..."], cwd=project)
 
 
 def test_etcds_client_works_in_the_same_program(plain, operate, start):

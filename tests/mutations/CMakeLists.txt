@@ -50,8 +50,8 @@ add_test(NAME mutations_build
          COMMAND ${CMAKE_COMMAND} --build ${CMAKE_BINARY_DIR} --target simulate_mutated cairnd_mutated)
 add_test(NAME mutations_are_found COMMAND simulate_mutated --replay --known ${CMAKE_CURRENT_SOURCE_DIR}/known_seeds.txt)
 set_tests_properties(mutations_build PROPERTIES FIXTURES_SETUP mutations RESOURCE_LOCK cpack)
-set_tests_properties(mutations_are_found PROPERTIES FIXTURES_REQUIRED mutations)
-set_tests_properties(mutations_build mutations_are_found PROPERTIES TIMEOUT 3600 LABELS "simulation;long")
+set_tests_properties(mutations_are_found PROPERTIES FIXTURES_REQUIRED mutations TIMEOUT 3600)
+set_tests_properties(mutations_build mutations_are_found PROPERTIES LABELS "simulation;long")
 
 add_test(NAME mutations_fit COMMAND /usr/bin/python3 ${script} ${catalogue} --root ${CMAKE_SOURCE_DIR} --out fitted)
 set_tests_properties(mutations_fit PROPERTIES LABELS simulation)

@@ -25,15 +25,18 @@ work=$(mktemp -d "$build/debian-test.XXXXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
 root=$work/system
 
+# The test's time limit does not count the command (tests/harness/time_limit.py).
+untimed() { flock --shared --close "${CAIRN_UNTIMED:-/dev/null}" "$@"; }
+
 make_packages() {
   echo "== Making the packages"
-  (cd "$build" && cpack -B "$work/cpack")
+  (cd "$build" && untimed cpack -B "$work/cpack")
 }
 
 make_bare_system() {
   echo "== Installing Debian $suite"
   # The namespace keeps the mounts of debootstrap from outliving an interrupted test.
-  unshare --mount debootstrap --variant=minbase "$suite" "$root" "$mirror" >"$work/log" 2>&1 ||
+  untimed unshare --mount debootstrap --variant=minbase "$suite" "$root" "$mirror" >"$work/log" 2>&1 ||
     { tail -n 30 "$work/log"; exit 1; }
   cp /etc/hosts "$root/etc/"
   apt-config dump | grep -E '^Acquire::(Check-|https?::Proxy)' >"$root/etc/apt/apt.conf.d/90host" || true

@@ -18,7 +18,7 @@ chmod -R a+rX "$root/test"
 isolated=(unshare --mount --pid --fork --kill-child "--mount-proc=$root/proc")
 step=(chroot "$root" env -i PATH=/usr/sbin:/usr/bin LANG=C.UTF-8 DEBIAN_FRONTEND=noninteractive
   "http_proxy=${http_proxy:-}" /test/debian_steps.sh)
-"${isolated[@]}" "${step[@]}" install "$("$build/cairnd" --version)"
+untimed "${isolated[@]}" "${step[@]}" install "$("$build/cairnd" --version)"
 # The member listens on its default ports, so it gets a network of its own.
 "${isolated[@]}" --net sh -c 'ip link set lo up && exec "$@"' sh "${step[@]}" use
 echo "== Passed"

@@ -14,7 +14,8 @@ if ! has_tools; then
     echo "Skipped: this test needs micromamba, or helm, kube-apiserver and kube-controller-manager."
     exit 77
   fi
-  micromamba create -y -q -p "$tools" -c conda-forge kubernetes-helm kubernetes-server
+  flock --shared --close "${CAIRN_UNTIMED:-/dev/null}" \
+    micromamba create -y -q -p "$tools" -c conda-forge kubernetes-helm kubernetes-server
 fi
 CAIRN_BUILD_DIR=$build exec "$here/with_image.sh" "$build" \
   /usr/bin/python3 -B -m pytest -q -p no:cacheprovider "$here/kubernetes"

@@ -11,6 +11,7 @@ from commands import BUILD, CONSUMER, SOURCE, commit, copy_sources, run
 sys.path.insert(0, str(SOURCE / "tests"))
 
 from harness import Cluster  # noqa: E402
+from harness.time_limit import untimed  # noqa: E402
 
 LIBRARIES = {
     "balance",
@@ -61,7 +62,8 @@ def test_the_project_keeps_its_own_settings(url, tmp_path):
 
 def test_only_the_library_is_built_and_it_works(url, tmp_path):
     configure(url, tmp_path)
-    run("cmake", "--build", tmp_path, "--parallel", str(os.cpu_count()))
+    with untimed():
+        run("cmake", "--build", tmp_path, "--parallel", str(os.cpu_count()))
     built = {re.search(r"CMakeFiles/(\w+)\.dir/", str(path))[1] for path in tmp_path.rglob("*.o")}
     assert built == {"consumer", *(f"cairn_{name}" for name in LIBRARIES)}
     with Cluster(BUILD / "cairnd", members=1) as cluster:

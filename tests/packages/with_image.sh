@@ -45,7 +45,7 @@ rm -rf "$root"/var/lib/apt/lists/* "$root"/var/cache/apt/*.bin "$root"/var/cache
 build_image() {
   tar -C "$root" -c . | podman import --quiet - cairn-base
   echo "== Building the image"
-  podman build --isolation chroot --format docker --http-proxy --build-arg BASE=localhost/cairn-base \
+  untimed podman build --isolation chroot --format docker --http-proxy --build-arg BASE=localhost/cairn-base \
     --build-context "packages=$work/packages" -t cairn -f "$here/../../deploy/Containerfile" "$here/../../" >"$work/log" 2>&1 ||
     { tail -n 30 "$work/log"; exit 1; }
   local added=$(($(podman image inspect -f '{{.Size}}' cairn) - $(podman image inspect -f '{{.Size}}' cairn-base)))
@@ -54,7 +54,7 @@ build_image() {
 }
 
 # All containers and mounts end with these namespaces.
-export -f build_image
+export -f build_image untimed
 export here root work
 # shellcheck disable=SC2016 # The inner shells expand the arguments.
 unshare --mount --pid --fork --kill-child --mount-proc bash -euo pipefail -c '

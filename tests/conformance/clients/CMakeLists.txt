@@ -3,9 +3,9 @@
 function(client_test name)
   # Debian's interpreter: it has Debian's python3-grpcio, python3-etcd3 and python3-pytest.
   add_test(NAME client_${name}
-    COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST}
+    COMMAND ${time_limit} 600 /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST}
             ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(client_${name} PROPERTIES TIMEOUT 600 LABELS conformance
+  set_tests_properties(client_${name} PROPERTIES LABELS conformance
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 

@@ -23,7 +23,7 @@ def cluster(request):
 @pytest.fixture(scope="module")
 def load(cluster, build_directory):
     directory = shutil.copytree(SOURCES, build_directory / "cloud-config", dirs_exist_ok=True)
-    node.run(["npm", "ci", *node.NPM_FLAGS], directory)
+    node.install_packages(directory)
     defaults = {
         "endpoint": f"http://{cluster.members[0].ports['spring-config']}/acme",
         "auth": {"user": "shop", "pass": password_of("shop")},

@@ -26,7 +26,7 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.low
 def python():
     def install(folder):
         node.run([sys.executable, "-m", "venv", folder], folder)
-        node.run([folder / "bin/pip", "install", "--quiet", "-r", SOURCES / "requirements.txt"], folder)
+        node.build([folder / "bin/pip", "install", "--quiet", "-r", SOURCES / "requirements.txt"], folder)
 
     key = key_of([SOURCES / "requirements.txt"], [sys.executable, "--version"])
     return cached_folder("py-eureka-client", key, install) / "bin/python"
@@ -40,7 +40,7 @@ def programs(python):
     def install(folder):
         for file in files:
             shutil.copy(file, folder)
-        node.run(["npm", "ci", *node.NPM_FLAGS], folder)
+        node.install_packages(folder)
 
     script = cached_folder("eureka-js-client", key_of(files), install) / "node_client.js"
     return {"python": [python, SOURCES / "python_client.py"], "node": ["node", script]}

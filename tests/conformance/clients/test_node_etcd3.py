@@ -2,7 +2,6 @@
 
 import pathlib
 import shutil
-import subprocess
 
 import pytest
 
@@ -21,10 +20,7 @@ def program(build_directory):
     for name in ("package.json", "package-lock.json", "client.js", "logins.mjs"):
         shutil.copy(SOURCES / name, directory)
     if not installed.exists() or installed.read_bytes() != lock:
-        done = subprocess.run(
-            ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=directory, capture_output=True, text=True
-        )
-        assert done.returncode == 0, f"npm ci failed: is the package registry reachable?\n{done.stdout}{done.stderr}"
+        node.install_packages(directory)
         installed.write_bytes(lock)
     return directory / "client.js"
 

@@ -3,9 +3,9 @@
 function(seed_test name)
   # Debian's interpreter: it has Debian's python3-requests, python3-consul, python3-etcd and python3-flask.
   add_test(NAME seed_${name}
-    COMMAND /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST}
+    COMMAND ${time_limit} 300 /usr/bin/python3 -m pytest -q -p no:cacheprovider --tb=short --server=${CAIRN_UNDER_TEST}
             ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
-  set_tests_properties(seed_${name} PROPERTIES TIMEOUT 300 LABELS conformance
+  set_tests_properties(seed_${name} PROPERTIES LABELS conformance
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 

@@ -6,6 +6,8 @@ import subprocess
 
 import pytest
 
+from harness import node
+
 SOURCES = pathlib.Path(__file__).parent / "node"
 
 
@@ -18,10 +20,7 @@ def program(build_directory):
     for name in ("package.json", "package-lock.json", "consul_client.js"):
         shutil.copy(SOURCES / name, directory)
     if not installed.exists() or installed.read_bytes() != lock:
-        done = subprocess.run(
-            ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=directory, capture_output=True, text=True
-        )
-        assert done.returncode == 0, f"npm ci failed: is the package registry reachable?\n{done.stdout}{done.stderr}"
+        node.install_packages(directory)
         installed.write_bytes(lock)
     return directory / "consul_client.js"
 

@@ -10,6 +10,8 @@ need() {
   command -v "$1" >/dev/null || { echo "$1 is missing: install Debian's package $2" >&2; exit 1; }
 }
 
+untimed() { flock --shared --close "${CAIRN_UNTIMED:-/dev/null}" "$@"; }
+
 case $language in
 python)
   /usr/bin/python3 -c 'import grpc, google.protobuf' ||
@@ -22,7 +24,7 @@ go)
   cd "$tests"
   rm -f "$build/echo_test"
   for pause in 5 20 0; do
-    nice go test -mod=readonly -c -o "$build/echo_test" . && break
+    untimed nice go test -mod=readonly -c -o "$build/echo_test" . && break
     sleep "$pause"
   done
   [ -x "$build/echo_test" ] ||
@@ -35,7 +37,7 @@ node)
   cp "$tests/package.json" "$tests/package-lock.json" "$build/"
   # Installed once for each lock file.
   if ! cmp -s "$build/package-lock.json" "$build/installed-lock.json"; then
-    (cd "$build" && npm ci --ignore-scripts --no-audit --no-fund) ||
+    (cd "$build" && untimed npm ci --ignore-scripts --no-audit --no-fund) ||
       { echo "npm ci failed: see above; the first run fetches the packages of package-lock.json from the network" >&2; exit 1; }
     cp "$build/package-lock.json" "$build/installed-lock.json"
   fi

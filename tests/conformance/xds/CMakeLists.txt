@@ -2,9 +2,9 @@
 #   /usr/bin/python3 -m pytest tests/conformance/xds -k in-java
 foreach(language node go java cpp)
   add_test(NAME xds_client_${language}
-    COMMAND /usr/bin/python3 -m pytest -q -rs -p no:cacheprovider --tb=short -k in-${language}
+    COMMAND ${time_limit} 900 /usr/bin/python3 -m pytest -q -rs -p no:cacheprovider --tb=short -k in-${language}
             ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(xds_client_${language} PROPERTIES TIMEOUT 900 LABELS conformance
+  set_tests_properties(xds_client_${language} PROPERTIES LABELS conformance
     SKIP_REGULAR_EXPRESSION "needs Maven and a JDK;needs Go "
     ENVIRONMENT "CAIRN_BUILD_DIR=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endforeach()

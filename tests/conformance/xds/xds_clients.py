@@ -19,7 +19,7 @@ import pytest
 from harness import build_go
 from harness.cache import cached_folder, key_of
 from harness.java import build_java
-from harness.node import NPM_FLAGS, run
+from harness.node import build, install_packages, run
 
 SOURCES = pathlib.Path(__file__).resolve().parent
 PATIENCE = 60
@@ -34,7 +34,7 @@ def _node(_):
     def install(folder):
         for name in ("package.json", "package-lock.json"):
             shutil.copy(SOURCES / "node" / name, folder)
-        run(["npm", "ci", *NPM_FLAGS], folder)
+        install_packages(folder)
 
     packages = cached_folder("xds-node", key_of([SOURCES / "node/package-lock.json"]), install)
     return ["env", f"NODE_PATH={packages / 'node_modules'}", "node", SOURCES / "node/client.js"]
@@ -56,7 +56,7 @@ def _java(build_directory):
 def _cpp(_):
     def compile_into(folder):
         flags = run(["pkg-config", "--cflags", "--libs", "grpc++"], folder).split()
-        run(["g++", "-std=c++17", SOURCES / "cpp/client.cc", *flags, "-o", "client"], folder)
+        build(["g++", "-std=c++17", SOURCES / "cpp/client.cc", *flags, "-o", "client"], folder)
 
     key = key_of([SOURCES / "cpp"], ["g++", "--version"], ["pkg-config", "--modversion", "grpc++"])
     return [cached_folder("xds-cpp", key, compile_into) / "client"]

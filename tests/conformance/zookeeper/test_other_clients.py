@@ -22,7 +22,7 @@ def test_go_zookeeper(cluster, build_directory):
 
 def test_node_zookeeper_client(cluster, tmp_path):
     shutil.copytree(SOURCES / "node", tmp_path, dirs_exist_ok=True)
-    node.run(["npm", "ci", *node.NPM_FLAGS], tmp_path)
+    node.install_packages(tmp_path)
     output = node.run(["node", "client.js", cluster.hosts], tmp_path)
     assert output.splitlines() == ["NODE_CHILDREN_CHANGED /node/queue", "n-0000000000", "from Node"]
 
