@@ -22,6 +22,7 @@ option(CAIRN_CONSOLE "Build the web console into cairnd; this needs Node and npm
 option(CAIRN_WERROR "Treat compiler warnings as errors" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "Sanitizers, as in -fsanitize=: address,undefined or thread")
 option(CAIRN_FUZZ "Instrument the code for libFuzzer; this needs clang (tests/fuzz/run)" OFF)
+option(CAIRN_LOCAL_BUILD "Optimise only the hot libraries, to compile faster (cmake/CairnTargets.cmake)" OFF)
 option(CAIRN_UNITY_BUILD "Compile many files as one (cmake/CairnUnits.cmake)" ON)
 option(CAIRN_PRECOMPILED_HEADERS "Precompile the headers that most files include" ON)
 
@@ -58,7 +59,7 @@ endif()
 
 include(CairnInstall)
 include(CairnPackages)
-set(cairn_precompiled ON)
+set(cairn_precompiled server)
 add_subdirectory(tests/engines EXCLUDE_FROM_ALL)
 if(CAIRN_TESTS)
   enable_testing()

@@ -41,6 +41,13 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   endif()
 endif()
 
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 18)
+  # Newer versions give some templates other symbol names than GCC, which built the libraries and builds users' code.
+  add_compile_options(-fclang-abi-compat=17)
+  # clang reports a deprecated call inside the std::stable_sort of GCC 12's library.
+  add_compile_options(-Wno-deprecated-declarations)
+endif()
+
 # Hardening. A project that builds only the client library chooses its own.
 set(cairn_unoptimised_flags -O0)
 if(CAIRN_PROGRAMS)
@@ -56,6 +63,13 @@ if(CAIRN_PROGRAMS)
     # Some compilers and package builders define another level. glibc can fortify only optimised code.
     add_compile_options("$<$<NOT:$<CONFIG:Debug>>:SHELL:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3>")
     list(APPEND cairn_unoptimised_flags -U_FORTIFY_SOURCE)
+  endif()
+endif()
+
+if(CAIRN_LOCAL_BUILD)
+  add_link_options(LINKER:--version-script=${CMAKE_CURRENT_LIST_DIR}/hidden_templates.map)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    add_compile_options(-Os) # clang compiles it a seventh faster than -O2, and the code is nearly as fast.
   endif()
 endif()
 

@@ -62,6 +62,11 @@ function(cairn_install_deploy_file component kind name)
     COMPONENT ${component})
 endfunction()
 
+if(CAIRN_LOCAL_BUILD)
+  install(CODE [[message(NOTICE "This is the local build, in which many APIs are several times slower. "
+                                "For production, run ./run --release --build-only first.")]] ALL_COMPONENTS)
+endif()
+
 install(TARGETS cairnd COMPONENT server)
 install(DIRECTORY ${cairn_manuals}/man8 TYPE MAN COMPONENT server)
 cairn_install_deploy_file(server unit cairnd.service)

@@ -9,38 +9,40 @@ function(cairn_compile target)
   target_sources(${target} PRIVATE ${sources} ${ARG_SEPARATE})
 endfunction()
 
-# cairn_optimise(TARGET HOT|COLD|UNOPTIMISED): sets the target's optimisation in a release build, and its precompiled
-# header. The variable `cairn_precompiled` of the folder says whether an optimised target gets a header.
+# cairn_optimise(TARGET LEVEL): sets the target's optimisation and its precompiled header. The variable
+# `cairn_precompiled` of the folder names that header: `server` or `client`.
+#
+#   Level         Preset `release`   Preset `local`   For
+#   HOT           -O2                -O2              Raft, the store, the wire, puts, gets, watches and heartbeats
+#   WARM          -O2                -O0              Other code whose speed matters in production
+#   COLD          -O1                -O0              The rest of a member, the agent and the continuous backup
+#   UNOPTIMISED   -O0                -O0              Code that no member runs, and that mostly waits
 function(cairn_optimise target level)
-  if(level STREQUAL "UNOPTIMISED")
+  set(header ${cairn_precompiled})
+  if(level STREQUAL "UNOPTIMISED" OR (CAIRN_LOCAL_BUILD AND NOT level STREQUAL "HOT"))
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${cairn_unoptimised_flags}>")
-    return()
-  endif()
-  if(level STREQUAL "COLD")
+    string(APPEND header _unoptimised)
+  elseif(level STREQUAL "COLD")
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Release>:${cairn_cold_flags}>")
   endif()
-  if(cairn_precompiled)
-    cairn_use_precompiled(${target} server)
-  endif()
+  cairn_use_precompiled(${target} "${header}")
 endfunction()
 
 # cairn_level(VARIABLE): reads the options that cmake_parse_arguments has found in the calling function.
 macro(cairn_level variable)
   set(${variable} HOT)
-  if(ARG_COLD)
-    set(${variable} COLD)
-  elseif(ARG_UNOPTIMISED)
-    set(${variable} UNOPTIMISED)
-  endif()
+  foreach(mark WARM COLD UNOPTIMISED)
+    if(ARG_${mark})
+      set(${variable} ${mark})
+    endif()
+  endforeach()
 endmacro()
 
-# cairn_library(NAME [COLD|UNOPTIMISED] SOURCES file... [SEPARATE file...] [LINK target...])
+# cairn_library(NAME [WARM|COLD|UNOPTIMISED] SOURCES file... [SEPARATE file...] [LINK target...])
 #
-# COLD marks code that no put, get or watch runs through. A release build compiles it with -O1. UNOPTIMISED is for
-# code that no member runs and that mostly waits. If the folder sets the variable `cairn_unit`, the library joins
-# that unit.
+# A library without a mark is HOT. If the folder sets the variable `cairn_unit`, the library joins that unit.
 function(cairn_library name)
-  cmake_parse_arguments(ARG "COLD;UNOPTIMISED" "" "SOURCES;SEPARATE;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "WARM;COLD;UNOPTIMISED" "" "SOURCES;SEPARATE;LINK" ${ARGN})
   cairn_level(level)
   if(CAIRN_UNITY_BUILD AND cairn_unit)
     cairn_join_unit(${name} ${level} SOURCES ${ARG_SOURCES} SEPARATE ${ARG_SEPARATE} LINK ${ARG_LINK})
@@ -53,9 +55,9 @@ function(cairn_library name)
   cairn_record_files(${name} ${ARG_SOURCES})
 endfunction()
 
-# cairn_program(NAME [COLD|UNOPTIMISED] SOURCES file... [SEPARATE file...] [LINK target...])
+# cairn_program(NAME [WARM|COLD|UNOPTIMISED] SOURCES file... [SEPARATE file...] [LINK target...])
 function(cairn_program name)
-  cmake_parse_arguments(ARG "COLD;UNOPTIMISED" "" "SOURCES;SEPARATE;LINK" ${ARGN})
+  cmake_parse_arguments(ARG "WARM;COLD;UNOPTIMISED" "" "SOURCES;SEPARATE;LINK" ${ARGN})
   cairn_level(level)
   add_executable(${name})
   target_link_libraries(${name} PRIVATE cairn_flags ${ARG_LINK})

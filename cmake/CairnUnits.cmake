@@ -2,8 +2,8 @@
 # are compiled as one file, a unit.
 #
 # `set(cairn_unit NAME)` puts the following libraries of a folder, and those of its subfolders, into the unit NAME.
-# COLD and UNOPTIMISED libraries need other flags, and go into NAME_cold and NAME_unoptimised. A program that links a
-# library gets its whole unit, and all that the unit links.
+# WARM, COLD and UNOPTIMISED libraries need other flags, and go into NAME_warm and so on. In the local build, all
+# three have the same flags and share NAME_warm. A program that links a library gets its whole unit, and all that the unit links.
 
 # cairn_absolute(VARIABLE file...)
 function(cairn_absolute variable)
@@ -62,6 +62,9 @@ endfunction()
 function(cairn_join_unit name level)
   cmake_parse_arguments(ARG "" "" "SOURCES;SEPARATE;LINK" ${ARGN})
   set(unit cairn_unit_${cairn_unit})
+  if(CAIRN_LOCAL_BUILD AND NOT level STREQUAL "HOT")
+    set(level WARM)
+  endif()
   if(NOT level STREQUAL "HOT")
     string(TOLOWER ${unit}_${level} unit)
   endif()
@@ -91,7 +94,9 @@ endfunction()
 function(cairn_link_first program)
   if(CAIRN_UNITY_BUILD)
     foreach(target ${ARGN})
-      target_link_libraries(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
+      if(NOT (CAIRN_LOCAL_BUILD AND target MATCHES "_(warm|cold)$"))
+        target_link_libraries(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
+      endif()
     endforeach()
   endif()
 endfunction()

@@ -20,7 +20,7 @@ if(NOT CAIRN_PROGRAMS)
 endif()
 
 set(cairn_unit common)
-set(cairn_precompiled ON)
+set(cairn_precompiled server)
 add_subdirectory(dns)
 add_subdirectory(doctor)
 add_subdirectory(formats)

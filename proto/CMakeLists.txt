@@ -41,22 +41,35 @@ set(server_messages proto/cairn/v1/overview.proto proto/etcd/election.proto prot
 set(messages ${client_messages} ${server_messages})
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
-# cairn_messages_object(NAME proto...): compiles the messages as one object of cairn_messages. A user's program links
-# only the client's object, so it can have its own copy of gRPC's or Envoy's messages.
-function(cairn_messages_object name)
-  cairn_generate(generated PROTOS ${ARGN})
+# Puts, gets, watches and heartbeats use these messages. The others are WARM (cmake/CairnTargets.cmake).
+set(hot_messages "etcd/(kv|rpc)|v1/registry|internal/(command|peer|registry)")
+
+# cairn_messages_object(NAME INCLUDE|EXCLUDE proto...): compiles the hot messages of a list, or its other messages, as
+# one object of cairn_messages. A user's program links only the client's objects, so it can have its own copy of
+# gRPC's or Envoy's messages.
+function(cairn_messages_object name hot)
+  set(protos ${ARGN})
+  list(FILTER protos ${hot} REGEX "(${hot_messages})\\.proto$")
+  cairn_generate(generated PROTOS ${protos})
   set(message_sources ${message_sources} ${generated} PARENT_SCOPE)
   cairn_unity_file(sources ${name} ${generated})
   target_sources(cairn_messages PRIVATE ${sources})
+  if(CAIRN_LOCAL_BUILD AND hot STREQUAL "EXCLUDE")
+    set_source_files_properties(${sources} PROPERTIES COMPILE_OPTIONS "${cairn_unoptimised_flags}")
+  endif()
 endfunction()
 
 cairn_library(cairn_messages LINK protobuf::libprotobuf)
-cairn_messages_object(client_messages ${client_messages})
-cairn_messages_object(server_messages ${server_messages})
+# The hot objects come first, so the linker takes their copies of shared templates.
+cairn_messages_object(client_messages INCLUDE ${client_messages})
+cairn_messages_object(server_messages INCLUDE ${server_messages})
+cairn_messages_object(client_messages_warm EXCLUDE ${client_messages})
+cairn_messages_object(server_messages_warm EXCLUDE ${server_messages})
 cairn_library(cairn_proto SOURCES errors.cc LINK cairn_messages absl::status absl::statusor absl::strings)
 
 cairn_generate(service_sources GRPC PROTOS ${services})
 cairn_library(cairn_proto_grpc UNOPTIMISED SOURCES ${service_sources} LINK cairn_proto gRPC::grpc++)
+cairn_use_precompiled(cairn_proto_grpc client_unoptimised)
 
 # Only agents use these messages, so a change of them does not compile the server again.
 cairn_generate(gossip_sources PROTOS proto/internal/gossip.proto)
@@ -64,7 +77,7 @@ cairn_library(cairn_gossip_messages SEPARATE ${gossip_sources} LINK protobuf::li
 
 # The same holds for the few files that use these.
 cairn_generate(member_set_sources PROTOS proto/internal/member_set.proto)
-cairn_library(cairn_member_set_messages SEPARATE ${member_set_sources} LINK protobuf::libprotobuf)
+cairn_library(cairn_member_set_messages WARM SEPARATE ${member_set_sources} LINK protobuf::libprotobuf)
 
 # A project that embeds only the client library needs neither of them.
 set_target_properties(cairn_gossip_messages cairn_member_set_messages PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,5 +1,5 @@
 # Each folder links only folders that come before it.
-set(cairn_precompiled ON)
+set(cairn_precompiled server)
 set(cairn_unit wire)
 add_subdirectory(access)
 add_subdirectory(loop)
@@ -9,7 +9,7 @@ set(cairn_unit core)
 add_subdirectory(core)
 set(cairn_unit services)
 add_subdirectory(services)
-# APIs that include the messages of the registry or the configuration join the unit `discovery` instead.
+# The APIs for configurations, and those of other servers for the registry, join the unit `discovery` instead.
 set(cairn_unit api)
 add_subdirectory(settings)
 add_subdirectory(api)
@@ -26,5 +26,6 @@ cairn_library(cairn_member COLD
 # GCC inlines the operator new of Asio's coroutines but not their operator delete, and reports a mismatch.
 set_source_files_properties(key_fetcher.cc PROPERTIES COMPILE_OPTIONS -Wno-mismatched-new-delete)
 cairn_program(cairnd SOURCES protocols.cc LINK cairn_malloc cairn_member)
-cairn_link_first(cairnd cairn_messages cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage
-                 cairn_unit_wire cairn_unit_core cairn_unit_services cairn_unit_api cairn_unit_discovery)
+cairn_link_first(cairnd cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage cairn_unit_wire
+                 cairn_unit_core cairn_unit_services cairn_unit_api cairn_balance cairn_proto cairn_messages
+                 cairn_unit_services_warm cairn_unit_api_warm cairn_unit_discovery_warm)

@@ -1,5 +1,5 @@
 # Each folder links only folders that come before it.
-set(cairn_precompiled ON)
+set(cairn_precompiled server)
 set(cairn_unit tables)
 add_subdirectory(ports)
 add_subdirectory(tables)

@@ -5,5 +5,5 @@ cairn_library(cairn_commands UNOPTIMISED
        cairn_cli_keys cairn_cli_migrate cairn_cli_plan cairn_cli_security cairn_cli_service cairn_cli_upgrade
        cairn_cli_xds cairn_cli_zookeeper cairn_formats cairn_mdns)
 cairn_program(cairn SOURCES main.cc LINK cairn_malloc cairn_commands cairn_crash_report)
-cairn_link_first(cairn cairn_messages cairn_client cairn_gossip cairn_unit_common cairn_unit_storage cairn_unit_recovery
-                 cairn_unit_common_cold cairn_unit_client_cold)
+cairn_link_first(cairn cairn_gossip cairn_unit_common cairn_unit_storage cairn_messages cairn_client
+                 cairn_unit_recovery_warm cairn_unit_common_cold cairn_unit_client_cold)

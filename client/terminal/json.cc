@@ -18,7 +18,7 @@ Json ListToJson(const Messages& messages) {
   return list;
 }
 
-std::string LeaseText(int64_t id) { return FormatId(static_cast<uint64_t>(id)); }
+std::string FormatLease(int64_t id) { return FormatId(static_cast<uint64_t>(id)); }
 
 // Inside of a transaction the header is empty.
 template <typename Response>
@@ -51,7 +51,7 @@ Json ToJson(const mvccpb::KeyValue& kv) {
   }
   json["mod_revision"] = kv.mod_revision();
   if (kv.version() != 0) json["version"] = kv.version();
-  if (kv.lease() != 0) json["lease"] = LeaseText(kv.lease());
+  if (kv.lease() != 0) json["lease"] = FormatLease(kv.lease());
   return json;
 }
 
@@ -114,21 +114,21 @@ Json ToJson(const etcdserverpb::WatchResponse& response) {
 
 Json ToJson(const etcdserverpb::LeaseGrantResponse& response) {
   Json json = Begin(response);
-  json["lease"] = LeaseText(response.id());
+  json["lease"] = FormatLease(response.id());
   json["ttl_s"] = response.ttl();
   return json;
 }
 
 Json ToJson(const etcdserverpb::LeaseKeepAliveResponse& response) {
   Json json = Begin(response);
-  json["lease"] = LeaseText(response.id());
+  json["lease"] = FormatLease(response.id());
   json["ttl_s"] = response.ttl();
   return json;
 }
 
 Json ToJson(const etcdserverpb::LeaseTimeToLiveResponse& response) {
   Json json = Begin(response);
-  json["lease"] = LeaseText(response.id());
+  json["lease"] = FormatLease(response.id());
   json["found"] = response.ttl() >= 0;
   if (response.ttl() >= 0) {
     json["ttl_s"] = response.ttl();
@@ -144,7 +144,7 @@ Json ToJson(const etcdserverpb::LeaseTimeToLiveResponse& response) {
 Json ToJson(const etcdserverpb::LeaseLeasesResponse& response) {
   Json json = Begin(response);
   json["leases"] = Json::array();
-  for (const auto& lease : response.leases()) json["leases"].push_back(LeaseText(lease.id()));
+  for (const auto& lease : response.leases()) json["leases"].push_back(FormatLease(lease.id()));
   return json;
 }
 

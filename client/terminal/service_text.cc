@@ -31,12 +31,12 @@ absl::Status Bad(std::string_view what, std::string_view text, std::string_view 
       absl::StrCat(std::string(what), " '", std::string(text), "': write ", std::string(form)));
 }
 
-bool ParseNumber(std::string_view text, uint32_t* number) {
+bool ParseDigits(std::string_view text, uint32_t* number) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
   return error == std::errc() && end == text.data() + text.size() && !text.empty();
 }
 
-std::string OrDash(const std::string& text) { return text.empty() ? "-" : Printable(text); }
+std::string PrintableOrDash(const std::string& text) { return text.empty() ? "-" : Printable(text); }
 
 std::string PortText(const v1::Port& port) {
   return absl::StrCat(port.name().empty() ? "" : absl::StrCat(port.name(), "="), port.number(),
@@ -95,7 +95,7 @@ absl::StatusOr<v1::Port> ParsePort(std::string_view text) {
     rest = rest.substr(0, slash);
   }
   uint32_t number = 0;
-  if (!ParseNumber(rest, &number) || number == 0 || number > 65535) {
+  if (!ParseDigits(rest, &number) || number == 0 || number > 65535) {
     return Bad("port", text, "[NAME=]NUMBER[/PROTOCOL], as in 8080 or metrics=9100/http");
   }
   port.set_number(number);
@@ -132,7 +132,7 @@ absl::StatusOr<v1::Check> ParseCheck(std::string_view text) {
   rest = rest.substr(0, slash);
   if (const size_t colon = rest.find(':'); colon != std::string_view::npos) {
     uint32_t port = 0;
-    if (!ParseNumber(rest.substr(colon + 1), &port) || port == 0 || port > 65535)
+    if (!ParseDigits(rest.substr(colon + 1), &port) || port == 0 || port > 65535)
       return Bad("check", text, kForm);
     check.set_port(port);
     rest = rest.substr(0, colon);
@@ -280,8 +280,8 @@ void PrintInstances(std::ostream& out, const std::vector<v1::Instance>& instance
   Table table({"ID", "TARGET", "STATE", "ZONE", ">WEIGHT", "VERSION", "TAGS"});
   for (const v1::Instance& instance : instances) {
     table.Add({Printable(instance.id()), Printable(*TargetOf(instance)), StateText(instance),
-               OrDash(instance.zone()), absl::StrCat(WeightOf(instance)), OrDash(instance.version()),
-               OrDash(absl::StrJoin(instance.tags(), " "))});
+               PrintableOrDash(instance.zone()), absl::StrCat(WeightOf(instance)),
+               PrintableOrDash(instance.version()), PrintableOrDash(absl::StrJoin(instance.tags(), " "))});
   }
   table.Print(out);
 }

@@ -10,7 +10,7 @@ endif()
 cairn_library(cairn_gcm SOURCES gcm.cc LINK cairn_common OpenSSL::Crypto)
 
 set(cairn_unit common)
-set(cairn_precompiled ON)
+set(cairn_precompiled server)
 cairn_library(cairn_crypto COLD
   SOURCES certificate_authority.cc password.cc secret.cc
   LINK cairn_x509 PkgConfig::XCRYPT)

@@ -200,7 +200,8 @@ class DnsServer::UdpSocket : public std::enable_shared_from_this<UdpSocket> {
 };
 
 // One query after the other; a client may send the next before it has the answer.
-class DnsServer::TcpConnection : public std::enable_shared_from_this<TcpConnection>, private TimerEntry {
+class DnsServer::TcpConnection final : public std::enable_shared_from_this<TcpConnection>,
+                                       private TimerEntry {
  public:
   TcpConnection(std::shared_ptr<Core> core, tcp::socket socket)
       : core_(std::move(core)), socket_(std::move(socket)) {}

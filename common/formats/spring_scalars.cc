@@ -90,11 +90,12 @@ std::string JavaSpelling(double value) {
 
 // Leaves the node alone if its text is no number.
 void ResolveNumber(Node* scalar) {
-  static const re2::LazyRE2 kInteger = {
+  static const re2::RE2* const kInteger = new re2::RE2(
       "0|0_*[0-7][0-7_]*|0b_*[01][01_]*|0x_*[[:xdigit:]][[:xdigit:]_]*|"
-      "[1-9][0-9_]*(:[0-5]?[0-9])*"};
-  static const re2::LazyRE2 kFloat = {R"(([0-9][0-9_]*(\.[0-9_]*)?|\.[0-9_]+)[eE][-+]?[0-9]+|\.[0-9_]+|)"
-                                      R"([0-9][0-9_]*(:[0-5]?[0-9])*\.[0-9_]*)"};
+      "[1-9][0-9_]*(:[0-5]?[0-9])*");
+  static const re2::RE2* const kFloat =
+      new re2::RE2(R"(([0-9][0-9_]*(\.[0-9_]*)?|\.[0-9_]+)[eE][-+]?[0-9]+|\.[0-9_]+|)"
+                   R"([0-9][0-9_]*(:[0-5]?[0-9])*\.[0-9_]*)");
   const char* sign = scalar->text[0] == '-' ? "-" : "";
   std::string digits = scalar->text.substr(scalar->text[0] == '-' || scalar->text[0] == '+' ? 1 : 0);
   if (digits == ".inf" || digits == ".Inf" || digits == ".INF") {

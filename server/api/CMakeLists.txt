@@ -2,7 +2,7 @@
 
 add_library(cairn_protocols INTERFACE)
 
-# cairn_protocol(NAME [COLD] SOURCES file... [LINK target...]): a library that cairnd links.
+# cairn_protocol(NAME [WARM|COLD] SOURCES file... [LINK target...]): a library that cairnd links.
 function(cairn_protocol name)
   cairn_library(${name} ${ARGN} LINK cairn_api_shared)
   target_link_libraries(cairn_protocols INTERFACE ${name})

@@ -1,8 +1,9 @@
 # Compares every answer of cairn with etcd's on random operations (docs/hacking.md).
 set(ETCD ${CMAKE_BINARY_DIR}/reference/etcd)
 add_test(NAME differential_reference COMMAND ${PROJECT_SOURCE_DIR}/tests/reference/build.py ${CMAKE_BINARY_DIR}/reference)
-set_tests_properties(differential_reference PROPERTIES FIXTURES_SETUP reference TIMEOUT 900 LABELS differential COST 400)
+set_tests_properties(differential_reference PROPERTIES FIXTURES_SETUP reference LABELS differential COST 400)
 
+set(cairn_precompiled client)
 set(cairn_unit differential)
 set(cairn_test_unit client)
 cairn_library(cairn_test_cluster UNOPTIMISED SOURCES ../harness/cluster.cc

@@ -31,10 +31,12 @@ cairn_library(cairn_simulation
     zookeeper_clients.cc
     zookeeper_link.cc
           cluster.cc config_clients.cc config_history.cc health_clients.cc lock_clients.cc registry_clients.cc
-  SEPARATE pod.cc pods.cc
+    pod.cc pods.cc
   LINK cairn_config cairn_health cairn_registry cairn_guard cairn_member_set cairn_node cairn_memory_engines
        cairn_peer_book cairn_zookeeper_core cairn_zookeeper_history)
 cairn_program(simulate COLD SOURCES simulate_main.cc memory.cc LINK cairn_simulation CLI11::CLI11)
+cairn_link_first(simulate cairn_raft cairn_unit_common cairn_unit_tables cairn_unit_storage cairn_unit_core
+                 cairn_unit_services cairn_memory_engines cairn_simulation cairn_messages)
 if(NOT CAIRN_TESTS)
   return()
 endif()

@@ -48,7 +48,9 @@ void Client::Step() {
   if (die < 97 && !leases_.empty()) return KeepAlive(*member);
   if (die < 98 && !leases_.empty()) return AskTimeToLive(*member);
   if (die < 99 && !leases_.empty()) {
-    PutLeaseKey(leases_.front(), static_cast<int>(dice_.Below(kKeysOfLease)), /*attach=*/dice_.Chance(0.5));
+    // Compilers evaluate arguments in different orders, so a call must not draw twice.
+    const bool attach = dice_.Chance(0.5);
+    PutLeaseKey(leases_.front(), static_cast<int>(dice_.Below(kKeysOfLease)), attach);
     return Put(*member);
   }
   if (!leases_.empty()) return RevokeLease(*member);

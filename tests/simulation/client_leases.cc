@@ -144,7 +144,7 @@ void Client::RenewByTimer(const Lease& lease) {
 }
 
 void Client::RenewUntilForgotten(const Lease& lease) {
-  constexpr absl::Duration kRetry = absl::Milliseconds(100);
+  static constexpr absl::Duration kRetry = absl::Milliseconds(100);
   if (finished_ || !Holds(lease.id)) return;
   Member* member = pick_();
   if (member == nullptr) {

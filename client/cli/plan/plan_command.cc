@@ -31,7 +31,7 @@ Json NeedToJson(const CapacityNeed& need) {
 
 std::string Rate(double bytes) { return absl::StrCat(FormatBytes(static_cast<int64_t>(bytes)), "/s"); }
 
-std::string Cores(double cores) { return absl::StrFormat(cores < 0.1 ? "%.3f" : "%.2f", cores); }
+std::string Cores(double cores) { return absl::StrFormat("%.*f", cores < 0.1 ? 3 : 2, cores); }
 
 std::string Saved(double with_watches, double with_polling) {
   return with_polling > 0 ? absl::StrFormat("%.0f %%", (1 - with_watches / with_polling) * 100) : "-";

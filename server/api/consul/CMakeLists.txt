@@ -1,6 +1,6 @@
 # Consul's HTTP API.
 set(cairn_unit discovery)
-cairn_protocol(cairn_consul
+cairn_protocol(cairn_consul WARM
   SOURCES protocol.cc catalog_reads.cc catalog_registration.cc catalog_request.cc consul_events.cc external_checks.cc
           filter_samples.cc health_reads.cc node_record.cc shown_checks.cc unserved_routes.cc
           answer_cache.cc consul_agent.cc consul_filter.cc consul_instance.cc consul_kv.cc consul_query.cc

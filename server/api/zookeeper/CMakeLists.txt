@@ -1,5 +1,5 @@
 # ZooKeeper's client protocol.
-cairn_protocol(cairn_zookeeper SOURCES certificate_names.cc protocol.cc socket_link.cc LINK cairn_zookeeper_reports)
+cairn_protocol(cairn_zookeeper WARM SOURCES certificate_names.cc protocol.cc socket_link.cc LINK cairn_zookeeper_reports)
 cairn_protocol(cairn_zookeeper_mirror COLD
   SOURCES mirror_protocol.cc service_mirror.cc service_node.cc
   LINK cairn_formats cairn_registry cairn_zookeeper_rules)
@@ -14,7 +14,7 @@ cairn_protocol(cairn_zookeeper_tree COLD
 
 # Sessions, requests and watches without sockets, so that the simulator can run them.
 set(cairn_unit services)
-cairn_library(cairn_zookeeper_core
+cairn_library(cairn_zookeeper_core WARM
   SOURCES client_access.cc commands.cc connection.cc handshake.cc hub.cc identities.cc local_reads.cc
           session_lease.cc sweeper.cc user_limits.cc watches.cc
   LINK cairn_kernel cairn_log cairn_logins cairn_zookeeper_rules)

@@ -5,7 +5,7 @@ cairn_library(cairn_config_validation COLD
           schema_references.cc schema_view.cc warnings.cc xds_settings.cc
   LINK cairn_names cairn_common cairn_proto re2::re2 cairn_formats valijson nlohmann_json::nlohmann_json)
 
-cairn_library(cairn_config
+cairn_library(cairn_config WARM
   SOURCES catalog.cc check_queue.cc client_counts.cc clients.cc config_metrics.cc config_service.cc difference.cc
           drafts.cc files.cc key_uses.cc names.cc publishing.cc reads.cc rebase.cc releases.cc report_questions.cc
           rights.cc rollout_desk.cc rollout_reports.cc rollout_selection.cc secret_keys.cc secret_marks.cc

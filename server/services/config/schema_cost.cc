@@ -29,7 +29,7 @@ constexpr std::string_view kLaterDrafts = "json-schema.org/draft/20";
 
 uint64_t Sum(uint64_t a, uint64_t b) { return std::min(a + b, kMost); }
 
-absl::Status Invalid(const std::string& text) {
+absl::Status InvalidSchema(const std::string& text) {
   return absl::InvalidArgumentError("the schema is not taken: " + text);
 }
 
@@ -53,7 +53,7 @@ class Counter {
 
  private:
   void Refuse(const std::string& text) {
-    if (status_.ok()) status_ = Invalid(text);
+    if (status_.ok()) status_ = InvalidSchema(text);
   }
 
   Looks Of(const json& schema) {

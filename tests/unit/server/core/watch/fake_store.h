@@ -190,7 +190,7 @@ class FakeStore : public storage::Store {
   void Flush() override {}
   void SetOnBackgroundWork(std::function<void()>) override {}
   void SetOnPhysicallyCompacted(std::function<void()>) override {}
-  uint64_t state_hash() const { return 0; }
+  uint64_t state_hash() const override { return 0; }
   uint64_t key_count() const override { return 0; }
   uint64_t system_key_count() const override { return 0; }
   uint64_t disk_bytes() const override { return 0; }

@@ -1,0 +1,10 @@
+// The precompiled header of code that calls members through gRPC's stubs (cmake/CairnPrecompiled.cmake).
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "grpcpp/grpcpp.h"
+#include "proto/cairn/v1/access.grpc.pb.h"
+#include "proto/cairn/v1/admin.grpc.pb.h"
+#include "proto/cairn/v1/config.grpc.pb.h"
+#include "proto/cairn/v1/registry.grpc.pb.h"
+#include "proto/etcd/auth.grpc.pb.h"
+#include "proto/etcd/rpc.grpc.pb.h"
