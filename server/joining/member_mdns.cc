@@ -21,6 +21,15 @@ const Url* AnnouncedClientUrl(const Options& options) {
   return found;
 }
 
+// A new member's store lists nobody. An agent reads the list only once, and would never learn of the others.
+std::vector<std::string> OrThoseOfFounders(std::vector<std::string> peer_urls, const Options& options) {
+  if (!peer_urls.empty()) return peer_urls;
+  for (const InitialMember& member : options.initial_cluster) {
+    for (const Url& url : member.peer_urls) peer_urls.push_back(url.ToString());
+  }
+  return peer_urls;
+}
+
 bool ListensOn(const Options& options, const boost::asio::ip::address_v4& address) {
   const auto takes_it = [text = address.to_string()](const Url& url) {
     return url.IsUnspecified() || url.host == text;
@@ -63,7 +72,7 @@ void MemberMdns::Update() {
   std::set<mdns::Record> for_clients;
   if (const Url* client_url = AnnouncedClientUrl(options_)) {
     std::set<std::string> members;
-    for (const std::string& text : peer_urls_()) {
+    for (const std::string& text : OrThoseOfFounders(peer_urls_(), options_)) {
       const std::string host = ParseUrl(text).value_or(Url()).host;
       if (const auto member = mdns::MemberOfHost(host, options_.mdns_cluster)) members.insert(*member);
     }
