@@ -125,7 +125,12 @@ done
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo)
 installer=("${as_root[@]}" "$(dirname "$(readlink -f "$0")")/install-packages.sh")
-trap 'echo "The installation was interrupted. The next run finishes it." >&2; exit 130' INT
+interrupted() {
+  echo "The installation was interrupted. Run this again before you use apt, which would start new services." >&2
+  exit "$1"
+}
+trap 'interrupted 130' INT
+trap 'interrupted 143' TERM
 
 if [ ${#missing[@]} -eq 0 ]; then
   # The build works without the optional packages, so they cause neither a question for a password nor a failure.
@@ -142,9 +147,9 @@ fi
 if [[ "$(system_field VERSION_CODENAME) $(system_field UBUNTU_CODENAME)" =~ buster|bullseye|bionic|focal|jammy ]]; then
   refuse "the CMake, gRPC and Boost of $system are too old"
 fi
-if [ ${#as_root[@]} -gt 0 ] && ! command -v sudo >/dev/null; then
+if [ ${#as_root[@]} -gt 0 ] && ! { command -v sudo >/dev/null && sudo true; }; then
   echo "These packages are missing: ${missing[*]}" >&2
-  echo "Run '$0 $1' as root, or install sudo. Then try again." >&2
+  echo "Run '$0 $1' as root, or get the right to use sudo. Then try again." >&2
   exit 1
 fi
 

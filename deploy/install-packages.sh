@@ -17,13 +17,17 @@ optional=("${@:2}")
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+# dpkg can outlive a signal, and needs the folder until it ends. With these traps, bash waits for apt first.
+trap 'exit 129' HUP
+trap 'exit 130' INT
+trap 'exit 143' TERM
 chmod 755 "$work" # apt downloads and reads files as its own user.
 
 # A package's scripts start and enable its service through these programs. Only this run of dpkg finds the substitutes,
 # so not even SIGKILL leaves a rule on the machine. Links also work where the folder is mounted with noexec.
 mkdir "$work/bin"
 for program in invoke-rc.d update-rc.d deb-systemd-invoke deb-systemd-helper; do
-  ln -s /bin/true "$work/bin/$program"
+  ln -s "$(dirname "$(readlink -f "$0")")/install-no-services.sh" "$work/bin/$program"
 done
 dpkg_path=$work/bin:/usr/sbin:/usr/bin:/sbin:/bin
 apt=(apt-get -y --no-install-recommends --no-remove -o DPkg::Lock::Timeout=300 -o "DPkg::Path=$dpkg_path")
@@ -31,17 +35,22 @@ if [ -t 1 ]; then apt+=(-o Dpkg::Progress-Fancy=1); else apt+=(-q -o Dpkg::Progr
 
 update_lists() {
   # Another apt may hold the lists on a machine that has just started. apt's timeout covers only dpkg's lock.
-  for _ in 1 2 3 4 5 6; do
-    "${apt[@]}" update && return
+  "${apt[@]}" update && return
+  for _ in 1 2 3 4 5; do
     echo "Trying again in 10 s."
     sleep 10
+    "${apt[@]}" update && return
   done
   echo "Some package lists could not be updated, so apt uses the ones that it has."
 }
 
 finish_interrupted_run() {
   [ -n "$(dpkg --audit 2>/dev/null; ls -A /var/lib/dpkg/updates 2>/dev/null)" ] || return 0
-  echo "Finishing an installation that was interrupted."
+  echo "An earlier installation is not finished, so it comes first."
+  # apt has no source for a broken copy of this script's own package, and would refuse all work.
+  if [[ $(dpkg-query -W -f='${Status}' cairn-valijson-headers 2>/dev/null) = *reinstreq* ]]; then
+    dpkg --remove --force-remove-reinstreq cairn-valijson-headers
+  fi
   # This fails for packages whose dependencies are still missing. apt then adds those.
   PATH=$dpkg_path dpkg --configure --pending || true
   "${apt[@]}" --fix-broken install
@@ -77,6 +86,7 @@ if [ ${#optional[@]} -gt 0 ] && is_offered "${required[@]}" "${optional[@]}"; th
   required+=("${optional[@]}")
 elif [ ${#required[@]} -gt 0 ] && ! is_offered "${required[@]}"; then
   tail -n 15 "$work/log" >&2
+  "${apt[@]}" update --error-on=any >/dev/null || exit 1 # The packages may only be missing from the lists.
   exit 3
 fi
 [ ${#required[@]} -eq 0 ] || "${apt[@]}" satisfy "${required[@]}"

@@ -1,5 +1,6 @@
 """Runs deploy/install-dependencies.sh on imitated systems. apt and dpkg are scripts that only record their calls."""
 
+import contextlib
 import os
 import shutil
 import signal
@@ -19,7 +20,9 @@ case " $* " in
   *" update "*) ;;
   *" --simulate "*"$NOT_OFFERED"*) echo "E: $NOT_OFFERED is not installable"; exit 100 ;;
   *" --simulate "*) ;;
-  *) echo "apt-get $*"; [ -z "$SLOW" ] || exec sleep 600 ;;
+  *) trap "" HUP INT TERM # Like dpkg, it finishes its work after a signal.
+     echo "apt-get $*"
+     [ -z "$SLOW" ] || { read -r folder; ls "$folder"; } ;;
 esac
 """
 
@@ -51,6 +54,7 @@ class System:
             ["env", "--default-signal", *ISOLATED, "sh", "-ec", script, SOURCE],
             cwd=self.folder,
             env={"PATH": os.defpath, "TMPDIR": self.folder / "tmp", "NOT_OFFERED": "nothing", **variables},
+            stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
@@ -72,14 +76,12 @@ def _needs_namespaces():
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGKILL])
 def test_no_signal_leaves_a_rule_against_services(tmp_path, number):
     with System(tmp_path, DEBIAN).start("deploy/install-dependencies.sh test", SLOW="yes") as installer:
-        try:
-            call = next(line for line in installer.stdout if line.startswith("apt-get "))
-            first_in_path = call.partition("DPkg::Path=")[2].partition(":")[0]
-            substitutes = set(os.listdir(first_in_path))
-        finally:
-            os.killpg(installer.pid, number)
-        installer.stdout.read()
-    assert {"invoke-rc.d", "deb-systemd-invoke", "deb-systemd-helper"} <= substitutes
+        call = next(line for line in installer.stdout if line.startswith("apt-get "))
+        os.killpg(installer.pid, number)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            installer.wait(1)  # A script that does not wait for apt would clean up now.
+        output, _ = installer.communicate(call.partition("DPkg::Path=")[2].partition(":")[0] + "\n")
+    assert number == signal.SIGKILL or {"invoke-rc.d", "deb-systemd-invoke", "deb-systemd-helper"} <= {*output.split()}
     assert installer.returncode != 0
     assert not os.listdir(tmp_path / "sbin")
     assert number == signal.SIGKILL or not os.listdir(tmp_path / "tmp")
