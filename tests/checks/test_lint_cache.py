@@ -125,6 +125,15 @@ def test_concurrent_clones_get_their_own_verdicts(clone, tmp_path):
         assert [code for code, _ in pool.map(Clone.lint, [clone, second, clone, second])] == [0, 1, 0, 1]
 
 
+def test_braces_around_one_json_value_are_a_finding(clone):
+    json_class = "struct basic_json {};\nusing Json = basic_json;\n"
+    clone.write("server/other.cc", json_class + "Json Copy(const Json& json) { return Json(json); }\n")
+    assert clone.lint() == (0, ALL)
+    clone.write("server/other.cc", json_class + "Json Copy(const Json& json) { return Json{json}; }\n")
+    for _ in range(2):
+        assert clone.lint() == (1, ["server/other.cc"])
+
+
 def test_the_quick_mode_lints_what_differs_from_the_last_commit(clone):
     assert clone.lint(CAIRN_LINT="changed") == (0, [])
     clone.write("server/untracked.cc", FINDING)

@@ -9,6 +9,7 @@ import tempfile
 import time
 
 import lint_cache
+import tidy_json
 import tidy_units
 from tidy_inputs import TIDY, Inputs, real_path
 from tidy_units import Unit
@@ -36,6 +37,10 @@ class Checker:
             main = self.root / names[0] if len(unit.files) == 1 else source
             command = [TIDY, *self.options, str(main), "--", "-x", "c++", *unit.flags]
             done = subprocess.run(command, cwd=self.root, capture_output=True, text=True, errors="replace", check=False)
+            if done.returncode in (0, 1) and not COMPILE_ERROR.search(done.stdout):
+                found = tidy_json.findings(main, unit.flags, names, self.root)
+                done.stdout += found
+                done.returncode |= bool(found)
         print(f"{unit.name}: {len(names)} of {len(unit.files)} files in {time.monotonic() - started:.0f} s", flush=True)
         return done
 

@@ -131,7 +131,8 @@ void Pod::AskMember(size_t number, const internal::SetQuery& query, Answered don
                                                            : absl::Milliseconds(20));
   };
   world_.scheduler.After(kInquiryTimeout, [finish] { finish(absl::UnavailableError("no answer")); });
-  world_.scheduler.After(delay(), [this, number, query, finish, back = delay()] {
+  const absl::Duration back = delay();
+  world_.scheduler.After(delay(), [this, number, query, finish, back] {
     Pod* other = world_.reach(*this, number);
     if (other == nullptr) return;
     absl::StatusOr<internal::SetAnswer> answer = absl::UnavailableError("connection refused");

@@ -6,6 +6,7 @@
 #include <future>
 #include <stdexcept>
 #include <string_view>
+#include <thread>
 
 #include "common/check.h"
 #include "common/worker_pool.h"
@@ -55,7 +56,9 @@ TEST_F(CrashReportDeathTest, TheStandardLibraryChecksBounds) {
 }
 
 TEST_F(CrashReportDeathTest, AnUncaughtExceptionShowsWhereItWasThrown) {
-  EXPECT_EXIT(Crash(ThrowAnError), testing::KilledBySignal(SIGABRT), "the reason.*SIGABRT.*ThrowAnError");
+  // clang unwinds the stack up to a noexcept function, such as Crash. A thread has none, like the programs.
+  EXPECT_EXIT(Crash([] { std::thread(ThrowAnError).join(); }), testing::KilledBySignal(SIGABRT),
+              "the reason.*SIGABRT.*ThrowAnError");
 }
 
 TEST_F(CrashReportDeathTest, ASmashedStackShowsTheFramesAboveTheDamage) {

@@ -413,7 +413,7 @@ TEST_F(ConsulTest, ACheckWithoutAServiceIsTheNodesAndCountsForAllItsServices) {
   EXPECT_EQ(check["Notes"], "of the machine");
   const Json serf = Get("/v1/health/state/passing")[0];
   EXPECT_EQ(Get("/v1/health/node/10.1.1.1"), Json({check, serf}));
-  EXPECT_EQ(Get("/v1/health/state/critical"), Json({check}));
+  EXPECT_EQ(Get("/v1/health/state/critical"), Json::array({check}));
   EXPECT_EQ(Get("/v1/health/service/web")[0]["Checks"], Json({check, serf}));
   EXPECT_EQ(Get("/v1/health/service/web")[1]["Checks"].size(), 1u) << "another node has only serfHealth";
   EXPECT_EQ(Get("/v1/health/checks/web"), Json::array()) << "it is none of the service's own";
