@@ -12,8 +12,12 @@ set(CPACK_PROJECT_CONFIG_FILE ${CMAKE_CURRENT_LIST_DIR}/before_cpack.cmake)
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/before_archiving.cmake)
 set(CPACK_CAIRN_BUILD_DIR ${PROJECT_BINARY_DIR})
 file(RELATIVE_PATH CPACK_CAIRN_VERSION_FILE ${PROJECT_BINARY_DIR} ${cairn_version_dir}/version.cmake)
-if(CAIRN_LOCAL_BUILD)
-  # Packages are always fully optimised, so before_cpack.cmake makes a release build beside this one.
+if(CAIRN_CHOSE_CLANG AND NOT CAIRN_LOCAL_BUILD AND NOT CAIRN_SANITIZE)
+  message(NOTICE "This folder keeps clang from ./run. For the system's compiler, run: cmake/configure.sh release")
+endif()
+if(CAIRN_LOCAL_BUILD OR CAIRN_CHOSE_CLANG)
+  # Packages are fully optimised, by the system's compiler. So before_cpack.cmake makes such a build beside this one.
+  string(REPLACE ";" ":" CPACK_CAIRN_PREFIX_PATH "${CMAKE_PREFIX_PATH}")
   set(CPACK_CAIRN_BUILD_DIR ${PROJECT_BINARY_DIR}-release)
   set(CPACK_CAIRN_CONFIGURE ${CMAKE_COMMAND} -S ${PROJECT_SOURCE_DIR} -B ${CPACK_CAIRN_BUILD_DIR} --preset release
       -DCAIRN_TESTS=OFF -DCAIRN_BENCHMARKS=OFF -DCAIRN_CONSOLE=${CAIRN_CONSOLE} -DCAIRN_WERROR=${CAIRN_WERROR})

@@ -95,7 +95,7 @@ function(cairn_link_first program)
   if(CAIRN_UNITY_BUILD)
     foreach(target ${ARGN})
       if(NOT (CAIRN_LOCAL_BUILD AND target MATCHES "_(warm|cold)$"))
-        target_link_libraries(${program} PRIVATE $<TARGET_OBJECTS:${target}>)
+        target_sources(${program} PRIVATE $<TARGET_OBJECTS:${target}>) # They even precede its own objects.
       endif()
     endforeach()
   endif()

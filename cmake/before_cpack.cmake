@@ -2,6 +2,9 @@
 
 if(CPACK_CAIRN_CONFIGURE)
   message(STATUS "Packages need the release build, which is made in ${CPACK_CAIRN_BUILD_DIR}.")
+  if(CPACK_CAIRN_PREFIX_PATH)
+    set(ENV{CMAKE_PREFIX_PATH} ${CPACK_CAIRN_PREFIX_PATH})
+  endif()
   execute_process(COMMAND ${CPACK_CAIRN_CONFIGURE} OUTPUT_QUIET COMMAND_ERROR_IS_FATAL ANY)
 endif()
 execute_process(COMMAND ${CMAKE_COMMAND} --build ${CPACK_CAIRN_BUILD_DIR} --target installed_files

@@ -37,6 +37,10 @@ for argument; do
   [ "$previous" != -o ] || output=$argument
   [ "$previous" != -MF ] || dependencies=$argument
   previous=$argument
+  # ccache does not make this path relative, because CMake hands it to clang through -Xclang.
+  case $argument in "$PWD"/*/cmake_pch.hxx) argument=${argument#"$PWD"/} ;; esac
+  shift
+  set -- "$@" "$argument"
 done
 timed=$CCACHE_BASEDIR/cmake/timed.sh
 step="compile ${PWD##*/}/$output"

@@ -42,7 +42,7 @@ set(messages ${client_messages} ${server_messages})
 list(TRANSFORM messages PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE all_protos)
 
 # Puts, gets, watches and heartbeats use these messages. The others are WARM (cmake/CairnTargets.cmake).
-set(hot_messages "etcd/(kv|rpc)|v1/registry|internal/(command|peer|registry)")
+set(hot_messages "etcd/(kv|rpc)|v1/registry|internal/(auth|command|peer|registry)")
 
 # cairn_messages_object(NAME INCLUDE|EXCLUDE proto...): compiles the hot messages of a list, or its other messages, as
 # one object of cairn_messages. A user's program links only the client's objects, so it can have its own copy of

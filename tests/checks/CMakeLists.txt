@@ -9,18 +9,21 @@ add_test(NAME tree_local-names COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_D
 set_tests_properties(tree_folder-order tree_local-names PROPERTIES LABELS tree ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 
 foreach(tool clang-tidy ruff shellcheck mypy gofmt)
-  add_test(NAME lint_${tool} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
+  add_test(NAME lint_${tool}
+           COMMAND ${time_limit} 4800 /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/lint.py ${tool} ${CMAKE_BINARY_DIR})
   set_tests_properties(lint_${tool} PROPERTIES LABELS lint COST 200)
 endforeach()
 set_tests_properties(lint_gofmt PROPERTIES SKIP_RETURN_CODE 77)
 # With a cold cache, this test is the longest, so it starts first.
 set_tests_properties(lint_clang-tidy PROPERTIES COST 5000)
 
-foreach(name lint_cache longest_steps time_limit)
+foreach(name compiler_cache lint_cache longest_steps time_limit)
   add_test(NAME checks_${name}
     COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   set_tests_properties(checks_${name} PROPERTIES LABELS unit TIMEOUT 300)
 endforeach()
+# This test consists of builds, so it has no time limit.
+set_property(TEST checks_compiler_cache PROPERTY TIMEOUT)
 
 # What ./run builds where nothing is built yet, from nothing but its packages.
 add_test(NAME tree_builds-without-tests

@@ -98,7 +98,8 @@ def ruff(files: list[str], build: pathlib.Path) -> int:
     if not program.exists():
         # The program needs nothing else from its environment. The rename is atomic, so concurrent runs are safe.
         with tempfile.TemporaryDirectory(dir=program.parent) as environment:
-            install = [f"{environment}/bin/pip", "install", "--quiet", f"ruff=={RUFF_VERSION}"]
+            untimed = ["flock", "--shared", "--close", os.environ.get("CAIRN_UNTIMED", os.devnull)]
+            install = [*untimed, f"{environment}/bin/pip", "install", "--quiet", f"ruff=={RUFF_VERSION}"]
             if failure := run(sys.executable, "-m", "venv", environment) or run(*install):
                 return failure
             pathlib.Path(environment, "bin", "ruff").replace(program)

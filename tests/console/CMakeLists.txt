@@ -16,7 +16,7 @@ set_property(TEST console_large APPEND PROPERTY LABELS long)
 set_property(TEST console_sign_on APPEND PROPERTY LABELS packages)
 
 add_test(NAME lint_console
-         COMMAND /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/checks/lint.py console ${CMAKE_BINARY_DIR})
+         COMMAND ${time_limit} 600 /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/checks/lint.py console ${CMAKE_BINARY_DIR})
 set_tests_properties(lint_console PROPERTIES LABELS lint)
 
 # Without the console, no step of cairnd's build uses Node or npm.

@@ -9,7 +9,8 @@ mkdir -p "$folder"
 cd "$folder"
 if ! cmp -s "$web/package-lock.json" installed-lock.json; then
   cp "$web"/package{,-lock}.json .
-  npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
+  flock --shared --close "${CAIRN_UNTIMED:-/dev/null}" \
+    npm ci --ignore-scripts --no-audit --no-fund --prefer-offline --loglevel=error
   cp package-lock.json installed-lock.json
 fi
 PATH=$PWD/node_modules/.bin:$PATH

@@ -50,12 +50,13 @@ def _family(pid):
 
 
 def _end(test):
-    """SIGINT makes pytest print where it was, and stop its servers. Whatever is left then is killed."""
+    """Acts like Ctrl-C, so pytest prints where it was and stops its servers. Whatever is left then is killed."""
     handles = []
     for pid in _family(test.pid):
         with contextlib.suppress(ProcessLookupError):
             handles.append(os.pidfd_open(pid))
-    test.send_signal(signal.SIGINT)
+            if os.getpgid(pid) == os.getpgid(0):
+                signal.pidfd_send_signal(handles[-1], signal.SIGINT)
     with contextlib.suppress(subprocess.TimeoutExpired):
         test.wait(CLEAN_UP_SECONDS)
     for handle in handles:

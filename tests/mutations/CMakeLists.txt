@@ -35,7 +35,11 @@ endforeach()
 
 add_library(cairn_mutated OBJECT ${sources} ${generated}/mutation_list.cc)
 target_link_libraries(cairn_mutated PRIVATE cairn_flags cairn_simulation CLI11::CLI11)
-cairn_optimise(cairn_mutated COLD)
+if(CAIRN_LOCAL_BUILD)
+  cairn_optimise(cairn_mutated HOT) # It has Raft and the store, and COLD would not optimise them at all.
+else()
+  cairn_optimise(cairn_mutated COLD)
+endif()
 
 cairn_program(simulate_mutated COLD
   SEPARATE simulate_mutated_main.cc hunt.cc ${CMAKE_SOURCE_DIR}/tests/simulation/memory.cc
