@@ -13,7 +13,7 @@ endfunction()
 # `cairn_precompiled` of the folder names that header: `server` or `client`.
 #
 #   Level         Preset `release`   Preset `local`   For
-#   HOT           -O2                -O2              Raft, the store, the wire, puts, gets, watches and heartbeats
+#   HOT           -O2                -Os; GCC: -O2    Raft, the store, the wire, puts, gets, watches and heartbeats
 #   WARM          -O2                -O0              Other code whose speed matters in production
 #   COLD          -O1                -O0              The rest of a member, the agent and the continuous backup
 #   UNOPTIMISED   -O0                -O0              Code that no member runs, and that mostly waits

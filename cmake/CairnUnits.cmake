@@ -3,7 +3,8 @@
 #
 # `set(cairn_unit NAME)` puts the following libraries of a folder, and those of its subfolders, into the unit NAME.
 # WARM, COLD and UNOPTIMISED libraries need other flags, and go into NAME_warm and so on. In the local build, all
-# three have the same flags and share NAME_warm. A program that links a library gets its whole unit, and all that the unit links.
+# three have the same flags and share NAME_warm. A program that links a library gets its whole unit, and all that the
+# unit links.
 
 # cairn_absolute(VARIABLE file...)
 function(cairn_absolute variable)
@@ -90,7 +91,8 @@ function(cairn_finish_units)
 endfunction()
 
 # cairn_link_first(PROGRAM target...): the linker keeps the first copy of each template instance. This makes it take
-# the copies of these targets, and not those of less optimised ones.
+# the copies of these targets, and not those of less optimised ones. The local build skips the units that it does not
+# optimise.
 function(cairn_link_first program)
   if(CAIRN_UNITY_BUILD)
     foreach(target ${ARGN})

@@ -13,7 +13,8 @@ export CCACHE_DEPEND=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros
 
 # Huge pages for malloc save the compiler some misses of the TLB. Longer free lists save another 3%.
-export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=2000:glibc.malloc.top_pad=67108864}"
+tunables=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=2000:glibc.malloc.top_pad=67108864
+export GLIBC_TUNABLES="${GLIBC_TUNABLES:-$tunables}"
 
 # clang's precompiled header holds absolute paths, so each clone needs its own. Its users are still shared: ccache knows
 # the header by the file HEADER.sum, which covers the command and the contents of the inputs.

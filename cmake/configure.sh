@@ -3,8 +3,8 @@
 #
 # usage: configure.sh PRESET [CMAKE_ARGUMENT...]
 #
-# The variable CXX names a compiler. Without it, the presets `local` and `asan` use clang 19 if it is installed, and
-# the others use the system's compiler.
+# The variable CXX names a compiler. Without it, the presets `local` and `local-asan` use clang 19 if it is installed.
+# The others use the system's compiler.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 preset=$1
@@ -15,7 +15,7 @@ directory=build-$preset
 
 suits_clang() {
   command -v clang++-19 >/dev/null || return 1
-  [[ $preset = local ]] || [[ $preset = asan && -d $(clang++-19 -print-resource-dir)/include/sanitizer ]]
+  [[ $preset = local ]] || [[ $preset = local-asan && -d $(clang++-19 -print-resource-dir)/include/sanitizer ]]
 }
 chose_clang=OFF
 if [ -z "${CXX:-}" ] && suits_clang; then
