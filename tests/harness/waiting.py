@@ -11,14 +11,12 @@ _ELECTION = (
 )  # fmt: skip
 
 
-def wait_until(condition, timeout, what, every=None):
+def wait_until(condition, timeout, what, every=0.02):
     """Asks `condition` until it gives something true, and returns that. TimeoutError, naming `what`, after `timeout` s.
 
     An assertion or a call that fails is a "not yet"; the last one is shown when time is up.
-    Without `every`, the pauses grow from 20 to 200 ms, because many conditions start a program.
     """
-    started = time.monotonic()
-    deadline = started + timeout
+    deadline = time.monotonic() + timeout
     pause = threading.Event()
     while True:
         last = None
@@ -30,7 +28,7 @@ def wait_until(condition, timeout, what, every=None):
             last = error
         if time.monotonic() > deadline:
             raise TimeoutError(f"waited {timeout} s for {what}") from last
-        pause.wait(min(max((time.monotonic() - started) / 5, 0.02), 0.2) if every is None else every)
+        pause.wait(every)
 
 
 def despite_elections(call, timeout=30, done=None):
