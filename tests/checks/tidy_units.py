@@ -75,8 +75,9 @@ def units(files: list[str], root: pathlib.Path, build: pathlib.Path) -> list[Uni
     groups: dict[str, dict[str, list[str]]] = {}
     for target, names in targets.items():
         has_main = any(re.search(rb"^int main\(", (root / name).read_bytes(), re.MULTILINE) for name in names)
-        area = next((area for area in AREAS if names[0].startswith(area)), "rest")
-        groups.setdefault(target if has_main else area, {})[target] = names
+        for name in names:
+            area = next((area for area in AREAS if name.startswith(area)), "rest")
+            groups.setdefault(target if has_main else area, {}).setdefault(target, []).append(name)
 
     def merged_flags(group: dict[str, list[str]]) -> list[str]:
         return [word for flag in dict.fromkeys(flag for target in group for flag in flags[target]) for word in flag]
