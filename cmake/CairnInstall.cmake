@@ -63,7 +63,7 @@ function(cairn_install_deploy_file component kind name)
 endfunction()
 
 if(CAIRN_LOCAL_BUILD)
-  install(CODE [[message(NOTICE "This is the local build, in which many APIs are several times slower. "
+  install(CODE [[message(NOTICE "This is the local build, in which many APIs are not optimised. "
                                 "For production, run ./run --release --build-only first.")]] ALL_COMPONENTS)
 endif()
 

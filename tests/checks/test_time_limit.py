@@ -31,7 +31,7 @@ input()
 os.close(9)
 server.wait()
 """
-    # The shared lock stops the clock until this test has the server's handle.
+    # The program holds the lock until this test has opened the server's pidfd, so the limit cannot expire earlier.
     script = 'exec 9<"$CAIRN_UNTIMED"; flock --shared 9; exec "$@"'
     command = [HARNESS / "time_limit.py", "2", "sh", "-c", script, "sh", sys.executable, "-c", program]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}

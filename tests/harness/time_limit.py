@@ -69,7 +69,7 @@ def main(limit, command):
     with tempfile.NamedTemporaryFile(prefix="cairn-untimed-") as lock:
         os.chmod(lock.name, 0o644)  # Some tests run programs as another user.
         test = subprocess.Popen(command, env=os.environ | {"CAIRN_UNTIMED": lock.name})
-        # Ctrl-C reaches the test too, which then cleans up.
+        # The terminal sends Ctrl-C to the test too. This script ignores it, and waits while the test cleans up.
         signal.signal(signal.SIGINT, signal.SIG_IGN)
         for number in (signal.SIGTERM, signal.SIGHUP):
             signal.signal(number, lambda received, _frame: test.send_signal(received))
