@@ -22,7 +22,15 @@ void Raft::Campaign() {
 }
 
 void Raft::LeaderUnreachable() {
-  if (role_ == Role::kFollower && leader_ != NodeId(0)) leader_unreachable_ = true;
+  if (role_ != Role::kFollower || leader_ == NodeId(0)) return;
+  if (!std::exchange(leader_unreachable_, true)) backed_ = NodeId(0);
+}
+
+void Raft::SetDiskBusy(bool busy) {
+  if (!std::exchange(disk_busy_, busy) || busy || leader_ != NodeId(0)) return;
+  // The vote requests leave only now. A voter may have to finish another sync before it syncs its vote.
+  if (role_ == Role::kCandidate) election_timeout_ += std::min(election_elapsed_, options_.election_ticks);
+  election_elapsed_ = 0;
 }
 
 // Asks whether an election could be won, without disturbing anyone: no term and no vote changes.
@@ -110,13 +118,16 @@ void Raft::HandleVoteRequest(const Message& message) {
   const bool free =
       message.term > term_ ||
       (message.term == term_ && (vote_ == message.from || (vote_ == NodeId(0) && leader_ == NodeId(0))));
-  const bool held_back = pre_vote && IsSticky();
+  const bool held_back = pre_vote && (IsSticky() || disk_busy_);
   if (message.term < term_ || !free || held_back || !log_.IsUpToDate(message.log_term, message.index)) {
     // A refusal counts for nothing, so it needs no disk.
     reply.reject = true;
+    // A rival that learnt of the new term now would sync it, and its vote would have to wait for that sync.
+    if (pre_vote && disk_busy_ && message.term > Term(0)) reply.term = std::min(term_, message.term - 1);
     Send(std::move(reply));
     return;
   }
+  if (role_ == Role::kFollower) backed_ = message.from;
   if (pre_vote) {
     reply.term = message.term;
     Send(std::move(reply));
@@ -160,6 +171,7 @@ void Raft::TryFinishTransfer() {
   const bool for_good = LeftForGood();
   if (for_good) SendAppends();  // the last news of what is committed
   Send(MessageTo(transfer_target_, MessageType::kTimeoutNow));
+  transfer_elapsed_ = 0;  // An entry after this one would cost the target its election.
   if (for_good) BecomeFollower(term_, NodeId(0));
 }
 

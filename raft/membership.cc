@@ -148,7 +148,7 @@ bool Raft::HasForgotten() const {
 // A member without a vote is of no use as a candidate: unless a configuration in which it has none may yet be
 // rolled back. Then its log may be the longest, so that nobody could be elected without it (thesis §4.2.2).
 bool Raft::MayCampaign() const {
-  return role_ != Role::kLeader && quorum_.CanDecide() && !HasForgotten() &&
+  return role_ != Role::kLeader && !disk_busy_ && quorum_.CanDecide() && !HasForgotten() &&
          log_.configurations().MayBeVoter(options_.self);
 }
 

@@ -18,7 +18,7 @@ void Progress::Sent(uint64_t count, size_t bytes, LogIndex commit) {
   told_commit_ = std::max(told_commit_, commit);
   if (!replicating()) {
     // `next` stays: a probe that is refused or lost is repeated from the same place.
-    probe_sent_ = true;
+    probe_sent_ = probed_ = true;
     return;
   }
   if (count == 0) return;
@@ -57,7 +57,7 @@ bool Progress::Refused(LogIndex refused, LogIndex retry) {
   }
   if (refused != next_ - 1) return false;
   next_ = std::max(std::min(refused, retry + 1), match_ + 1);
-  probe_sent_ = false;
+  probe_sent_ = probed_ = false;
   return true;
 }
 
@@ -99,7 +99,7 @@ void Progress::SnapshotFailed() {
 
 void Progress::BecomeProbe(LogIndex next) {
   state_ = State::kProbe;
-  probe_sent_ = false;
+  probe_sent_ = probed_ = false;
   next_ = next;
   told_commit_ = LogIndex(0);
   window_.Clear();

@@ -35,6 +35,9 @@ class Progress {
   // The follower is to get no more entries before it has acknowledged some.
   bool window_full() const { return replicating() && window_.Full(); }
 
+  // A repeated probe has no entries, because the first one may only be waiting for a slow link or disk.
+  bool takes_entries() const { return replicating() ? !window_.Full() : !probed_; }
+
   // May a kAppend be sent? Into a full window only one without entries, to ask what has become of it.
   bool MaySend() const {
     return replicating() ? !window_full() || nudged_ : state_ == State::kProbe && !probe_sent_;
@@ -82,6 +85,7 @@ class Progress {
   LogIndex told_commit_;  // the highest commit index sent
   State state_ = State::kProbe;
   bool probe_sent_ = false;  // while probing: one is unanswered
+  bool probed_ = false;      // while probing: one was sent for the current `next`
   bool nudged_ = false;      // send one message even without entries
   uint64_t heard_tick_;
   uint64_t nudge_tick_;  // when a heartbeat's answer last had an effect

@@ -224,6 +224,7 @@ void Raft::ResetForRole() {
     uncommitted_bytes_ = 0;
   }
   votes_.Clear();
+  backed_ = NodeId(0);
   election_elapsed_ = 0;
   election_timeout_ = DrawElectionTimeout();
 }
@@ -252,7 +253,8 @@ std::vector<PeerStatus> Raft::peers() const {
                       .learner = peer.learner,
                       .replicating = peer.progress.replicating(),
                       .snapshot = peer.progress.needs_snapshot(),
-                      .active = Heard(peer)});
+                      .active = Heard(peer),
+                      .condition = peer.condition});
   }
   return status;
 }

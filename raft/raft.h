@@ -59,6 +59,7 @@ struct PeerStatus {
   bool replicating = false;  // entries are pipelined; false: the leader still looks for the common position
   bool snapshot = false;     // what it needs next was cut away: waits for a snapshot
   bool active = false;       // heard within the last election timeout
+  std::optional<Condition> condition = {};  // as it last reported in this term
 };
 
 class Raft {
@@ -107,8 +108,8 @@ class Raft {
   bool ReadIndex(uint64_t context);
 
   // Leader: brings the voter `to` up to date and lets it campaign at once (thesis §3.10). Proposals are
-  // refused meanwhile. Given up after an election timeout. Nothing happens if this is no leader or `to` no
-  // other voter.
+  // refused meanwhile. The voter has an election timeout to catch up, and another one to sync its vote.
+  // Nothing happens if this is no leader or `to` no other voter.
   void TransferLeadership(NodeId to);
 
   // This follower's own connection to the leader broke. Until the leader is heard again, stickiness no longer
@@ -117,6 +118,17 @@ class Raft {
 
   // Starts a pre-vote now instead of at the election timeout. Nothing happens on a leader or a learner.
   void Campaign();
+
+  // True while a new term or vote is on its way to the disk, or while the disk has stalled. The member then
+  // neither campaigns nor grants pre-votes, so an election lasts as long as the syncs in it.
+  void SetDiskBusy(bool busy);
+
+  // Sets what this member's answers to heartbeats report.
+  void SetCondition(Condition condition) { condition_ = condition; }
+
+  // A part of a long message has come from the peer. On a thin link, heartbeats and their answers wait behind
+  // that message, and the leader must not take this for silence.
+  void ReceivingFrom(NodeId peer);
 
   // Messages to the peer were lost: its window is emptied, and the leader looks for its position anew as soon
   // as it answers a heartbeat.
@@ -149,6 +161,8 @@ class Raft {
   bool transferring() const { return transfer_target_ != NodeId(0); }
   // Campaigning: the voters that have not answered yet, itself while its own vote is not durable. Else none.
   std::vector<NodeId> awaited_votes() const;
+  // The member to which this follower last granted a pre-vote or vote since it lost its leader, or 0.
+  NodeId backed() const { return backed_; }
   std::vector<PeerStatus> peers() const;                     // empty unless leader
   uint64_t refused_count() const { return refused_count_; }  // messages that no correct peer sends
 
@@ -159,6 +173,7 @@ class Raft {
     Progress progress;
     LogIndex dropped_by = LogIndex(0);  // the configuration without it: only to be told so; 0: it is a member
     uint64_t dropped_tick = 0;
+    std::optional<Condition> condition = {};
 
     bool parting() const { return dropped_by != LogIndex(0); }
   };
@@ -252,6 +267,9 @@ class Raft {
   uint64_t random_;
   int election_elapsed_ = 0;  // ticks since the leader was heard, or the campaign or role began
   int election_timeout_ = 0;
+  bool disk_busy_ = false;
+  Condition condition_ = Condition::kFit;
+  NodeId backed_;
 
   // Campaigning.
   Votes votes_;

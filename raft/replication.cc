@@ -93,7 +93,7 @@ void Raft::SendAppendsTo(Peer& peer) {
     size_t bytes = 0;
     // Without any into a full window: if messages were lost it is refused, if an acknowledgement was, that is
     // repeated.
-    if (progress.next() <= log_.last_index() && !progress.window_full()) {
+    if (progress.next() <= log_.last_index() && progress.takes_entries()) {
       const size_t max_bytes = progress.replicating() ? options_.max_append_bytes
                                                       : std::min(options_.max_append_bytes, kMaxProbeBytes);
       absl::StatusOr<std::vector<Entry>> entries =
@@ -216,13 +216,29 @@ void Raft::HandleHeartbeat(const Message& message) {
   log_.CommitTo(message.commit);
   Message reply = MessageTo(leader_, MessageType::kHeartbeatReply);
   reply.context = message.context;
+  reply.condition = condition_;
   Send(std::move(reply));
+}
+
+void Raft::ReceivingFrom(NodeId id) {
+  if (role_ == Role::kLeader) {
+    if (Peer* peer = FindPeer(id)) peer->progress.Heard(now_);
+    return;
+  }
+  // A voter's timeout keeps running, so that a majority can replace a leader whose own link is thin.
+  if (id == leader_ && !quorum_.IsVoter(options_.self)) election_elapsed_ = 0;
+  Message sign = MessageTo(id, MessageType::kHeartbeatReply);
+  sign.reject = true;
+  sign.condition = condition_;
+  Send(std::move(sign));
 }
 
 void Raft::HandleHeartbeatReply(const Message& message) {
   Peer* peer = FindPeer(message.from);
   if (role_ != Role::kLeader || peer == nullptr) return;
   peer->progress.Heard(now_);
+  peer->condition = message.condition;
+  if (message.reject) return;
   peer->progress.HeartbeatAnswered(log_.last_index(), now_);
   appends_due_ = true;
   read_queue_.Acknowledge(message.from, message.context);

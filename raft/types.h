@@ -94,6 +94,13 @@ enum class MessageType : uint8_t {
   kReadIndexReply = 11,
 };
 
+// How well a member could lead. A later value is worse. The numbers travel between members.
+enum class Condition : uint8_t {
+  kFit = 0,          // also what builds without this report say
+  kStalled = 1,      // Its log or its state takes no writes.
+  kQuarantined = 2,  // It waits for another member's state.
+};
+
 // One message between members. Unused fields are zero.
 // What a refused kAppend answers: `index` is the refused position (the one before the entries).
 struct Message {
@@ -106,11 +113,12 @@ struct Message {
   // leader's own disk has its log, for those who watch over disks that forget.
   LogIndex index;
   LogIndex commit;
-  bool reject = false;
+  bool reject = false;   // kHeartbeatReply: only a sign of life, and no answer to a heartbeat
   LogIndex reject_hint;  // kAppendReply with reject: where the sender should try next
   Term reject_term;      // kAppendReply with reject: term at reject_hint
   uint64_t context = 0;  // read context, or the id of a confirmation round
   bool force = false;    // kVote after kTimeoutNow: stickiness does not apply (thesis §3.10, §4.2.3)
+  Condition condition = Condition::kFit;  // kHeartbeatReply: the sender's
   std::vector<Entry> entries;
 };
 
