@@ -1,4 +1,5 @@
-// Writes down how recent an observer's stored state is, so that a restart does not make old data look new.
+// Writes down how recent the stored state is, so that a restart does not make old data look new. It also
+// writes down that a new or rebuilt member has yet to catch up.
 //
 // Thread safety: the core loop's thread. A worker writes the file.
 #ifndef CAIRN_SERVER_AGE_RECORDER_H_
@@ -16,13 +17,16 @@
 
 namespace cairn::server {
 
-// The age of the state in `data_dir`, if a recorder has written it.
-std::optional<absl::Duration> RecordedAge(const std::string& data_dir, uint64_t incarnation);
+// Sets `age_at_start` and `needs_catch_up` by the record in `data_dir`, if there is one.
+void ReadRecordedAge(const std::string& data_dir, uint64_t incarnation, NodeOptions* options);
 
 class AgeRecorder {
  public:
-  // The node and the log are borrowed. The recorder does nothing while the member is no observer.
+  // The node and the log are borrowed. The node must not have received any entry yet.
   AgeRecorder(Node& node, std::string data_dir, uint64_t incarnation, Logger& log);
+
+  // Brings the record up to date. Must be called at the start, and when Node::needs_catch_up() changes.
+  void Look();
 
  private:
   // At `time`, the state up to `index` had every committed write.
@@ -32,8 +36,8 @@ class AgeRecorder {
   };
 
   void LookAfter(absl::Duration pause);
-  void Look();
   void Write(absl::Time time);
+  void OnWritten(absl::Time time, const absl::Status& status);
 
   Node& node_;
   const std::string data_dir_;
@@ -41,6 +45,8 @@ class AgeRecorder {
   Logger& log_;
   std::optional<absl::Duration> fresh_at_;  // of the last moment
   std::optional<Moment> unflushed_;
+  bool records_need_ = false;  // The file says that the member must catch up.
+  bool is_writing_ = false;
   bool has_warned_ = false;
   std::unique_ptr<Timer> timer_;
   Lifetime lifetime_;

@@ -37,6 +37,7 @@ class Frontend {
   Frontend(const Options& options, const Dependencies& member);
 
   absl::Status Open();
+  void SetServing(bool serving) { listeners_.SetServing(serving); }
   // Calls `done` when all connections have closed, at the latest after `grace`.
   void Close(absl::Duration grace, absl::AnyInvocable<void()> done);
 

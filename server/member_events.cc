@@ -47,6 +47,28 @@ void Server::OnApplyResumed(absl::Duration after) {
   log_.Info("the state takes writes again", {{"after", after}});
 }
 
+void Server::OnStandingStill(raft::NodeId member, bool stands_still) {
+  const bool is_self = member == identity_.member_id;
+  if (!stands_still) {
+    log_.Info(is_self ? "this member's disk takes writes again" : "a member keeps up again", {{"member", NameOf(member)}});
+  } else if (is_self) {
+    log_.Warn("this member stands still, because its disk takes no writes: check the disk", {{"data_dir", options_.data_dir}});
+  } else {
+    log_.Warn("a member is connected, but stands still: check its disk and its process", {{"member", NameOf(member)}});
+  }
+}
+
+void Server::OnCaughtUp() {
+  log_.Info("this member has caught up, and serves data", {{"revision", node_->store().revision().value()}});
+  OnNeedToCatchUpChanged();
+}
+
+void Server::OnNeedToCatchUpChanged() {
+  if (age_recorder_ == nullptr || stopping_) return;
+  age_recorder_->Look();
+  frontend_->SetServing(!node_->needs_catch_up());
+}
+
 void Server::OnLevelRaised(storage::Level level) {
   log_.Info("the feature level has risen: builds that do not know it are refused",
             {{"feature_level", storage::NumberOf(level)}});
@@ -81,6 +103,7 @@ void Server::OnStateReplaced(const storage::SnapshotManifest& manifest) {
 void Server::OnQuarantined(const std::string& why) {
   log_.Error("this member serves nothing until its state has been rebuilt from the leader's",
              {{"reason", why}});
+  OnNeedToCatchUpChanged();
 }
 
 void Server::OnRebuilt() { log_.Info("the state has been rebuilt, this member serves again", {}); }

@@ -151,6 +151,7 @@ void Server::FoundCluster(const ClusterIdentity& flags) {
 void Server::Join() {
   Joining::Options options;
   options.transport.tls = tls_.peers();
+  options.transport.AllowFor(options_.election_timeout);
   options.transport.resolve = PeerResolver(options_.mdns_cluster);
   options.own = options_.initial_advertise_peer_urls;
   options.own_incarnation = identity_.incarnation_id;
@@ -265,6 +266,7 @@ absl::Status Server::Run() {
   node_->Start();
   guard_->Start();
   age_recorder_ = std::make_unique<AgeRecorder>(*node_, options_.data_dir, identity_.incarnation_id, log_);
+  OnNeedToCatchUpChanged();
   transport_->Start(node_.get(), [this] { return DescribeMembers(); });
   if (in_set_ != nullptr) in_set_->Serve(*node_, *transport_);
   if (!options_.mdns_cluster.empty()) {
@@ -395,6 +397,7 @@ absl::Status Server::ListenForPeers() {
   options.tls = tls_.peers();
   options.resolve = PeerResolver(options_.mdns_cluster);
   options.heartbeat_interval = options_.heartbeat_interval;
+  options.AllowFor(options_.election_timeout);
   options.verify_peer_hosts = options_.security.verify_peer_hosts;
   transport_ = std::make_unique<Transport>(options, loop_, random_, log_);
   return BindPeerPorts(*transport_);
@@ -459,13 +462,17 @@ void Server::MakeNode() {
   options.build = OwnBuild();
   options.finish_upgrades_after = options_.finish_upgrades_after;
   options.max_learners = options_.max_learners;
-  options.age_at_start = RecordedAge(options_.data_dir, identity_.incarnation_id);
+  ReadRecordedAge(options_.data_dir, identity_.incarnation_id, &options);
   options.client_urls = Strings(options_.advertise_client_urls);
   options.heartbeat_interval = options_.heartbeat_interval;
   options.election_timeout = options_.election_timeout;
   options.max_request_bytes = options_.max_request_bytes + kEnvelopeBytes;
   options.log_cut.entries = options_.snapshot_count;
   options.log_cut.keep_entries = std::min(options.log_cut.keep_entries, options_.snapshot_count);
+  // The defaults suit an election timeout of a second. A longer one tells of a slower network or disk.
+  for (absl::Duration* wait : {&options.snapshot_sending.max_silence, &options.snapshot_receiving.give_up_after})
+    *wait = std::max(*wait, 5 * options_.election_timeout);
+  options.snapshot_receiving.resend_after = std::max(options.snapshot_receiving.resend_after, options_.election_timeout);
   options.watch.progress_notify_interval = options_.watch_progress_notify_interval;
   node_ = std::make_unique<Node>(
       std::move(options),

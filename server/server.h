@@ -106,6 +106,8 @@ class Server final : private NodeObserver {
   void OnFatal(const absl::Status& reason) override;
   void OnApplyStalled(const absl::Status& reason) override;
   void OnApplyResumed(absl::Duration after) override;
+  void OnStandingStill(raft::NodeId member, bool stands_still) override;
+  void OnCaughtUp() override;
   void OnLevelRaised(storage::Level level) override;
   void OnSnapshotSent(raft::NodeId to, raft::LogIndex index) override;
   void OnSnapshotFailed(raft::NodeId to, const std::string& why) override;
@@ -119,6 +121,7 @@ class Server final : private NodeObserver {
   void OnFounding(const std::vector<raft::NodeId>& missing, const std::string& problem) override;
   void OnRemoved(raft::NodeId by) override;
   void OnOutdated(raft::NodeId by, const std::string& why) override;
+  void OnNeedToCatchUpChanged();
   void TellSystemd(std::string_view state);
   std::string NameOf(raft::NodeId member) const;
   void OnLogStalled(const absl::Status& reason);

@@ -63,6 +63,9 @@ enum RouteTrait : uint16_t {
   kStreamsAnswer = 128,
   // The gate admits a whole connection. Its handler asks the user's limiter about each request.
   kLimitsOwnRequests = 256,
+  // The answer describes the member or the list of members, and has no users' data. A new member serves only
+  // such routes and the open ones.
+  kDescribesMember = 512,
 };
 
 struct RouteRule {

@@ -41,6 +41,7 @@ MemberInSet::MemberInSet(Member member, SetStart start)
 absl::Status MemberInSet::Wait() {
   TransportOptions options;
   options.tls = member_.peer_tls;
+  options.AllowFor(member_.options.election_timeout);
   waiting_transport_ = std::make_unique<Transport>(options, member_.loop, member_.random, member_.log);
   if (absl::Status bound = member_.bind_peer_ports(*waiting_transport_); !bound.ok()) return bound;
   waiting_transport_->AnswerSet([this](const internal::SetQuery& query) {
@@ -110,6 +111,7 @@ std::optional<absl::Duration> MemberInSet::TimeWithoutLeader() {
 void MemberInSet::AskMember(size_t number, const internal::SetQuery& query, Answered done) {
   TransportOptions options;
   options.tls = member_.peer_tls;
+  options.AllowFor(member_.options.election_timeout);
   inquiries_[number] = std::make_unique<MemberInquiry>(member_.loop, options, set_.PeerUrlOf(number),
                                                        rounds_[number]++, query, std::move(done));
 }

@@ -185,6 +185,8 @@ class NetEvents {
  public:
   virtual ~NetEvents() = default;
   virtual void OnPeerBatch(raft::NodeId from, PeerBatch batch) = 0;
+  // Bytes of a batch have come, but not yet its end. Called at most once in a heartbeat interval.
+  virtual void OnPeerBytes(raft::NodeId from) = 0;
   // Asked before a connection stands, of both directions, and again after SetPeers: not OK means no
   // connection, and the peer is told why.
   virtual absl::Status JudgePeer(raft::NodeId peer, const PeerStart& shown) = 0;

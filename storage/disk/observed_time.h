@@ -1,5 +1,5 @@
-// The file OBSERVED in an observer's data directory: the last time at which the stored state is known to
-// have had every committed write. Without the file, that time is unknown.
+// The file OBSERVED in a data directory: the last time at which the stored state is known to have had every
+// committed write. Without the file, that time is unknown.
 //
 // Thread safety: free functions, which block.
 #ifndef CAIRN_STORAGE_DISK_OBSERVED_TIME_H_
@@ -13,6 +13,9 @@
 #include "absl/time/time.h"
 
 namespace cairn::storage {
+
+// The time of a state that is new or being rebuilt, and has not caught up yet.
+inline constexpr absl::Time kNeverObserved = absl::UnixEpoch();
 
 // `incarnation` is that of the directory's identity.
 absl::Status WriteObservedTime(const std::string& data_dir, uint64_t incarnation, absl::Time time);

@@ -53,13 +53,13 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
   explicit AdminService(const AdminOptions& options) : options_(options) {}
 
   void Register(rpc::Server& server) {
-    Add<v1::ListMembersRequest>(server, "ListMembers", {Rule::kLogin, kNeverLimited},
+    Add<v1::ListMembersRequest>(server, "ListMembers", {Rule::kLogin, kNeverLimited | kDescribesMember},
                                 &AdminService::ListMembers);
     Add<v1::AddMemberRequest>(server, "AddMember", Rule::kClusterOperate, &AdminService::AddMember);
     Add<v1::ReplaceMemberRequest>(server, "ReplaceMember", Rule::kClusterOperate,
                                   &AdminService::ReplaceMember);
-    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", Rule::kClusterRead, &AdminService::GetIntegrity);
-    Add<v1::DiagnoseRequest>(server, "Diagnose", Rule::kClusterRead, &AdminService::Diagnose);
+    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", {Rule::kClusterRead, kDescribesMember}, &AdminService::GetIntegrity);
+    Add<v1::DiagnoseRequest>(server, "Diagnose", {Rule::kClusterRead, kDescribesMember}, &AdminService::Diagnose);
   }
 
  private:
@@ -209,10 +209,13 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.members = kernel.Members();
   measured.status = kernel.GetStatus();
   measured.alarms = kernel.store_status().Alarms();
-  measured.quotas = kernel.store_status().Quotas();
+  // A new member may not know yet that it needs a login, so it names no quota, key, backup or caller.
+  measured.is_new = kernel.IsNew();
+  if (!measured.is_new) measured.quotas = kernel.store_status().Quotas();
   measured.integrity = kernel.GetIntegrity();
   measured.time_without_leader = kernel.TimeWithoutLeader();
-  if (kernel.is_observer()) measured.observer_age = kernel.StateAge();
+  measured.is_observer = kernel.is_observer();
+  measured.age = kernel.StateAge();
   measured.election_timeout = options.election_timeout;
   measured.syncs = options.syncs->recent.size();
   measured.sync_median = options.syncs->recent.Median();
@@ -221,21 +224,21 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   measured.compaction = options.compaction;
   measured.engine_refuses = kernel.GetStats().engine_refuses;
   if (options.registry != nullptr) measured.degraded_services = options.registry->degraded_services();
-  if (options.backups) measured.backups = options.backups();
-  if (options.security) {
+  if (options.backups && !measured.is_new) measured.backups = options.backups();
+  if (options.security && !measured.is_new) {
     const SecurityState state = options.security();
     measured.security = JudgeSecurity(measured.self.value(), state);
     if (const auto move = JudgeMoveToTls(measured.self, state, measured.members))
       measured.security.push_back(*move);
   }
-  const ConfigHealth config = options.config == nullptr ? ConfigHealth() : options.config->health();
+  const ConfigHealth config = options.config == nullptr || measured.is_new ? ConfigHealth() : options.config->health();
   for (const v1::Finding& finding : JudgeSecretKeys(measured.self.value(), config))
     measured.security.push_back(finding);
 
   v1::DiagnoseResponse response;
   response.mutable_secret_keys()->Add(config.secret_keys.begin(), config.secret_keys.end());
   response.set_rejecting_clients(config.rejecting_clients);
-  if (options.usage != nullptr) {
+  if (options.usage != nullptr && !measured.is_new) {
     *response.mutable_usage() = OwnUsage(*options.usage, v1::ListUsageRequest::LOAD, /*limit=*/10);
     v1::ListUsageResponse& over = *response.mutable_over_limits();
     over = OwnUsage(*options.usage, v1::ListUsageRequest::OVER_LIMIT, /*limit=*/10);

@@ -174,7 +174,11 @@ void Findings::JudgeProgress() {
   const KernelStatus& status = measured_.status;
   bool all_well = true;
   const uint64_t unapplied = status.committed_index.value() - status.applied_index.value();
-  if (unapplied > kApplyFarBehindEntries) {
+  const std::string mend_disk = "check its disk, which may be full or hang; if it stays so, stop or replace the member";
+  if (status.stands_still) {
+    all_well = false;
+    Add(Finding::CRITICAL, "progress", measured_.self, "this member stands still: its disk takes no writes", mend_disk);
+  } else if (unapplied > kApplyFarBehindEntries) {
     all_well = false;
     Add(Finding::WARNING, "progress", measured_.self,
         absl::StrCat("this member has ", unapplied, " committed entries to apply"),
@@ -189,7 +193,10 @@ void Findings::JudgeProgress() {
                                          : peer.learner ? "learner "
                                                         : "",
                                          NameOf(measured_, peer.id));
-    if (peer.snapshot) {
+    if (peer.active && peer.condition == raft::Condition::kStalled) {
+      all_well = false;
+      Add(Finding::WARNING, "progress", peer.id, absl::StrCat(who, " reports that its disk has stalled"), mend_disk);
+    } else if (peer.snapshot) {
       all_well = false;
       Add(Finding::NOTE, "progress", peer.id, absl::StrCat(who, " is behind the log and gets a snapshot"));
     } else if (peer.active && behind > kFarBehindEntries) {
@@ -203,16 +210,24 @@ void Findings::JudgeProgress() {
 }
 
 void Findings::JudgeAge() {
-  if (!measured_.observer_age.has_value()) return;
-  const absl::Duration age = *measured_.observer_age;
-  if (age == absl::ZeroDuration())
+  const bool has_leader = bool(measured_.status.leader);
+  if (!HasBegun() && !has_leader) return;
+  if (measured_.is_new) {
+    return Add(Finding::WARNING, "age", measured_.self,
+               "this member is new or rebuilt, and serves no data until it has caught up",
+               has_leader ? "wait; if it makes no progress, check its network and its disk"
+                          : "it hears no leader: check the network between it and the voters");
+  }
+  // The finding about the quorum covers a voter without a leader.
+  if (!measured_.is_observer && (!has_leader || measured_.age == absl::ZeroDuration())) return;
+  if (measured_.age == absl::ZeroDuration())
     return Add(Finding::OK, "age", measured_.self, "this observer keeps up with the leader");
   Add(Finding::WARNING, "age", measured_.self,
-      absl::StrCat("this observer serves data that may be ",
-                   absl::FormatDuration(absl::Ceil(age, absl::Seconds(1))), " old"),
-      measured_.status.leader ? "it hears the leader but falls behind: check its network and its disk, and "
-                                "that its --election-timeout exceeds the round trip"
-                              : "it hears no leader: check the network between it and the voters");
+      absl::StrCat(measured_.is_observer ? "this observer" : "this member", " serves data that may be ",
+                   absl::FormatDuration(absl::Ceil(measured_.age, absl::Seconds(1))), " old"),
+      has_leader ? "it hears the leader but falls behind: check its network and its disk, and "
+                   "that its --election-timeout exceeds the round trip"
+                 : "it hears no leader: check the network between it and the voters");
 }
 
 void Findings::JudgeSyncs() {
@@ -275,7 +290,7 @@ void Findings::JudgeQuota() {
                                            Mebibytes(status.quota_bytes), 100 * used);
   const std::string next = "compact, delete what is not needed, or raise --quota-backend-bytes";
   const char* effect =
-      measured_.observer_age.has_value() ? ": this observer refuses writes" : ": writes are refused";
+      measured_.is_observer ? ": this observer refuses writes" : ": writes are refused";
   if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + effect, next);
   if (used >= kQuotaWarning) return Add(Finding::WARNING, "quota", measured_.self, text, next);
   if (used >= kQuotaNote) return Add(Finding::NOTE, "quota", measured_.self, text, next);

@@ -25,7 +25,9 @@ struct Measurements {
   std::vector<storage::QuotaUse> quotas;
   IntegrityStatus integrity;
   absl::Duration time_without_leader;
-  std::optional<absl::Duration> observer_age;  // of the data; set only on an observer
+  bool is_observer = false;
+  bool is_new = false;
+  absl::Duration age;  // of the data
   absl::Duration election_timeout = absl::Seconds(1);
 
   size_t syncs = 0;  // that the next two are of

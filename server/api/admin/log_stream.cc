@@ -1,5 +1,6 @@
 #include "server/api/admin/log_stream.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -13,13 +14,16 @@
 namespace cairn::server {
 namespace {
 
-constexpr size_t kLogPartBytes = 1 << 20;
+// The client gives up a stream on which no whole message arrives. The parts therefore start small, and grow
+// only while the client keeps up.
+constexpr size_t kSmallestLogPart = 32 << 10;
+constexpr size_t kLargestLogPart = 1 << 20;
 constexpr absl::Duration kLogInterval = absl::Milliseconds(100);
 constexpr absl::Duration kCatchUpPause = absl::Milliseconds(2);
 // A stream keeps the log from being cut, so a client that reads nothing loses its stream.
 constexpr absl::Duration kLogStallLimit = absl::Seconds(10);
 // A member that is cut off, or whose disk stalls, misses writes without knowing it. Only a linearizable
-// barrier shows that. After this time without one, the client must ask another member.
+// barrier shows that. After this time or an election timeout without one, the client must ask another member.
 constexpr absl::Duration kLongestBarrier = absl::Seconds(1);
 
 std::optional<LogPosition> PositionOf(const v1::FollowLogRequest& request) {
@@ -55,7 +59,10 @@ v1::FollowLogResponse ResponseOf(const LogPart& part, absl::Duration now) {
 // One call. Its handler owns it.
 class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
  public:
-  LogTransfer(Kernel& kernel, rpc::CallPtr call) : kernel_(kernel), call_(std::move(call)) {}
+  LogTransfer(Kernel& kernel, absl::Duration election_timeout, rpc::CallPtr call)
+      : kernel_(kernel),
+        longest_barrier_(std::max(kLongestBarrier, election_timeout)),
+        call_(std::move(call)) {}
 
   void Start(std::string_view message) {
     if (std::exchange(started_, true)) return;
@@ -98,10 +105,13 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
     const absl::Duration now = kernel_.loop().Now();
     waits_for_client_ = !call_->writable();
     if (waits_for_client_) {
-      if (now - sent_at_ < kLogStallLimit) return SendAfter(kLogInterval);
+      if (const size_t queued = call_->queued_bytes(); std::exchange(queued_, queued) > queued)
+        read_at_ = now;
+      if (now - std::max(sent_at_, read_at_) < kLogStallLimit) return SendAfter(kLogInterval);
       return Fail(absl::UnavailableError("cairn: the client has stopped reading the log: ask again"));
     }
-    absl::StatusOr<LogPart> part = follower_->Next(kLogPartBytes);
+    const bool is_slow = now - sent_at_ > 4 * kLogInterval;
+    absl::StatusOr<LogPart> part = follower_->Next(part_bytes_);
     if (!part.ok()) return Fail(part.status());
     if (part->waits_for_disk) return SendAfter(kCatchUpPause);
 
@@ -120,12 +130,17 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
       }
     }
     sent_at_ = now;
+    if (is_slow || has_all) {
+      part_bytes_ = std::max(part_bytes_ / 2, kSmallestLogPart);
+    } else if (call_->queued_bytes() == 0) {
+      part_bytes_ = std::min(part_bytes_ * 2, kLargestLogPart);
+    }
     // Sending can end the call, so the timer is set first.
     SendAfter(has_all ? kLogInterval : kCatchUpPause);
     call_->Send(response);
     if (closed_) return;
     if (!asked_at_.has_value()) return Confirm(now);
-    if (has_all && now - *asked_at_ > kLongestBarrier)
+    if (has_all && now - *asked_at_ > longest_barrier_)
       Fail(absl::UnavailableError("cairn: this member is behind its cluster, or has no quorum"));
   }
 
@@ -148,10 +163,14 @@ class LogTransfer : public std::enable_shared_from_this<LogTransfer> {
   }
 
   Kernel& kernel_;
+  const absl::Duration longest_barrier_;
   const rpc::CallPtr call_;
   std::shared_ptr<LogFollower> follower_;
   std::unique_ptr<Timer> timer_;
+  size_t part_bytes_ = kSmallestLogPart;
   absl::Duration sent_at_;
+  size_t queued_ = 0;                       // at the last look while the client was behind
+  absl::Duration read_at_;                  // when that number last fell
   std::optional<absl::Duration> asked_at_;  // of the barrier that is under way
   // A barrier has ended since the last message. Kernel::FollowLog passes the first barrier.
   bool is_confirmed_ = true;
@@ -177,8 +196,9 @@ class LogStream final : public rpc::StreamHandler {
 
 class LogStreams final : public Api {
  public:
-  std::unique_ptr<rpc::StreamHandler> Open(Kernel& kernel, rpc::CallPtr call) {
-    const auto transfer = std::make_shared<LogTransfer>(kernel, std::move(call));
+  std::unique_ptr<rpc::StreamHandler> Open(Kernel& kernel, absl::Duration election_timeout,
+                                           rpc::CallPtr call) {
+    const auto transfer = std::make_shared<LogTransfer>(kernel, election_timeout, std::move(call));
     if (stopped_) {
       transfer->Stop();
       return nullptr;
@@ -204,11 +224,12 @@ class LogStreams final : public Api {
 
 }  // namespace
 
-std::unique_ptr<Api> RegisterLogStream(rpc::Server& server, Kernel& kernel) {
+std::unique_ptr<Api> RegisterLogStream(rpc::Server& server, Kernel& kernel, absl::Duration election_timeout) {
   auto streams = std::make_unique<LogStreams>();
-  server.AddStream(
-      "/cairn.v1.Admin/FollowLog", Rule::kClusterBackup,
-      [&open = *streams, &kernel](rpc::CallPtr call) { return open.Open(kernel, std::move(call)); });
+  server.AddStream("/cairn.v1.Admin/FollowLog", Rule::kClusterBackup,
+                   [&open = *streams, &kernel, election_timeout](rpc::CallPtr call) {
+                     return open.Open(kernel, election_timeout, std::move(call));
+                   });
   return streams;
 }
 

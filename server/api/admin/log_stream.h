@@ -14,7 +14,7 @@
 namespace cairn::server {
 
 // `kernel` and the result outlive the server's handlers.
-std::unique_ptr<Api> RegisterLogStream(rpc::Server& server, Kernel& kernel);
+std::unique_ptr<Api> RegisterLogStream(rpc::Server& server, Kernel& kernel, absl::Duration election_timeout);
 
 }  // namespace cairn::server
 

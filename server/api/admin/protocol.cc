@@ -28,7 +28,7 @@ std::string LeaderSettingsOf(const Options& options) {
 class AdminApi final : public Api {
  public:
   AdminApi(const ApiContext& context, rpc::Server& server)
-      : log_streams_(RegisterLogStream(server, context.kernel)),
+      : log_streams_(RegisterLogStream(server, context.kernel, context.options.election_timeout)),
         backup_ages_(context.kernel, context.member),
         usage_lists_(server, context.kernel, context.queries, context.usage) {}
 

@@ -172,7 +172,8 @@ AskUpgrade RegisterUpgradeService(rpc::Server& server, Kernel& kernel, MemberQue
                                   Upgrades& upgrades) {
   const auto service = std::make_shared<UpgradeService>(kernel, queries, upgrades);
   server.AddUnary<v1::GetUpgradeRequest>(
-      "/cairn.v1.Admin/GetUpgrade", Rule::kClusterRead, [service](rpc::CallPtr call, v1::GetUpgradeRequest&) {
+      "/cairn.v1.Admin/GetUpgrade", {Rule::kClusterRead, kDescribesMember},
+      [service](rpc::CallPtr call, v1::GetUpgradeRequest&) {
         service->Get([call = std::move(call)](const GetUpgradeResponse& status) { call->Respond(status); });
       });
   server.AddUnary<v1::FinishUpgradeRequest>(

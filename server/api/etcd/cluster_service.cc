@@ -108,7 +108,7 @@ void MemberPromote(DoorContext&, UnaryCall call, MemberPromoteRequest& request) 
 }  // namespace
 
 void RegisterClusterService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList", {Rule::kLogin, kNeverLimited},
+  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList", {Rule::kLogin, kNeverLimited | kDescribesMember},
                                     MemberList);
   door->AddUnary<MemberAddRequest>(server, "/etcdserverpb.Cluster/MemberAdd", Rule::kClusterOperate,
                                    MemberAdd);

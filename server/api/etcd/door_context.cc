@@ -71,7 +71,7 @@ bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner) const {
 }
 
 bool DoorContext::RefusedStream(rpc::Call& call, OnLearner on_learner) const {
-  return Refused(call, on_learner, LeaderIsLost(kernel_, options_.election_timeout));
+  return Refused(call, on_learner, MissesChanges(kernel_, options_.election_timeout));
 }
 
 bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner, bool leader_is_missing) const {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/format_id.h"
 #include "common/version.h"
 #include "nlohmann/json.hpp"
 #include "proto/etcd/rpc.pb.h"
@@ -95,17 +96,28 @@ constexpr Check kLinearizableRead = {"linearizable_read",
 // A member that is meant to vote is a learner in Raft until it has caught up.
 bool IsLearning(Kernel& kernel) {
   if (kernel.is_observer()) return kernel.IsCatchingUp();
+  if (kernel.IsNew()) return true;
   const std::vector<MemberInfo> members = kernel.Members();
   const auto self = std::ranges::find(members, kernel.self(), &MemberInfo::id);
   const bool has_begun = std::ranges::any_of(members, &MemberInfo::votes);
   return kernel.is_learner() || (has_begun && (self == members.end() || !self->votes));
 }
 
-constexpr Check kNonLearner = {"non_learner", [](Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
-                                 const char* why = kernel.is_observer() ? "the observer has not caught up"
-                                                                        : "not supported for learner";
-                                 done(IsLearning(kernel) ? why : "");
-                               }};
+void CheckNonLearner(Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
+  if (!IsLearning(kernel)) return done("");
+  if (kernel.is_observer()) return done("the observer has not caught up");
+  done(kernel.IsNew() && !kernel.is_learner() ? "the member is new or rebuilt, and has not caught up"
+                                              : "not supported for learner");
+}
+
+void CheckPeerConnections(Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
+  std::string ids;
+  for (const raft::NodeId id : kernel.GetStatus().awaited_links) ids += " " + FormatId(id.value());
+  done(ids.empty() ? "" : "not yet connected in both directions with the voters" + ids);
+}
+
+constexpr Check kNonLearner = {"non_learner", CheckNonLearner};
+constexpr Check kPeerConnections = {"peer_connections", CheckPeerConnections};
 
 // One request's checks, one after the other.
 class Round : public std::enable_shared_from_this<Round> {
@@ -168,7 +180,7 @@ std::shared_ptr<const HealthStats> RegisterHealth(HttpRouter& router, Kernel& ke
   });
   RegisterChecks(router, kernel, "/livez", {kSerializableRead});
   RegisterChecks(router, kernel, "/readyz",
-                 {kDataCorruption, kSerializableRead, kLinearizableRead, kNonLearner});
+                 {kDataCorruption, kSerializableRead, kLinearizableRead, kNonLearner, kPeerConnections});
   return stats;
 }
 

@@ -4,7 +4,7 @@
 //             no leader, a read that fails. ?serializable=true asks about this member alone.
 //   /livez    Is the process of use? If not, a restart may help. Check: serializable_read.
 //   /readyz   Should clients be sent here? Checks: data_corruption, serializable_read, linearizable_read,
-//             non_learner.
+//             non_learner, peer_connections.
 //
 // CORRUPT counts only when it stops the whole cluster: a member whose data differs fails by its own reads,
 // and the others are well.

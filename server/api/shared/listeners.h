@@ -73,6 +73,8 @@ class Listeners {
   // --- The member controls the listeners. ---
   // The routes and ports that are added from now on have this dialect.
   void UseDialect(const Dialect& dialect);
+  // Sets what gRPC's health service says of the whole server. Open() must have run.
+  void SetServing(bool serving) { health_->SetServing("", serving); }
   absl::Status Open();
   // Ends the calls and connections that the gate no longer allows.
   void Recheck();

@@ -47,6 +47,12 @@ bool DiskGuard::Admit(uint64_t bytes) {
   return true;
 }
 
+std::optional<uint64_t> DiskGuard::SpareBytes() const {
+  if (space_.total_bytes == 0) return std::nullopt;
+  const uint64_t taken = EnoughSpaceMark(space_.total_bytes) + kCopies * admitted_;
+  return space_.free_bytes - std::min(space_.free_bytes, taken);
+}
+
 void DiskGuard::OnMeasured(const absl::StatusOr<VolumeSpace>& space) {
   if (!space.ok()) {
     if (!std::exchange(failure_told_, true)) {

@@ -45,6 +45,9 @@ class DiskGuard {
   // Whether a command that takes `bytes` may be proposed; it counts until a look has seen it.
   bool Admit(uint64_t bytes);
 
+  // The free space above the mark at which an alarm ends. Nothing before the first look.
+  std::optional<uint64_t> SpareBytes() const;
+
   bool low() const { return low_; }
   const VolumeSpace& space() const { return space_; }  // as last seen; zero before
   std::optional<std::string> Problem() const;

@@ -40,6 +40,7 @@ class Guard final : public Admission {
   void OnWriteRefused() { disk_.Look(); }
 
   ClientError Admit(uint64_t cost) override;
+  std::optional<uint64_t> SpareBytes() const override { return disk_.SpareBytes(); }
   void Describe(KernelStatus* status) const override;
   void Describe(IntegrityStatus* status) const override;
 

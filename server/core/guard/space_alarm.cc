@@ -29,7 +29,7 @@ void SpaceAlarm::Reconcile() {
   const KernelStatus status = kernel_.GetStatus();
   // One that has not caught up yet may be receiving a state beside its old one, and need more space for a
   // while.
-  if (status.leader == raft::NodeId() || kernel_.StateAge() != absl::ZeroDuration()) return;
+  if (status.leader == raft::NodeId() || !status.in_step) return;
   // Under load a member with a slow disk is always a little behind. It has to raise its alarm all the same.
   const bool applied_all = status.applied_index >= status.committed_index;
   const auto wants = [&](Cause cause) {

@@ -5,6 +5,7 @@
 #define CAIRN_SERVER_CORE_KERNEL_ADMISSION_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "proto/errors.h"
 #include "proto/internal/command.pb.h"
@@ -21,6 +22,8 @@ class Admission {
   // kOk, or what the caller is told; nothing has happened then.
   // `cost` is the command's SpaceCost().
   virtual ClientError Admit(uint64_t cost) = 0;
+  // How many bytes the disk could still take before this member would refuse writes. Nothing if unknown.
+  virtual std::optional<uint64_t> SpareBytes() const = 0;
   // Fill in what only the refuser knows: quota_bytes, problems; scan.
   virtual void Describe(KernelStatus* status) const = 0;
   virtual void Describe(IntegrityStatus* status) const = 0;

@@ -11,6 +11,18 @@ namespace cairn::server {
 
 using storage::Revision;
 
+namespace {
+
+uint64_t CeilToMs(absl::Duration time) {
+  return static_cast<uint64_t>(absl::ToInt64Milliseconds(time + absl::Nanoseconds(999'999)));
+}
+
+bool MayBeTooOld(const Kernel& kernel, const WantedFreshness& read) {
+  return read.stale && read.max_age_ms != 0 && CeilToMs(kernel.StateAgeBound()) > read.max_age_ms;
+}
+
+}  // namespace
+
 FreshReads::FreshReads(Kernel& kernel, const TableFeed& table, Limits limits)
     : kernel_(kernel), table_(table), limits_(limits) {}
 
@@ -25,26 +37,32 @@ absl::Status CheckCaughtUp(const Kernel& kernel) {
       "this member has started and not caught up with its cluster yet: use another, or ask again");
 }
 
-uint64_t StateAgeMs(const Kernel& kernel) {
-  return static_cast<uint64_t>(absl::ToInt64Milliseconds(kernel.StateAge() + absl::Nanoseconds(999'999)));
-}
+uint64_t StateAgeMs(const Kernel& kernel) { return CeilToMs(kernel.StateAge()); }
 
 uint64_t WatchAgeMs(const Kernel& kernel) {
-  const absl::Duration age = kernel.is_observer() ? kernel.StateAge() : kernel.TimeWithoutLeader();
-  return static_cast<uint64_t>(absl::ToInt64Milliseconds(absl::Ceil(age, absl::Seconds(1))));
+  return static_cast<uint64_t>(absl::ToInt64Milliseconds(absl::Ceil(kernel.StateAge(), absl::Seconds(1))));
 }
 
 absl::StatusOr<Freshness> FreshReads::Now(const WantedFreshness& read) const {
   if (absl::Status status = table_.CheckServing(); !status.ok()) return status;
   if (!read.stale) return Freshness{table_.revision()};
   if (absl::Status status = CheckCaughtUp(kernel_); !status.ok()) return status;
-  const uint64_t age_ms = StateAgeMs(kernel_);
-  if (read.max_age_ms != 0 && age_ms > read.max_age_ms) {
-    return absl::UnavailableError(absl::StrCat("this member has not been in step with a leader for ", age_ms,
-                                               " ms, and max_age_ms is ", read.max_age_ms,
-                                               ": use another member, or allow more"));
+  if (MayBeTooOld(kernel_, read)) {
+    return absl::UnavailableError(absl::StrCat("this member has not been in step with a leader for ",
+                                               CeilToMs(kernel_.StateAgeBound()), " ms, and max_age_ms is ",
+                                               read.max_age_ms, ": use another member, or allow more"));
   }
-  return Freshness{table_.revision(), age_ms};
+  return Freshness{table_.revision(), StateAgeMs(kernel_)};
+}
+
+// A member that keeps up confirms its age only once a second, which is too seldom for a small max_age_ms.
+void FreshReads::Answer(const Caller& caller, const WantedFreshness& read, Done done) {
+  if (!MayBeTooOld(kernel_, read) || kernel_.StateAge() != absl::ZeroDuration()) return done(Now(read));
+  kernel_.ConfirmAge(caller, [this, alive = alive_, caller, read, done = std::move(done)](ClientError error) mutable {
+    if (!*alive) return done(TableFeed::Stopping());
+    if (error != ClientError::kOk) return done(Now(read));
+    WaitForRevision(caller, {.min_revision = read.min_revision}, std::move(done));
+  });
 }
 
 void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done done) {
@@ -70,7 +88,8 @@ void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done don
 }
 
 void FreshReads::WaitForRevision(const Caller& caller, const WantedFreshness& read, Done done) {
-  if (table_.ready() && table_.revision() >= Revision(read.min_revision)) return done(Now(read));
+  if (table_.ready() && table_.revision() >= Revision(read.min_revision))
+    return Answer(caller, read, std::move(done));
   if (!caller.HasRoom(&Usage::waiting_reads, waiting_.size(), limits_.waiting)) {
     return done(absl::ResourceExhaustedError(
         absl::StrCat("this member has ", limits_.waiting,

@@ -2,8 +2,8 @@
 // this member knows is as fresh as the read asks for, and never later than its time limit.
 //
 //   linearizable  when the member has applied all that was committed when the read came
-//   stale         at once, unless it has been out of step with a leader for longer than max_age_ms, or has
-//                 just started and not caught up yet
+//   stale         at once, unless its data is older than max_age_ms, or it has just started and not caught up
+//                 yet. If the data seems current but could be older than max_age_ms, the leader is asked first.
 //   both          not before min_revision
 //
 // Thread safety: the core loop's thread.
@@ -36,15 +36,14 @@ struct WantedFreshness {
 // Which state an answer shows.
 struct Freshness {
   storage::Revision revision;
-  uint64_t age_ms = 0;  // of a stale read: since the member last knew itself in step with a leader
+  uint64_t age_ms = 0;  // of a stale read: Kernel::StateAge()
 };
 
 // UNAVAILABLE: what this member has is no answer, however old an answer may be.
 absl::Status CheckCaughtUp(const Kernel& kernel);
 // Rounded up.
 uint64_t StateAgeMs(const Kernel& kernel);
-// For watches: 0 while there is a leader, else the time without, in whole seconds, so that many share the
-// bytes of a response.
+// For watches: in whole seconds, so that many share the bytes of a response.
 uint64_t WatchAgeMs(const Kernel& kernel);
 
 class FreshReads {
@@ -79,6 +78,7 @@ class FreshReads {
   // The revision it waits for first: an apply looks at those that are due, and at no others.
   using Key = std::pair<storage::Revision, uint64_t>;
   absl::StatusOr<Freshness> Now(const WantedFreshness& read) const;
+  void Answer(const Caller& caller, const WantedFreshness& read, Done done);
   void WaitForRevision(const Caller& caller, const WantedFreshness& read, Done done);
   void OnLate(const Key& key);
 

@@ -62,8 +62,11 @@ struct KernelStatus {
   bool is_learner = false;              // as etcd shows it, so also on an observer
   std::vector<raft::PeerStatus> peers;  // the leader's view; empty on others
   std::vector<raft::NodeId> connected;  // members whose connections to and from this one stand
-  std::vector<std::string> problems;    // for Status.errors, etcd's texts: "etcdserver: no leader", …; alarms
-                                        // are not among them
+  bool in_step = true;                  // It has applied what its leader had committed when they met.
+  bool stands_still = false;  // Its log or its state has taken no write for several election timeouts.
+  std::vector<raft::NodeId> awaited_links;  // running voters that have not been connected since the start
+  std::vector<std::string> problems;  // for Status.errors, etcd's texts: "etcdserver: no leader", …; alarms
+                                      // are not among them
 };
 
 struct LeaseTime {
@@ -99,12 +102,20 @@ class Kernel {
   virtual const storage::StoreStatus& store_status() const = 0;
   // 0 while a leader is known.
   virtual absl::Duration TimeWithoutLeader() const = 0;
-  // 0 while this member is in step with a leader. Otherwise the time since it last was, or since its start.
-  // An observer also notices that it falls behind, and remembers the age across a restart.
+  // The state has every write that was committed longer ago than this, also after a restart.
+  virtual absl::Duration StateAgeBound() const = 0;
+  // The age that answers state. It is the bound, or 0 while the member keeps up with a leader.
   virtual absl::Duration StateAge() const = 0;
-  // True if even a stale read must not be answered: the state is empty, or has not caught up with a known
+  // Calls `done` when the state has every write that was committed before the call. Works on a learner too.
+  virtual void ConfirmAge(const Caller& caller, ErrorDone done) = 0;
+  // True until a new or rebuilt member has caught up once. Its rights may be far too old, so the gate admits
+  // only calls about the member itself. False during a quarantine, in which calls fail with kCorrupt.
+  virtual bool IsNew() const = 0;
+  // True if even a stale read must not be answered: the member is new, or has not caught up with a known
   // leader since the start.
   virtual bool IsCatchingUp() const = 0;
+  // True if this member's disk has stalled for long, and the cluster goes on under another leader.
+  virtual bool IsLeftBehind() const = 0;
 
   // --- Rights on what the kernel does not read itself: services, configurations and records of the system
   // space --- Checks against the rights that this member has applied, so call it in the turn that makes the

@@ -13,6 +13,10 @@ bool LeaderIsLost(const Kernel& kernel, absl::Duration election_timeout) {
   return kernel.TimeWithoutLeader() >= kElectionTimeoutsWithoutLeader * election_timeout;
 }
 
+bool MissesChanges(const Kernel& kernel, absl::Duration election_timeout) {
+  return LeaderIsLost(kernel, election_timeout) || kernel.IsLeftBehind();
+}
+
 LeaderNeeds::LeaderNeeds(Kernel& kernel, absl::Duration election_timeout)
     : kernel_(kernel), election_timeout_(election_timeout) {}
 
@@ -29,7 +33,7 @@ void LeaderNeeds::Arm() {
 
 void LeaderNeeds::Check() {
   timer_.reset();
-  if (LeaderIsLost(kernel_, election_timeout_)) {
+  if (MissesChanges(kernel_, election_timeout_)) {
     // Each takes itself out, and may take out others.
     for (auto next = ends_.begin(); next != ends_.end();) {
       const uint64_t number = next->first;

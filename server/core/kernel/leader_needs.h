@@ -1,5 +1,5 @@
 // Streams whose clients need a member with a leader: when this one has known none for three election
-// timeouts, they are ended, so that their clients go to another.
+// timeouts, or its disk has stalled for that long, they are ended, so that their clients go to another.
 //
 // Thread safety: the core loop's thread.
 #ifndef CAIRN_SERVER_CORE_KERNEL_LEADER_NEEDS_H_
@@ -18,6 +18,8 @@ namespace cairn::server {
 
 // Whether it has known none for so long that nobody is to wait for one at this member.
 bool LeaderIsLost(const Kernel& kernel, absl::Duration election_timeout);
+// True if the leader is lost, or if this member cannot store what the leader sends.
+bool MissesChanges(const Kernel& kernel, absl::Duration election_timeout);
 
 class LeaderNeeds {
  public:
@@ -26,7 +28,7 @@ class LeaderNeeds {
   LeaderNeeds(const LeaderNeeds&) = delete;
   LeaderNeeds& operator=(const LeaderNeeds&) = delete;
 
-  bool has_leader() const { return static_cast<bool>(kernel_.leader()); }
+  bool has_leader() const { return kernel_.leader() && !kernel_.IsLeftBehind(); }
 
   // One stream's; ends with the handle, which does not outlive this object.
   class Need {

@@ -36,6 +36,7 @@ enum class QueryKind : uint32_t {
   kZooKeeperSessions =
       14,       // a cairn.v1.ListZooKeeperSessionsRequest; the response with that member's clients
   kUsage = 15,  // a cairn.v1.ListUsageRequest; the response of that member alone
+  kRunningMembers = 16,  // nothing; from a leader, the decimal ids that it hears, each followed by a space
 };
 
 class MemberQueries {

@@ -9,8 +9,11 @@
 namespace cairn::server {
 namespace {
 
-// The time for which absent voters may still decide a dispute before writes stop.
-constexpr absl::Duration kDisputeLimit = absl::Seconds(5);
+// The time for which absent voters may still decide a dispute before writes stop. Reports are repeated once
+// in an election timeout.
+absl::Duration DisputeLimit(const NodeOptions& options) {
+  return std::max(absl::Seconds(5), 2 * options.election_timeout);
+}
 
 }  // namespace
 
@@ -68,7 +71,7 @@ void Integrity::JudgeStates() {
   const absl::Duration now = loop_.Now();
   if (verdict != StateHashes::Verdict::kDisputed) disputed_since_.reset();
   if (verdict == StateHashes::Verdict::kDisputed && !disputed_since_) disputed_since_ = now;
-  const bool undecided = disputed_since_ && now - *disputed_since_ > kDisputeLimit;
+  const bool undecided = disputed_since_ && now - *disputed_since_ > DisputeLimit(options_);
   if (undecided) ForceComparison();
   const bool stop = verdict == StateHashes::Verdict::kNoMajority || undecided;
   if (stop == writes_stopped_) return;
@@ -89,7 +92,7 @@ void Integrity::ForceComparison() {
   const bool all_up =
       std::ranges::all_of(voters(), [this](raft::NodeId id) { return peers_.IsSelfOrUp(id); });
   const absl::Duration now = loop_.Now();
-  if (!all_up || raft_.transferring() || now - comparison_forced_at_ < kDisputeLimit) return;
+  if (!all_up || raft_.transferring() || now - comparison_forced_at_ < DisputeLimit(options_)) return;
   if (leadership_.Resign()) comparison_forced_at_ = now;
 }
 

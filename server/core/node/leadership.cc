@@ -40,10 +40,9 @@ void Leadership::CampaignAfter(absl::Duration low, absl::Duration high, raft::No
     // Never interrupt an election in which a live member has yet to vote. On slow disks, none would end.
     const bool undecided =
         std::ranges::any_of(raft_.awaited_votes(), [this](raft::NodeId id) { return peers_.IsSelfOrUp(id); });
-    // Do not campaign right after granting a vote, which could depose the new leader. The candidate may have
-    // lost, so this member waits only once in a term.
-    const bool yields = lost != self() && peers_.IsUp(raft_.vote()) &&
-                        std::exchange(yielded_in_, raft_.term()) != raft_.term();
+    // Leave the election to a live member that this one has backed. It may be syncing its vote, and it
+    // repeats its campaign if it loses. Raft's timeout ends this wait.
+    const bool yields = peers_.IsUp(raft_.backed());
     if (!is_leader() && !undecided && !yields) raft_.Campaign();
     // Members refuse their vote until they notice the loss of the leader.
     CampaignAfter(2 * options_.heartbeat_interval, 4 * options_.heartbeat_interval, raft::NodeId());
@@ -70,6 +69,11 @@ bool Leadership::Resign() {
   const raft::NodeId successor = peers_.BestSuccessor();
   if (successor) raft_.TransferLeadership(successor);
   return bool(successor);
+}
+
+void Leadership::ResignToBetter(raft::Condition own, raft::LogIndex has) {
+  if (const raft::NodeId successor = peers_.SuccessorBetterThan(own, has))
+    raft_.TransferLeadership(successor);
 }
 
 void Leadership::HandOver(absl::AnyInvocable<void()> done) {

@@ -27,6 +27,8 @@ class Leadership : NodePart {
 
   // Transfers leadership to the best successor. Returns false if there is none.
   bool Resign();
+  // Transfers leadership only if a voter whose log reaches `has` is in a better condition than `own`.
+  void ResignToBetter(raft::Condition own, raft::LogIndex has);
   // Resigns, and calls `done` when another member leads, or after an election timeout.
   void HandOver(absl::AnyInvocable<void()> done);
   void MoveLeader(raft::NodeId to, Kernel::ErrorDone done);
@@ -55,7 +57,6 @@ class Leadership : NodePart {
   std::optional<absl::Duration> led_until_;
   uint64_t changes_ = 0;
   std::unique_ptr<Timer> campaign_timer_;
-  raft::Term yielded_in_;  // the last term in which this member waited for the candidate that has its vote
   std::vector<Move> moves_;
   absl::AnyInvocable<void()> hand_over_done_;
   absl::Duration hand_over_deadline_;

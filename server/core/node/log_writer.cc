@@ -36,6 +36,13 @@ void LogWriter::Write(raft::Ready& ready, const std::optional<ReceivedState>& re
       << "Raft has a snapshot that this member did not receive";
   write.copy_confirmed = !switching_ && log_.copied_at() > copied_at;
   write.hard_state = std::exchange(unwritten_, std::nullopt);
+  if (write.hard_state.has_value()) {
+    in_flight.changes_vote =
+        write.hard_state->term != submitted_.term || write.hard_state->vote != submitted_.vote;
+    submitted_ = *write.hard_state;
+    if (in_flight.changes_vote) ++votes_in_flight_;
+    TellRaft(in_flight.began);
+  }
   write.entries = std::move(ready.entries);
   if (directory_level_.OnWrite(snapshot_level, write.entries)) {
     write.stamp = storage::LevelStamp{directory_level_.level(), options_.build.version};
@@ -49,6 +56,9 @@ void LogWriter::OnWritten(const absl::Status& status) {
   if (!status.ok()) return context_.Fail(status);
   InFlight written = std::move(in_flight_.front());
   in_flight_.pop_front();
+  if (written.changes_vote) --votes_in_flight_;
+  synced_at_ = loop_.Now();
+  TellRaft(synced_at_);
   if (written.last_index) {
     const absl::StatusOr<raft::Term> term = log_.TermAt(written.last_index);
     if (term.ok() && *term == written.last_term) persisted_ = std::max(persisted_, written.last_index);
@@ -64,6 +74,14 @@ void LogWriter::OnWritten(const absl::Status& status) {
   context_.ScheduleDrive();
 }
 
+absl::Duration LogWriter::SyncTime(absl::Duration now) const {
+  return in_flight_.empty() ? absl::ZeroDuration() : now - std::max(in_flight_.front().began, synced_at_);
+}
+
+void LogWriter::TellRaft(absl::Duration now) {
+  raft_.SetDiskBusy(votes_in_flight_ > 0 || SyncTime(now) >= options_.election_timeout);
+}
+
 // If all disks are slow, a hand-over only costs time. A write can wait for the previous sync, and so take
 // twice as long as on an equal disk. The election timeout caps that allowance.
 bool LogWriter::Stalls(absl::Duration limit) {
@@ -72,7 +90,8 @@ bool LogWriter::Stalls(absl::Duration limit) {
   if (oldest == in_flight_.end()) return false;
   const absl::Duration now = loop_.Now();
   std::optional<absl::Duration>& elsewhere = oldest->stored_elsewhere;
-  if (!elsewhere && peers_.BestSuccessor(oldest->last_index)) elsewhere = now;
+  if (!elsewhere && peers_.SuccessorBetterThan(raft::Condition::kStalled, oldest->last_index))
+    elsewhere = now;
   if (!elsewhere || now - oldest->began < limit) return false;
   return now - *elsewhere >= std::min(*elsewhere - oldest->began, options_.election_timeout);
 }

@@ -26,6 +26,9 @@ class LogWriter : NodePart {
 
   // `received` must be set if `ready` has a snapshot. `copied_at` is StateHashes::copied_at().
   void Write(raft::Ready& ready, const std::optional<ReceivedState>& received, raft::LogIndex copied_at);
+  void Tick(absl::Duration now) { TellRaft(now); }
+  // How long the current sync has taken so far; 0 if there is none.
+  absl::Duration SyncTime(absl::Duration now) const;
   // True if the oldest write has taken `limit`, and a possible successor has been much faster.
   bool Stalls(absl::Duration limit);
 
@@ -42,16 +45,22 @@ class LogWriter : NodePart {
     std::vector<raft::Message> messages;
     absl::Duration began;
     std::optional<absl::Duration> stored_elsewhere;  // when a possible successor had the entries
+    bool changes_vote = false;                       // It has a new term or vote.
     raft::LogIndex switches_to;                      // 0 if the state stays
   };
 
   void OnWritten(const absl::Status& status);
+  // Tells Raft whether the disk is too busy for an election.
+  void TellRaft(absl::Duration now);
 
   Peers& peers_;
   const std::function<void()> on_switched_;
   std::deque<InFlight> in_flight_;
   // A hard state with only a new commit index needs no write of its own, and waits for the next one.
   std::optional<raft::HardState> unwritten_;
+  raft::HardState submitted_ = log_.initial_hard_state();
+  size_t votes_in_flight_ = 0;  // writes with `changes_vote`
+  absl::Duration synced_at_;    // when the last write ended
   raft::LogIndex persisted_ = log_.LastIndex();
   bool switching_ = false;
   DirectoryLevel directory_level_{store().level(), log_.initial_conf_changes()};

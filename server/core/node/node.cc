@@ -243,6 +243,7 @@ void Node::Drive() {
 
 void Node::Tick() {
   const absl::Duration now = loop().Now();
+  log_writer_.Tick(now);
   raft_.Tick();
   commands_.proposals().Expire(now, bool(raft_.leader()));
   reads_.Tick(now);
@@ -251,18 +252,14 @@ void Node::Tick() {
   membership_.BeginTick(now);
   leadership_.Tick(now);
   if (context_.stopped) return;
-  if (is_leader() && !raft_.transferring()) {
-    const absl::Duration limit = context_.options.election_timeout / 2;
-    const bool state_stalls = applier_.Stalls(limit, loop().Now());
-    if (log_writer_.Stalls(limit) || state_stalls) leadership_.Resign();
-  }
   leases_.Expire();
   transfer_.Tick(reads_.lag().once_in_step());
   integrity_.CompareStates();
   if (integrity_.quarantined() && !is_leader()) transfer_.AskForRebuild();
-  if (integrity_.quarantined() && !raft_.transferring()) leadership_.Resign();
+  stalls_.Tick(now);
+  links_.Tick(now, reads_.lag().once_in_step());
   integrity_.TendAlarm();
-  transfer_.CutLog();
+  transfer_.CutLog(commands_.admission() == nullptr ? std::nullopt : commands_.admission()->SpareBytes());
   membership_.Tick();
   if (context_.stopped) return;
   tick_timer_ = loop().After(context_.options.heartbeat_interval, [this] { Tick(); });
@@ -322,7 +319,8 @@ void Node::OnLeadershipChanged() {
   commands_.OnLeadershipChanged();
   if (!is_leader()) transfer_.StopSending("its sender leads no longer");
   if (!leadership_.LeaderIsNew()) return;
-  reads_.lag().LeaderChanged(bool(raft_.leader()), loop().Now());
+  reads_.lag().LeaderChanged(bool(raft_.leader()));
+  links_.Ask();
   if (raft_.leader()) ResendToLeader();
   leadership_.NoteLeader();
   context_.ScheduleDrive();
@@ -360,11 +358,11 @@ void Node::OnRightsChanged(bool narrowed) {
 }
 
 void Node::OnQuarantined() {
+  reads_.OnQuarantined();
   transfer_.OnQuarantined();
   leases_.StopCounting();
   SetOutOfService(InfoOf(ClientError::kCorrupt).text);
   commands_.OnQuarantined();
-  reads_.FailAll(ClientError::kCorrupt);
   leases_.calls().FailAll(ClientError::kCorrupt);
   context_.ScheduleDrive();
 }
@@ -381,7 +379,7 @@ void Node::SwitchState() {
   const absl::StatusOr<storage::SnapshotManifest> manifest = transfer_.SwitchState();
   if (!manifest.ok()) return context_.Fail(manifest.status());
   AttachStore();
-  reads_.lag().StateReplaced(loop().Now());
+  reads_.lag().StateReplaced();
   feed_.OnStateReplaced();
   OnRightsChanged(/*narrowed=*/true);
   watches_.OnStoreReplaced(store());
@@ -420,6 +418,7 @@ void Node::OnPeerBatch(raft::NodeId from, PeerBatch batch) {
   if (context_.stopped) return;
   if (!batch.founding.empty()) membership_.OnFoundingHeard(from, batch.founding, batch.founded);
   if (!peers_.MayExchange(from)) return context_.ScheduleDrive();
+  links_.OnHeard(from);
   peers_.Receive(from, std::move(batch.raft));
   commands_.OnForwarded(from, batch.forward_term, std::move(batch.forward));
   for (const ForwardRefused& one : batch.refused) commands_.proposals().Refused(one.request_id, one.error);
@@ -444,12 +443,20 @@ void Node::OnPeerBatch(raft::NodeId from, PeerBatch batch) {
   context_.ScheduleDrive();
 }
 
+void Node::OnPeerBytes(raft::NodeId from) {
+  if (context_.stopped || !peers_.MayExchange(from)) return;
+  raft_.ReceivingFrom(from);
+  transfer_.OnPeerBytes(from);
+  context_.ScheduleDrive();
+}
+
 void Node::OnPeerUp(raft::NodeId peer, const PeerStart& shown) {
   peers_.OnUp(peer, shown);
   if (context_.stopped) return;
   reads_.Retry();
   integrity_.OnPeerUp(peer);
   membership_.OnPeerUp(peer, shown);
+  links_.Ask();
   context_.ScheduleDrive();
 }
 
@@ -458,6 +465,7 @@ void Node::OnPeerDown(raft::NodeId peer) {
   transfer_.OnPeerDown(peer);
   if (context_.stopped) return;
   queries_.OnPeerDown(peer);
+  links_.OnPeerDown(peer);
   membership_.OnPeerDown(peer);
   raft_.PeerUnreachable(peer);
   if (peer == raft_.leader()) {
@@ -478,9 +486,13 @@ void Node::OnOutdated(raft::NodeId by, const std::string& why) {
 // --- Reports ---
 
 bool Node::IsCatchingUp() const {
-  const bool is_behind = is_observer() ? reads_.observed_age().HoldsReadersBack(context_.loop.Now())
-                                       : !reads_.lag().once_in_step();
-  return (raft_.leader() && is_behind) || !store_status().applied_index();
+  const bool is_behind =
+      is_observer() ? reads_.age().HoldsReadersBack(context_.loop.Now()) : !reads_.lag().once_in_step();
+  return (raft_.leader() && is_behind) || reads_.IsNew() || !store_status().applied_index();
+}
+
+bool Node::IsLeftBehind() const {
+  return stalls_.stands_still() && raft_.leader() && !is_leader() && StateAge() > absl::ZeroDuration();
 }
 
 KernelStatus Node::GetStatus() const {
@@ -489,6 +501,9 @@ KernelStatus Node::GetStatus() const {
   status.is_learner = is_learner() || is_observer();
   status.peers = raft_.peers();
   status.connected = peers_.Connected();
+  status.in_step = reads_.lag().in_step();
+  status.stands_still = stalls_.stands_still();
+  status.awaited_links = links_.Missing();
   status.term = raft_.term();
   status.last_index = raft_.last_index();
   status.committed_index = raft_.commit();

@@ -29,7 +29,9 @@
 #include "server/core/node/leases.h"
 #include "server/core/node/peer_queries.h"
 #include "server/core/node/quota_checks.h"
+#include "server/core/node/stall_watch.h"
 #include "server/core/node/state_transfer.h"
+#include "server/core/node/voter_links.h"
 
 namespace cairn::server {
 
@@ -45,8 +47,9 @@ class Node final : public MemberKernel, public NetEvents {
   MemberQueries& queries() { return queries_; }
   Upgrades& upgrades() { return membership_; }
   const raft::Raft& raft() const { return raft_; }
-  // On an observer: the state has all that was committed before this time of the loop.
-  std::optional<absl::Duration> fresh_at() const { return reads_.observed_age().fresh_at(); }
+  // The state has all that was committed before this time of the loop.
+  std::optional<absl::Duration> fresh_at() const { return reads_.age().fresh_at(); }
+  bool needs_catch_up() const { return reads_.needs_catch_up(); }
 
   // Must be called once, before any other call.
   void Start();
@@ -69,7 +72,13 @@ class Node final : public MemberKernel, public NetEvents {
   IntegrityStatus GetIntegrity() const override;
   absl::Duration TimeWithoutLeader() const override { return leadership_.TimeWithoutLeader(); }
   absl::Duration StateAge() const override { return reads_.StateAge(); }
+  absl::Duration StateAgeBound() const override { return reads_.age().Bound(context_.loop.Now()); }
+  void ConfirmAge(const Caller& caller, ErrorDone done) override {
+    reads_.ConfirmAge(caller, std::move(done));
+  }
+  bool IsNew() const override { return reads_.IsNew(); }
   bool IsCatchingUp() const override;
+  bool IsLeftBehind() const override;
   const storage::StoreStatus& store_status() const override { return context_.keeper.store(); }
 
   void Propose(const Caller& caller, internal::Command command, Done done) override;
@@ -114,6 +123,7 @@ class Node final : public MemberKernel, public NetEvents {
 
   // --- NetEvents ---
   void OnPeerBatch(raft::NodeId from, PeerBatch batch) override;
+  void OnPeerBytes(raft::NodeId from) override;
   absl::Status JudgePeer(raft::NodeId peer, const PeerStart& shown) override {
     return membership_.JudgePeer(peer, shown);
   }
@@ -174,6 +184,8 @@ class Node final : public MemberKernel, public NetEvents {
   Applier applier_;
   LogFeed feed_;
   StateTransfer transfer_;
+  StallWatch stalls_{context_, peers_, log_writer_, leadership_, integrity_, applier_};
+  VoterLinks links_{context_, peers_, queries_};
   WatchHub watches_;
   std::vector<SystemListener*> listeners_;
   std::unique_ptr<Timer> tick_timer_;

@@ -32,8 +32,11 @@ struct NodeOptions {
   absl::Duration finish_upgrades_after = absl::Hours(24);
 
   uint32_t max_learners = 1;  // for the additions that this member proposes
-  // Of an observer: how old its stored state is at the start, if that is known.
+  // How old the stored state is at the start, if that is known.
   std::optional<absl::Duration> age_at_start;
+  // An earlier process began on an empty log or was quarantined, and the stored state has not caught up
+  // since.
+  bool needs_catch_up = false;
 
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
   absl::Duration election_timeout = absl::Seconds(1);
@@ -66,6 +69,11 @@ class NodeObserver {
   // The engine has refused writes for a while, usually because the disk is full.
   virtual void OnApplyStalled(const absl::Status& reason) = 0;
   virtual void OnApplyResumed(absl::Duration after) = 0;
+  // The disk of `member` has stalled for long, or works again. A leader also reports its followers, and those
+  // that are connected but silent.
+  virtual void OnStandingStill(raft::NodeId member, bool stands_still) = 0;
+  // A new or rebuilt member has caught up, and serves data from now on.
+  virtual void OnCaughtUp() = 0;
   // Called periodically until a new cluster is founded. `problem` is set if waiting will not help.
   virtual void OnFounding(const std::vector<raft::NodeId>& missing, const std::string& problem) = 0;
   // Member `by`, which may be this one, reports this member's removal. The process should stop. Called once.

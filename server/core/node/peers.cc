@@ -1,5 +1,6 @@
 #include "server/core/node/peers.h"
 
+#include <tuple>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -127,14 +128,17 @@ std::string Peers::ProblemOf(raft::NodeId peer) const {
   return refused == refused_.end() || Directories().contains(peer) ? "" : refused->second;
 }
 
-raft::NodeId Peers::BestSuccessor(raft::LogIndex has) const {
+raft::NodeId Peers::Best(std::optional<raft::Condition> better_than, raft::LogIndex has) const {
+  using Rank = std::tuple<int, bool, raft::LogIndex>;
   raft::NodeId best;
-  std::pair<bool, raft::LogIndex> best_rank;
+  Rank best_rank;
   for (const raft::PeerStatus& peer : raft_.peers()) {
     if (peer.id == self() || peer.learner || !peer.active || !IsUp(peer.id)) continue;
     if (peer.match < has || peer.snapshot) continue;
-    // A quarantined member would hand over again at once, so it is the last choice.
-    const std::pair<bool, raft::LogIndex> rank = {!IsInQuarantine(store(), peer.id), peer.match};
+    if (better_than && (!peer.condition || *peer.condition >= *better_than)) continue;
+    // Only its alarm shows that a member with an older build is quarantined.
+    const Rank rank = {-static_cast<int>(peer.condition.value_or(raft::Condition::kFit)),
+                       !IsInQuarantine(store(), peer.id), peer.match};
     if (best && rank <= best_rank) continue;
     best = peer.id;
     best_rank = rank;

@@ -10,6 +10,7 @@
 #define CAIRN_SERVER_CORE_NODE_PEERS_H_
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -40,8 +41,11 @@ class Peers : NodePart {
   bool MayExchange(raft::NodeId peer) const;
   // Why the peer was refused. Empty if it has been accepted since.
   std::string ProblemOf(raft::NodeId peer) const;
-  // The connected voter with the longest log, which reaches at least `has`. Returns 0 if there is none.
-  raft::NodeId BestSuccessor(raft::LogIndex has = {}) const;
+  // Of the connected voters whose logs reach `has`, the one in the best condition with the longest log.
+  // Returns 0 if there is none.
+  raft::NodeId BestSuccessor(raft::LogIndex has = {}) const { return Best(std::nullopt, has); }
+  // The same, among those that have reported a better condition than `own`.
+  raft::NodeId SuccessorBetterThan(raft::Condition own, raft::LogIndex has) const { return Best(own, has); }
   const PeerStarts& starts() const { return starts_; }
 
   PeerBatch& OutboxOf(raft::NodeId peer) { return outbox_[peer]; }
@@ -58,6 +62,7 @@ class Peers : NodePart {
     bool outdated = false;  // The peer runs on an older copy of its data directory.
   };
 
+  raft::NodeId Best(std::optional<raft::Condition> better_than, raft::LogIndex has) const;
   absl::Status JudgeDirectory(raft::NodeId peer, uint64_t incarnation) const;
 
   UpgradeTracker& builds_;

@@ -108,8 +108,7 @@ ClientError Reads::BarrierRefusal() const {
 
 void Reads::Barrier(const Caller& caller, Kernel::ErrorDone done) {
   if (const ClientError error = BarrierRefusal(); error != ClientError::kOk) return done(error);
-  barriers_.Add(std::move(done), loop_.Now(), caller);
-  context_.ScheduleDrive();
+  ConfirmAge(caller, std::move(done));
 }
 
 void Reads::Drive() {
@@ -130,14 +129,29 @@ void Reads::Tick(absl::Duration now) {
   // A round between distant members takes several heartbeats, so it counts as lost only after this long.
   barriers_.GiveUpRoundBegunBefore(now - options_.election_timeout);
   barriers_.Expire(now);
-  if (membership_.is_observer() && observed_age_.WantsRound(now) && barriers_.idle() && raft_.leader())
-    Barrier([](ClientError) {});
+  if (age_.WantsRound(now) && barriers_.idle() && raft_.leader())
+    ConfirmAge(MemberKernel::own(), [](ClientError) {});
 }
 
 absl::Duration Reads::StateAge() const {
   const absl::Duration now = loop_.Now();
-  if (!membership_.is_observer()) return lag_.Age(now);
-  return observed_age_.Age(now, 2 * ObservedAge::kRoundInterval + options_.election_timeout);
+  // An observer's clients read locally while its age is above 0, which a short election must not cause.
+  if (!raft_.leader() && !membership_.is_observer()) return age_.Bound(now);
+  return age_.Age(now, 2 * DataAge::kRoundInterval + options_.election_timeout);
+}
+
+void Reads::ConfirmAge(const Caller& caller, Kernel::ErrorDone done) {
+  if (context_.stopped) return done(ClientError::kStopped);
+  if (integrity_.quarantined()) return done(ClientError::kCorrupt);
+  barriers_.Add(std::move(done), loop_.Now(), caller);
+  context_.ScheduleDrive();
+}
+
+bool Reads::IsNew() const {
+  if (needs_catch_up_) return !integrity_.quarantined();
+  if (age_.is_confirmed() || integrity_.quarantined()) return false;
+  // An older build may have begun the catch-up, and left no record of that.
+  return store().configuration().IncarnationOf(self()) != options_.incarnation;
 }
 
 void Reads::OnReadState(const raft::ReadState& state) {
@@ -148,7 +162,7 @@ void Reads::OnReadState(const raft::ReadState& state) {
   }
   const std::optional<absl::Duration> began = barriers_.RoundBegan(state.context);
   if (!began.has_value()) return;  // The round was given up.
-  if (membership_.is_observer()) observed_age_.Confirmed(*began, state.index);
+  age_.Confirmed(*began, state.index);
   barriers_.Confirmed(state.context, state.index);
   lag_.Confirmed(state.index);
   OnApplied();
@@ -164,8 +178,18 @@ void Reads::AbandonRound() {
 void Reads::OnApplied() {
   const raft::LogIndex applied = store().applied_index();
   lag_.Applied(applied);  // The callbacks below may ask for the lag.
-  observed_age_.Applied(applied);
+  age_.Applied(applied);
+  if (needs_catch_up_ && lag_.once_in_step() && !integrity_.quarantined()) {
+    needs_catch_up_ = false;
+    store().Flush();  // Until then, a restart must catch up again.
+    observer_.OnCaughtUp();
+  }
   barriers_.Applied(applied);
+}
+
+void Reads::OnQuarantined() {
+  needs_catch_up_ = true;
+  FailAll(ClientError::kCorrupt);
 }
 
 void Reads::FailAll(ClientError error) {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "server/core/kernel/rights.h"
+#include "server/core/node/data_age.h"
 #include "server/core/node/membership.h"
-#include "server/core/node/observed_age.h"
 #include "server/core/node/read_barriers.h"
 #include "server/core/node/read_runner.h"
 #include "server/core/node/state_lag.h"
@@ -45,6 +45,7 @@ class Reads : NodePart {
   void Retry() { round_refused_ = false; }
   // Runs the reads that waited for the applied index.
   void OnApplied();
+  void OnQuarantined();
   void FailAll(ClientError error);
 
   const ReadBarriers& barriers() const { return barriers_; }
@@ -52,9 +53,13 @@ class Reads : NodePart {
   const storage::OperationCounts& operations() const { return runner_.operations(); }
   StateLag& lag() { return lag_; }
   const StateLag& lag() const { return lag_; }
-  const ObservedAge& observed_age() const { return observed_age_; }
+  const DataAge& age() const { return age_; }
+  // True from a start on an empty log, or from a quarantine, until the member has caught up.
+  bool needs_catch_up() const { return needs_catch_up_; }
   // As in Kernel.
   absl::Duration StateAge() const;
+  void ConfirmAge(const Caller& caller, Kernel::ErrorDone done);
+  bool IsNew() const;
 
  private:
   bool RefusesLocalRead(const Caller& caller, Kernel::Done& done);
@@ -67,8 +72,10 @@ class Reads : NodePart {
   Rights& rights_;
   ReadBarriers barriers_{{.max_waiting = options_.max_waiting, .time_limit = options_.time_limit()}};
   ReadRunner runner_;
-  StateLag lag_{loop_.Now()};
-  ObservedAge observed_age_{loop_.Now(), options_.age_at_start};
+  StateLag lag_;
+  bool needs_catch_up_ = options_.needs_catch_up || log_.LastIndex() == raft::LogIndex(0);
+  // A new member serves no data, so its metric only shows for how long it has been catching up.
+  DataAge age_{loop_.Now(), needs_catch_up_ ? absl::ZeroDuration() : options_.age_at_start};
   bool round_refused_ = false;
 };
 

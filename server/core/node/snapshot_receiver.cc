@@ -53,6 +53,7 @@ void SnapshotReceiver::FindPresent(const SessionPtr& session) {
   session->stage = Stage::kPreparing;
   session->parts.clear();
   session->asked = 0;
+  session->fills_gap = false;
   working_ = true;
   auto present = std::make_shared<std::vector<uint64_t>>();
   loop_.Offload([sink = session->sink, present] { *present = sink->present(); },
@@ -113,19 +114,27 @@ void SnapshotReceiver::OnPart(raft::NodeId from, const SnapshotMessage& part) {
     return;
   }
   Session& session = *session_;
+  if (IsEnd(session, session.accepts) || session.asked == 0) return;
+  const Position at = {part.file, part.offset};
   // Parts come in the order in which they were asked for. After one was lost the rest is asked for again, and
   // what still arrives from before does not fit.
-  if (IsEnd(session, session.accepts) || session.asked == 0 ||
-      Position{part.file, part.offset} != session.accepts ||
-      part.data->size() != PartBytes(session, session.accepts)) {
-    return;
+  if (at > session.accepts && at < session.asks && !std::exchange(session.fills_gap, true)) {
+    session.asks = session.accepts;
+    session.asked = 0;
+    return Pull();
   }
+  if (at != session.accepts || part.data->size() != PartBytes(session, at)) return;
+  session.fills_gap = false;
   --session.asked;
   session.moved_at = session.asked_at = loop_.Now();
   bytes_received_ += part.data->size();
   session.parts.push_back({session.accepts, part.data});
   session.accepts = After(session, session.accepts);
   WriteNext();
+}
+
+void SnapshotReceiver::OnBytes(raft::NodeId from) {
+  if (session_ != nullptr && session_->from == from) session_->moved_at = session_->asked_at = loop_.Now();
 }
 
 void SnapshotReceiver::WriteNext() {
@@ -220,9 +229,8 @@ void SnapshotReceiver::Tick() {
       return GiveUp(absl::StrCat("no part of it came for ", absl::FormatDuration(limits_.give_up_after)));
     }
     if (session.asked > 0 && now - session.asked_at > limits_.resend_after) {
-      session.asks = session.accepts;
-      session.asked = 0;
-      Pull();
+      session.asked_at = now;
+      Ask(session.accepts, PartBytes(session, session.accepts));
     }
   }
   if (now - session.said_at > limits_.say_alive_every) Ask({}, 0);

@@ -8,7 +8,9 @@
 // when the transfer breaks off (a lost connection, another leader, a crash); the next offer goes on from it.
 //
 // Parts travel on the ordinary peer connection, which avoids a second transport. The window allows 1 MiB in
-// flight, so that heartbeats wait about a millisecond at most.
+// flight, so that heartbeats wait about a millisecond on a fast link. The connection keeps the order, so only a
+// gap proves that parts were lost. After a silence, the receiver repeats just one request, because the link may
+// only be slow.
 //
 // Thread safety: none; belongs to the core loop. Messages are not trusted: what was not asked for is ignored,
 // and what arrives is believed only once its checksum is right.
@@ -16,6 +18,7 @@
 #ifndef CAIRN_SERVER_CORE_NODE_SNAPSHOT_RECEIVER_H_
 #define CAIRN_SERVER_CORE_NODE_SNAPSHOT_RECEIVER_H_
 
+#include <compare>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -37,7 +40,7 @@ class SnapshotReceiver {
   struct Limits {
     uint64_t part_bytes = 256 << 10;
     size_t window = 4;                               // parts asked for or waiting for the disk
-    absl::Duration resend_after = absl::Seconds(2);  // parts that do not come are asked for again
+    absl::Duration resend_after = absl::Seconds(2);  // without a byte of any part
     absl::Duration give_up_after = absl::Seconds(15);
     absl::Duration say_alive_every = absl::Seconds(2);
     int max_damaged = 3;  // files that arrive with another content than promised
@@ -70,6 +73,8 @@ class SnapshotReceiver {
 
   void OnOffer(raft::NodeId from, const SnapshotMessage& offer);
   void OnPart(raft::NodeId from, const SnapshotMessage& part);
+  // A long message from the peer is arriving. The next part is that message, or waits behind it.
+  void OnBytes(raft::NodeId from);
   // The sender has no more of it.
   void OnEnd(raft::NodeId from, const SnapshotMessage& end);
   void OnPeerDown(raft::NodeId peer);
@@ -93,7 +98,7 @@ class SnapshotReceiver {
   struct Position {
     size_t file = 0;
     uint64_t offset = 0;
-    bool operator==(const Position&) const = default;
+    auto operator<=>(const Position&) const = default;
   };
   struct Part {
     Position at;
@@ -109,6 +114,7 @@ class SnapshotReceiver {
     Position asks;                  // the next part to ask for
     size_t asked = 0;               // parts on their way
     std::deque<Part> parts;         // arrived, not on disk yet
+    bool fills_gap = false;         // All parts from `accepts` on were asked for again.
     int damaged = 0;
     absl::Duration moved_at;  // something arrived or was written
     absl::Duration asked_at;

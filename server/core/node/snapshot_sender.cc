@@ -60,6 +60,7 @@ void SnapshotSender::OnTaken(absl::StatusOr<std::shared_ptr<storage::SnapshotSou
   // they find most of its files present.
   DropSource();
   source_ = *std::move(taken);
+  taken_at_ = now;
   manifest_ = std::make_shared<const storage::SnapshotManifest>(source_->manifest());
   waiting.clear();
   for (auto& [peer, session] : sessions_) {
@@ -109,8 +110,11 @@ void SnapshotSender::OnRequest(raft::NodeId from, const SnapshotMessage& request
         /*tell_peer=*/true);
   }
   if (session.requests >= limits_.max_requests) return;  // it asks again
+  // A receiver repeats its request if this member's disk is slow.
+  const Request part = {from, request.file, request.offset, request.bytes};
+  if (reading_ == part || std::ranges::count(requests_, part) > 0) return;
   ++session.requests;
-  requests_.push_back({from, request.file, request.offset, request.bytes});
+  requests_.push_back(part);
   Read();
 }
 
@@ -129,7 +133,7 @@ void SnapshotSender::Read() {
   --sessions_.at(request.peer).requests;
   free_at_ = std::max(free_at_, now) + absl::Seconds(1) * (static_cast<double>(request.bytes) /
                                                            static_cast<double>(limits_.bytes_per_second));
-  reading_ = true;
+  reading_ = request;
   auto data = std::make_shared<std::string>();
   auto status = std::make_shared<absl::Status>();
   loop_.Offload([source = source_, request, data,
@@ -141,7 +145,7 @@ void SnapshotSender::Read() {
 
 void SnapshotSender::OnRead(const Request& request, uint64_t snapshot_id, const absl::Status& status,
                             raft::Payload data) {
-  reading_ = false;
+  reading_.reset();
   const bool current = manifest_ != nullptr && manifest_->id == snapshot_id;
   if (current && !status.ok()) {
     // Of no use to anybody.
@@ -201,6 +205,13 @@ void SnapshotSender::Tick() {
     if (!session.offered && session.begins_at <= now) Begin(peer, session);
   }
   if (source_ != nullptr && sessions_.empty() && now - used_at_ > limits_.keep_unused) DropSource();
+}
+
+void SnapshotSender::ReleaseOldFiles(raft::LogIndex applied) {
+  if (manifest_ == nullptr || applied <= manifest_->meta.index) return;
+  if (loop_.Now() - taken_at_ <= limits_.max_silence) return;
+  FailOffered("the sender's disk is nearly full, so it takes a newer snapshot");
+  DropSource();
 }
 
 void SnapshotSender::Stop(const std::string& why) {

@@ -69,6 +69,10 @@ class SnapshotSender {
   // Time passes; to be called every heartbeat or so.
   void Tick();
 
+  // The disk is nearly full, and a snapshot keeps files that the state has replaced. If the state has moved on
+  // to `applied`, the receivers get a newer snapshot. They keep the files that it shares with the old one.
+  void ReleaseOldFiles(raft::LogIndex applied);
+
   // This member leads no longer, or its state is not to be given to anybody: all receivers are told.
   void Stop(const std::string& why);
 
@@ -98,6 +102,7 @@ class SnapshotSender {
     uint32_t file = 0;
     uint64_t offset = 0;
     uint64_t bytes = 0;
+    bool operator==(const Request&) const = default;
   };
 
   void Begin(raft::NodeId peer, Session& session);
@@ -124,10 +129,11 @@ class SnapshotSender {
   std::shared_ptr<storage::SnapshotSource> source_;
   std::shared_ptr<const storage::SnapshotManifest> manifest_;  // of source_
   absl::Duration used_at_;                                     // source_, last
+  absl::Duration taken_at_;
   bool taking_ = false;
 
   std::deque<Request> requests_;
-  bool reading_ = false;
+  std::optional<Request> reading_;
   absl::Duration free_at_;  // when what was sent so far has used up its share of the rate
   std::unique_ptr<Timer> pace_timer_;
 

@@ -5,29 +5,24 @@
 #ifndef CAIRN_SERVER_CORE_NODE_STATE_LAG_H_
 #define CAIRN_SERVER_CORE_NODE_STATE_LAG_H_
 
-#include <algorithm>
 #include <optional>
 
-#include "absl/time/time.h"
 #include "raft/types.h"
 
 namespace cairn::server {
 
 class StateLag {
  public:
-  explicit StateLag(absl::Duration now) : in_step_until_(now) {}
-
   // Another leader, or another term of it; or none is known.
-  void LeaderChanged(bool has_leader, absl::Duration now) {
+  void LeaderChanged(bool has_leader) {
     has_leader_ = has_leader;
     target_.reset();
-    if (in_step_) in_step_until_ = now;
     in_step_ = false;
   }
   // By another member's, which may be older than what this one had.
-  void StateReplaced(absl::Duration now) {
-    if (in_step_) in_step_until_ = now;
+  void StateReplaced() {
     in_step_ = once_in_step_ = false;
+    target_.reset();
     once_confirmed_.reset();
   }
 
@@ -46,10 +41,7 @@ class StateLag {
     in_step_ = once_in_step_ = true;
   }
 
-  // Of the state: 0 while in step, else the time since it last was, or since the start.
-  absl::Duration Age(absl::Duration now) const {
-    return in_step_ ? absl::ZeroDuration() : std::max(now - in_step_until_, absl::Nanoseconds(1));
-  }
+  bool in_step() const { return in_step_; }
   // Since its start, or since its state was replaced.
   bool once_in_step() const { return once_in_step_; }
 
@@ -57,7 +49,6 @@ class StateLag {
   bool has_leader_ = false;
   bool in_step_ = false;
   bool once_in_step_ = false;
-  absl::Duration in_step_until_;                  // while it is not
   std::optional<raft::LogIndex> target_;          // to be applied
   std::optional<raft::LogIndex> once_confirmed_;  // the first since the start
 };

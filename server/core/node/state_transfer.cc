@@ -180,7 +180,8 @@ absl::StatusOr<storage::SnapshotManifest> StateTransfer::SwitchState() {
 
 // --- The log behind the state ---
 
-void StateTransfer::CutLog() {
+void StateTransfer::CutLog(std::optional<uint64_t> spare_bytes) {
+  if (spare_bytes == 0U) sender_.ReleaseOldFiles(store().applied_index());
   if (received_.has_value()) return;  // The log must reach back to the received state.
   LogExtent view;
   view.first = log_.FirstIndex();
@@ -197,6 +198,8 @@ void StateTransfer::CutLog() {
     if (peer.id == self() || !peer.active || peer.snapshot) continue;
     view.held = std::min(view.held.value_or(peer.match), peer.match);
   }
+  // The log keeps at most half of the room, because the state grows with the same writes.
+  if (view.log_bytes > spare_bytes.value_or(view.log_bytes)) view.held.reset();
   // A disk loses whole blocks, so the cut goes beyond the damaged entry. Peers then get a snapshot.
   if (log_damaged_ >= view.first && view.flushed >= log_damaged_) return log_.Cut(log_damaged_);
   if (log_damaged_ >= view.first && store().applied_index() >= log_damaged_) store().Flush();

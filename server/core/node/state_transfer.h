@@ -29,10 +29,12 @@ class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::O
   void SendTo(const std::vector<raft::NodeId>& wanted);
   void StopSending(const std::string& why) { sender_.Stop(why); }
   void OnMessage(raft::NodeId from, const SnapshotMessage& message);
+  void OnPeerBytes(raft::NodeId from) { receiver_.OnBytes(from); }
   void OnPeerDown(raft::NodeId peer);
   // `in_step` is StateLag::once_in_step().
   void Tick(bool in_step);
-  void CutLog();
+  // `spare_bytes` is Admission::SpareBytes(). What this member keeps for others must not use up its disk.
+  void CutLog(std::optional<uint64_t> spare_bytes = std::nullopt);
 
   void OnQuarantined();
   // Asks the leader for its state. Called at each tick of a quarantined follower.

@@ -6,6 +6,7 @@ namespace cairn::server {
 namespace {
 
 constexpr absl::Duration kCatchUpLimit = absl::Seconds(1);
+constexpr absl::Duration kFirstLeaderLimit = absl::Seconds(5);
 constexpr absl::Duration kCatchUpPoll = absl::Milliseconds(10);
 constexpr size_t kMaxCatchingUp = 1000;
 
@@ -28,6 +29,21 @@ void CatchUps::AwaitIndex(uint64_t waiter) {
   if (found == waiters_.end()) return;
   if (kernel_.store_status().applied_index().value() >= found->second.index) return Release(waiter);
   found->second.poll = kernel_.loop().After(kCatchUpPoll, [this, waiter] { AwaitIndex(waiter); });
+}
+
+void CatchUps::WaitWhileNew(absl::AnyInvocable<void()> done) {
+  if (waiters_.size() >= kMaxCatchingUp) return kernel_.loop().Post(lifetime_.Guard(std::move(done)));
+  const uint64_t id = ++last_waiter_;
+  waiters_.emplace(id, Waiter{std::move(done), 0,
+                              kernel_.loop().After(kFirstLeaderLimit, [this, id] { Release(id); }), nullptr});
+  AwaitCatchUp(id, kCatchUpLimit);
+}
+
+void CatchUps::AwaitCatchUp(uint64_t waiter, absl::Duration left_with_leader) {
+  if (!kernel_.IsNew() || left_with_leader <= absl::ZeroDuration()) return Release(waiter);
+  if (kernel_.leader()) left_with_leader -= kCatchUpPoll;
+  waiters_.at(waiter).poll = kernel_.loop().After(
+      kCatchUpPoll, [this, waiter, left_with_leader] { AwaitCatchUp(waiter, left_with_leader); });
 }
 
 void CatchUps::Release(uint64_t waiter) {

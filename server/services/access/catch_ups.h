@@ -21,6 +21,10 @@ class CatchUps {
   // Waits for a linearizable barrier. A member that has no barrier waits for the log index `index` instead.
   // Calls `done` in a later iteration of the loop, within a second.
   void Wait(uint64_t index, absl::AnyInvocable<void()> done);
+  // Waits until the member is no longer new, but for at most a second after it has found a leader, and five
+  // seconds in all. A cluster that has just started thus serves its first calls. Calls `done` in a later
+  // iteration of the loop.
+  void WaitWhileNew(absl::AnyInvocable<void()> done);
 
  private:
   struct Waiter {
@@ -31,6 +35,7 @@ class CatchUps {
   };
 
   void AwaitIndex(uint64_t waiter);
+  void AwaitCatchUp(uint64_t waiter, absl::Duration left_with_leader);
   void Release(uint64_t waiter);
 
   MemberKernel& kernel_;

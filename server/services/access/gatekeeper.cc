@@ -53,6 +53,10 @@ storage::Need NeedOfRule(Rule rule) {
   return {kRoot};
 }
 
+bool NeedsCaughtUpMember(const Route& route) {
+  return route.rule != Rule::kOpen && !route.Has(kDescribesMember);
+}
+
 Caller CallerWith(Login login, const Route& route) {
   return {std::make_shared<const Login>(std::move(login)), &route};
 }
@@ -61,6 +65,9 @@ Caller CallerWith(Login login, const Route& route) {
 
 ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                               Caller* caller) {
+  // Clients of all releases send a call elsewhere after either of these errors.
+  if (kernel_.IsNew() && NeedsCaughtUpMember(route))
+    return kernel_.leader() ? ClientError::kTimeoutWaitApplied : ClientError::kNoLeader;
   const bool prepared = attempt == Attempt::kFinal;
   // etcd's clients send their expired token along when they log in again.
   if (route.rule == Rule::kOpen) token = {};
@@ -225,18 +232,29 @@ void Gatekeeper::Prepare(const Origin& origin, const Route& route, std::string_v
                                                 done(may_run ? ClientError::kOk : ClientError::kRateLimit);
                                               });
   }
+  if (!kernel_.IsNew() || !NeedsCaughtUpMember(route))
+    return PrepareLogin(origin.address, route, token, std::move(done));
+  catch_ups_.WaitWhileNew(
+      [this, address = origin.address, &route, secret = Secret(token), done = std::move(done)]() mutable {
+        if (kernel_.IsNew() || secret.Reveal().empty()) return done(ClientError::kOk);
+        PrepareLogin(address, route, secret.Reveal(), std::move(done));
+      });
+}
+
+void Gatekeeper::PrepareLogin(const std::string& address, const Route& route, std::string_view token,
+                              absl::AnyInvocable<void(ClientError)> done) {
   std::optional<BasicLogin> basic = ReadBasicLogin(token);
   // A call with a valid JWT lacks a right, which this member may not have applied yet.
   if (const std::string_view secret = basic.has_value() ? basic->password.Reveal() : WithoutBearer(token);
       HasFormOfJwt(secret)) {
     if (jwts_.Recognize(secret) != nullptr)
       return catch_ups_.Wait(0, [done = std::move(done)]() mutable { done(ClientError::kOk); });
-    return PrepareJwt(CallerWith({.address = origin.address}, route), Secret(secret), std::move(done));
+    return PrepareJwt(CallerWith({.address = address}, route), Secret(secret), std::move(done));
   }
   if (!basic.has_value())
     return catch_ups_.Wait(IndexOfToken(token),
                            [done = std::move(done)]() mutable { done(ClientError::kOk); });
-  const Caller caller = CallerWith({.address = origin.address}, route);
+  const Caller caller = CallerWith({.address = address}, route);
   if (!HasFormOfFixedToken(basic->password.Reveal()))
     return PreparePassword(caller, *std::move(basic), std::move(done));
   // This member may not have applied the token yet.

@@ -1,5 +1,5 @@
 // Turns the token, password or certificate of a call into a Caller, and applies the rule of the call's route
-// and the limits of its user.
+// and the limits of its user. A new member does not know the current rights, so it refuses most routes.
 //
 // A session token that is in use gets its lease renewed, at most once in a third of the token's lifetime.
 //
@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/container/flat_hash_set.h"
@@ -55,6 +56,8 @@ class Gatekeeper final : public Gate {
   ClientError ReadToken(std::string_view token, const Route& route, bool prepared, Login* login);
   // Returns nothing unless `token` is a JWT with the URL and the audience of an issuer.
   std::optional<ClientError> ReadJwt(std::string_view token, Login* login);
+  void PrepareLogin(const std::string& address, const Route& route, std::string_view token,
+                    absl::AnyInvocable<void(ClientError)> done);
   void PrepareJwt(const Caller& caller, Secret token, absl::AnyInvocable<void(ClientError)> done);
   bool Ignores(const BasicLogin& basic) const;
   bool IsFixedToken(const Secret& password) const;

@@ -45,9 +45,9 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
   void Start(FrameType type, const google::protobuf::MessageLite& query, FrameType answer_type) {
     AppendFrame(type, query, &query_);
     answer_type_ = answer_type;
-    timer_ = loop_.After(options_.handshake_timeout, [this] {
-      Fail(absl::StrCat("no answer within ", absl::FormatDuration(options_.handshake_timeout)));
-    });
+    // Every fourth round is patient: a resolver asks its second name server only after 5 s, and a busy member
+    // shakes hands slowly. The other rounds get past a dead member soon.
+    Allow(round_ % 4 == 3 ? 3 * options_.handshake_timeout : options_.handshake_timeout);
     names_->Begin(
         url_.host, std::to_string(url_.port),
         [weak = weak_from_this()](boost::system::error_code error, const NameLookups::Found& found) {
@@ -71,6 +71,10 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
 
  private:
   using Tcp = boost::asio::ip::tcp;
+
+  void Allow(absl::Duration limit) {
+    timer_ = loop_.After(limit, [this, limit] { Fail(absl::StrCat("no answer within ", absl::FormatDuration(limit))); });
+  }
 
   void Connect(const NameLookups::Found& results) {
     boost::asio::async_connect(

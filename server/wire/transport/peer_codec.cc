@@ -138,6 +138,9 @@ absl::StatusOr<raft::Message> DecodeMessage(internal::RaftMessage* in, raft::Nod
   out.reject_term = raft::Term(in->reject_term());
   out.context = in->context();
   out.force = in->force();
+  // A condition of a later build counts as the worst one.
+  out.condition = static_cast<raft::Condition>(
+      std::min(in->condition(), static_cast<uint32_t>(raft::Condition::kQuarantined)));
   out.entries.reserve(in->entries_size());
   for (internal::RaftEntry& entry : *in->mutable_entries()) {
     if (entry.type() > static_cast<uint32_t>(raft::EntryType::kConfChange)) {
@@ -319,6 +322,7 @@ void BatchEncoder::AppendMessage(const raft::Message& message, std::string* out)
   message_.set_reject_term(message.reject_term.value());
   message_.set_context(message.context);
   message_.set_force(message.force);
+  message_.set_condition(static_cast<uint32_t>(message.condition));
   size_t size = message_.ByteSizeLong();
   for (const raft::Entry& entry : message.entries) {
     const size_t entry_size = EntrySize(entry);

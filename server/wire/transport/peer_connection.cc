@@ -78,6 +78,12 @@ absl::Duration PeerConnection::RoundTrip() {
   return absl::Microseconds(info.tcpi_rtt);
 }
 
+std::optional<boost::asio::ip::address> PeerConnection::RemoteAddress() {
+  boost::system::error_code error;
+  const boost::asio::ip::tcp::endpoint remote = socket_.tcp().remote_endpoint(error);
+  return error ? std::nullopt : std::optional(remote.address());
+}
+
 void PeerConnection::Close() {
   if (closed_) return;
   closed_ = true;
@@ -103,13 +109,16 @@ void PeerConnection::Read() {
 
 void PeerConnection::Received(size_t bytes) {
   reader_.Commit(bytes);
-  while (!closed_) {
+  for (bool is_first = true; !closed_; is_first = false) {
     absl::StatusOr<std::optional<Frame>> frame = reader_.Next();
     if (!frame.ok()) {
       malformed_ = true;
       return Break(std::string(frame.status().message()));
     }
-    if (!frame->has_value()) break;
+    if (!frame->has_value()) {
+      if (is_first && on_bytes_) on_bytes_();
+      break;
+    }
     // Held here while it runs: it may set another one, or close the connection.
     OnFrame on_frame = std::exchange(on_frame_, nullptr);
     on_frame(**frame);

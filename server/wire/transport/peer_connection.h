@@ -10,7 +10,9 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "server/wire/socket/socket.h"
@@ -33,6 +35,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   void Start(OnFrame on_frame, OnBroken on_broken);
   // From now on somebody else listens.
   void SetCallbacks(OnFrame on_frame, OnBroken on_broken);
+  // Calls `on_bytes` after each read that completes no frame.
+  void SetOnBytes(std::function<void()> on_bytes) { on_bytes_ = std::move(on_bytes); }
   void AllowBatches() { AllowFrames(kMaxFrameBytes); }
   void AllowFrames(size_t max_body_bytes) { reader_.set_max_body_bytes(max_body_bytes); }
 
@@ -49,6 +53,8 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
 
   const std::string& remote() const { return remote_; }  // "127.0.0.1:40312"
   const Socket& socket() const { return socket_; }
+  // Nothing if the connection has ended.
+  std::optional<boost::asio::ip::address> RemoteAddress();
 
  private:
   void Read();
@@ -60,6 +66,7 @@ class PeerConnection : public std::enable_shared_from_this<PeerConnection> {
   FrameReader reader_;
   OnFrame on_frame_;
   OnBroken on_broken_;
+  std::function<void()> on_bytes_;
   std::string waiting_;
   std::string writing_;  // not empty: a write is under way
   bool writes_at_once_ = false;

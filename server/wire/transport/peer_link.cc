@@ -13,6 +13,9 @@ namespace {
 // Between two lines about a peer that cannot be reached, when the reasons alternate.
 constexpr absl::Duration kLogInterval = absl::Seconds(10);
 
+// Each extension gives a handshake its time once more.
+constexpr int kMostHandshakeExtensions = 2;
+
 // A larger frame's memory is given back once it has been decoded.
 constexpr size_t kKeepBelowBytes = 1 << 20;
 
@@ -82,6 +85,8 @@ void PeerLink::TakeIncoming(std::shared_ptr<PeerConnection> connection, const Pe
   incoming_ = std::move(connection);
   incoming_start_ = shown;
   incoming_->AllowBatches();
+  incoming_->SetOnBytes([this] { OnIncomingBytes(); });
+  tries_name_ = false;  // The name gets the first attempt, because the caller may be behind NAT.
   incoming_->SetCallbacks([this](const Frame& frame) { OnIncomingFrame(frame); },
                           [this](const std::string& reason) { Break(reason); });
   Hurry();
@@ -104,22 +109,40 @@ void PeerLink::Hurry() {
 
 void PeerLink::Dial() {
   const uint64_t attempt = ++attempt_;
-  std::optional<PeerBook::Address> address = context_.book.NextAddress(peer_);
-  dialling_ = address.has_value();
-  if (!address.has_value()) return timer_.reset();  // The peer's call will name an address.
-  address_ = *std::move(address);
+  const bool name_has_failed = std::exchange(tries_name_, false);
+  const auto caller = name_has_failed && incoming_ != nullptr ? incoming_->RemoteAddress() : std::nullopt;
+  if (!caller.has_value()) {
+    std::optional<PeerBook::Address> address = context_.book.NextAddress(peer_);
+    dialling_ = false;
+    if (!address.has_value()) return timer_.reset();  // The peer's call will name an address.
+    address_ = *std::move(address);
+  }
+  dialling_ = true;
+  is_connected_ = false;
   dialled_at_ = context_.loop.Now();
   const absl::StatusOr<Url> parsed = ParseUrl(address_.url);
   if (!parsed.ok()) return DialFailed(std::string(parsed.status().message()));
   const Url& url = *parsed;
-  timer_ = context_.loop.After(context_.options.handshake_timeout, [this, url] {
-    DialFailed(absl::StrCat(url.ToString(), ": no answer within ",
-                            absl::FormatDuration(context_.options.handshake_timeout)));
-  });
+  const absl::Duration limit = context_.options.handshake_timeout;
+  timer_ = context_.loop.After(limit, [this, url, limit] { OnDialTimeout(url, limit); });
+  if (caller.has_value()) return Connect(attempt, {Tcp::endpoint(*caller, url.port)}, url);
   boost::system::error_code not_an_address;
   const auto ip = boost::asio::ip::make_address(url.host, not_an_address);
   if (!not_an_address) return Connect(attempt, {Tcp::endpoint(ip, url.port)}, url);
+  tries_name_ = true;
   LookUp(attempt, url, address_.choices);
+}
+
+// A peer that takes the connection may only be slow, on a busy machine or behind a proxy. An address that
+// takes none may be outdated, so it never gets more time.
+void PeerLink::OnDialTimeout(const Url& url, absl::Duration limit) {
+  const absl::Duration longest = context_.options.handshake_timeout * (1 + slow_handshakes_);
+  if (is_connected_ && limit < longest) {
+    timer_ = context_.loop.After(longest - limit, [this, url, longest] { OnDialTimeout(url, longest); });
+    return;
+  }
+  if (is_connected_) slow_handshakes_ = std::min(slow_handshakes_ + 1, kMostHandshakeExtensions);
+  DialFailed(absl::StrCat(url.ToString(), ": no answer within ", absl::FormatDuration(limit)));
 }
 
 void PeerLink::LookUp(uint64_t attempt, const Url& url, size_t choices) {
@@ -154,6 +177,7 @@ void PeerLink::Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpo
                                if (error)
                                  return self->DialFailed(absl::StrCat(url.ToString(), ": ", error.message()));
                                self->connecting_.reset();
+                               self->is_connected_ = true;
                                self->Secure(attempt, std::move(*socket), url);
                              });
 }
@@ -201,7 +225,8 @@ void PeerLink::OnAnswer(const Frame& frame) {
   outgoing_start_ = StartIn(hello);
   timer_ = context_.loop.After(context_.options.round_trip_interval, [this] { MeasureRoundTrip(); });
   dialling_ = false;
-  failures_ = 0;
+  failures_ = slow_handshakes_ = 0;
+  tries_name_ = false;
   last_failure_.clear();
   heartbeat_term_ = {};
   up_ = true;
@@ -279,6 +304,13 @@ void PeerLink::OnIncomingFrame(const Frame& frame) {
   }
   if (frame.body.size() > kKeepBelowBytes) decoded_ = internal::PeerFrame();
   events_->OnPeerBatch(peer_, *std::move(batch));
+}
+
+void PeerLink::OnIncomingBytes() {
+  const absl::Duration now = context_.loop.Now();
+  if (now - bytes_told_at_ < context_.options.heartbeat_interval) return;
+  bytes_told_at_ = now;
+  events_->OnPeerBytes(peer_);
 }
 
 void PeerLink::Break(const std::string& reason) {

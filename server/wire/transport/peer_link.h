@@ -7,6 +7,10 @@
 // Dialling starts over at once, whatever the back-off, when the peer calls: it is there again. So it does
 // when an attempt hangs, whose first packet was lost.
 //
+// A name server may still give the address that the peer had before its restart. While the peer's own call
+// stands, every second attempt at a name therefore goes to the address from which that call came. The
+// certificate and the hello are checked as always.
+//
 // Thread safety: none; belongs to the core loop.
 // Ownership:     shared with the operations that Asio holds; everything it refers to outlives Stop().
 #ifndef CAIRN_SERVER_WIRE_TRANSPORT_PEER_LINK_H_
@@ -67,6 +71,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   void CountLateHeartbeat(const PeerBatch& batch);
   void Dial();
+  void OnDialTimeout(const Url& url, absl::Duration limit);
   void LookUp(uint64_t attempt, const Url& url, size_t choices);
   void Connect(uint64_t attempt, const std::vector<Tcp::endpoint>& endpoints, const Url& url);
   void Secure(uint64_t attempt, Tcp::socket socket, const Url& url);
@@ -77,6 +82,7 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
 
   void MeasureRoundTrip();
   void OnIncomingFrame(const Frame& frame);
+  void OnIncomingBytes();
   void Break(const std::string& reason);
   void CloseBoth();
   void CloseIncoming();
@@ -94,11 +100,16 @@ class PeerLink : public std::enable_shared_from_this<PeerLink> {
   bool stopped_ = false;
   bool off_table_ = false;  // ReportAddress() has warned of this connection.
 
+  absl::Duration bytes_told_at_;  // of the last NetEvents::OnPeerBytes
+
   // Of dialling. `attempt_` makes completions of earlier attempts void.
   uint64_t attempt_ = 0;
   absl::Duration dialled_at_;
   bool dialling_ = false;
   int failures_ = 0;           // in a row
+  int slow_handshakes_ = 0;    // in a row: attempts that were connected when their time ran out
+  bool is_connected_ = false;  // TCP has connected in this attempt.
+  bool tries_name_ = false;    // This attempt, or the failed one before the next, looks up a name.
   PeerBook::Address address_;  // of the last attempt
   // This peer's own, with a thread for each URL: a name that nobody answers for holds up no other.
   raft::Term heartbeat_term_;  // of the last heartbeat on this connection

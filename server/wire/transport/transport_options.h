@@ -2,6 +2,7 @@
 #ifndef CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_OPTIONS_H_
 #define CAIRN_SERVER_WIRE_TRANSPORT_TRANSPORT_OPTIONS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -28,7 +29,7 @@ struct TransportOptions {
   // A calling member's certificate must fit the host of one of that member's peer URLs.
   bool verify_peer_hosts = true;
 
-  // Only for counting late heartbeats.
+  // For counting late heartbeats, and for the pace of NetEvents::OnPeerBytes.
   absl::Duration heartbeat_interval = absl::Milliseconds(100);
 
   // Bytes waiting for one peer; above it Send refuses.
@@ -37,7 +38,8 @@ struct TransportOptions {
   // Callers of the same cluster that this member has not heard of yet.
   size_t max_unlisted_members = 16;
 
-  // From connect or accept to the end of the handshake.
+  // From connect or accept to the end of the handshake. A caller whose connection stood when the time ran
+  // out waits longer in its next attempts.
   absl::Duration handshake_timeout = absl::Seconds(3);
   // Connections that have not said who they are; one more closes the oldest of them.
   size_t max_strangers = 64;
@@ -54,6 +56,12 @@ struct TransportOptions {
 
   // Bytes sent and not acknowledged for so long mean that the peer or the way to it is gone.
   absl::Duration unanswered_limit = absl::Seconds(5);
+
+  // Lengthens the waits for a network whose round trip may take up to `election_timeout`.
+  void AllowFor(absl::Duration election_timeout) {
+    handshake_timeout = std::max(handshake_timeout, 3 * election_timeout);  // TCP, TLS and the hellos
+    unanswered_limit = std::max(unanswered_limit, 2 * election_timeout);
+  }
 };
 
 }  // namespace cairn::server

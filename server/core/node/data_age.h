@@ -1,9 +1,9 @@
-// How old an observer's data may be. A confirmed ReadIndex round names all that was committed before the
-// round began. Once the observer has applied that much, its data is no older than the round.
+// How old a member's data may be. A confirmed ReadIndex round names all that was committed before the round
+// began. Once the member has applied that much, its data is no older than the round.
 //
 // Thread safety: none; belongs to the core loop.
-#ifndef CAIRN_SERVER_CORE_NODE_OBSERVED_AGE_H_
-#define CAIRN_SERVER_CORE_NODE_OBSERVED_AGE_H_
+#ifndef CAIRN_SERVER_CORE_NODE_DATA_AGE_H_
+#define CAIRN_SERVER_CORE_NODE_DATA_AGE_H_
 
 #include <algorithm>
 #include <cstddef>
@@ -15,16 +15,16 @@
 
 namespace cairn::server {
 
-class ObservedAge {
+class DataAge {
  public:
   static constexpr absl::Duration kRoundInterval = absl::Seconds(1);
 
   // `age` is that of the stored state, if it is known.
-  ObservedAge(absl::Duration now, std::optional<absl::Duration> age)
+  DataAge(absl::Duration now, std::optional<absl::Duration> age)
       : started_at_(now), was_complete_(age.has_value()), fresh_at_(now - age.value_or(kUnknownAge)) {}
 
-  // True if readers are to wait until the observer has caught up. After a restart, that may take long on a
-  // slow link, and old data is then better than none.
+  // True if an observer's readers are to wait until it has caught up. After a restart, that may take long on
+  // a slow link, and old data is then better than none.
   bool HoldsReadersBack(absl::Duration now) const {
     return !is_confirmed_ && (!was_complete_ || now - started_at_ < kLongestHold);
   }
@@ -33,7 +33,7 @@ class ObservedAge {
   bool WantsRound(absl::Duration now) const { return now - last_round_ >= kRoundInterval; }
 
   void Confirmed(absl::Duration began, raft::LogIndex index) {
-    if (!WantsRound(began)) return;
+    if (!unapplied_.empty() && !WantsRound(began)) return;
     last_round_ = began;
     // Without the newest round, the age is too high and never too low.
     if (unapplied_.size() == kMaxRounds) unapplied_.pop_back();
@@ -47,12 +47,14 @@ class ObservedAge {
     }
   }
 
-  // Returns 0 while the observer keeps up, which means an age below `tolerance`.
+  // The data has every write that was committed longer ago than this. Never 0.
+  absl::Duration Bound(absl::Duration now) const { return std::max(now - fresh_at_, absl::Nanoseconds(1)); }
+  // Returns 0 while the member keeps up, which means a bound below `tolerance`.
   absl::Duration Age(absl::Duration now, absl::Duration tolerance) const {
-    const absl::Duration age = now - fresh_at_;
-    return is_confirmed_ && age < tolerance ? absl::ZeroDuration() : std::max(age, absl::Nanoseconds(1));
+    return is_confirmed_ && Bound(now) < tolerance ? absl::ZeroDuration() : Bound(now);
   }
-  // Nothing until a round of this process has been applied.
+  // True once a round of this process has been applied.
+  bool is_confirmed() const { return is_confirmed_; }
   std::optional<absl::Duration> fresh_at() const {
     return is_confirmed_ ? std::optional(fresh_at_) : std::nullopt;
   }
@@ -77,4 +79,4 @@ class ObservedAge {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CORE_NODE_OBSERVED_AGE_H_
+#endif  // CAIRN_SERVER_CORE_NODE_DATA_AGE_H_
