@@ -83,7 +83,7 @@ absl::StatusOr<std::unique_ptr<Client>> Client::CreateWithSameLogin(const Client
 
 Client::Client(const ClientOptions& options, Login* shared_login)
     : options_(options),
-      endpoints_(options.endpoints, TlsFilesOf(options), FirstEndpoint(options)),
+      endpoints_(options.endpoints, TlsFilesOf(options), FirstEndpoint(options), options.timeout),
       own_login_(TokenSource(), /*rotates=*/!options.token_file.empty()),
       login_(shared_login != nullptr ? *shared_login : own_login_) {}
 

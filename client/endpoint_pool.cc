@@ -16,19 +16,29 @@
 namespace cairn::client {
 namespace {
 
-grpc::ChannelArguments Arguments() {
+// Even a very patient client must get past an address that has gone silent.
+int WaitMs(absl::Duration wanted, absl::Duration shortest) {
+  return static_cast<int>(absl::ToInt64Milliseconds(std::clamp(wanted, shortest, absl::Minutes(1))));
+}
+
+grpc::ChannelArguments Arguments(absl::Duration timeout) {
   grpc::ChannelArguments arguments;
   arguments.SetMaxReceiveMessageSize(-1);  // a range may be large; the server limits requests
   arguments.SetMaxSendMessageSize(-1);
   // A member that came back is found again soon.
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, 100);
-  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 1000);
   arguments.SetInt(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, 2000);
+  // It may have another address then. gRPC's default is to look a name up once in 30 s.
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
+  // Despite its name, this is the time limit of one attempt to connect, with its handshake.
+  arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, WaitMs(timeout, absl::Seconds(1)));
   // A member that stands still ends its calls. Servers take a ping every 5 s at most.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, 8'000);
-  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, 5'000);
+  // On a thin link, the answer to a ping waits behind other answers.
+  const int ping_ms = WaitMs(timeout / 2, absl::Seconds(5));
+  arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, ping_ms);
   // Newer versions of gRPC limit a ping by this option instead, and its default is a minute.
-  arguments.SetInt("grpc.http2.ping_timeout_ms", 5'000);
+  arguments.SetInt("grpc.http2.ping_timeout_ms", ping_ms);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
   // Each client has connections of its own, also beside another one in this process.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
@@ -50,13 +60,12 @@ bool IsLoopbackTarget(const std::string& target) {
 }
 
 std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
-                                         const std::shared_ptr<grpc::ChannelCredentials>& tls) {
-  grpc::ChannelArguments arguments = Arguments();
+                                         const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout) {
+  grpc::ChannelArguments arguments = Arguments(timeout);
   // A proxy would reach its own loopback address, not this machine's.
   if (IsLoopbackTarget(target)) arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   if (const std::string name_server = NameServerFor(target); !name_server.empty()) {
     target = absl::StrCat("dns://", name_server, "/", target);
-    arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);  // the address may change
     arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);                       // a proxy does not know the host
   }
   return grpc::CreateCustomChannel(target, tls != nullptr ? tls : grpc::InsecureChannelCredentials(),
@@ -69,10 +78,10 @@ void AddToken(grpc::ClientContext& context, const std::string& token) {
   if (!token.empty()) context.AddMetadata("token", token);
 }
 
-Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls)
+Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout)
     : address_(address),
       uses_tls_(tls != nullptr),
-      channel_(ChannelTo(WithoutScheme(address), tls)),
+      channel_(ChannelTo(WithoutScheme(address), tls, timeout)),
       kv_(etcdserverpb::KV::NewStub(channel_)),
       watch_(etcdserverpb::Watch::NewStub(channel_)),
       lease_(etcdserverpb::Lease::NewStub(channel_)),
@@ -117,13 +126,13 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
 }
 
 EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files,
-                           size_t first)
+                           size_t first, absl::Duration timeout)
     : current_(first) {
   std::shared_ptr<grpc::ChannelCredentials> tls;  // It has a thread, so only a pool with TLS makes it.
   for (const std::string& address : addresses) {
     const bool uses_tls = address.starts_with(kTlsScheme);
     if (uses_tls && tls == nullptr) tls = TlsCredentialsOf(tls_files);
-    endpoints_.push_back(std::make_unique<Endpoint>(address, uses_tls ? tls : nullptr));
+    endpoints_.push_back(std::make_unique<Endpoint>(address, uses_tls ? tls : nullptr, timeout));
   }
 }
 

@@ -274,7 +274,7 @@ class LogCopier {
       if (event == LogCall::Event::kEnd) return call.end();
       // After a pause of this process or its disk, the waiting messages would get wrong times.
       if (SteadyTime() - heard_at > silence_) {
-        silence_ = std::min(2 * silence_, kLongestSilence);
+        silence_ = std::min(2 * silence_, std::max(kLongestSilence, client_->options().timeout));
         return {grpc::StatusCode::UNAVAILABLE, endpoint.address() + " does not answer"};
       }
       if (event == LogCall::Event::kMessage) {

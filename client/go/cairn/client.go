@@ -103,8 +103,8 @@ func (c *Client) addMember(endpoint string) error {
 	conn, err := grpc.Dial("passthrough:///"+address,
 		grpc.WithTransportCredentials(transport),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
-		// grpc-go pings every 10 seconds at most. A frozen member must be left within 15 seconds.
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 3 * time.Second}),
+		// grpc-go pings every 10 seconds at most. By default, a frozen member must be left within 15 seconds.
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: c.pingTimeout()}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: firstPause, Multiplier: 2, Jitter: 0.2, MaxDelay: longestPause},
 			MinConnectTimeout: c.options.Timeout,
@@ -113,6 +113,18 @@ func (c *Client) addMember(endpoint string) error {
 		c.members = append(c.members, &member{address: address, usesTLS: useTLS, conn: conn})
 	}
 	return err
+}
+
+// pingTimeout grows with the client's timeout, because on a thin link the answer to a ping waits behind others.
+func (c *Client) pingTimeout() time.Duration {
+	switch half := c.options.Timeout / 2; {
+	case half < 3*time.Second:
+		return 3 * time.Second
+	case half > time.Minute:
+		return time.Minute
+	default:
+		return half
+	}
 }
 
 // Close deregisters the instances that are still registered, ends all watches and closes the connections.

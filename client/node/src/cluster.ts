@@ -49,13 +49,13 @@ export class Cluster {
 
   constructor(options: CairnOptions) {
     const files = tlsFilesOf(options);
-    this.#members = endpointsOf(options, files).map((endpoint) => new Member(endpoint, files));
+    this.timeoutMs = options.timeoutMs ?? 10_000;
+    this.#members = endpointsOf(options, files).map((endpoint) => new Member(endpoint, files, this.timeoutMs));
     // Many clients with the same list must not all use one member.
     this.#position = randomInt(this.#members.length);
     this.#name = options.clientName;
     this.#login = new Login(loginOf(options));
     this.#onError = options.onError ?? ((error) => process.emitWarning(error));
-    this.timeoutMs = options.timeoutMs ?? 10_000;
     if (!(this.timeoutMs > 0 && this.timeoutMs < 2 ** 31)) {
       throw new CairnError(status.INVALID_ARGUMENT, "timeoutMs must be positive and below 2^31");
     }

@@ -9,7 +9,6 @@ import type { Method } from "./wire.js";
 const CHANNEL_OPTIONS: grpc.ChannelOptions = {
   // Pings reveal a machine that died without closing its connections.
   "grpc.keepalive_time_ms": 8_000,
-  "grpc.keepalive_timeout_ms": 5_000,
   "grpc.max_receive_message_length": -1,
   "grpc.use_local_subchannel_pool": 1,
   "grpc.enable_retries": 0,
@@ -24,10 +23,12 @@ function metadataOf(token: string): grpc.Metadata {
 /** The connection to one member. */
 export class Member {
   #client: grpc.Client | undefined;
+  #openedAt = 0;
 
   constructor(
     readonly endpoint: Endpoint,
     private readonly files: TlsFiles,
+    private readonly timeoutMs: number,
   ) {}
 
   call<Response>(method: Method<Response>, request: object, token: string, timeoutMs: number): Promise<Response> {
@@ -61,9 +62,14 @@ export class Member {
     return this.#client?.getChannel().getConnectivityState(false) === grpc.connectivityState.READY;
   }
 
-  /** Drops a broken connection, so that the next attempt connects at once and reads the TLS files again. */
+  /**
+   * Drops a broken connection, so that the next attempt connects at once and reads the TLS files again. A handshake
+   * may take longer than one attempt, so it gets the client's whole timeout.
+   */
   resetIfBroken(): void {
-    if (!this.isConnected) this.close();
+    const state = this.#client?.getChannel().getConnectivityState(false);
+    const isYoung = performance.now() - this.#openedAt < this.timeoutMs;
+    if (!this.isConnected && !(state === grpc.connectivityState.CONNECTING && isYoung)) this.close();
   }
 
   close(): void {
@@ -72,12 +78,17 @@ export class Member {
   }
 
   #connect(): grpc.Client {
+    if (this.#client) return this.#client;
     const { address, host, tls } = this.endpoint;
     // TLS forbids an IP address as the server's name. The certificate is still checked against `host`.
     const name = tls && isIP(host) ? { "grpc.ssl_target_name_override": "cairn.invalid" } : {};
     // A proxy would reach its own loopback address, not this machine's.
     const proxy = { "grpc.enable_http_proxy": /^(localhost|127(\.\d+){3}|::1)$/i.test(host) ? 0 : 1 };
-    this.#client ??= new grpc.Client(`dns:${address}`, this.#credentials(), { ...CHANNEL_OPTIONS, ...name, ...proxy });
+    // On a thin link, the answer to a ping waits behind other answers.
+    const ping = { "grpc.keepalive_timeout_ms": Math.min(Math.max(Math.round(this.timeoutMs / 2), 5_000), 60_000) };
+    const options = { ...CHANNEL_OPTIONS, ...name, ...proxy, ...ping };
+    this.#client = new grpc.Client(`dns:${address}`, this.#credentials(), options);
+    this.#openedAt = performance.now();
     return this.#client;
   }
 

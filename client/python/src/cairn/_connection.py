@@ -23,9 +23,6 @@ _CHANNEL_OPTIONS = [
     ("grpc.max_receive_message_length", -1),
     # Pings detect a machine that has stopped. Members accept one ping every 5 s at most.
     ("grpc.keepalive_time_ms", 8_000),
-    ("grpc.keepalive_timeout_ms", 5_000),
-    # Newer versions of gRPC limit a ping by this option instead, and its default is a minute.
-    ("grpc.http2.ping_timeout_ms", 5_000),
     ("grpc.http2.max_pings_without_data", 0),
     # A new channel must not inherit the reconnection delay of an earlier one.
     ("grpc.use_local_subchannel_pool", 1),
@@ -60,6 +57,18 @@ _LIMITED_LOGIN_PAUSE_S = 1.0
 def _random_index(count: int) -> int:
     """All processes of a program may have given `random` the same seed."""
     return random.SystemRandom().randrange(count)
+
+
+def _wait_options(timeout: float) -> list[tuple[str, int]]:
+    """A longer timeout allows for a slower link. Even a very patient client must get past a silent address."""
+    ping_ms = int(1000 * min(max(timeout / 2, 5), 60))
+    return [
+        ("grpc.keepalive_timeout_ms", ping_ms),
+        # Newer versions of gRPC limit a ping by this option instead, and its default is a minute.
+        ("grpc.http2.ping_timeout_ms", ping_ms),
+        # Despite its name, this is the time limit of one attempt to connect. Its default is 20 s.
+        ("grpc.min_reconnect_backoff_ms", int(1000 * min(max(timeout, 20), 60))),
+    ]
 
 
 def _another_member_may_serve(code: str, text: str) -> bool:
@@ -104,7 +113,10 @@ class Connection:
         self._index = _random_index(len(endpoints))  # Many clients with the same list must not all use one member.
         self._failing: set[str] = set()  # These members' failures are logged, and they have not served since.
         self._has_had_answer = self._has_named_certificate = False
+        # A handshake may take longer than one attempt, so these channels are kept for their members' next turns.
+        self._unfinished: dict[int, tuple[Any, float]] = {}
         self._channel = self._open()
+        self._handshake_until = time.monotonic() + timeout  # 0 once the channel has served
 
     @property
     def client_name(self) -> str:
@@ -176,6 +188,7 @@ class Connection:
     def close(self) -> None:
         with self._lock:
             self._closed = True
+        self._close_unfinished()
         self._channel.close()
 
     def _retry(
@@ -201,6 +214,7 @@ class Connection:
                 token = self._log_in(channel, timeout, stop)
                 result = attempt(channel, [("token", token)] if token else [], timeout)
                 self._has_had_answer = True
+                self._settle_on(channel)
                 if shows_recovery():
                     self._failing.discard(endpoint.address)
                 return result
@@ -227,7 +241,7 @@ class Connection:
                 # A member that also refuses the new token may be behind its cluster.
             elif needs_login or not _another_member_may_serve(code, text):
                 raise RefusedError(text, code)
-            self._leave(channel, text)
+            self._leave(channel, text, timed_out=code in ("DEADLINE_EXCEEDED", "CANCELLED"))
             on_failure(text)
             failures += 1
             rounds, rest = divmod(failures, len(self._endpoints))
@@ -274,13 +288,30 @@ class Connection:
                 stop.wait(min(_LIMITED_LOGIN_PAUSE_S, deadline - time.monotonic()))
             raise
 
-    def _leave(self, channel: Any, reason: str) -> None:
+    def _settle_on(self, channel: Any) -> None:
+        with self._lock:
+            if channel is not self._channel:
+                return
+            self._handshake_until = 0.0
+        self._close_unfinished()
+
+    def _close_unfinished(self) -> None:
+        with self._lock:
+            unfinished, self._unfinished = self._unfinished, {}
+        for channel, _ in unfinished.values():
+            channel.close()
+
+    def _leave(self, channel: Any, reason: str, timed_out: bool = False) -> None:
         with self._lock:
             if channel is not self._channel or self._closed:
                 return
             left = self._endpoints[self._index].address
+            may_still_connect = timed_out and time.monotonic() < self._handshake_until
+            if may_still_connect:
+                self._unfinished[self._index] = (channel, self._handshake_until)
             self._index = (self._index + 1) % len(self._endpoints)
-            self._channel = self._open()
+            kept = self._unfinished.pop(self._index, None)
+            self._channel, self._handshake_until = kept or (self._open(), time.monotonic() + self.timeout)
             # The missing certificate is news also for a member that was down before.
             is_news = reason.startswith(_NEEDS_CERTIFICATE) and not self._has_named_certificate
             self._has_named_certificate |= is_news
@@ -288,13 +319,15 @@ class Connection:
             self._failing.add(left)
         if is_news:
             log.warning("%s does not answer: %s", left, reason)
-        channel.close()
+        if not may_still_connect:
+            channel.close()
 
     def _open(self) -> Any:
         endpoint = self._endpoints[self._index]
         target = f"dns:///{endpoint.address}"
         # A proxy would reach its own loopback address, not this machine's.
-        options = [*_CHANNEL_OPTIONS, ("grpc.enable_http_proxy", int(not endpoint.is_loopback))]
+        proxy = ("grpc.enable_http_proxy", int(not endpoint.is_loopback))
+        options = [*_CHANNEL_OPTIONS, *_wait_options(self.timeout), proxy]
         if not endpoint.uses_tls:
             return grpc.insecure_channel(target, options)
         return grpc.secure_channel(target, grpc.ssl_channel_credentials(*self._tls.contents()), options)
