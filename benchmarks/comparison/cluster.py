@@ -89,8 +89,11 @@ class Load:
 class Cluster:
     """`size` members of one system in a fresh directory. Use as a context manager."""
 
-    def __init__(self, system, size, directory, count_syncs=False, tls=False, auth=False, program=None, relayed=False):
-        """With `relayed`, the members run below a wrapper, and the caller relays `peer_ports` to `listen_peer_ports`."""
+    def __init__(
+        self, system, size, directory, count_syncs=False, tls=False, auth=False, program=None, relayed=False, wrapped=False
+    ):
+        """With `relayed`, the caller relays `peer_ports` to `listen_peer_ports`. With `wrapped`, a member is the child of
+        `program`."""
         self.system = system
         self.directory = pathlib.Path(directory) / f"{system}-{size}"
         self.count_syncs = count_syncs
@@ -99,7 +102,7 @@ class Cluster:
         self.program = program or [PROGRAMS[system]]
         self.tls, self.auth = tls, auth
         self.credentials = make_certificates(self.directory) if tls else {}
-        self.is_wrapped = count_syncs or relayed
+        self.is_wrapped = count_syncs or wrapped
         ports = free_ports((3 if relayed else 2) * size)
         self.client_ports, self.peer_ports = ports[:size], ports[size : 2 * size]
         self.listen_peer_ports = ports[2 * size :] if relayed else self.peer_ports

@@ -35,7 +35,7 @@ print(statistics.median(times) * 1e6)
 """
 
 
-def slow_syncs(delay_us: int) -> list[str]:
+def slow_syncs(delay_us: int | pathlib.Path) -> list[str]:
     return [str(ROOT / "build" / "slow-syncs"), str(delay_us)]
 
 
@@ -90,7 +90,8 @@ def measure_in(system: str, directory: pathlib.Path, plan: Plan) -> dict[str, fl
     link_us = max(0, round(ROUND_TRIP_US - probe_round_trip_us(ROUND_TRIP_US // 2) / 2))
     disk_us = max(0, round(2 * SYNC_US - probe_sync_us(SYNC_US, directory)))
     round_trip_us, sync_us = probe_round_trip_us(link_us), probe_sync_us(disk_us, directory)
-    cluster = Cluster(system, MEMBERS, directory, program=[*slow_syncs(disk_us), PROGRAMS[system]], relayed=True)
+    program = [*slow_syncs(disk_us), PROGRAMS[system]]
+    cluster = Cluster(system, MEMBERS, directory, program=program, relayed=True, wrapped=True)
     with slow_links(link_us, dict(zip(cluster.peer_ports, cluster.listen_peer_ports, strict=True))), cluster:
         # A put through a follower takes a second round trip, in both systems.
         leader = cluster.client([cluster.endpoints[cluster.leader()]])

@@ -23,6 +23,7 @@ class Plan:
         self.steady_seconds = 10 if quick else 60
         self.steady_rate = 1500
         self.failovers = 3 if quick else 7
+        self.slow_syncs_ms = (1, 100, 400, 900)
         self.many_keys = 100_000 if quick else 1_000_000
         self.idle_watches = 6_000 if quick else 30_000
         self.sync_puts = 5_000 if quick else 20_000
@@ -47,6 +48,7 @@ class SmokePlan(Plan):
         self.steady_seconds = 1
         self.steady_rate = 200
         self.failovers = 1
+        self.slow_syncs_ms = (100,)
         self.keys = 2_000
         self.many_keys = 2_000
         self.superseded = 2_000

@@ -46,6 +46,7 @@ ROWS = [
     Row("many keys: first 500 and count of all", "many-keys", "page_ms", "ms"),
     Row("many keys: a range of 500 values", "many-keys", "range_ms", "ms"),
     Row("kill -9 of the leader to the next acknowledged put", "failover", "median_ms", "ms median"),
+    *(Row(f"  the same with syncs of {ms} ms", "slow-failover", f"at_{ms}_ms", "ms median") for ms in (1, 100, 400, 900)),
     Row("longest write gap, leader killed with -9: median", "gaps", "kill_gap_median_ms", "ms"),
     Row("longest write gap, leader killed with -9: worst", "gaps", "kill_gap_worst_ms", "ms"),
     Row("longest write gap, leader stopped with SIGTERM: worst", "gaps", "term_gap_worst_ms", "ms"),

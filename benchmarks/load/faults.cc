@@ -38,7 +38,9 @@ class Failover {
     put_.set_key("failover/key");
     put_.set_value(std::string(options_.value_bytes, 'v'));
     PutEverywhere();
-    reactor_.Run(Clock::now() + kWarmUp);
+    // On slow disks, the first answer takes longer than one warm-up.
+    const Clock::time_point give_up = Clock::now() + kAnswerWithin;
+    while (acknowledged_ == 0 && Clock::now() < give_up) reactor_.Run(Clock::now() + kWarmUp);
     if (acknowledged_ == 0) return absl::UnavailableError("no put is acknowledged before the kill");
     if (kill(options_.kill_pid, SIGKILL) != 0) return absl::ErrnoToStatus(errno, "kill");
     killed_at_ = Clock::now();

@@ -1,5 +1,6 @@
-// slow-syncs MICROSECONDS PROGRAM ARGUMENT...
+// slow-syncs MICROSECONDS|/FILE PROGRAM ARGUMENT...
 //
+// A file gives the microseconds for each sync anew, so that a program can start on a fast disk.
 // Runs the program as a child, and delays each of its fsync and fdatasync calls. It uses seccomp's
 // notifications, because a Go program ignores LD_PRELOAD, and ptrace would also stop the program at every
 // signal.
@@ -17,6 +18,7 @@
 #include <cstddef>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <iterator>
 #include <thread>
 
@@ -52,14 +54,20 @@ int ListenForSyncs() {
   return static_cast<int>(listener);
 }
 
-[[noreturn]] void DelaySyncs(int listener, std::chrono::microseconds delay) {
+std::chrono::microseconds DelayOf(const char* argument) {
+  long delay = std::strtol(argument, nullptr, 10);
+  if (argument[0] == '/') std::ifstream(argument) >> delay;
+  return std::chrono::microseconds(delay);
+}
+
+[[noreturn]] void DelaySyncs(int listener, const char* delay) {
   for (;;) {
     seccomp_notif call{};
     if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) != 0) {
       if (errno == EINTR || errno == ENOENT) continue;
       Fail("slow-syncs: receiving a call");
     }
-    std::this_thread::sleep_for(delay);
+    std::this_thread::sleep_for(DelayOf(delay));
     seccomp_notif_resp answer{};
     answer.id = call.id;
     answer.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
@@ -71,7 +79,7 @@ int ListenForSyncs() {
 
 int main(int argc, char** argv) {
   if (argc < 3) {
-    std::fputs("usage: slow-syncs MICROSECONDS PROGRAM ARGUMENT...\n", stderr);
+    std::fputs("usage: slow-syncs MICROSECONDS|/FILE PROGRAM ARGUMENT...\n", stderr);
     return 2;
   }
   const int listener = ListenForSyncs();
@@ -82,8 +90,7 @@ int main(int argc, char** argv) {
     execvp(argv[2], argv + 2);
     Fail(argv[2]);
   }
-  const std::chrono::microseconds delay(std::strtol(argv[1], nullptr, 10));
-  for (int i = 0; i < kSyncsAtOnce; ++i) std::thread(DelaySyncs, listener, delay).detach();
+  for (int i = 0; i < kSyncsAtOnce; ++i) std::thread(DelaySyncs, listener, argv[1]).detach();
   int status = 0;
   if (waitpid(child, &status, 0) != child) Fail("slow-syncs: waitpid");
   std::_Exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
