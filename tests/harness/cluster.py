@@ -198,13 +198,14 @@ class Cluster:
 
     def start(self):
         if self._unadded:
-            self._add_observers()
+            self.add_observers()
         for member in self.members:
             if not member.running:
                 member.start()
         self.wait_until_ready()
 
-    def _add_observers(self):
+    def add_observers(self):
+        """Starts the voters, and adds the observers without starting them."""
         voters = [member for member in self.members if member not in self._unadded] or [self._hidden_voter]
         founders = ",".join(f"{voter.name}={voter.flag('initial-advertise-peer-urls')}" for voter in voters)
         for voter in voters:

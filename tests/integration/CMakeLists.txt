@@ -43,6 +43,8 @@ endfunction()
 integration_test(readme manual/test_readme.py)
 set_property(TEST integration_readme APPEND PROPERTY LABELS quick)
 integration_test(history cluster/test_history.py)
+integration_test(new_members cluster/test_new_members.py)
+integration_test(slow_members cluster/test_slow_members.py TIMEOUT 300)
 faults_test(three_members 50 --members 3)
 faults_test(five_members 50 --members 5)
 faults_test(one_member 30 --members 1)
@@ -162,7 +164,7 @@ set_property(TEST integration_damage_long APPEND PROPERTY ENVIRONMENT CAIRN_DAMA
 integration_test(quota storage/test_quota.py)
 integration_test(continuous_backup storage/test_continuous_backup.py TIMEOUT 600)
 set_tests_properties(integration_continuous_backup PROPERTIES COST 100) # It mostly waits, so it starts early.
-add_library(failing_syncs MODULE storage/failing_syncs.cc) # preloaded by test_failed_sync.py
+add_library(failing_syncs MODULE storage/failing_syncs.cc) # preloaded by test_failed_sync.py and harness/slow.py
 set_target_properties(failing_syncs PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 integration_test(failed_sync storage/test_failed_sync.py)
 integration_test(cli cluster/test_cli.py)

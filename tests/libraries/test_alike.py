@@ -17,6 +17,7 @@ from harness.auth import OK, AuthCluster, grant, outcome, password_of, revoke, s
 from harness.cluster import free_port
 from harness.issuer import Issuer, Key
 from harness.secret_keys import new_key, write_keys
+from harness.slow import ThinLink
 from harness.time_limit import untimed
 from harness.tls import TlsCluster
 from harness.waiting import despite_elections
@@ -186,6 +187,16 @@ def test_a_watch_leaves_a_frozen_member(three, start):
 
 
 # --- Connections and rights ---
+
+
+def test_a_handshake_may_take_longer_than_one_attempt(one, start):
+    """Each of three members gets a third of the timeout."""
+    port = int(one.endpoints[0].rpartition(":")[2])
+    with contextlib.ExitStack() as stack:
+        links = [stack.enter_context(ThinLink(port, hold=2)) for _ in range(3)]
+        drivers = start(one, seconds=4, CAIRN_ENDPOINTS=",".join(f"127.0.0.1:{link.port}" for link in links))
+        drivers("register", service="patient", key="LIBRARY")
+        wait_until(lambda: drivers("registered") == ALL, PATIENCE, "the registrations", every=0.1)
 
 
 def test_a_proxy_does_not_catch_loopback(one, start, cli):

@@ -11,6 +11,7 @@ cairn_library(cairn_simulation
     drills.cc
     failed_syncs.cc
     faults.cc
+    freshness.cc
     guards.cc
     health_history.cc
     history.cc
@@ -24,6 +25,7 @@ cairn_library(cairn_simulation
     registry_history.cc
     shrink.cc
     sim_loop.cc
+    slow_drills.cc
     theme.cc
     verdict.cc
     watcher.cc

@@ -153,6 +153,8 @@ void Cluster::MakeDrills() {
       },
       [this](Member& member) { RetireMember(member); },
       [this] { return operators_->CheckWhole(); },
+      network_,
+      [this](size_t bytes) { large_bytes_ += bytes; },
   };
   drills_ = std::make_unique<Drills>(options_.seed * 0xFF51AFD7ED558CCDull + 3, profile_.election_timeout,
                                      std::move(world));
@@ -271,6 +273,10 @@ Member& Cluster::AddMember(raft::NodeId id, bool founds) {
     if (services_ != nullptr) services_->OnOpen(*member);
   };
   if (bad_memory_ != nullptr) bad_memory_->Prepare(*member);
+  member->on_quarantined = [this, member, of_bad_memory = std::move(member->on_quarantined)] {
+    freshness_.ExpectCatchUp(*member);
+    if (of_bad_memory) of_bad_memory();
+  };
   member->on_removed = [this, member](raft::NodeId by) { OnRemoved(*member, by); };
   observers_.push_back(nullptr);
   return *member;
@@ -351,6 +357,7 @@ RunReport Cluster::Run() {
     operators_->Stop();
     for (int i = 0; i < kChangesInDrills && report_.violation.empty(); ++i) drills_->ChangeMembers();
   }
+  if (services_ == nullptr && report_.violation.empty()) drills_->EndureSlowness();
   if (report_.violation.empty()) EndMembers();
   report_ = SoFar();
   report_.revisions = history_.last_revision();
@@ -412,6 +419,7 @@ void Cluster::StartMember(Member& member) {
 void Cluster::StartProcess(Member& member) {
   Note(absl::StrCat("member ", member.id().value(), " starts"));
   if (builds_ != nullptr) builds_->BeforeStart(member);
+  if (!member.has_identity()) freshness_.ExpectCatchUp(member);
   member.Start();
   invariants_.OnStart(member);
   if (guards_ != nullptr) guards_->OnStart(member);

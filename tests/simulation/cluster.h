@@ -21,6 +21,7 @@
 #include "tests/simulation/drills.h"
 #include "tests/simulation/failed_syncs.h"
 #include "tests/simulation/faults.h"
+#include "tests/simulation/freshness.h"
 #include "tests/simulation/guards.h"
 #include "tests/simulation/history.h"
 #include "tests/simulation/invariants.h"
@@ -141,6 +142,8 @@ class Cluster {
   Network network_;
   History history_;
   Invariants invariants_;
+  Freshness freshness_{scheduler_, profile_.election_timeout,
+                       [this](std::string what) { Violate(Checker::kInvariant, std::move(what)); }};
   server::NodeOptions node_options_;              // what all members have in common
   std::vector<std::unique_ptr<Member>> members_;  // by id, from 1 on
   std::vector<std::unique_ptr<Client>> clients_;

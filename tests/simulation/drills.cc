@@ -57,9 +57,7 @@ void Drills::KeepMinorityDown(std::vector<Member*> were_down) {
 
 void Drills::ChangeMembers() {
   if (failed_ || Leader() == nullptr) return;
-  std::vector<Member*> voters = Running();
-  std::erase_if(voters,
-                [this](const Member* member) { return !Leader()->configuration().IsVoter(member->id()); });
+  std::vector<Member*> voters = Voters();
   Shuffle(&voters);
   Member& target = *voters[dice_.Below(voters.size())];
   const auto kind = static_cast<Kind>(dice_.Below(static_cast<uint64_t>(Kind::kCount)));
@@ -67,7 +65,7 @@ void Drills::ChangeMembers() {
   Member* down = voters.size() >= 3 && dice_.Chance(0.6) ? voters.back() : nullptr;
   if (down != nullptr) {
     world_.crash(*down, /*silent=*/false);
-    Await([] { return false; }, 2 * election_timeout_);
+    Pass(2 * election_timeout_);
     DemandWrite();
   }
   if (failed_) return;
@@ -81,7 +79,7 @@ void Drills::ChangeMembers() {
   if (!wrote && !DemandWrite()) return Violate("an accepted change of members has cost the quorum");
   if (done && kind == Kind::kMistype) {
     // The mistyped member may lead, and may be needed for the quorum.
-    Await([] { return false; }, 2 * election_timeout_);
+    Pass(2 * election_timeout_);
     if (!DemandWrite() || !Await([this] { return Leader() != nullptr; }, kDrillLimit)) return;
     if (!Ask(*Leader(), ChangeOf(internal::MemberChange::UPDATE, target.id(), target.url())))
       return Violate("a mistyped address cannot be corrected");
@@ -168,7 +166,7 @@ void Drills::DemandWholeCluster() {
   };
   if (!Await(is_whole, kDrillLimit)) return Violate(problem + " after a drill");
   // The members may still be dialling each other, which could make the next change time out.
-  Await([] { return false; }, 2 * election_timeout_);
+  Pass(2 * election_timeout_);
 }
 
 bool Drills::DemandWrite() {
@@ -180,18 +178,21 @@ bool Drills::DemandWrite() {
       break;
     }
     const std::vector<Member*> running = Running();
-    Member* via = running[dice_.Below(running.size())];
-    via->loop().Schedule(absl::ZeroDuration(), [via, written] {
-      // This command goes through the log also under NOSPACE, and leaves no trace in the history.
-      internal::Command command;
-      command.mutable_delete_range()->set_key("absent");
-      via->node().Propose(Caller::Anonymous(), std::move(command), [written](storage::Result&& result) {
-        if (result.error == ClientError::kOk) *written = true;
-      });
-    });
+    ProposeEmptyDelete(*running[dice_.Below(running.size())], 1, written);
     if (Await([&written] { return *written; }, election_timeout_ / 2)) return true;
   }
   return false;
+}
+
+// This command goes through the log also under NOSPACE, and leaves no trace in the history.
+void Drills::ProposeEmptyDelete(Member& via, size_t key_bytes, std::shared_ptr<bool> written) {
+  via.loop().Schedule(absl::ZeroDuration(), [&via, key_bytes, written = std::move(written)] {
+    internal::Command command;
+    command.mutable_delete_range()->set_key(std::string(key_bytes, 'a'));
+    via.node().Propose(Caller::Anonymous(), std::move(command), [written](storage::Result&& result) {
+      if (result.error == ClientError::kOk) *written = true;
+    });
+  });
 }
 
 // The member with the longest log decides which configuration counts. If it has no vote, the next one does

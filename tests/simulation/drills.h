@@ -1,4 +1,4 @@
-// Demands progress from a cluster in which nothing fails except the members that a drill stops.
+// Demands progress from a cluster in which nothing fails except what a drill stops or slows down.
 //
 // Under random faults, any call may time out, and a restart of all members hides a majority that cannot find
 // itself. The drills therefore run after the faults.
@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -26,6 +27,8 @@ class Drills {
     std::function<Member&()> new_machine;
     std::function<void(Member&)> retire;
     std::function<std::string()> check_whole;  // as Operators::CheckWhole
+    Network& network;
+    std::function<void(size_t bytes)> count_large;  // The members' memory may grow by a command of this size.
   };
 
   Drills(uint64_t seed, absl::Duration election_timeout, World world)
@@ -36,6 +39,9 @@ class Drills {
   // Makes one change of members in a whole cluster, perhaps with one member down and a crash right after it.
   // The change must be refused or confirmed. Every running majority must then take writes.
   void ChangeMembers();
+  // Starts one lasting fault in a whole cluster: slow disks and a lost leader, a hung disk, stalled states or
+  // a thin link. The fault may outlast the drill, so this drill comes last.
+  void EndureSlowness();
 
   uint64_t changes() const { return changes_; }
 
@@ -50,10 +56,25 @@ class Drills {
   std::vector<Member*> CrashSome(Member& target, Member* down);
   void DemandWholeCluster();
 
+  // slow_drills.cc
+  void FailOverOnSlowDisks();
+  void HangOneDisk();
+  void StallAllStates();
+  void ThinOneLink();
+  void BoundElections(raft::Term before, uint64_t most, const std::string& cause);
+  raft::Term HighestTerm() const;
+  // The running voters. There must be a leader.
+  std::vector<Member*> Voters() const;
+
   // Returns false if the running members are no majority. A majority that takes no write is a violation.
   bool DemandWrite();
+  // Sets `*written` if the command succeeds.
+  static void ProposeEmptyDelete(Member& via, size_t key_bytes, std::shared_ptr<bool> written);
   bool HasMajority(const std::vector<Member*>& without = {}) const;
   bool Await(const std::function<bool()>& reached, absl::Duration limit);
+  void Pass(absl::Duration time) {
+    Await([] { return false; }, time);
+  }
   void Violate(std::string what);
   void StartAll(const std::vector<Member*>& members) const;
 

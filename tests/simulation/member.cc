@@ -75,7 +75,7 @@ void Member::CrashAfter(uint64_t count, std::function<void()> then) {
 
 storage::PostFn Member::DiskDelay() {
   return [this, life = life_.get()](absl::AnyInvocable<void()> fn) {
-    absl::Duration delay = dice_.Between(faults_.sync / 4, faults_.sync);
+    absl::Duration delay = dice_.Between(faults_.sync * faults_.shortest_share, faults_.sync);
     if (dice_.Chance(faults_.slow_sync)) delay = dice_.Between(faults_.sync, faults_.slow_sync_time);
     life->loop.Schedule(delay, [this, life, fn = std::move(fn)]() mutable {
       if (stalled_until_ > scheduler_.now()) {
@@ -160,6 +160,7 @@ void Member::Start() {
   shown.build = options_.build;
   server::NodeOptions options_of_life = options_;
   options_of_life.start = start;
+  options_of_life.needs_catch_up = !caught_up_at_ || store().applied_index() < *caught_up_at_;
   if (wrap_keeper) life_->wrapper = wrap_keeper(*life_->keeper);
   storage::StateKeeper& shown_keeper = life_->wrapper != nullptr ? *life_->wrapper : *life_->keeper;
   life_->node = std::make_unique<server::Node>(
@@ -181,6 +182,7 @@ void Member::Wipe() {
   log_disk_ = {};
   state_home_ = {};
   has_identity_ = false;
+  caught_up_at_.reset();
   last_configuration_ = {};
 }
 
@@ -243,6 +245,15 @@ void Member::OnFatal(const absl::Status& reason) {
   if (on_fatal) on_fatal(reason);
 }
 
+void Member::OnStandingStill(raft::NodeId member, bool stands_still) {
+  Note(absl::StrCat("says that member ", member.value(), stands_still ? " stands still" : " moves again"));
+}
+
+void Member::OnCaughtUp() {
+  caught_up_at_ = store().applied_index();
+  Note("has caught up");
+}
+
 void Member::OnLevelRaised(storage::Level level) {
   Note(absl::StrCat("is at level ", storage::NumberOf(level)));
 }
@@ -272,6 +283,7 @@ void Member::OnStateReplaced(const storage::SnapshotManifest& manifest) {
 
 void Member::OnQuarantined(const std::string& why) {
   Note(absl::StrCat("is quarantined: ", why));
+  caught_up_at_.reset();
   if (on_quarantined) on_quarantined();
 }
 

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -20,6 +21,7 @@ namespace cairn::sim {
 
 struct DiskFaults {
   absl::Duration sync = absl::Microseconds(200);
+  double shortest_share = 0.25;  // A sync takes between this share of `sync` and all of it.
   double slow_sync = 0;
   absl::Duration slow_sync_time = absl::Milliseconds(300);
   double cold = 0;  // share of reads that are not in memory
@@ -136,6 +138,8 @@ class Member final : public server::NodeObserver {
   void OnFatal(const absl::Status& reason) override;
   void OnApplyStalled(const absl::Status& /*reason*/) override {}
   void OnApplyResumed(absl::Duration /*after*/) override {}
+  void OnStandingStill(raft::NodeId member, bool stands_still) override;
+  void OnCaughtUp() override;
   void OnFounding(const std::vector<raft::NodeId>& /*missing*/, const std::string& problem) override {
     if (!problem.empty() && on_founding_problem) on_founding_problem(problem);
   }
@@ -232,6 +236,8 @@ class Member final : public server::NodeObserver {
   bool old_copy_ = false;
   bool suspect_ = false;
   bool has_identity_ = false;
+  // Imitates the server's record: the stored state has caught up once it reaches this index.
+  std::optional<raft::LogIndex> caught_up_at_;
   raft::Configuration last_configuration_;
   uint64_t lives_ = 0;
   uint64_t elections_won_ = 0;

@@ -10,12 +10,23 @@ namespace cairn::sim {
 namespace {
 
 constexpr size_t kMaxUnlisted = 16;
+constexpr absl::Duration kBetweenParts = absl::Milliseconds(100);  // of a long batch on a thin link
 constexpr absl::Duration kRedial = absl::Milliseconds(100);
 
 server::PeerBatch RaftAlone(const server::PeerBatch& batch) {
   server::PeerBatch raft;
   raft.raft = batch.raft;
   return raft;
+}
+
+size_t BytesOnWire(const server::PeerBatch& batch) {
+  size_t bytes = 50;  // the frame and the small messages
+  for (const raft::Message& message : batch.raft) {
+    for (const raft::Entry& entry : message.entries) bytes += entry.size_bytes();
+  }
+  for (const raft::Payload& commands : batch.forward) bytes += commands->size();
+  for (const server::SnapshotMessage& message : batch.snapshots) bytes += message.data ? message.data->size() : 0;
+  return bytes;
 }
 
 }  // namespace
@@ -193,7 +204,7 @@ bool Network::Send(raft::NodeId from, raft::NodeId to, server::PeerBatch batch) 
   absl::Duration& last = connection.last_delivery[direction];
   // A sender that is busy has read its clock for this message at the end of that time.
   const absl::Duration departs = endpoints_[from].loop->BusyUntil();
-  const absl::Duration at = std::max(departs + delay + LagOf(to), last);
+  const absl::Duration at = PassThinLink(from, to, std::max(departs + delay + LagOf(to), last), batch);
   last = at;
   if (faults_.repeated > 0 && dice_.Chance(faults_.repeated)) Repeat(from, to, at, batch);
   const bool late = dice_.Chance(faults_.late);
@@ -203,6 +214,21 @@ bool Network::Send(raft::NodeId from, raft::NodeId to, server::PeerBatch batch) 
   scheduler_.After(at - scheduler_.now(),
                    [this, sent = std::move(sent)]() mutable { Deliver(std::move(sent)); });
   return true;
+}
+
+absl::Duration Network::PassThinLink(raft::NodeId from, raft::NodeId to, absl::Duration at,
+                                     const server::PeerBatch& batch) {
+  const auto thin = thin_.find(to);
+  if (thin == thin_.end()) return at;
+  const absl::Duration end = at + absl::Seconds(static_cast<double>(BytesOnWire(batch)) / thin->second);
+  for (absl::Duration part = at + kBetweenParts; part < end; part += kBetweenParts) {
+    scheduler_.After(part - scheduler_.now(), [this, from, to] {
+      const Endpoint& endpoint = endpoints_[to];
+      if (endpoint.events == nullptr || !IsUp(from, to)) return;
+      endpoint.loop->Run([events = endpoint.events, from] { events->OnPeerBytes(from); });
+    });
+  }
+  return end;
 }
 
 absl::Duration Network::LagOf(raft::NodeId to) const {

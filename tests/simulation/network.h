@@ -55,7 +55,10 @@ class Network {
   void HealAll() {
     cut_.clear();
     lags_.clear();
+    thin_.clear();
   }
+  // From now on, each connection to `to` carries only so many bytes a second.
+  void Thin(raft::NodeId to, double bytes_per_second) { thin_[to] = bytes_per_second; }
   // From now on what goes to `to` comes later and later, as through a queue that fills, up to `most` late.
   void Lag(raft::NodeId to, absl::Duration most) { lags_[to] = {scheduler_.now(), most}; }
   void EndLag(raft::NodeId to) { lags_.erase(to); }
@@ -115,6 +118,8 @@ class Network {
   }
   // By how much what is sent to a member now is late.
   absl::Duration LagOf(raft::NodeId to) const;
+  // Returns when the last byte of `batch` arrives, if its first byte arrives at `at`.
+  absl::Duration PassThinLink(raft::NodeId from, raft::NodeId to, absl::Duration at, const server::PeerBatch& batch);
   void Dial(raft::NodeId a, raft::NodeId b, absl::Duration after);
   void TellUp(raft::NodeId whom, raft::NodeId about);
   // Returns true if the call connects now.
@@ -138,6 +143,7 @@ class Network {
     absl::Duration most;
   };
   std::map<raft::NodeId, Lagging> lags_;
+  std::map<raft::NodeId, double> thin_;
   uint64_t lives_ = 0;
   uint64_t delivered_ = 0;
 };

@@ -31,7 +31,9 @@ bool Cluster::RunUntil(absl::Duration time) {
     CAIRN_CHECK(scheduler_.steps() != options_.dies_at_step) << "as was wished";
     if (scheduler_.steps() > max_steps) Violate(Checker::kLiveness, "the members are busy without end");
     for (auto& member : members_) {
-      if (member->running() && member->loop().TakeRan()) invariants_.Check(*member);
+      if (!member->running() || !member->loop().TakeRan()) continue;
+      invariants_.Check(*member);
+      freshness_.Check(*member);
     }
     if (scheduler_.steps() % kStepsBetweenBounds == 0) CheckBounds();
     if (!history_.violation().empty()) Violate(Checker::kHistory, history_.violation());

@@ -82,7 +82,7 @@ def test_the_age_grows_while_cut_off_and_survives_a_restart(site, cli):
     site.root.KV.Put(key=b"k", value=b"old")
     site.caller(1).KV.Range(key=b"k")
     record = site.directory / "m1" / "OBSERVED"
-    wait_until(record.exists, PATIENCE_SECONDS, "the record of the age")
+    wait_until(lambda: int(record.read_text().split()[1]), PATIENCE_SECONDS, "the record of the age")
     assert metric_total(observer, AGE) == 0
 
     site.relay.cut_off(observer)
@@ -161,7 +161,8 @@ def test_a_cluster_is_recovered_from_an_observer(site, cli):
     voter, observer = site.members
     site.root.KV.Put(key=b"k", value=b"seen")
     site.caller(1).KV.Range(key=b"k")
-    wait_until((site.directory / "m1" / "OBSERVED").exists, PATIENCE_SECONDS, "the record of the age")
+    record = site.directory / "m1" / "OBSERVED"
+    wait_until(lambda: int(record.read_text().split()[1]), PATIENCE_SECONDS, "the record of the age")
     site.relay.cut_off(observer)
     site.root.KV.Put(key=b"k", value=b"lost")
     voter.kill()

@@ -1,14 +1,26 @@
 // Preloaded into a member: while the file named by FAIL_SYNCS_FILE is there every sync fails, as on a disk
-// that dies.
+// that dies. The file named by SLOW_SYNCS_FILE gives the milliseconds that a sync takes. Its removal also ends
+// the syncs that wait.
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
+#include <fstream>
 
 namespace {
 
+void Delay() {
+  const char* rule = std::getenv("SLOW_SYNCS_FILE");
+  const auto began = std::chrono::steady_clock::now();
+  for (long ms = 0; rule != nullptr && std::ifstream(rule) >> ms; usleep(5'000)) {
+    if (std::chrono::steady_clock::now() - began >= std::chrono::milliseconds(ms)) return;
+  }
+}
+
 int Sync(long call, int file) {
+  Delay();
   const char* switched_on = std::getenv("FAIL_SYNCS_FILE");
   if (switched_on != nullptr && access(switched_on, F_OK) == 0) {
     errno = EIO;

@@ -78,7 +78,7 @@ class GuardKernel final : public MemberKernel {
 
   raft::NodeId leader_is{1};
   bool caught_up = true;  // has applied all that is committed
-  absl::Duration state_age;
+  bool in_step = true;
   ClientError failure = ClientError::kOk;  // of every proposal
   bool holds = false;                      // proposals wait for Answer()
   std::vector<internal::Command> proposed;
@@ -167,6 +167,7 @@ class GuardKernel final : public MemberKernel {
   KernelStatus GetStatus() const override {
     KernelStatus status;
     status.leader = leader_is;
+    status.in_step = in_step;
     status.committed_index = raft::LogIndex(10);
     status.applied_index = raft::LogIndex(caught_up ? 10 : 9);
     return status;
@@ -175,8 +176,12 @@ class GuardKernel final : public MemberKernel {
   raft::NodeId leader() const override { return leader_is; }
   void MoveLeader(const Caller&, raft::NodeId, ErrorDone) override { Unexpected(); }
   absl::Duration TimeWithoutLeader() const override { return absl::ZeroDuration(); }
-  absl::Duration StateAge() const override { return state_age; }
+  absl::Duration StateAge() const override { return absl::ZeroDuration(); }
+  absl::Duration StateAgeBound() const override { return absl::ZeroDuration(); }
+  void ConfirmAge(const Caller&, ErrorDone done) override { done(ClientError::kOk); }
+  bool IsNew() const override { return false; }
   bool IsCatchingUp() const override { return false; }
+  bool IsLeftBehind() const override { return false; }
   const storage::StoreStatus& store_status() const override { return store_; }
   storage::Store& store() override { return store_; }
   Rights& rights() override { return rights_; }

@@ -335,12 +335,12 @@ TEST_F(SpaceTest, AnAlarmOfTheLifeBeforeThatComesLateIsCleared) {
 // What it takes while it replays its log, or receives a state, is not what it will take.
 TEST_F(SpaceTest, NothingIsProposedBeforeTheStateHasCaughtUpOrWithoutALeader) {
   kernel_.caught_up = false;
-  kernel_.state_age = absl::Seconds(1);
+  kernel_.in_step = false;
   Begin();
   Used(kQuota);
   EXPECT_TRUE(kernel_.proposed.empty());
   kernel_.caught_up = true;
-  kernel_.state_age = absl::ZeroDuration();
+  kernel_.in_step = true;
   kernel_.leader_is = raft::NodeId(0);
   Pass();
   EXPECT_TRUE(kernel_.proposed.empty());

@@ -79,12 +79,12 @@ TEST_F(ObserverScenesTest, TheAgeCountsFromBeforeTheCut) {
   EXPECT_EQ(Age(), absl::ZeroDuration());
 }
 
-TEST(ObservedAgeTest, OnlyAStateThatWasCompleteIsServedBeforeItHasCaughtUp) {
+TEST(DataAgeTest, OnlyAStateThatWasCompleteIsServedBeforeItHasCaughtUp) {
   const absl::Duration start = absl::Seconds(100), later = start + absl::Minutes(1);
-  const ObservedAge restarted(start, absl::Hours(1));
+  const DataAge restarted(start, absl::Hours(1));
   EXPECT_TRUE(restarted.HoldsReadersBack(start + absl::Seconds(9)));
   EXPECT_FALSE(restarted.HoldsReadersBack(later));
-  ObservedAge joining(start, std::nullopt);
+  DataAge joining(start, std::nullopt);
   joining.Confirmed(start, raft::LogIndex(7));
   joining.Applied(raft::LogIndex(6));
   EXPECT_TRUE(joining.HoldsReadersBack(later));

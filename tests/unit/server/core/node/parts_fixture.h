@@ -36,6 +36,8 @@ class Surroundings final : public NodeObserver, public Net, public Random {
   void OnFatal(const absl::Status&) override { events.emplace_back("fatal"); }
   void OnApplyStalled(const absl::Status&) override { events.emplace_back("stalled"); }
   void OnApplyResumed(absl::Duration) override { events.emplace_back("resumed"); }
+  void OnStandingStill(raft::NodeId, bool) override {}
+  void OnCaughtUp() override {}
   void OnFounding(const std::vector<raft::NodeId>&, const std::string&) override {}
   void OnRemoved(raft::NodeId) override { events.emplace_back("removed"); }
   void OnOutdated(raft::NodeId, const std::string&) override {}

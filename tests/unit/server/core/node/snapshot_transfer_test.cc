@@ -312,6 +312,43 @@ TEST_F(SnapshotTransferTest, LostPartsAreAskedForAgain) {
   EXPECT_THAT(installed_, ElementsAre(7u));
 }
 
+TEST_F(SnapshotTransferTest, PartsThatAreOnlyLateCostOneRepeat) {
+  sender_->Want(kFollower);
+  Run(5);  // the offer and a window of requests
+  std::deque<Sent> late = std::exchange(wire_, {});
+  loop_.Advance(absl::Seconds(3));
+  receiver_->Tick();
+  wire_.insert(wire_.begin(), late.begin(), late.end());
+  Run();
+  EXPECT_THAT(installed_, ElementsAre(7u));
+  EXPECT_EQ(parts_bytes_, leader_.to_give->manifest().total_bytes() + kPart);
+}
+
+TEST_F(SnapshotTransferTest, APartThatIsStillArrivingIsNotAskedForAgain) {
+  sender_->Want(kFollower);
+  Run(5);
+  const size_t requests = requests_;
+  for (int second = 0; second < 60; ++second) {
+    loop_.Advance(absl::Seconds(1));
+    receiver_->OnBytes(kLeader);
+    receiver_->Tick();
+  }
+  EXPECT_EQ(requests_, requests);
+  EXPECT_THAT(given_up_, IsEmpty());
+}
+
+TEST_F(SnapshotTransferTest, ASenderWithoutRoomGivesUpAnOldSnapshotOnlyIfItsStateHasMovedOn) {
+  sender_->Want(kFollower);
+  Run(5);
+  sender_->ReleaseOldFiles(LogIndex(1'001));
+  loop_.Advance(absl::Seconds(11));
+  sender_->ReleaseOldFiles(LogIndex(1'000));
+  EXPECT_EQ(sender_->kept_index(), LogIndex(1'000));
+  sender_->ReleaseOldFiles(LogIndex(1'001));
+  EXPECT_EQ(sender_->kept_index(), std::nullopt);
+  EXPECT_THAT(failed_, ElementsAre(HasSubstr("nearly full")));
+}
+
 TEST_F(SnapshotTransferTest, AnOfferThatWasLostIsMadeAgain) {
   sender_->Want(kFollower);
   loop_.Settle();

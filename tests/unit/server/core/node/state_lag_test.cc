@@ -8,9 +8,9 @@ namespace {
 using raft::LogIndex;
 
 TEST(StateLagTest, AMemberIsInStepOnceItHasAppliedWhatTheLeaderHadWhenItAsked) {
-  StateLag member(absl::Seconds(10));
-  EXPECT_EQ(member.Age(absl::Seconds(12)), absl::Seconds(2));
-  member.LeaderChanged(true, absl::Seconds(12));
+  StateLag member;
+  EXPECT_FALSE(member.in_step());
+  member.LeaderChanged(true);
   EXPECT_TRUE(member.wants_target());
   member.Applied(LogIndex(50));
   EXPECT_FALSE(member.once_in_step()) << "nobody has said how far the leader is";
@@ -18,54 +18,54 @@ TEST(StateLagTest, AMemberIsInStepOnceItHasAppliedWhatTheLeaderHadWhenItAsked) {
   EXPECT_FALSE(member.wants_target());
   member.Confirmed(LogIndex(200));
   member.Applied(LogIndex(99));
-  EXPECT_EQ(member.Age(absl::Seconds(13)), absl::Seconds(3));
+  EXPECT_FALSE(member.in_step());
   member.Applied(LogIndex(100));
   EXPECT_TRUE(member.once_in_step());
-  EXPECT_EQ(member.Age(absl::Seconds(14)), absl::ZeroDuration());
+  EXPECT_TRUE(member.in_step());
 }
 
-TEST(StateLagTest, FromTheLossOfItsLeaderOnItsStateAgesUntilItHasWhatTheNextOneHad) {
-  StateLag member(absl::ZeroDuration());
-  member.LeaderChanged(true, absl::Seconds(1));
+TEST(StateLagTest, FromTheLossOfItsLeaderOnItIsOutOfStepUntilItHasWhatTheNextOneHad) {
+  StateLag member;
+  member.LeaderChanged(true);
   member.Confirmed(LogIndex(5));
   member.Applied(LogIndex(5));
-  member.LeaderChanged(false, absl::Seconds(20));
-  EXPECT_EQ(member.Age(absl::Seconds(20)), absl::Nanoseconds(1)) << "old, if only just";
-  member.LeaderChanged(true, absl::Seconds(22));
+  member.LeaderChanged(false);
+  EXPECT_FALSE(member.in_step());
+  member.LeaderChanged(true);
   member.Applied(LogIndex(6));
-  EXPECT_EQ(member.Age(absl::Seconds(25)), absl::Seconds(5));
+  EXPECT_FALSE(member.in_step());
   EXPECT_TRUE(member.once_in_step());
   member.Confirmed(LogIndex(6));
   member.Applied(LogIndex(6));
-  EXPECT_EQ(member.Age(absl::Seconds(25)), absl::ZeroDuration());
+  EXPECT_TRUE(member.in_step());
 }
 
 TEST(StateLagTest, ChangesOfLeadersDoNotTakeTheGoalAway) {
-  StateLag member(absl::ZeroDuration());
-  member.LeaderChanged(true, absl::Seconds(1));
+  StateLag member;
+  member.LeaderChanged(true);
   member.Confirmed(LogIndex(100));
   member.Applied(LogIndex(50));
-  member.LeaderChanged(true, absl::Seconds(2));
+  member.LeaderChanged(true);
   member.Confirmed(LogIndex(200));
   member.Applied(LogIndex(100));
   EXPECT_TRUE(member.once_in_step());
-  EXPECT_GT(member.Age(absl::Seconds(3)), absl::ZeroDuration()) << "old, but an answer";
+  EXPECT_FALSE(member.in_step()) << "old, but an answer";
 }
 
 TEST(StateLagTest, AStateThatWasReplacedHasToCatchUpAgain) {
-  StateLag member(absl::ZeroDuration());
-  member.LeaderChanged(true, absl::Seconds(1));
+  StateLag member;
+  member.LeaderChanged(true);
   member.Confirmed(LogIndex(100));
   member.Applied(LogIndex(100));
-  member.StateReplaced(absl::Seconds(5));
+  member.StateReplaced();
   member.Applied(LogIndex(80));
   EXPECT_FALSE(member.once_in_step());
-  EXPECT_EQ(member.Age(absl::Seconds(7)), absl::Seconds(2));
+  EXPECT_FALSE(member.in_step());
   EXPECT_TRUE(member.wants_target());
   member.Confirmed(LogIndex(120));
   member.Applied(LogIndex(120));
   EXPECT_TRUE(member.once_in_step());
-  EXPECT_EQ(member.Age(absl::Seconds(7)), absl::ZeroDuration());
+  EXPECT_TRUE(member.in_step());
 }
 
 }  // namespace

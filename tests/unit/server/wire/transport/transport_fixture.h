@@ -40,6 +40,9 @@ class RecordingLogger final : public Logger {
 
 // One member's transport, and all that it has told.
 struct Member : public NetEvents {
+  int reports_of_bytes = 0;
+  void OnPeerBytes(raft::NodeId) override { ++reports_of_bytes; }
+
   Member(AsioLoop& loop, Random& random, uint64_t id, TransportOptions options = {}) {
     options.self = raft::NodeId(id);
     if (options.cluster_id == 0) options.cluster_id = kCluster;

@@ -265,6 +265,23 @@ TEST_F(TransportTest, AnAddressThatTakesNoPacketsDoesNotHideTheOthersOfItsName) 
   RunUntil([&] { return a.up[b.self.id] && b.up[a.self.id]; });
 }
 
+TEST_F(TransportTest, APeerWhoseNameHasAnOldAddressIsCalledBackWhereItsCallCameFrom) {
+  Member b(loop_, random_, 2);
+  TransportOptions options;
+  options.resolve = [](const std::string&, const std::string& port, boost::system::error_code& error) {
+    return NameLookups::AskTheSystem("127.0.0.9", port, error);
+  };
+  Member a(loop_, random_, 1, options);
+  PeerAddress by_name = b.self;
+  by_name.peer_urls = {"http://b.test:" + std::to_string(b.port)};
+  a.Start({a.self, by_name});
+  b.Start({a.self, b.self});
+  RunUntil([&] { return a.up[b.self.id] && b.up[a.self.id]; });
+  ASSERT_TRUE(a.Send(b, std::string(8 << 20, 'x')));
+  RunUntil([&] { return !b.received[a.self.id].empty(); });
+  EXPECT_GT(b.reports_of_bytes, 0);
+}
+
 TEST_F(TransportTest, ManyAddressesTakeFewThreads) {
   using Tasks = std::filesystem::directory_iterator;
   const auto threads = [] { return std::distance(Tasks("/proc/self/task"), Tasks()); };

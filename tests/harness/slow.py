@@ -1,0 +1,86 @@
+"""Slow disks and thin links for real members."""
+
+import contextlib
+import socket
+import threading
+import time
+
+from .cluster import free_port
+from .program import find_build_directory
+
+FOREVER_MS = 3_600_000
+
+
+class SlowDisks:
+    """Delays the syncs of a cluster's members. Create it before the cluster starts."""
+
+    def __init__(self, cluster):
+        library = find_build_directory() / "tests" / "libfailing_syncs.so"
+        assert library.is_file(), f"no {library}: build failing_syncs"
+        self._rules = {member: cluster.directory / f"{member.name}.syncs" for member in cluster.members}
+        for member, rule in self._rules.items():
+            member.command[:0] = ["env", f"LD_PRELOAD={library}", f"SLOW_SYNCS_FILE={rule}"]
+
+    def delay(self, members, milliseconds=FOREVER_MS):
+        for member in members:
+            self._rules[member].write_text(str(milliseconds))
+
+    def heal(self):
+        for rule in self._rules.values():
+            rule.unlink(missing_ok=True)
+
+
+class ThinLink:
+    """Relays a port on loopback to another. The attributes limit what reaches that port, and may change at any time.
+
+    `rate` is in bytes a second. The link stands still once it has carried `limit` bytes. Each new connection waits
+    for `hold` seconds.
+    """
+
+    def __init__(self, target, port=None, rate=float("inf"), limit=float("inf"), hold=0.0):
+        self.port, self.rate, self.limit, self.hold, self.carried = port or free_port(), rate, limit, hold, 0
+        self._target, self._closed = target, threading.Event()
+        self._listener = socket.create_server(("127.0.0.1", self.port))
+        self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    @classmethod
+    def before(cls, member, **limits):
+        """Puts a link before the peer port of a member that does not run."""
+        advertised, hidden = int(member.flag("initial-advertise-peer-urls").rpartition(":")[2]), free_port()
+        member.set_flags(listen_peer_urls=f"http://127.0.0.1:{hidden}")
+        return cls(hidden, advertised, **limits)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self._closed.set()
+        self._listener.shutdown(socket.SHUT_RDWR)  # This ends the wait in accept().
+        self._listener.close()
+
+    def _accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=self._relay, args=self._listener.accept()[:1], daemon=True).start()
+
+    def _relay(self, near):
+        self._closed.wait(self.hold)
+        with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self._target)) as far:
+            back = threading.Thread(target=self._copy, args=(far, near, False), daemon=True)
+            back.start()
+            self._copy(near, far, True)
+            back.join()
+
+    def _copy(self, source, sink, is_limited):
+        with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(16384):
+                if is_limited:
+                    while self.carried >= self.limit and not self._closed.wait(0.02):
+                        pass
+                    self.carried += len(data)
+                    time.sleep(len(data) / self.rate)
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)

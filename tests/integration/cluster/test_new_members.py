@@ -1,0 +1,123 @@
+"""A new or rebuilt member serves no data until it has caught up, and a started voter is ready only when the others reach it."""
+
+import concurrent.futures
+import os
+import pathlib
+
+import pytest
+from harness import wait_until
+from harness import zookeeper as zk
+from harness.auth import NO_LOGIN, PATIENCE_SECONDS, AuthCluster, ask_http, outcome
+from harness.logins import Cairn, own_settings
+from harness.slow import ThinLink
+
+BEHIND = "waiting for the applied index took too long"
+NO_LEADER = "etcdserver: no leader"
+# These calls describe the member, so that an operator can see how far it is.
+ABOUT_THE_MEMBER = (
+    "/Status", "/Alarm", "/MemberList", "/ListMembers", "/Diagnose", "/GetIntegrity", "/GetUpgrade",
+    "/maintenance/status", "/maintenance/alarm", "/member/list",
+)  # fmt: skip
+
+
+@pytest.fixture(autouse=True)
+def _settings(tmp_path):
+    with own_settings(tmp_path):
+        yield
+
+
+def guarded_routes():
+    """Yields the port, the HTTP method or None, and the path of each route that a new member must refuse."""
+    for line in (pathlib.Path(__file__).parents[1] / "route_rules.txt").read_text().splitlines():
+        ports, rule, *methods, path = line.split()
+        if not line.startswith("#") and rule != "open" and ports != "zookeeper" and not path.endswith(ABOUT_THE_MEMBER):
+            for port in ports.split(","):
+                yield port, methods[0].split(",")[0] if methods else None, path
+
+
+def assert_serves_nothing(cluster, number):
+    member, caller = cluster.members[number], cluster.caller(number)
+
+    def is_refused(route):
+        port, method, path = route
+        if method is None:
+            code, text = outcome(lambda: next(caller.send(path, b"")))
+            return code == "UNAVAILABLE" and (BEHIND in text or NO_LEADER in text)
+        return ask_http(member.ports[port], method, path.replace("*", "x"))[0] in (500, 503)
+
+    routes = list(guarded_routes())
+    with concurrent.futures.ThreadPoolExecutor(len(routes)) as pool:
+        assert [route for route, refused in zip(routes, pool.map(is_refused, routes), strict=True) if not refused] == []
+    assert "not currently serving" in zk.four_letters(member.zookeeper, "srvr")
+    assert ask_http(member.endpoint, "GET", "/readyz?exclude=linearizable_read")[0] == 503
+    assert next(caller.send("/grpc.health.v1.Health/Check", b"")) == b"\x08\x02"  # NOT_SERVING
+    assert ask_http(member.endpoint, "GET", "/livez")[0] == 200
+
+
+def test_a_new_member_of_a_closed_cluster_serves_nothing_until_it_has_caught_up(server, cli):
+    with zk.ZooKeeperCluster(server, observers=1, start=False) as cluster:
+        voter, observer = cluster.members
+        with ThinLink.before(observer, limit=0) as link:
+            cluster.add_observers()
+            cluster.root.KV.Put(key=b"private", value=b"only for root")
+            for number in range(30):
+                cluster.root.KV.Put(key=b"large%d" % number, value=os.urandom(100_000))
+            cluster.enable()
+            link.limit = 1_500_000
+            observer.start()
+            status = cluster.caller(1).Maintenance.Status
+            wait_until(lambda: status().header.revision >= 2, PATIENCE_SECONDS, "the private key at the observer")
+            assert_serves_nothing(cluster, 1)
+            assert "serves no data" in Cairn(cli, "--endpoints", observer.endpoint)("doctor", code=None)
+
+            # The same holds after a restart, and without a leader.
+            observer.terminate()
+            voter.kill()
+            observer.start()
+            assert status().header.revision >= 2
+            assert_serves_nothing(cluster, 1)
+
+            link.limit = float("inf")
+            voter.start()
+            wait_until(lambda: ask_http(observer.endpoint, "GET", "/readyz")[0] == 200, PATIENCE_SECONDS, "readiness")
+            assert outcome(cluster.caller(1).KV.Range, key=b"private", serializable=True) == NO_LOGIN
+            assert next(cluster.caller(1).send("/grpc.health.v1.Health/Check", b"")) == b"\x08\x01"
+
+
+def test_a_member_that_restarts_during_its_rebuild_serves_nothing(server):
+    """Its stored state may lack the alarm, so only the record of its age says that the state is not to be trusted."""
+    with AuthCluster(server, observers=1) as cluster:
+        voter, observer = cluster.members
+        record = cluster.directory / "m1" / "OBSERVED"
+        cluster.root.KV.Put(key=b"large", value=os.urandom(1_000_000))
+        observer_id = cluster.caller(1).Maintenance.Status().header.member_id
+        cluster.caller(1).KV.Range(key=b"k")
+        wait_until(lambda: int(record.read_text().split()[1]), PATIENCE_SECONDS, "the record of the age")
+        observer.terminate()
+        with ThinLink.before(observer, limit=300_000) as link:
+            observer.start()
+            cluster.root.Maintenance.Alarm(action="ACTIVATE", alarm="CORRUPT", memberID=observer_id)
+            wait_until(lambda: record.read_text().split()[1] == "0", PATIENCE_SECONDS, "the record of the rebuild")
+            observer.kill()
+            voter.kill()
+            observer.start()
+            code, _ = outcome(cluster.caller(1).KV.Range, key=b"large", serializable=True)
+            assert code in ("UNAVAILABLE", "DATA_LOSS")
+
+            link.limit = float("inf")
+            voter.start()
+            read = cluster.caller(1).KV.Range
+            wait_until(lambda: read(key=b"large", serializable=True).count, PATIENCE_SECONDS, "the rebuild")
+
+
+def is_ready(member):
+    return ask_http(member.endpoint, "GET", "/readyz")[0] == 200
+
+
+def test_a_dead_voter_makes_no_started_member_unready(server):
+    with AuthCluster(server, members=3) as cluster:
+        cluster.lead_from(0)
+        for member in cluster.members[1:]:
+            member.kill()
+        cluster.members[1].start()
+        wait_until(lambda: is_ready(cluster.members[1]), PATIENCE_SECONDS, "a ready member beside a dead one")
