@@ -34,12 +34,14 @@ class ThinLink:
     """Relays a port on loopback to another. The attributes limit what reaches that port, and may change at any time.
 
     `rate` is in bytes a second. The link stands still once it has carried `limit` bytes. Each new connection waits
-    for `hold` seconds.
+    for `hold` seconds, and is closed at once while the event `accepts` is clear.
     """
 
     def __init__(self, target, port=None, rate=float("inf"), limit=float("inf"), hold=0.0):
         self.port, self.rate, self.limit, self.hold, self.carried = port or free_port(), rate, limit, hold, 0
         self._target, self._closed = target, threading.Event()
+        self.accepts = threading.Event()
+        self.accepts.set()
         self._listener = socket.create_server(("127.0.0.1", self.port))
         self._listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         threading.Thread(target=self._accept, daemon=True).start()
@@ -65,6 +67,9 @@ class ThinLink:
                 threading.Thread(target=self._relay, args=self._listener.accept()[:1], daemon=True).start()
 
     def _relay(self, near):
+        if not self.accepts.is_set():
+            near.close()
+            return
         self._closed.wait(self.hold)
         with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self._target)) as far:
             back = threading.Thread(target=self._copy, args=(far, near, False), daemon=True)

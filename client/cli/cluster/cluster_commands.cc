@@ -169,6 +169,22 @@ Health AskHealth(Client& client) {
   return health;
 }
 
+// A rolling restart stops the next member after this check, so the remaining ones must reach each other.
+Health AskHealthInCluster(Client& client) {
+  const auto begun = std::chrono::steady_clock::now();
+  Health health = AskHealth(client);
+  while (health.status.ok()) {
+    const std::string missing = FindMissingLink(client);
+    if (missing.empty()) break;
+    if (absl::FromChrono(std::chrono::steady_clock::now() - begun) >= client.options().timeout) {
+      health.status = absl::UnavailableError(missing);
+    } else {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+  }
+  return health;
+}
+
 Health AskHealthWithoutLogin(Client& client) {
   const auto begun = std::chrono::steady_clock::now();
   const absl::StatusOr<doctor::SignOfLife> sign = Knock(client);
@@ -179,8 +195,8 @@ Health AskHealthWithoutLogin(Client& client) {
 int CheckHealth(Session& session, bool whole_cluster, bool without_login) {
   const auto endpoints = EndpointsToAsk(session, whole_cluster);
   if (!endpoints.ok()) return session.Fail(endpoints.status());
-  const std::vector<Health> answers =
-      AskEach(session, *endpoints, Session::Absent::kWait, without_login ? AskHealthWithoutLogin : AskHealth);
+  const auto ask = without_login ? AskHealthWithoutLogin : whole_cluster ? AskHealthInCluster : AskHealth;
+  const std::vector<Health> answers = AskEach(session, *endpoints, Session::Absent::kWait, ask);
 
   Table table({"ENDPOINT", "HEALTH", ">TOOK", "ERROR"});
   Json members = Json::array();

@@ -126,4 +126,13 @@ absl::StatusOr<std::string> EndpointOf(const v1::ClusterMember& member) {
   return ParseEndpoint(member.client_urls(0));
 }
 
+std::string FindMissingLink(Client& client) {
+  const absl::StatusOr<v1::DiagnoseResponse> diagnosis = client.Diagnose();
+  if (!diagnosis.ok()) return "";
+  for (const v1::Finding& finding : diagnosis->findings()) {
+    if (finding.check() == "rejoin") return finding.text();
+  }
+  return "";
+}
+
 }  // namespace cairn::client

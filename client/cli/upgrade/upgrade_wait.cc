@@ -92,7 +92,10 @@ class AgreementWait {
       caught_up_at_ = std::max(*index, integrity_.applied_index());
     }
     // An agreement above that index covers at least one entry that the running process has applied.
-    if (integrity_.agreed_index() > *caught_up_at_) return CheckAlarms();
+    if (integrity_.agreed_index() > *caught_up_at_) {
+      absl::StatusOr<std::string> missing = CheckAlarms();
+      return missing.ok() && missing->empty() ? CheckLinks() : missing;
+    }
     if (integrity_.applied_index() < *caught_up_at_ && !member_.votes()) {
       return absl::StrCat("waiting for ", name, " to catch up");
     }
@@ -191,6 +194,14 @@ class AgreementWait {
                                               " has raised CORRUPT: its state differs from the majority's"));
     }
     return "";
+  }
+
+  // The operator stops the next member after this command, so the remaining ones must reach each other.
+  std::string CheckLinks() {
+    const std::string missing = FindMissingLink(*client_);
+    if (missing.empty()) return "";
+    std::this_thread::sleep_for(kUpgradePollPause);
+    return absl::StrCat("waiting for ", arguments_.member, ": ", missing);
   }
 
   // A learner refuses writes and linearizable reads, so the leader takes them in its place.

@@ -164,6 +164,13 @@ void Findings::JudgePeers() {
           "see whether it runs, and whether each of the two reaches the other's peer URLs");
     }
   }
+  if (HasBegun() && measured_.status.leader) {
+    for (const raft::NodeId id : measured_.status.awaited_links) {
+      Add(Finding::WARNING, "rejoin", measured_.self,
+          absl::StrCat("this member has started, and is not yet connected with ", NameOf(measured_, id)),
+          "stop no other member yet; check that each of the two resolves and reaches the other's peer URLs");
+    }
+  }
   if (all_well) {
     Add(Finding::OK, "peer", {},
         absl::StrCat("connected to all ", measured_.members.size() - 1, " other members"));
@@ -177,7 +184,7 @@ void Findings::JudgeProgress() {
   const std::string mend_disk = "check its disk, which may be full or hang; if it stays so, stop or replace the member";
   if (status.stands_still) {
     all_well = false;
-    Add(Finding::CRITICAL, "progress", measured_.self, "this member stands still: its disk takes no writes", mend_disk);
+    Add(Finding::CRITICAL, "stall", measured_.self, "this member stands still: its disk takes no writes", mend_disk);
   } else if (unapplied > kApplyFarBehindEntries) {
     all_well = false;
     Add(Finding::WARNING, "progress", measured_.self,
@@ -195,7 +202,7 @@ void Findings::JudgeProgress() {
                                          NameOf(measured_, peer.id));
     if (peer.active && peer.condition == raft::Condition::kStalled) {
       all_well = false;
-      Add(Finding::WARNING, "progress", peer.id, absl::StrCat(who, " reports that its disk has stalled"), mend_disk);
+      Add(Finding::WARNING, "stall", peer.id, absl::StrCat(who, " reports that its disk has stalled"), mend_disk);
     } else if (peer.snapshot) {
       all_well = false;
       Add(Finding::NOTE, "progress", peer.id, absl::StrCat(who, " is behind the log and gets a snapshot"));

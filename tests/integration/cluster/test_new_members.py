@@ -121,3 +121,23 @@ def test_a_dead_voter_makes_no_started_member_unready(server):
             member.kill()
         cluster.members[1].start()
         wait_until(lambda: is_ready(cluster.members[1]), PATIENCE_SECONDS, "a ready member beside a dead one")
+
+
+def test_a_started_voter_is_not_ready_until_it_is_connected_with_the_third(server, cli):
+    with AuthCluster(server, members=3, start=False) as cluster, ThinLink.before(cluster.members[2]) as link:
+        cluster.start()
+        cluster.lead_from(0)
+        started = cluster.members[1]
+        started.terminate()
+        link.accepts.clear()  # The leader keeps its connection.
+        started.start()
+        wait_until(lambda: cluster.caller(1).KV.Put(key=b"k"), PATIENCE_SECONDS, "a put through the started member")
+        assert not is_ready(started)
+        assert is_ready(cluster.members[0]) and is_ready(cluster.members[2])
+        cairn = Cairn(cli, "--endpoints", started.endpoint)
+        assert "not yet connected with m2" in cairn("--timeout=2s", "health", "--cluster", code=3)
+        assert "not yet connected with m2" in cairn("upgrade", "wait", "m1", "--wait-limit=3s", code=1)
+
+        link.accepts.set()
+        cairn(f"--timeout={PATIENCE_SECONDS}s", "health", "--cluster")
+        assert is_ready(started)

@@ -78,7 +78,7 @@ def test_a_voter_with_a_hung_disk_knows_its_age_and_is_named(server, cli):
         status, text = read_stale(hung, 3_600_000)
         assert status == 200 and "former" in text and "present" not in text
         report = Cairn(cli, "--endpoints", leader.endpoint, "--timeout=30s")("doctor", code=None)
-        assert re.search(r"CRITICAL +progress: .*m2.*stands still", report), report
+        assert re.search(r"CRITICAL +stall: .*m2.*stands still", report), report
         assert "this member stands still" in hung.log(1 << 20)
         assert re.search("connected, but stands still.*m2", "".join(each.log(1 << 20) for each in cluster.members[:2]))
 

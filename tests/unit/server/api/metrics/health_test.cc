@@ -82,7 +82,8 @@ TEST_F(HealthTest, ReadinessNamesWhatFails) {
   EXPECT_EQ(Get("/readyz").body, "ok\n");
   EXPECT_EQ(
       Get("/readyz?verbose").body,
-      "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\nok\n");
+      "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
+      "[+]peer_connections ok\nok\n");
   kernel_.set_failure(ClientError::kTimeout);
   kernel_.set_learner(true);
   const HttpResponse answer = Get("/readyz");
@@ -90,7 +91,7 @@ TEST_F(HealthTest, ReadinessNamesWhatFails) {
   EXPECT_EQ(answer.body,
             "[+]data_corruption ok\n[+]serializable_read ok\n"
             "[-]linearizable_read failed: etcdserver: request timed out\n"
-            "[-]non_learner failed: not supported for learner\n");
+            "[-]non_learner failed: not supported for learner\n[+]peer_connections ok\n");
 }
 
 TEST_F(HealthTest, AReadinessCheckCanBeLeftOutOrAskedAlone) {

@@ -103,6 +103,7 @@ TEST_F(TransportTest, TellsAtOnceWhenAPeerIsGoneAndFindsItAgain) {
   struct Sink : NetEvents {
     bool up = false;
     void OnPeerBatch(raft::NodeId, PeerBatch) override {}
+    void OnPeerBytes(raft::NodeId) override {}
     absl::Status JudgePeer(raft::NodeId, const PeerStart&) override { return absl::OkStatus(); }
     void OnPeerUp(raft::NodeId, const PeerStart&) override { up = true; }
     void OnPeerDown(raft::NodeId) override { up = false; }
