@@ -32,7 +32,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Member {{ $labels.instance }} serves data that may be more than a minute old."
-          runbook_url: docs/observers.md#when-an-observer-is-cut-off
+          runbook_url: docs/operations.md#a-slow-cluster
       - alert: CairnPeerUnreachable
         expr: etcd_network_active_peers{job=~".*cairn.*"} == 0
         for: 5m
