@@ -173,12 +173,13 @@ absl::Status Client::MoveLeader(uint64_t target) {
 
 absl::Status Client::Snapshot(const OnSnapshotPart& on_part, bool needs_leader) {
   const absl::Duration silence = std::max(options_.timeout, kShortestSnapshotSilence);
+  // Each member is asked only once, so it gets its share of the timeout for a slow handshake.
+  const absl::Duration connect_limit = std::max(options_.connect_timeout, options_.timeout / endpoints_.size());
   absl::Status last, leaderless;
   int new_logins = 0;
   for (size_t asked = 0; asked < endpoints_.size();) {
     const Endpoint& endpoint = endpoints_.current();
-    if (endpoint.Connect(std::chrono::system_clock::now() +
-                         absl::ToChronoMicroseconds(options_.connect_timeout))) {
+    if (endpoint.Connect(std::chrono::system_clock::now() + absl::ToChronoMicroseconds(connect_limit))) {
       const absl::StatusOr<std::string> token = Token();
       if (!token.ok()) return token.status();
       etcdserverpb::SnapshotResponse part;  // outlives the reader, which may still be reading into it

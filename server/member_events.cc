@@ -66,7 +66,15 @@ void Server::OnCaughtUp() {
 void Server::OnNeedToCatchUpChanged() {
   if (age_recorder_ == nullptr || stopping_) return;
   age_recorder_->Look();
-  frontend_->SetServing(!node_->needs_catch_up());
+  UpdateGrpcHealth();
+}
+
+void Server::UpdateGrpcHealth() {
+  if (stopping_) return;
+  frontend_->SetServing(!node_->needs_catch_up() && !node_->IsNew());
+  // No event ends a catch-up that an older build began.
+  if (!node_->needs_catch_up() && node_->IsNew())
+    health_timer_ = loop_.After(options_.heartbeat_interval, [this] { UpdateGrpcHealth(); });
 }
 
 void Server::OnLevelRaised(storage::Level level) {

@@ -122,6 +122,7 @@ class Server final : private NodeObserver {
   void OnRemoved(raft::NodeId by) override;
   void OnOutdated(raft::NodeId by, const std::string& why) override;
   void OnNeedToCatchUpChanged();
+  void UpdateGrpcHealth();
   void TellSystemd(std::string_view state);
   std::string NameOf(raft::NodeId member) const;
   void OnLogStalled(const absl::Status& reason);
@@ -153,6 +154,7 @@ class Server final : private NodeObserver {
   std::unique_ptr<Node> node_;
   std::unique_ptr<Guard> guard_;
   std::unique_ptr<AgeRecorder> age_recorder_;
+  std::unique_ptr<Timer> health_timer_;
   std::unique_ptr<Frontend> frontend_;
   std::unique_ptr<MemberMdns> mdns_;
   std::unique_ptr<MemberInSet> in_set_;

@@ -19,6 +19,7 @@ namespace cairn::doctor {
 // What a member tells a caller without a login.
 struct SignOfLife {
   bool knows_leader = false;
+  bool is_new = false;  // It serves no data until it has caught up.
 };
 
 // What one member answered, or why it did not.

@@ -188,8 +188,10 @@ Health AskHealthInCluster(Client& client) {
 Health AskHealthWithoutLogin(Client& client) {
   const auto begun = std::chrono::steady_clock::now();
   const absl::StatusOr<doctor::SignOfLife> sign = Knock(client);
-  return {sign.ok() && !sign->knows_leader ? absl::UnavailableError("it knows of no leader") : sign.status(),
-          absl::FromChrono(std::chrono::steady_clock::now() - begun)};
+  absl::Status status = sign.status();
+  if (sign.ok() && !sign->knows_leader) status = absl::UnavailableError("it knows of no leader");
+  if (sign.ok() && sign->is_new) status = absl::UnavailableError("it is new, and has not caught up");
+  return {status, absl::FromChrono(std::chrono::steady_clock::now() - begun)};
 }
 
 int CheckHealth(Session& session, bool whole_cluster, bool without_login) {

@@ -7,6 +7,7 @@
 #include "absl/strings/escaping.h"
 #include "common/crypto/password.h"
 #include "proto/etcd/auth.pb.h"
+#include "server/api/access/new_member.h"
 #include "server/api/access/root_rule.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/access/jwt.h"
@@ -44,7 +45,7 @@ class AuthService {
   void Authenticate(UnaryCall call, pb::AuthenticateRequest& request) {
     const auto shared = std::make_shared<UnaryCall>(std::move(call));
     const auto answer = [shared](ClientError error, const Secret& token) {
-      if (error != ClientError::kOk) return shared->Fail(error);
+      if (error != ClientError::kOk) return shared->Fail(RefuseIfNew(shared->door().kernel(), error));
       pb::AuthenticateResponse response;
       response.set_token(std::string(token.Reveal()));
       AnswerNow(*shared, response);
@@ -57,6 +58,8 @@ class AuthService {
 
   void AuthStatus(UnaryCall call, pb::AuthStatusRequest& /*request*/) {
     accounts_.ReadStatus([call = std::move(call)](bool enabled, uint64_t revision) mutable {
+      if (const ClientError error = RefuseIfNew(call.door().kernel()); error != ClientError::kOk)
+        return call.Fail(error);
       pb::AuthStatusResponse response;
       response.set_enabled(enabled);
       response.set_authrevision(revision);

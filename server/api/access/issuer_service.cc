@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/crypto/x509.h"
 #include "proto/cairn/v1/access.pb.h"
+#include "server/api/access/new_member.h"
 #include "server/api/access/root_rule.h"
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
@@ -166,6 +167,8 @@ class IssuerService {
 
   // It needs no quorum, and neither does a login by JWT.
   void ListSignOns(const rpc::CallPtr& call, const v1::ListSignOnsRequest& /*request*/) {
+    if (const ClientError error = RefuseIfNew(kernel_); error != ClientError::kOk)
+      return Fail(*call, StatusOf(error));
     v1::ListSignOnsResponse response;
     for (const auto& [name, issuer] : kernel_.rights().table().issuers()) {
       if (!issuer.console() || issuer.keys().token_url().empty()) continue;

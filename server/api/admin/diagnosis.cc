@@ -222,7 +222,7 @@ void Findings::JudgeAge() {
   if (measured_.is_new) {
     return Add(Finding::WARNING, "age", measured_.self,
                "this member is new or rebuilt, and serves no data until it has caught up",
-               has_leader ? "wait; if it makes no progress, check its network and its disk"
+               has_leader ? "wait; if it makes no progress, check its network and its disk, and that its --election-timeout exceeds the round trip"
                           : "it hears no leader: check the network between it and the voters");
   }
   // The finding about the quorum covers a voter without a leader.

@@ -13,6 +13,8 @@ using storage::Revision;
 
 namespace {
 
+constexpr absl::Duration kShortestWaitForLeader = absl::Seconds(1);
+
 uint64_t CeilToMs(absl::Duration time) {
   return static_cast<uint64_t>(absl::ToInt64Milliseconds(time + absl::Nanoseconds(999'999)));
 }
@@ -58,11 +60,22 @@ absl::StatusOr<Freshness> FreshReads::Now(const WantedFreshness& read) const {
 // A member that keeps up confirms its age only once a second, which is too seldom for a small max_age_ms.
 void FreshReads::Answer(const Caller& caller, const WantedFreshness& read, Done done) {
   if (!MayBeTooOld(kernel_, read) || kernel_.StateAge() != absl::ZeroDuration()) return done(Now(read));
-  kernel_.ConfirmAge(caller, [this, alive = alive_, caller, read, done = std::move(done)](ClientError error) mutable {
-    if (!*alive) return done(TableFeed::Stopping());
-    if (error != ClientError::kOk) return done(Now(read));
-    WaitForRevision(caller, {.min_revision = read.min_revision}, std::move(done));
-  });
+  struct Asking {
+    Done done;
+    std::unique_ptr<Timer> timer;
+  };
+  const auto asking = std::make_shared<Asking>(Asking{std::move(done), nullptr});
+  const auto end = [this, alive = alive_, caller, read](Asking& ended, bool is_confirmed) {
+    Done answer = std::exchange(ended.done, nullptr);
+    if (answer == nullptr) return;
+    if (!*alive) return answer(TableFeed::Stopping());
+    if (!is_confirmed) return answer(Now(read));
+    WaitForRevision(caller, {.min_revision = read.min_revision}, std::move(answer));
+  };
+  // The reader's time must suffice for another member, if this one has just been cut off.
+  const absl::Duration limit = std::max(absl::Milliseconds(static_cast<int64_t>(read.max_age_ms)), kShortestWaitForLeader);
+  asking->timer = kernel_.loop().After(limit, [end, &late = *asking] { end(late, false); });
+  kernel_.ConfirmAge(caller, [end, asking](ClientError error) { end(*asking, error == ClientError::kOk); });
 }
 
 void FreshReads::Ask(const Caller& caller, const WantedFreshness& read, Done done) {

@@ -18,6 +18,8 @@ ABOUT_THE_MEMBER = (
     "/Status", "/Alarm", "/MemberList", "/ListMembers", "/Diagnose", "/GetIntegrity", "/GetUpgrade",
     "/maintenance/status", "/maintenance/alarm", "/member/list",
 )  # fmt: skip
+# These routes are open, but a client that hears "authentication is off" would not ask another member.
+ABOUT_LOGINS = ("/Authenticate", "/AuthStatus", "/ListSignOns", "/auth/authenticate", "/auth/status")
 
 
 @pytest.fixture(autouse=True)
@@ -30,7 +32,8 @@ def guarded_routes():
     """Yields the port, the HTTP method or None, and the path of each route that a new member must refuse."""
     for line in (pathlib.Path(__file__).parents[1] / "route_rules.txt").read_text().splitlines():
         ports, rule, *methods, path = line.split()
-        if not line.startswith("#") and rule != "open" and ports != "zookeeper" and not path.endswith(ABOUT_THE_MEMBER):
+        is_guarded = rule != "open" or path.endswith(ABOUT_LOGINS)
+        if not line.startswith("#") and is_guarded and ports != "zookeeper" and not path.endswith(ABOUT_THE_MEMBER):
             for port in ports.split(","):
                 yield port, methods[0].split(",")[0] if methods else None, path
 
@@ -68,7 +71,9 @@ def test_a_new_member_of_a_closed_cluster_serves_nothing_until_it_has_caught_up(
             status = cluster.caller(1).Maintenance.Status
             wait_until(lambda: status().header.revision >= 2, PATIENCE_SECONDS, "the private key at the observer")
             assert_serves_nothing(cluster, 1)
-            assert "serves no data" in Cairn(cli, "--endpoints", observer.endpoint)("doctor", code=None)
+            cairn = Cairn(cli, "--endpoints", observer.endpoint)
+            assert "serves no data" in cairn("doctor", code=None)
+            assert "has not caught up" in cairn("health", "--without-login", code=3)
 
             # The same holds after a restart, and without a leader.
             observer.terminate()

@@ -132,10 +132,10 @@ def test_a_follower_on_a_thin_link_keeps_the_quorum(server):
 
 def test_a_full_observer_does_not_fill_the_leaders_disk(server):
     with AuthCluster(server, observers=1, start=False) as cluster, contextlib.ExitStack() as mounts:
-        for member in cluster.members:
+        for member, size in zip(cluster.members, ("size=600m", "size=200m"), strict=True):
             volume = cluster.directory / member.name
             volume.mkdir()
-            if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=300m", "none", volume], check=False).returncode:
+            if subprocess.run(["mount", "-t", "tmpfs", "-o", size, "none", volume], check=False).returncode:
                 pytest.skip("cannot mount a small file system")
             mounts.callback(subprocess.run, ["umount", "-l", volume], check=False)
         cluster.start()
@@ -143,7 +143,7 @@ def test_a_full_observer_does_not_fill_the_leaders_disk(server):
         with contextlib.suppress(OSError), (volume / "other").open("wb") as other:
             os.posix_fallocate(other.fileno(), 0, room.f_bavail * room.f_frsize)
         value = os.urandom(1_000_000)
-        for _ in range(26):
+        for _ in range(60):
             for _ in range(10):
                 revision = cluster.root.KV.Put(key=b"large", value=value).header.revision
             cluster.root.KV.Compact(revision=revision, physical=True)
@@ -151,10 +151,11 @@ def test_a_full_observer_does_not_fill_the_leaders_disk(server):
 
 
 @pytest.mark.parametrize("count", [1, 3])
-def test_the_command_line_waits_for_a_slow_handshake(server, cli, count):
+def test_the_command_line_waits_for_a_slow_handshake(server, cli, count, tmp_path):
     with TlsCluster(server, members=1) as cluster, contextlib.ExitStack() as stack:
         port = int(cluster.endpoints[0].rpartition(":")[2])
         links = [stack.enter_context(ThinLink(port, hold=3)) for _ in range(count)]
         endpoints = ",".join(f"https://127.0.0.1:{link.port}" for link in links)
         files = ["--cacert", cluster.trusted, "--cert", cluster.root.cert, "--key", cluster.root.key]
-        Cairn(cli, "--endpoints", endpoints, "--timeout=30s", *files)("put", "key", "value")
+        cairn = Cairn(cli, "--endpoints", endpoints, "--timeout=30s", *files)
+        cairn(*(["put", "key", "value"] if count == 3 else ["snapshot", "save", tmp_path / "backup.db"]))

@@ -32,6 +32,8 @@ TEST_F(LogWriterTest, AFailedSyncStopsTheMemberAndPersistsNothing) {
 
 TEST_F(LogWriterTest, TheLogStallsOnlyIfAnotherDiskIsFaster) {
   Lead();
+  raft::Message report = From(kTwo, raft::MessageType::kHeartbeatReply, raft_.term());
+  raft_.Step(report);
   disk_stalls_ = true;
   acknowledging_ = false;
   Propose(Put());

@@ -617,15 +617,15 @@ TEST_F(NodeTest, ACallbackMayStopTheMember) {
 
 // --- At rest ---
 
-TEST_F(NodeTest, AtRestThereAreHeartbeatsAndNothingElse) {
+TEST_F(NodeTest, AtRestThereAreOnlyHeartbeatsAndConfirmationsOfAge) {
   Begin();
   RunFor(absl::Seconds(5));
   const uint64_t messages = network_.delivered();
   const uint64_t steps = scheduler_.steps();
   const raft::LogIndex last = Leader()->node().raft().last_index();
   RunFor(absl::Seconds(60));
-  // A heartbeat to each follower and its answer, ten times a second.
-  EXPECT_LE(network_.delivered() - messages, 60u * 40 + 10);
+  // A heartbeat to each follower and its answer, ten times a second. Each follower confirms its age once.
+  EXPECT_LE(network_.delivered() - messages, 60u * (40 + 4) + 10);
   // For each of them sending and receiving, the turn that follows, and the tick.
   RecordProperty("events_per_member_and_second", static_cast<int>((scheduler_.steps() - steps) / 180));
   EXPECT_LE((scheduler_.steps() - steps) / 180, 60u);

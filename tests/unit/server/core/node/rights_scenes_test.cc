@@ -42,6 +42,7 @@ class RightsScenesTest : public ScenesTest, public testing::WithParamInterface<u
           "add_role: 'team'", "grant_role {user: 'ann' role: 'team'}", "set_enabled: true"}) {
       ASSERT_EQ(AsRoot(std::string("auth {") + change + "}").error, ClientError::kOk);
     }
+    RunFor(absl::Milliseconds(50));  // The follower outside the quorum applies them too.
   }
 
   std::shared_ptr<std::optional<storage::Result>> Send(sim::Member& member, const std::string& user,
