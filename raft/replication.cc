@@ -187,6 +187,7 @@ void Raft::HandleAppendReply(const Message& message) {
   Peer* peer = FindPeer(message.from);
   if (role_ != Role::kLeader || peer == nullptr) return;
   peer->progress.Heard(now_);
+  if (message.force) return;
   if (message.index > log_.last_index()) {
     ++refused_count_;
     return;
@@ -227,9 +228,9 @@ void Raft::ReceivingFrom(NodeId id) {
   }
   // A voter's timeout keeps running, so that a majority can replace a leader whose own link is thin.
   if (id == leader_ && !quorum_.IsVoter(options_.self)) election_elapsed_ = 0;
-  Message sign = MessageTo(id, MessageType::kHeartbeatReply);
-  sign.reject = true;
-  sign.condition = condition_;
+  // An older leader takes this for an outdated refusal. It would repeat its probe after a heartbeat's reply.
+  Message sign = MessageTo(id, MessageType::kAppendReply);
+  sign.reject = sign.force = true;
   Send(std::move(sign));
 }
 
@@ -238,7 +239,6 @@ void Raft::HandleHeartbeatReply(const Message& message) {
   if (role_ != Role::kLeader || peer == nullptr) return;
   peer->progress.Heard(now_);
   peer->condition = message.condition;
-  if (message.reject) return;
   peer->progress.HeartbeatAnswered(log_.last_index(), now_);
   appends_due_ = true;
   read_queue_.Acknowledge(message.from, message.context);

@@ -113,11 +113,12 @@ struct Message {
   // leader's own disk has its log, for those who watch over disks that forget.
   LogIndex index;
   LogIndex commit;
-  bool reject = false;   // kHeartbeatReply: only a sign of life, and no answer to a heartbeat
+  bool reject = false;
   LogIndex reject_hint;  // kAppendReply with reject: where the sender should try next
   Term reject_term;      // kAppendReply with reject: term at reject_hint
   uint64_t context = 0;  // read context, or the id of a confirmation round
   bool force = false;    // kVote after kTimeoutNow: stickiness does not apply (thesis §3.10, §4.2.3)
+                         // kAppendReply: only a sign of life, and no answer to an append
   Condition condition = Condition::kFit;  // kHeartbeatReply: the sender's
   std::vector<Entry> entries;
 };

@@ -144,6 +144,16 @@ absl::Status FileSnapshotSource::Read(size_t file, uint64_t offset, size_t bytes
   return absl::OkStatus();
 }
 
+// A snapshot's tables are hard links to those of the state.
+uint64_t FileSnapshotSource::ReplacedBytes() const {
+  uint64_t bytes = 0;
+  for (const SnapshotFile& file : manifest_.files) {
+    uint64_t links = 0;
+    if (file.name.ends_with(".sst") && env_->NumFileLinks(directory_ + "/" + file.name, &links).ok() && links == 1) bytes += file.bytes;
+  }
+  return bytes;
+}
+
 absl::StatusOr<std::unique_ptr<StateEngine>> FileSnapshotSource::OpenState() const {
   RocksDbStateEngineOptions options;
   options.path = directory_;

@@ -41,6 +41,7 @@ class FileSnapshotSource : public SnapshotSource {
 
   const SnapshotManifest& manifest() const override { return manifest_; }
   absl::Status Read(size_t file, uint64_t offset, size_t bytes, std::string* out) override;
+  uint64_t ReplacedBytes() const override;
   absl::StatusOr<std::unique_ptr<StateEngine>> OpenState() const override;
 
  private:

@@ -57,6 +57,8 @@ class SnapshotSource {
   // `bytes` of file number `file` from `offset` on; fewer only at its end. Any error: the snapshot is of no
   // use.
   virtual absl::Status Read(size_t file, uint64_t offset, size_t bytes, std::string* out) = 0;
+  // The size of the files that the state has replaced, so that only this snapshot keeps them. Blocks.
+  virtual uint64_t ReplacedBytes() const { return 0; }
   // Opens the copied state for reading. Blocks. The engine must not outlive the source.
   virtual absl::StatusOr<std::unique_ptr<StateEngine>> OpenState() const {
     return absl::UnimplementedError("this snapshot has no database that can be opened");

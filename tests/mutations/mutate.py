@@ -88,7 +88,7 @@ def mutate_file(path, edits, source):
             problems.append(str(problem))
             continue
         original = source[begin:end]
-        on = f"(::cairn::mutations::active == {mutation['number']})"
+        on = f"bool(::cairn::mutations::active == {mutation['number']})"
         shape = KINDS[edit.get("kind", "expression")]
         if shape is None:
             text = edit["mutated"].replace("@on", on).replace("@original", original)

@@ -60,7 +60,7 @@ void SnapshotSender::OnTaken(absl::StatusOr<std::shared_ptr<storage::SnapshotSou
   // they find most of its files present.
   DropSource();
   source_ = *std::move(taken);
-  taken_at_ = now;
+  next_look_at_ = now + limits_.max_silence;
   manifest_ = std::make_shared<const storage::SnapshotManifest>(source_->manifest());
   waiting.clear();
   for (auto& [peer, session] : sessions_) {
@@ -207,11 +207,18 @@ void SnapshotSender::Tick() {
   if (source_ != nullptr && sessions_.empty() && now - used_at_ > limits_.keep_unused) DropSource();
 }
 
-void SnapshotSender::ReleaseOldFiles(raft::LogIndex applied) {
-  if (manifest_ == nullptr || applied <= manifest_->meta.index) return;
-  if (loop_.Now() - taken_at_ <= limits_.max_silence) return;
-  FailOffered("the sender's disk is nearly full, so it takes a newer snapshot");
-  DropSource();
+void SnapshotSender::ReleaseOldFiles() {
+  // A smaller gain is not worth a transfer that starts again.
+  constexpr uint64_t kLeastGain = 8 << 20;
+  if (source_ == nullptr || loop_.Now() < next_look_at_) return;
+  next_look_at_ = loop_.Now() + absl::Seconds(1);
+  const auto bytes = std::make_shared<uint64_t>();
+  loop_.Offload([source = source_, bytes] { *bytes = source->ReplacedBytes(); },
+                lifetime_.Guard([this, id = manifest_->id, bytes] {
+                  if (manifest_ == nullptr || manifest_->id != id || *bytes < kLeastGain) return;
+                  FailOffered("the sender's disk is nearly full, so it takes a newer snapshot");
+                  DropSource();
+                }));
 }
 
 void SnapshotSender::Stop(const std::string& why) {

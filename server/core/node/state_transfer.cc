@@ -181,7 +181,7 @@ absl::StatusOr<storage::SnapshotManifest> StateTransfer::SwitchState() {
 // --- The log behind the state ---
 
 void StateTransfer::CutLog(std::optional<uint64_t> spare_bytes) {
-  if (spare_bytes == 0U) sender_.ReleaseOldFiles(store().applied_index());
+  if (spare_bytes == 0U) sender_.ReleaseOldFiles();
   if (received_.has_value()) return;  // The log must reach back to the received state.
   LogExtent view;
   view.first = log_.FirstIndex();

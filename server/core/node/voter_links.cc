@@ -34,8 +34,8 @@ std::set<raft::NodeId> VoterLinks::HeardAsLeader() const {
 
 void VoterLinks::Tick(absl::Duration now, bool has_caught_up) {
   if (is_complete_ || !Votes()) return;
-  if (raft_.leader()) led_since_ = std::min(led_since_, now);
-  const bool gives_up = !is_leader() && !running_.has_value() && now - led_since_ > kWaitWithoutAnswer;
+  if (!raft_.leader() || is_leader()) unanswered_since_ = now;
+  const bool gives_up = now - unanswered_since_ > kWaitWithoutAnswer;
   is_complete_ = has_caught_up && (gives_up || Missing().empty());
   Ask();
 }
@@ -53,6 +53,7 @@ void VoterLinks::Ask() {
 }
 
 void VoterLinks::OnAnswer(const std::string& answer) {
+  unanswered_since_ = loop_.Now();
   running_.emplace();
   for (const absl::string_view text : absl::StrSplit(answer, ' ')) {
     if (uint64_t id = 0; absl::SimpleAtoi(text, &id)) running_->emplace(id);

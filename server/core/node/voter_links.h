@@ -42,7 +42,7 @@ class VoterLinks : NodePart {
   bool is_complete_ = false;
   std::set<raft::NodeId> heard_;                   // These peers have reached this member.
   std::optional<std::set<raft::NodeId>> running_;  // the leader's last answer
-  absl::Duration led_since_ = absl::InfiniteDuration();
+  absl::Duration unanswered_since_ = loop_.Now();  // Another member has led since, and given no answer.
 };
 
 }  // namespace cairn::server

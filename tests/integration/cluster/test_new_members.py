@@ -70,10 +70,13 @@ def test_a_new_member_of_a_closed_cluster_serves_nothing_until_it_has_caught_up(
             observer.start()
             status = cluster.caller(1).Maintenance.Status
             wait_until(lambda: status().header.revision >= 2, PATIENCE_SECONDS, "the private key at the observer")
+            link.rate, link.limit = 30_000, float("inf")  # The observer keeps hearing its leader.
             assert_serves_nothing(cluster, 1)
             cairn = Cairn(cli, "--endpoints", observer.endpoint)
             assert "serves no data" in cairn("doctor", code=None)
-            assert "has not caught up" in cairn("health", "--without-login", code=3)
+            check = ("health", "--without-login")
+            wait_until(lambda: "has not caught up" in cairn(*check, code=3), PATIENCE_SECONDS, "the reason")
+            link.rate, link.limit = float("inf"), link.carried
 
             # The same holds after a restart, and without a leader.
             observer.terminate()

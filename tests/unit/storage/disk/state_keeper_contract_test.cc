@@ -464,6 +464,21 @@ TEST(RocksDbStateKeeperTest, CallersForASnapshotAreNotLetGoByTheWorkerWhenTheLoo
   EXPECT_EQ(ended_on, std::this_thread::get_id());
 }
 
+TEST(FileSnapshotSourceTest, OnlyTablesThatTheStateHasDeletedCountAsReplaced) {
+  TempDir directory;
+  rocksdb::Env* const env = rocksdb::Env::Default();
+  const std::string in_state = directory.path() + "/in-state";
+  ASSERT_TRUE(rocksdb::WriteStringToFile(env, "table", in_state).ok());
+  ASSERT_TRUE(env->LinkFile(in_state, directory.path() + "/1.sst").ok());
+  ASSERT_TRUE(rocksdb::WriteStringToFile(env, "x", directory.path() + "/CURRENT").ok());
+  SnapshotManifest manifest;
+  manifest.files = {{"1.sst", 5, 0}, {"CURRENT", 1, 0}};
+  const FileSnapshotSource source(manifest, directory.path(), env, nullptr);
+  EXPECT_EQ(source.ReplacedBytes(), 0U);
+  ASSERT_TRUE(env->DeleteFile(in_state).ok());
+  EXPECT_EQ(source.ReplacedBytes(), 5U);
+}
+
 TEST(DescribeFilesTest, TablesAreNotReadThroughAnyMoreWhenTheMemberStops) {
   TempDir directory;
   rocksdb::Env* const env = rocksdb::Env::Default();

@@ -45,6 +45,9 @@ class FakeSnapshotSource final : public storage::SnapshotSource {
     return absl::OkStatus();
   }
 
+  uint64_t ReplacedBytes() const override { return replaced_bytes; }
+
+  uint64_t replaced_bytes = 0;
   absl::Status failure;
   bool damage = false;  // of the next part
 

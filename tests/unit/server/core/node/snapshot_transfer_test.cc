@@ -337,14 +337,19 @@ TEST_F(SnapshotTransferTest, APartThatIsStillArrivingIsNotAskedForAgain) {
   EXPECT_THAT(given_up_, IsEmpty());
 }
 
-TEST_F(SnapshotTransferTest, ASenderWithoutRoomGivesUpAnOldSnapshotOnlyIfItsStateHasMovedOn) {
+TEST_F(SnapshotTransferTest, ASenderWithoutRoomGivesUpASnapshotOnlyIfThatFreesSpace) {
+  const auto release_after = [this](absl::Duration time, uint64_t replaced_bytes) {
+    leader_.to_give->replaced_bytes = replaced_bytes;
+    loop_.Advance(time);
+    sender_->ReleaseOldFiles();
+    loop_.Settle();
+  };
   sender_->Want(kFollower);
   Run(5);
-  sender_->ReleaseOldFiles(LogIndex(1'001));
-  loop_.Advance(absl::Seconds(11));
-  sender_->ReleaseOldFiles(LogIndex(1'000));
+  release_after(absl::Seconds(1), 100 << 20);  // The snapshot is too young.
+  release_after(absl::Seconds(10), 1 << 20);
   EXPECT_EQ(sender_->kept_index(), LogIndex(1'000));
-  sender_->ReleaseOldFiles(LogIndex(1'001));
+  release_after(absl::Seconds(1), 100 << 20);
   EXPECT_EQ(sender_->kept_index(), std::nullopt);
   EXPECT_THAT(failed_, ElementsAre(HasSubstr("nearly full")));
 }
