@@ -149,7 +149,8 @@ class Fuzzer {
     message.reject_hint = LogIndex(Number(raft_->last_index().value()));
     message.reject_term = Term(Number(raft_->term().value()));
     message.context = Below(4) == 0 ? random_() : Below(20);
-    message.force = Below(2) == 0;
+    // With this flag, a reply to an append moves nothing.
+    message.force = Below(message.type == MessageType::kAppendReply ? 16 : 2) == 0;
     if (Below(2) == 0) {  // a position that fits, so that some appends go in
       message.index = LogIndex(Below(raft_->last_index().value() + 1));
       message.log_term = log_.TermAt(message.index).value_or(Term(0));
