@@ -16,6 +16,8 @@
 namespace cairn::client {
 namespace {
 
+constexpr absl::Duration kUsualTimeout = absl::Seconds(5);
+
 // Even a very patient client must get past an address that has gone silent.
 int WaitMs(absl::Duration wanted, absl::Duration shortest) {
   return static_cast<int>(absl::ToInt64Milliseconds(std::clamp(wanted, shortest, absl::Minutes(1))));
@@ -78,6 +80,9 @@ void AddToken(grpc::ClientContext& context, const std::string& token) {
   if (!token.empty()) context.AddMetadata("token", token);
 }
 
+Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls)
+    : Endpoint(address, tls, kUsualTimeout) {}
+
 Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout)
     : address_(address),
       uses_tls_(tls != nullptr),
@@ -124,6 +129,9 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
     return "nobody answers for this name";
   return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
 }
+
+EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files, size_t first)
+    : EndpointPool(addresses, tls_files, first, kUsualTimeout) {}
 
 EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files,
                            size_t first, absl::Duration timeout)

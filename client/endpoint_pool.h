@@ -33,11 +33,11 @@ void AddToken(grpc::ClientContext& context, const std::string& token);
 // One member: its channel and the stubs on it.
 class Endpoint {
  public:
-  // The channel uses `tls`, or no TLS if that is null. `timeout` is that of the client's calls, and the channel
-  // gives a handshake as much time.
+  // The channel uses `tls`, or no TLS if that is null.
   explicit Endpoint(const std::string& address,
-                    const std::shared_ptr<grpc::ChannelCredentials>& tls = nullptr,
-                    absl::Duration timeout = absl::Seconds(5));
+                    const std::shared_ptr<grpc::ChannelCredentials>& tls = nullptr);
+  // `timeout` is that of the client's calls, and the channel gives a handshake as much time.
+  Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout);
 
   const std::string& address() const { return address_; }
   etcdserverpb::KV::Stub& kv() const { return *kv_; }
@@ -78,9 +78,11 @@ class Endpoint {
 class EndpointPool {
  public:
   // At least one address. Those that begin with "https://" use TLS. `first` is the index of the
-  // address that is used first. `timeout` is as in Endpoint.
+  // address that is used first.
   explicit EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files = {},
-                        size_t first = 0, absl::Duration timeout = absl::Seconds(5));
+                        size_t first = 0);
+  // `timeout` is as in Endpoint.
+  EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files, size_t first, absl::Duration timeout);
 
   size_t size() const { return endpoints_.size(); }
   const Endpoint& current() const { return *endpoints_[current_.load() % endpoints_.size()]; }
