@@ -174,7 +174,8 @@ absl::Status Client::MoveLeader(uint64_t target) {
 absl::Status Client::Snapshot(const OnSnapshotPart& on_part, bool needs_leader) {
   const absl::Duration silence = std::max(options_.timeout, kShortestSnapshotSilence);
   // Each member is asked only once, so it gets its share of the timeout for a slow handshake.
-  const absl::Duration connect_limit = std::max(options_.connect_timeout, options_.timeout / endpoints_.size());
+  const absl::Duration connect_limit =
+      std::max(options_.connect_timeout, options_.timeout / endpoints_.size());
   absl::Status last, leaderless;
   int new_logins = 0;
   for (size_t asked = 0; asked < endpoints_.size();) {

@@ -62,13 +62,14 @@ bool IsLoopbackTarget(const std::string& target) {
 }
 
 std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
-                                         const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout) {
+                                         const std::shared_ptr<grpc::ChannelCredentials>& tls,
+                                         absl::Duration timeout) {
   grpc::ChannelArguments arguments = Arguments(timeout);
   // A proxy would reach its own loopback address, not this machine's.
   if (IsLoopbackTarget(target)) arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   if (const std::string name_server = NameServerFor(target); !name_server.empty()) {
     target = absl::StrCat("dns://", name_server, "/", target);
-    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);                       // a proxy does not know the host
+    arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);  // a proxy does not know the host
   }
   return grpc::CreateCustomChannel(target, tls != nullptr ? tls : grpc::InsecureChannelCredentials(),
                                    arguments);
@@ -83,7 +84,8 @@ void AddToken(grpc::ClientContext& context, const std::string& token) {
 Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls)
     : Endpoint(address, tls, kUsualTimeout) {}
 
-Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout)
+Endpoint::Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls,
+                   absl::Duration timeout)
     : address_(address),
       uses_tls_(tls != nullptr),
       channel_(ChannelTo(WithoutScheme(address), tls, timeout)),
@@ -130,7 +132,8 @@ std::string Endpoint::WhyNot(absl::Duration patience, const std::string& token) 
   return uses_tls_ ? WhyNoTlsConnection(status) : WhyNoConnection(status);
 }
 
-EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files, size_t first)
+EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files,
+                           size_t first)
     : EndpointPool(addresses, tls_files, first, kUsualTimeout) {}
 
 EndpointPool::EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files,

@@ -37,7 +37,8 @@ class Endpoint {
   explicit Endpoint(const std::string& address,
                     const std::shared_ptr<grpc::ChannelCredentials>& tls = nullptr);
   // `timeout` is that of the client's calls, and the channel gives a handshake as much time.
-  Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls, absl::Duration timeout);
+  Endpoint(const std::string& address, const std::shared_ptr<grpc::ChannelCredentials>& tls,
+           absl::Duration timeout);
 
   const std::string& address() const { return address_; }
   etcdserverpb::KV::Stub& kv() const { return *kv_; }
@@ -82,7 +83,8 @@ class EndpointPool {
   explicit EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files = {},
                         size_t first = 0);
   // `timeout` is as in Endpoint.
-  EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files, size_t first, absl::Duration timeout);
+  EndpointPool(const std::vector<std::string>& addresses, const ClientTlsFiles& tls_files, size_t first,
+               absl::Duration timeout);
 
   size_t size() const { return endpoints_.size(); }
   const Endpoint& current() const { return *endpoints_[current_.load() % endpoints_.size()]; }

@@ -50,11 +50,14 @@ void Server::OnApplyResumed(absl::Duration after) {
 void Server::OnStandingStill(raft::NodeId member, bool stands_still) {
   const bool is_self = member == identity_.member_id;
   if (!stands_still) {
-    log_.Info(is_self ? "this member's disk takes writes again" : "a member keeps up again", {{"member", NameOf(member)}});
+    log_.Info(is_self ? "this member's disk takes writes again" : "a member keeps up again",
+              {{"member", NameOf(member)}});
   } else if (is_self) {
-    log_.Warn("this member stands still, because its disk takes no writes: check the disk", {{"data_dir", options_.data_dir}});
+    log_.Warn("this member stands still, because its disk takes no writes: check the disk",
+              {{"data_dir", options_.data_dir}});
   } else {
-    log_.Warn("a member is connected, but stands still: check its disk and its process", {{"member", NameOf(member)}});
+    log_.Warn("a member is connected, but stands still: check its disk and its process",
+              {{"member", NameOf(member)}});
   }
 }
 

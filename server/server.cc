@@ -470,9 +470,11 @@ void Server::MakeNode() {
   options.log_cut.entries = options_.snapshot_count;
   options.log_cut.keep_entries = std::min(options.log_cut.keep_entries, options_.snapshot_count);
   // The defaults suit an election timeout of a second. A longer one tells of a slower network or disk.
-  for (absl::Duration* wait : {&options.snapshot_sending.max_silence, &options.snapshot_receiving.give_up_after})
+  for (absl::Duration* wait :
+       {&options.snapshot_sending.max_silence, &options.snapshot_receiving.give_up_after})
     *wait = std::max(*wait, 5 * options_.election_timeout);
-  options.snapshot_receiving.resend_after = std::max(options.snapshot_receiving.resend_after, options_.election_timeout);
+  options.snapshot_receiving.resend_after =
+      std::max(options.snapshot_receiving.resend_after, options_.election_timeout);
   options.watch.progress_notify_interval = options_.watch_progress_notify_interval;
   node_ = std::make_unique<Node>(
       std::move(options),

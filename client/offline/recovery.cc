@@ -73,7 +73,9 @@ std::optional<std::string> WarningOfObserver(const Survivor& survivor) {
       storage::ReadObservedTime(survivor.directory, identity.incarnation_id);
   return absl::StrCat(
       NameOf(survivor), " is an observer, so it can lack writes that were acknowledged",
-      time > storage::kNeverObserved ? absl::FormatTime(" after %Y-%m-%d %H:%M:%S UTC", *time, absl::UTCTimeZone()) : "",
+      time > storage::kNeverObserved
+          ? absl::FormatTime(" after %Y-%m-%d %H:%M:%S UTC", *time, absl::UTCTimeZone())
+          : "",
       ". The voters may only be cut off, and still take writes: make sure that they are stopped.");
 }
 

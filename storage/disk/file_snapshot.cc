@@ -149,7 +149,9 @@ uint64_t FileSnapshotSource::ReplacedBytes() const {
   uint64_t bytes = 0;
   for (const SnapshotFile& file : manifest_.files) {
     uint64_t links = 0;
-    if (file.name.ends_with(".sst") && env_->NumFileLinks(directory_ + "/" + file.name, &links).ok() && links == 1) bytes += file.bytes;
+    if (file.name.ends_with(".sst") && env_->NumFileLinks(directory_ + "/" + file.name, &links).ok() &&
+        links == 1)
+      bytes += file.bytes;
   }
   return bytes;
 }

@@ -85,7 +85,7 @@ class ThinLink:
                     while self.carried >= self.limit and not self._closed.wait(0.02):
                         pass
                     self.carried += len(data)
-                    time.sleep(len(data) / self.rate)
+                    time.sleep(len(data) / self.rate)  # allowed-sleep: the link is slow
                 sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)

@@ -25,7 +25,8 @@ size_t BytesOnWire(const server::PeerBatch& batch) {
     for (const raft::Entry& entry : message.entries) bytes += entry.size_bytes();
   }
   for (const raft::Payload& commands : batch.forward) bytes += commands->size();
-  for (const server::SnapshotMessage& message : batch.snapshots) bytes += message.data ? message.data->size() : 0;
+  for (const server::SnapshotMessage& message : batch.snapshots)
+    bytes += message.data ? message.data->size() : 0;
   return bytes;
 }
 

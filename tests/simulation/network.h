@@ -119,7 +119,8 @@ class Network {
   // By how much what is sent to a member now is late.
   absl::Duration LagOf(raft::NodeId to) const;
   // Returns when the last byte of `batch` arrives, if its first byte arrives at `at`.
-  absl::Duration PassThinLink(raft::NodeId from, raft::NodeId to, absl::Duration at, const server::PeerBatch& batch);
+  absl::Duration PassThinLink(raft::NodeId from, raft::NodeId to, absl::Duration at,
+                              const server::PeerBatch& batch);
   void Dial(raft::NodeId a, raft::NodeId b, absl::Duration after);
   void TellUp(raft::NodeId whom, raft::NodeId about);
   // Returns true if the call connects now.

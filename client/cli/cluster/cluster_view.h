@@ -43,8 +43,8 @@ std::string NameOf(const v1::ClusterMember& member);
 // Where it listens for clients, first of the list. UNAVAILABLE when it has not said so.
 absl::StatusOr<std::string> EndpointOf(const v1::ClusterMember& member);
 
-// Says which running voter the client's member has not been connected with since its start. The result is empty
-// if there is none, and also if the member cannot tell or the caller may not ask.
+// Says which running voter the client's member has not been connected with since its start. The result is
+// empty if there is none, and also if the member cannot tell or the caller may not ask.
 std::string FindMissingLink(Client& client);
 
 }  // namespace cairn::client

@@ -58,8 +58,10 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     Add<v1::AddMemberRequest>(server, "AddMember", Rule::kClusterOperate, &AdminService::AddMember);
     Add<v1::ReplaceMemberRequest>(server, "ReplaceMember", Rule::kClusterOperate,
                                   &AdminService::ReplaceMember);
-    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", {Rule::kClusterRead, kDescribesMember}, &AdminService::GetIntegrity);
-    Add<v1::DiagnoseRequest>(server, "Diagnose", {Rule::kClusterRead, kDescribesMember}, &AdminService::Diagnose);
+    Add<v1::GetIntegrityRequest>(server, "GetIntegrity", {Rule::kClusterRead, kDescribesMember},
+                                 &AdminService::GetIntegrity);
+    Add<v1::DiagnoseRequest>(server, "Diagnose", {Rule::kClusterRead, kDescribesMember},
+                             &AdminService::Diagnose);
   }
 
  private:
@@ -231,7 +233,8 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
     if (const auto move = JudgeMoveToTls(measured.self, state, measured.members))
       measured.security.push_back(*move);
   }
-  const ConfigHealth config = options.config == nullptr || measured.is_new ? ConfigHealth() : options.config->health();
+  const ConfigHealth config =
+      options.config == nullptr || measured.is_new ? ConfigHealth() : options.config->health();
   for (const v1::Finding& finding : JudgeSecretKeys(measured.self.value(), config))
     measured.security.push_back(finding);
 

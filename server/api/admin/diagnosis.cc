@@ -181,10 +181,12 @@ void Findings::JudgeProgress() {
   const KernelStatus& status = measured_.status;
   bool all_well = true;
   const uint64_t unapplied = status.committed_index.value() - status.applied_index.value();
-  const std::string mend_disk = "check its disk, which may be full or hang; if it stays so, stop or replace the member";
+  const std::string mend_disk =
+      "check its disk, which may be full or hang; if it stays so, stop or replace the member";
   if (status.stands_still) {
     all_well = false;
-    Add(Finding::CRITICAL, "stall", measured_.self, "this member stands still: its disk takes no writes", mend_disk);
+    Add(Finding::CRITICAL, "stall", measured_.self, "this member stands still: its disk takes no writes",
+        mend_disk);
   } else if (unapplied > kApplyFarBehindEntries) {
     all_well = false;
     Add(Finding::WARNING, "progress", measured_.self,
@@ -202,7 +204,8 @@ void Findings::JudgeProgress() {
                                          NameOf(measured_, peer.id));
     if (peer.active && peer.condition == raft::Condition::kStalled) {
       all_well = false;
-      Add(Finding::WARNING, "stall", peer.id, absl::StrCat(who, " reports that its disk has stalled"), mend_disk);
+      Add(Finding::WARNING, "stall", peer.id, absl::StrCat(who, " reports that its disk has stalled"),
+          mend_disk);
     } else if (peer.snapshot) {
       all_well = false;
       Add(Finding::NOTE, "progress", peer.id, absl::StrCat(who, " is behind the log and gets a snapshot"));
@@ -222,7 +225,8 @@ void Findings::JudgeAge() {
   if (measured_.is_new) {
     return Add(Finding::WARNING, "age", measured_.self,
                "this member is new or rebuilt, and serves no data until it has caught up",
-               has_leader ? "wait; if it makes no progress, check its network and its disk, and that its --election-timeout exceeds the round trip"
+               has_leader ? "wait; if it makes no progress, check its network and its disk, and that its "
+                            "--election-timeout exceeds the round trip"
                           : "it hears no leader: check the network between it and the voters");
   }
   // The finding about the quorum covers a voter without a leader.
@@ -296,8 +300,7 @@ void Findings::JudgeQuota() {
   const std::string text = absl::StrFormat("the state takes %s of %s (%.0f %%)", Mebibytes(status.disk_bytes),
                                            Mebibytes(status.quota_bytes), 100 * used);
   const std::string next = "compact, delete what is not needed, or raise --quota-backend-bytes";
-  const char* effect =
-      measured_.is_observer ? ": this observer refuses writes" : ": writes are refused";
+  const char* effect = measured_.is_observer ? ": this observer refuses writes" : ": writes are refused";
   if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + effect, next);
   if (used >= kQuotaWarning) return Add(Finding::WARNING, "quota", measured_.self, text, next);
   if (used >= kQuotaNote) return Add(Finding::NOTE, "quota", measured_.self, text, next);

@@ -108,8 +108,8 @@ void MemberPromote(DoorContext&, UnaryCall call, MemberPromoteRequest& request) 
 }  // namespace
 
 void RegisterClusterService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList", {Rule::kLogin, kNeverLimited | kDescribesMember},
-                                    MemberList);
+  door->AddUnary<MemberListRequest>(server, "/etcdserverpb.Cluster/MemberList",
+                                    {Rule::kLogin, kNeverLimited | kDescribesMember}, MemberList);
   door->AddUnary<MemberAddRequest>(server, "/etcdserverpb.Cluster/MemberAdd", Rule::kClusterOperate,
                                    MemberAdd);
   door->AddUnary<MemberRemoveRequest>(server, "/etcdserverpb.Cluster/MemberRemove", Rule::kClusterOperate,

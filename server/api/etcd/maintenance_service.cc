@@ -129,15 +129,15 @@ void Alarm(DoorContext& door, UnaryCall call, AlarmRequest& request) {
 }  // namespace
 
 void RegisterMaintenanceService(rpc::Server& server, const DoorContextPtr& door) {
-  door->AddUnary<StatusRequest>(server, "/etcdserverpb.Maintenance/Status", {Rule::kLogin, kNeverLimited | kDescribesMember},
-                                Status, OnLearner::kServed);
+  door->AddUnary<StatusRequest>(server, "/etcdserverpb.Maintenance/Status",
+                                {Rule::kLogin, kNeverLimited | kDescribesMember}, Status, OnLearner::kServed);
   door->AddUnary<etcdserverpb::HashRequest>(server, "/etcdserverpb.Maintenance/Hash", Rule::kClusterOperate,
                                             Hash);
   door->AddUnary<HashKVRequest>(server, "/etcdserverpb.Maintenance/HashKV", Rule::kClusterOperate, HashKv);
   door->AddUnary<MoveLeaderRequest>(server, "/etcdserverpb.Maintenance/MoveLeader", Rule::kClusterOperate,
                                     MoveLeader);
-  door->AddUnary<AlarmRequest>(server, "/etcdserverpb.Maintenance/Alarm", {Rule::kLogin, kNeverLimited | kDescribesMember},
-                               Alarm);
+  door->AddUnary<AlarmRequest>(server, "/etcdserverpb.Maintenance/Alarm",
+                               {Rule::kLogin, kNeverLimited | kDescribesMember}, Alarm);
   door->AddUnary<DefragmentRequest>(server, "/etcdserverpb.Maintenance/Defragment", Rule::kClusterOperate,
                                     Defragment);
   RegisterSnapshotStream(server, door);

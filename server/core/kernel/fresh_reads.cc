@@ -73,7 +73,8 @@ void FreshReads::Answer(const Caller& caller, const WantedFreshness& read, Done 
     WaitForRevision(caller, {.min_revision = read.min_revision}, std::move(answer));
   };
   // The reader's time must suffice for another member, if this one has just been cut off.
-  const absl::Duration limit = std::max(absl::Milliseconds(static_cast<int64_t>(read.max_age_ms)), kShortestWaitForLeader);
+  const absl::Duration limit =
+      std::max(absl::Milliseconds(static_cast<int64_t>(read.max_age_ms)), kShortestWaitForLeader);
   asking->timer = kernel_.loop().After(limit, [end, &late = *asking] { end(late, false); });
   kernel_.ConfirmAge(caller, [end, asking](ClientError error) { end(*asking, error == ClientError::kOk); });
 }

@@ -3,7 +3,8 @@
 //
 //   linearizable  when the member has applied all that was committed when the read came
 //   stale         at once, unless its data is older than max_age_ms, or it has just started and not caught up
-//                 yet. If the data seems current but could be older than max_age_ms, the leader is asked first.
+//                 yet. If the data seems current but could be older than max_age_ms, the leader is asked
+//                 first.
 //   both          not before min_revision
 //
 // Thread safety: the core loop's thread.

@@ -34,8 +34,8 @@ enum class QueryKind : uint32_t {
   kXdsStatus = 12,             // the request of the xDS status call; the response of that member alone
   kConfigClientCounts = 13,  // a cairn.v1.ListConfigsResponse with names; the same with that member's counts
   kZooKeeperSessions =
-      14,       // a cairn.v1.ListZooKeeperSessionsRequest; the response with that member's clients
-  kUsage = 15,  // a cairn.v1.ListUsageRequest; the response of that member alone
+      14,                // a cairn.v1.ListZooKeeperSessionsRequest; the response with that member's clients
+  kUsage = 15,           // a cairn.v1.ListUsageRequest; the response of that member alone
   kRunningMembers = 16,  // nothing; from a leader, the decimal ids that it hears, each followed by a space
 };
 

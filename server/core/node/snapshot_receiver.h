@@ -8,9 +8,9 @@
 // when the transfer breaks off (a lost connection, another leader, a crash); the next offer goes on from it.
 //
 // Parts travel on the ordinary peer connection, which avoids a second transport. The window allows 1 MiB in
-// flight, so that heartbeats wait about a millisecond on a fast link. The connection keeps the order, so only a
-// gap proves that parts were lost. After a silence, the receiver repeats just one request, because the link may
-// only be slow.
+// flight, so that heartbeats wait about a millisecond on a fast link. The connection keeps the order, so only
+// a gap proves that parts were lost. After a silence, the receiver repeats just one request, because the link
+// may only be slow.
 //
 // Thread safety: none; belongs to the core loop. Messages are not trusted: what was not asked for is ignored,
 // and what arrives is believed only once its checksum is right.

@@ -69,8 +69,8 @@ class SnapshotSender {
   // Time passes; to be called every heartbeat or so.
   void Tick();
 
-  // The disk is nearly full. If the snapshot keeps files that the state has replaced, the receivers get a newer
-  // one. They keep the files that it shares with the old one.
+  // The disk is nearly full. If the snapshot keeps files that the state has replaced, the receivers get a
+  // newer one. They keep the files that it shares with the old one.
   void ReleaseOldFiles();
 
   // This member leads no longer, or its state is not to be given to anybody: all receivers are told.
@@ -129,7 +129,7 @@ class SnapshotSender {
   std::shared_ptr<storage::SnapshotSource> source_;
   std::shared_ptr<const storage::SnapshotManifest> manifest_;  // of source_
   absl::Duration used_at_;                                     // source_, last
-  absl::Duration next_look_at_;  // for the files that the state has replaced
+  absl::Duration next_look_at_;                                // for the files that the state has replaced
   bool taking_ = false;
 
   std::deque<Request> requests_;

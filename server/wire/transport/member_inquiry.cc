@@ -73,7 +73,8 @@ class MemberInquiry::Call : public std::enable_shared_from_this<Call> {
   using Tcp = boost::asio::ip::tcp;
 
   void Allow(absl::Duration limit) {
-    timer_ = loop_.After(limit, [this, limit] { Fail(absl::StrCat("no answer within ", absl::FormatDuration(limit))); });
+    timer_ = loop_.After(
+        limit, [this, limit] { Fail(absl::StrCat("no answer within ", absl::FormatDuration(limit))); });
   }
 
   void Connect(const NameLookups::Found& results) {

@@ -1,4 +1,4 @@
-"""A new or rebuilt member serves no data until it has caught up, and a started voter is ready only when the others reach it."""
+"""A new or rebuilt member serves no data until it has caught up. A voter is ready only when the others reach it."""
 
 import concurrent.futures
 import os

@@ -118,16 +118,16 @@ def test_a_snapshot_crosses_a_thin_link_once(server):
 
 def test_a_follower_on_a_thin_link_keeps_the_quorum(server):
     """The entry takes two election timeouts on the link, and the heartbeats wait behind it."""
-    with AuthCluster(server, members=3, flags=["--election-timeout=2000"], start=False) as cluster:
-        with ThinLink.before(cluster.members[1]) as link:
-            cluster.start()
-            cluster.lead_from(0)
-            cluster.members[2].kill()
-            cluster.root.KV.Put(key=b"small")
-            before = cluster.root.Maintenance.Status().raftTerm
-            link.rate = 100_000
-            cluster.root.KV.Put(key=b"large", value=os.urandom(400_000))
-            assert cluster.root.Maintenance.Status().raftTerm == before
+    cluster = AuthCluster(server, members=3, flags=["--election-timeout=2000"], start=False)
+    with cluster, ThinLink.before(cluster.members[1]) as link:
+        cluster.start()
+        cluster.lead_from(0)
+        cluster.members[2].kill()
+        cluster.root.KV.Put(key=b"small")
+        before = cluster.root.Maintenance.Status().raftTerm
+        link.rate = 100_000
+        cluster.root.KV.Put(key=b"large", value=os.urandom(400_000))
+        assert cluster.root.Maintenance.Status().raftTerm == before
 
 
 def test_a_full_observer_does_not_fill_the_leaders_disk(server):

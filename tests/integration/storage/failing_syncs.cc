@@ -1,6 +1,6 @@
 // Preloaded into a member: while the file named by FAIL_SYNCS_FILE is there every sync fails, as on a disk
-// that dies. The file named by SLOW_SYNCS_FILE gives the milliseconds that a sync takes. Its removal also ends
-// the syncs that wait.
+// that dies. The file named by SLOW_SYNCS_FILE gives the milliseconds that a sync takes. Its removal also
+// ends the syncs that wait.
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -14,8 +14,9 @@ namespace {
 void Delay() {
   const char* rule = std::getenv("SLOW_SYNCS_FILE");
   const auto began = std::chrono::steady_clock::now();
-  for (long ms = 0; rule != nullptr && std::ifstream(rule) >> ms; usleep(5'000)) {
+  for (long ms = 0; rule != nullptr && std::ifstream(rule) >> ms;) {
     if (std::chrono::steady_clock::now() - began >= std::chrono::milliseconds(ms)) return;
+    usleep(5'000);  // allowed-sleep: the disk is slow
   }
 }
 

@@ -214,7 +214,9 @@ class LocalKernel final : public MemberKernel {
   absl::Duration TimeWithoutLeader() const override { return time_without_leader_; }
   absl::Duration StateAge() const override { return time_without_leader_; }
   absl::Duration StateAgeBound() const override { return time_without_leader_; }
-  void ConfirmAge(const Caller& caller, ErrorDone done) override { LinearizableBarrier(caller, std::move(done)); }
+  void ConfirmAge(const Caller& caller, ErrorDone done) override {
+    LinearizableBarrier(caller, std::move(done));
+  }
   bool IsNew() const override { return false; }
   bool IsCatchingUp() const override { return catching_up_; }
   bool IsLeftBehind() const override { return false; }

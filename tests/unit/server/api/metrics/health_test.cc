@@ -80,10 +80,9 @@ TEST_F(HealthTest, LivenessAsksThisMemberAlone) {
 
 TEST_F(HealthTest, ReadinessNamesWhatFails) {
   EXPECT_EQ(Get("/readyz").body, "ok\n");
-  EXPECT_EQ(
-      Get("/readyz?verbose").body,
-      "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
-      "[+]peer_connections ok\nok\n");
+  EXPECT_EQ(Get("/readyz?verbose").body,
+            "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n"
+            "[+]peer_connections ok\nok\n");
   kernel_.set_failure(ClientError::kTimeout);
   kernel_.set_learner(true);
   const HttpResponse answer = Get("/readyz");
