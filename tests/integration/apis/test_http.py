@@ -72,7 +72,7 @@ def test_a_member_with_a_leader_is_healthy_and_ready(shared_cluster):
         assert get(member, "/readyz") == (200, "ok\n")
         status, body = get(member, "/readyz?verbose")
         assert status == 200
-        assert re.fullmatch(r"(\[\+\]\w+ ok\n){4}ok\n", body), body
+        assert re.fullmatch(r"(\[\+\]\w+ ok\n){5}ok\n", body), body
         assert get(member, "/readyz/linearizable_read") == (200, "ok\n")
 
 

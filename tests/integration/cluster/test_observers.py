@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import time
 
 import pytest
 from harness import Cluster, despite_elections, wait_until
@@ -161,8 +162,8 @@ def test_a_cluster_is_recovered_from_an_observer(site, cli):
     voter, observer = site.members
     site.root.KV.Put(key=b"k", value=b"seen")
     site.caller(1).KV.Range(key=b"k")
-    record = site.directory / "m1" / "OBSERVED"
-    wait_until(lambda: int(record.read_text().split()[1]), PATIENCE_SECONDS, "the record of the age")
+    record, seen_ms = site.directory / "m1" / "OBSERVED", time.time() * 1000
+    wait_until(lambda: int(record.read_text().split()[1]) > seen_ms, PATIENCE_SECONDS, "a record after the put")
     site.relay.cut_off(observer)
     site.root.KV.Put(key=b"k", value=b"lost")
     voter.kill()

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 from assignments import names, ports, shares
 from harness import Cluster, despite_elections, find_build_directory, wait_until
-from harness.auth import AuthCluster, Caller, metric_total
+from harness.auth import AuthCluster, metric_total
 from harness.xds import CDS, EDS, PATIENCE_SECONDS, Ads, configure, instance, register, register_all
 
 
@@ -55,20 +55,15 @@ def test_a_member_without_a_quorum_answers_from_its_own_data(three, name):
 
 
 def test_a_member_sends_nothing_before_it_has_a_catalog(server):
-    with Cluster(server, start=False) as cluster, Caller(cluster.endpoints[0]) as caller:
+    with Cluster(server, start=False) as cluster:
         cluster.members[0].start()
         with Ads(cluster.endpoints[0]) as stream:
             stream.request(EDS, ["web"])
-
-            def has_request():
-                return any(
-                    member.clients and member.clients[0].subscriptions for member in caller.Xds.GetXdsStatus().members
-                )
-
-            wait_until(has_request, PATIENCE_SECONDS, "the request")
-            assert metric_total(cluster.members[0], "cairn_xds_responses_total") == 0
-            cluster.start()
-            assert names(stream.receive(EDS)) == ["web"]
+            assert stream.end()[0] == "UNAVAILABLE"
+        assert metric_total(cluster.members[0], "cairn_xds_responses_total") == 0
+        cluster.start()
+        with Ads(cluster.endpoints[0]) as stream:
+            assert names(stream.ask(EDS, ["web"])) == ["web"]
 
 
 def test_the_first_response_after_a_restart_has_all_instances_and_settings(server):
