@@ -17,7 +17,7 @@
 
 namespace cairn::server {
 
-// Sets `age_at_start` and `needs_catch_up` by the record in `data_dir`, if there is one.
+// Sets `age_at_start` and `needs_catch_up` from the record in `data_dir`, if there is one.
 void ReadRecordedAge(const std::string& data_dir, uint64_t incarnation, NodeOptions* options);
 
 class AgeRecorder {

@@ -9,6 +9,24 @@ import threading
 from .cluster import free_port
 
 
+def copy_both_ways(near, far, before_far, before_near=lambda _: None, part_bytes=1 << 16):
+    """Relays until both directions have ended. The callbacks see each part before it is sent, and may block."""
+
+    def copy(source, sink, before):
+        with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(part_bytes):
+                before(data)
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+    back = threading.Thread(target=copy, args=(far, near, before_near), daemon=True)
+    back.start()
+    copy(near, far, before_far)
+    back.join()
+
+
 class PeerRelay:
     """Carries the peer traffic of a cluster. Create it before the cluster starts."""
 
@@ -46,20 +64,15 @@ class PeerRelay:
     def _relay(self, link, source_port, target, port):
         with link, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as onward:
             ends = (self._owner(source_port, link.getsockname()[1]), target)
-            back = threading.Thread(target=self._copy, args=(onward, link, ends), daemon=True)
-            back.start()
-            self._copy(link, onward, ends)
-            back.join()
 
-    def _copy(self, source, sink, ends):
-        with contextlib.suppress(OSError):
-            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 16):
-                with self._changed:
-                    self._changed.wait_for(lambda: self._cut not in ends)
-                sink.sendall(data)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
+            def wait(_):
+                self._wait_while_cut(ends)
+
+            copy_both_ways(link, onward, wait, wait)
+
+    def _wait_while_cut(self, ends):
+        with self._changed:
+            self._changed.wait_for(lambda: self._cut not in ends)
 
     def _owner(self, port, remote_port):
         """Returns the member that has dialled from this port. All members have the same address."""

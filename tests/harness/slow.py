@@ -6,6 +6,7 @@ import threading
 import time
 
 from .cluster import free_port
+from .peer_relay import copy_both_ways
 from .program import find_build_directory
 
 FOREVER_MS = 3_600_000
@@ -72,20 +73,10 @@ class ThinLink:
             return
         self._closed.wait(self.hold)
         with near, contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self._target)) as far:
-            back = threading.Thread(target=self._copy, args=(far, near, False), daemon=True)
-            back.start()
-            self._copy(near, far, True)
-            back.join()
+            copy_both_ways(near, far, self._slow_down, part_bytes=16384)
 
-    def _copy(self, source, sink, is_limited):
-        with contextlib.suppress(OSError):
-            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(16384):
-                if is_limited:
-                    while self.carried >= self.limit and not self._closed.wait(0.02):
-                        pass
-                    self.carried += len(data)
-                    time.sleep(len(data) / self.rate)  # allowed-sleep: the link is slow
-                sink.sendall(data)
-        with contextlib.suppress(OSError):
-            sink.shutdown(socket.SHUT_RDWR)
+    def _slow_down(self, data):
+        while self.carried >= self.limit and not self._closed.wait(0.02):
+            pass
+        self.carried += len(data)
+        time.sleep(len(data) / self.rate)  # allowed-sleep: the link is slow

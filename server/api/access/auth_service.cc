@@ -7,10 +7,10 @@
 #include "absl/strings/escaping.h"
 #include "common/crypto/password.h"
 #include "proto/etcd/auth.pb.h"
-#include "server/api/access/new_member.h"
 #include "server/api/access/root_rule.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/access/jwt.h"
+#include "server/services/access/new_member.h"
 
 namespace cairn::server {
 namespace {

@@ -11,11 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "common/crypto/x509.h"
 #include "proto/cairn/v1/access.pb.h"
-#include "server/api/access/new_member.h"
 #include "server/api/access/root_rule.h"
 #include "server/api/shared/service_door.h"
 #include "server/core/kernel/client_status.h"
 #include "server/services/access/jwt.h"
+#include "server/services/access/new_member.h"
 
 namespace cairn::server {
 namespace {

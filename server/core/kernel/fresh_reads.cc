@@ -72,7 +72,7 @@ void FreshReads::Answer(const Caller& caller, const WantedFreshness& read, Done 
     if (!is_confirmed) return answer(Now(read));
     WaitForRevision(caller, {.min_revision = read.min_revision}, std::move(answer));
   };
-  // The reader's time must suffice for another member, if this one has just been cut off.
+  // This member may just have been cut off. It then refuses soon, so that the reader can still ask another.
   const absl::Duration limit =
       std::max(absl::Milliseconds(static_cast<int64_t>(read.max_age_ms)), kShortestWaitForLeader);
   asking->timer = kernel_.loop().After(limit, [end, &late = *asking] { end(late, false); });

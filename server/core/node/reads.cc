@@ -135,7 +135,8 @@ void Reads::Tick(absl::Duration now) {
 
 absl::Duration Reads::StateAge() const {
   const absl::Duration now = loop_.Now();
-  // An observer's clients read locally while its age is above 0, which a short election must not cause.
+  // An observer keeps the age 0 during a short election. With a higher age, it would answer Consul's default
+  // reads from its own data.
   if (!raft_.leader() && !membership_.is_observer()) return age_.Bound(now);
   return age_.Age(now, 2 * DataAge::kRoundInterval + options_.election_timeout);
 }

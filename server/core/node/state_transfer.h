@@ -34,7 +34,7 @@ class StateTransfer final : NodePart, SnapshotSender::Owner, SnapshotReceiver::O
   // `in_step` is StateLag::once_in_step().
   void Tick(bool in_step);
   // `spare_bytes` is Admission::SpareBytes(). What this member keeps for others must not use up its disk.
-  void CutLog(std::optional<uint64_t> spare_bytes = std::nullopt);
+  void CutLog(std::optional<uint64_t> spare_bytes);
 
   void OnQuarantined();
   // Asks the leader for its state. Called at each tick of a quarantined follower.

@@ -5,6 +5,7 @@
 
 #include "server/services/access/fixed_token.h"
 #include "server/services/access/jwt.h"
+#include "server/services/access/new_member.h"
 #include "server/services/access/session_token.h"
 
 namespace cairn::server {
@@ -65,9 +66,7 @@ Caller CallerWith(Login login, const Route& route) {
 
 ClientError Gatekeeper::Admit(Origin& origin, const Route& route, std::string_view token, Attempt attempt,
                               Caller* caller) {
-  // Clients of all releases send a call elsewhere after either of these errors.
-  if (kernel_.IsNew() && NeedsCaughtUpMember(route))
-    return kernel_.leader() ? ClientError::kTimeoutWaitApplied : ClientError::kNoLeader;
+  if (kernel_.IsNew() && NeedsCaughtUpMember(route)) return RefuseIfNew(kernel_);
   const bool prepared = attempt == Attempt::kFinal;
   // etcd's clients send their expired token along when they log in again.
   if (route.rule == Rule::kOpen) token = {};

@@ -150,12 +150,12 @@ def test_a_full_observer_does_not_fill_the_leaders_disk(server):
         assert not cluster.root.Maintenance.Alarm().alarms
 
 
-@pytest.mark.parametrize("count", [1, 3])
-def test_the_command_line_waits_for_a_slow_handshake(server, cli, count, tmp_path):
+@pytest.mark.parametrize(("count", "command"), [(1, "put"), (3, "put"), (2, "snapshot")])
+def test_the_command_line_waits_for_a_slow_handshake(server, cli, count, command, tmp_path):
     with TlsCluster(server, members=1) as cluster, contextlib.ExitStack() as stack:
         port = int(cluster.endpoints[0].rpartition(":")[2])
         links = [stack.enter_context(ThinLink(port, hold=3)) for _ in range(count)]
         endpoints = ",".join(f"https://127.0.0.1:{link.port}" for link in links)
         files = ["--cacert", cluster.trusted, "--cert", cluster.root.cert, "--key", cluster.root.key]
         cairn = Cairn(cli, "--endpoints", endpoints, "--timeout=30s", *files)
-        cairn(*(["put", "key", "value"] if count == 3 else ["snapshot", "save", tmp_path / "backup.db"]))
+        cairn(command, *{"put": ["key", "value"], "snapshot": ["save", tmp_path / "backup.db"]}[command])
