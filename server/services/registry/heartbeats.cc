@@ -59,6 +59,13 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
     return service_.catalog_.FindInstance(NamespaceOrDefault(id.namespace_()), id.service(), id.id());
   }
 
+  // A heartbeat without a generation also means a registration that this member had not applied yet.
+  bool MeansLaterGeneration(int i, int64_t tried) const {
+    const CatalogInstance* instance = Find(i);
+    return request_.heartbeats(i).instance().generation() == 0 && instance != nullptr &&
+           instance->shown.generation() > tried;
+  }
+
   // False: this member may simply not have heard of it yet.
   bool Handle(int i) {
     const cairn::v1::Heartbeat& heartbeat = request_.heartbeats(i);
@@ -127,9 +134,12 @@ class RegistryService::HeartbeatCall : public std::enable_shared_from_this<Regis
     ++service_.counted_.reports;
     Begin();
     service_.pacer_.Propose(caller_, std::move(command),
-                            [self = shared_from_this(), i, renew](storage::Result&& result) {
-                              if (result.error == ClientError::kInstanceNotFound ||
-                                  result.error == ClientError::kInstanceReplaced) {
+                            [self = shared_from_this(), i, generation, renew](storage::Result&& result) {
+                              if (result.error == ClientError::kInstanceReplaced && *self->alive_ &&
+                                  self->MeansLaterGeneration(i, generation)) {
+                                if (!self->Handle(i)) self->not_found_[i] = true;
+                              } else if (result.error == ClientError::kInstanceNotFound ||
+                                         result.error == ClientError::kInstanceReplaced) {
                                 self->not_found_[i] = true;
                               } else if (result.error != ClientError::kOk) {
                                 self->error_ = result.error;
