@@ -17,6 +17,8 @@ advertise-client-urls: http://127.0.0.1:2379
 # example http://127.0.0.1:8080 and http://127.0.0.1:8500. Nothing: not opened.
 listen-registry-urls:
 listen-consul-urls:
+# The load balancers and proxies before Consul's API, like 10.0.0.1,10.0.0.2. The same list on every member.
+# consul-proxies:
 # Further ports: for metrics and health alone, and for the client port's HTTP APIs without gRPC.
 # listen-metrics-urls:
 # listen-client-http-urls:

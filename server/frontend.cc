@@ -72,7 +72,8 @@ Frontend::Frontend(const Options& options, const Dependencies& member)
                .upgrades = member.upgrades,
                .syncs = member.syncs,
                .security = [this] { return access_.State(); },
-               .add_metrics = [this](MetricFamilies* out) { AddMetrics(out); }},
+               .add_metrics = [this](MetricFamilies* out) { AddMetrics(out); },
+               .add_findings = std::bind_front(&Frontend::AddFindings, this)},
       listeners_({options, member.loop, member.tls.clients(), access_.gate(), member.log}) {
   access_.RegisterServices(context_, listeners_.grpc());
   for (const Protocol* protocol : Protocols()) {
@@ -92,6 +93,15 @@ void Frontend::Close(absl::Duration grace, absl::AnyInvocable<void()> done) {
   registry_.Stop();
   config_.Stop();
   listeners_.Stop(grace, std::move(done));
+}
+
+void Frontend::AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) {
+  const auto left = std::make_shared<size_t>(apis_.size() + 1);
+  const std::function<void()> one_done = [left, done = std::move(done)] {
+    if (--*left == 0) done();
+  };
+  for (const std::unique_ptr<Api>& api : apis_) api->AddFindings(caller, out, one_done);
+  one_done();
 }
 
 void Frontend::AddMetrics(MetricFamilies* out) const {

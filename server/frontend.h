@@ -43,6 +43,7 @@ class Frontend {
 
  private:
   void AddMetrics(MetricFamilies* out) const;
+  void AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done);
 
   // The listeners come last, so their handlers end before the protocols and services that they call.
   const std::function<void(MetricFamilies*)> add_metrics_;

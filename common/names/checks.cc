@@ -105,11 +105,8 @@ absl::Status CheckTimes(const Check& check) {
     status = CheckNumber("timeout_ms", check.timeout_ms(), registry_limits::kMinCheckTimeoutMs,
                          registry_limits::kMaxCheckTimeoutMs);
   }
-  if (status.ok() && TimeoutOf(check) > IntervalOf(check)) {
-    status = absl::InvalidArgumentError(
-        absl::StrCat("timeout_ms ", check.timeout_ms(), " is above the interval of ",
-                     absl::ToInt64Milliseconds(IntervalOf(check)), " ms: runs would overlap; make it less"));
-  }
+  if (status.ok())
+    status = CheckNumber("warning_after", check.warning_after(), 0, registry_limits::kMaxCheckRuns);
   if (status.ok())
     status = CheckNumber("passing_after", check.passing_after(), 0, registry_limits::kMaxCheckRuns);
   if (status.ok())
@@ -155,6 +152,21 @@ absl::Status CheckChecks(const Instance& instance) {
   return absl::OkStatus();
 }
 
+std::string ChecksBeyondLevel11(const Instance& instance) {
+  for (int i = 0; i < instance.checks_size(); ++i) {
+    const Check& check = instance.checks(i);
+    const auto has = [i](const char* what) { return absl::StrCat("checks[", i, "] has ", what); };
+    const uint32_t ttl_s = check.ttl().ttl_s();
+    if (ttl_s > registry_limits::kMaxCheckTtlSAtLevel11 && ttl_s != kEndlessTtlS)
+      return has("a TTL of more than a day");
+    if (check.interval_ms() > registry_limits::kMaxCheckIntervalMsAtLevel11)
+      return has("an interval of more than an hour");
+    if (TimeoutOf(check) > IntervalOf(check)) return has("a timeout above its interval");
+    if (check.warning_after() != 0) return has("warning_after");
+  }
+  return "";
+}
+
 bool HasSecrets(const Instance& instance) {
   return std::any_of(instance.checks().begin(), instance.checks().end(), HoldsSecrets);
 }
@@ -196,6 +208,7 @@ uint64_t FingerprintOf(const Check& check, const Instance& instance) {
   what.clear_timeout_ms();
   what.clear_passing_after();
   what.clear_failing_after();
+  what.clear_warning_after();
   what.clear_begin_state();
   what.clear_remove_after_s();
   what.set_port(PortOf(check, instance));

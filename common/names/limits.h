@@ -52,7 +52,7 @@ inline constexpr uint32_t kMaxRemoveAfterS = 30 * 86'400;
 
 // --- Checks of one instance ---
 inline constexpr int kChecks = 64;
-inline constexpr uint32_t kMaxCheckTtlS = 86'400;
+inline constexpr uint32_t kMaxCheckTtlS = 30 * 86'400;
 inline constexpr size_t kCheckIdBytes = 64;
 inline constexpr size_t kCheckPathBytes = 1024;
 inline constexpr size_t kCheckHostBytes = 255;
@@ -63,10 +63,13 @@ inline constexpr size_t kCheckBodyBytes = 16 << 10;
 inline constexpr int kCheckRedirects = 10;
 inline constexpr size_t kCheckServiceBytes = 128;
 inline constexpr uint32_t kMinCheckIntervalMs = 1'000;
-inline constexpr uint32_t kMaxCheckIntervalMs = 3'600'000;
+inline constexpr uint32_t kMaxCheckIntervalMs = 30 * 86'400'000U;
 inline constexpr uint32_t kMinCheckTimeoutMs = 100;
 inline constexpr uint32_t kMaxCheckTimeoutMs = 60'000;
 inline constexpr uint32_t kMaxCheckRuns = 100;  // in a row
+// Below feature level 12.
+inline constexpr uint32_t kMaxCheckTtlSAtLevel11 = 86'400;
+inline constexpr uint32_t kMaxCheckIntervalMsAtLevel11 = 3'600'000;
 
 // --- One call ---
 inline constexpr int kRegistrations = 1'000;

@@ -642,11 +642,11 @@ components:
           type: integer
           minimum: 0
         intervalMs:
-          description: "Between the beginnings of two runs: 1000 to 3600000; 0 = 10000."
+          description: "Between the beginnings of two runs: 1000 to 2592000000 (30 days); 0 = 10000. More than an hour needs feature level 12."
           type: integer
           minimum: 0
         timeoutMs:
-          description: "100 to 60000, not above the interval; 0 = 5000, or the interval if that is less."
+          description: "100 to 60000; 0 = 5000, or the interval if that is less. More than the interval needs feature level 12."
           type: integer
           minimum: 0
         passingAfter:
@@ -670,6 +670,10 @@ components:
         tlsServerName:
           description: "The server's name in TLS; empty = HttpCheck.host, or else the address. Needs feature level 3."
           type: string
+        warningAfter:
+          description: "So many bad runs in a row turn a passing check into a warning, until failingAfter is reached: 1 to 100; 0 = never. Needs feature level 12."
+          type: integer
+          minimum: 0
     HttpCheck:
       type: object
       description: "Status 200 to 299 is good, 429 a warning, all else bad. The answer's body is not read. From feature level 3 on, up to 10 redirects are followed, and the fields from method on are accepted."
@@ -737,7 +741,7 @@ components:
       description: "A part of the instance that reports for itself: heartbeats that name the check say how it is."
       properties:
         ttlS:
-          description: "Seconds without such a heartbeat after which it turns critical. 2 to 86400."
+          description: "Seconds without such a heartbeat after which it turns critical. 2 to 2592000 (30 days). More than a day needs feature level 12."
           type: integer
           minimum: 0
     CheckStatus:

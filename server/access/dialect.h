@@ -26,6 +26,8 @@ struct Dialect {
   // The clients give up a lock after one failed read, so the limit of a user delays reads and never refuses
   // them.
   bool serves_late_reads = false;
+  // A GET with doubled slashes reaches the route too, because the imitated server redirects it there.
+  bool merges_slashes = false;
 };
 
 inline constexpr Dialect kCairnDialect{"cairn"};

@@ -315,6 +315,8 @@ class Store : public StoreStatus, public StoreFacts {
   virtual std::vector<std::string> KeysOfLease(LeaseId id) const = 0;  // of etcd's space, sorted
   // A rough estimate of the time that the core loop needs for the lease's expiry. It reads only the index.
   virtual absl::Duration EstimateExpiry(LeaseId id) const = 0;
+  // How long the leader lets the lease live beyond its TTL. It may read one value.
+  virtual absl::Duration GraceOf(LeaseId id) = 0;
 
   // Who is, or was, a member; by id.
   virtual std::vector<cairn::internal::MemberRecord> Members() const = 0;

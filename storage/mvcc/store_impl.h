@@ -101,6 +101,7 @@ class StoreImpl : public Store {
   size_t lease_count() const override { return leases_.client_leases(); }
   bool FindLease(LeaseId id, LeaseInfo* info) const override;
   absl::Duration EstimateExpiry(LeaseId id) const override;
+  absl::Duration GraceOf(LeaseId id) override;
   uint64_t KeysInRanges(const cairn::internal::Command& command) const override;
   std::vector<std::string> KeysOfLease(LeaseId id) const override {
     return leases_.SortedKeys(id.value(), Space::kEtcd);

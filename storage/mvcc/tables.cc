@@ -153,6 +153,17 @@ absl::Duration StoreImpl::EstimateExpiry(LeaseId id) const {
   return absl::Nanoseconds(nanoseconds);
 }
 
+absl::Duration StoreImpl::GraceOf(LeaseId id) {
+  const Lease* lease = IsInternal(id) ? leases_.Find(id.value()) : nullptr;
+  if (lease == nullptr || lease->keys.size() != 1) return absl::ZeroDuration();
+  const KeyRecord& leased = **lease->keys.begin();
+  const TableRules* rules = leased.space == Space::kSystem ? RulesOfLeasedKey(leased.key()) : nullptr;
+  if (rules == nullptr || rules->may_have_grace == nullptr || !rules->may_have_grace(leased.key()))
+    return absl::ZeroDuration();
+  const absl::StatusOr<std::optional<TableValue>> value = FindSystem(leased.key());
+  return absl::Seconds(value.ok() && value->has_value() ? rules->grace_s(**value) : 0);
+}
+
 void StoreImpl::ForgetMark(std::string_view key, WriteTxn* txn) {
   if (state_.keys.of(Space::kSystem).live_keys() == 0) return;
   Tables tables(this, txn, nullptr);

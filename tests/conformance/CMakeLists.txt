@@ -13,6 +13,8 @@ add_subdirectory(xds)
 add_subdirectory(zookeeper_reference)
 add_subdirectory(zookeeper)
 add_subdirectory(spring_reference)
+add_subdirectory(consul_reference)
+add_subdirectory(patroni)
 add_subdirectory(limited)
 
 # observers_test(NAME FILE [ONLY expression]): runs a file's cases again, with observers as the only members they reach.

@@ -7,6 +7,7 @@ they do when a cable is pulled. Delay needs /dev/net/tun; without it `delay` ans
 """
 
 import contextlib
+import ctypes
 import os
 import pathlib
 import shutil
@@ -39,6 +40,13 @@ def enter_own_namespace():
     if INSIDE not in os.environ:
         os.environ[INSIDE] = "1"
         os.execvp("unshare", ["unshare", "--net", sys.executable, *sys.argv])
+    _run("ip", "link", "set", "lo", "up")
+
+
+def enter_own_network():
+    """Moves this thread into a new network namespace. Threads and programs that it starts afterwards follow."""
+    if ctypes.CDLL(None, use_errno=True).unshare(detour.CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), "no network namespace")
     _run("ip", "link", "set", "lo", "up")
 
 

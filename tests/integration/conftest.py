@@ -1,7 +1,6 @@
 """Options and fixtures of the tests with real processes."""
 
 import contextlib
-import ctypes
 import os
 import pathlib
 import subprocess
@@ -14,9 +13,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent), str(pathlib.Path(_
 from harness import Api, Cluster, find_build_directory, find_server  # noqa: E402
 from harness.agent import Agent  # noqa: E402
 from harness.gossip import Pool  # noqa: E402
-from harness.namespaces import available  # noqa: E402
-
-CLONE_NEWNET = 0x40000000
+from harness.namespaces import available, enter_own_network  # noqa: E402
 
 
 def pytest_addoption(parser):
@@ -77,12 +74,6 @@ def own_ports():
     if available() is None:
         with contextlib.suppress(OSError):
             enter_own_network()
-
-
-def enter_own_network():
-    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) != 0:
-        raise OSError(ctypes.get_errno(), "no network namespace")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 @pytest.fixture

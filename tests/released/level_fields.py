@@ -47,6 +47,7 @@ CARRIED_AS_BYTES = {
 GATED_BY_A_SERVICE = {
     "cairn.v1.Check.address": 3,
     "cairn.v1.Check.tls_server_name": 3,
+    "cairn.v1.Check.warning_after": 12,
     "cairn.v1.ConfigItem.ciphertext": 10,
     "cairn.v1.ConfigItem.literal_dots": 3,
     "cairn.v1.ConfigItem.secret": 10,

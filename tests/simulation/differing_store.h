@@ -140,6 +140,7 @@ class DifferingStore final : public storage::Store {
     return real_.KeysInRanges(command);
   }
   absl::Duration EstimateExpiry(storage::LeaseId id) const override { return real_.EstimateExpiry(id); }
+  absl::Duration GraceOf(storage::LeaseId id) override { return real_.GraceOf(id); }
   bool FindLease(storage::LeaseId id, storage::LeaseInfo* info) const override {
     return real_.FindLease(id, info);
   }

@@ -153,8 +153,23 @@ class AdminService : public std::enable_shared_from_this<AdminService> {
     const auto disk = std::make_shared<std::optional<DiskSpace>>();
     kernel().loop().Offload([disk, path = options_.data_dir] { *disk = ReadDiskSpace(path); },
                             [self = shared_from_this(), disk, call = std::move(call)] {
-                              call->Respond(DiagnoseMember(self->options_, *disk));
+                              self->RespondWithFindings(call, *disk);
                             });
+  }
+
+  void RespondWithFindings(const rpc::CallPtr& call, const std::optional<DiskSpace>& disk) {
+    const auto of_protocols = std::make_shared<v1::DiagnoseResponse>();
+    // The member measures last, because the answer states its clock.
+    const auto respond = [self = shared_from_this(), call, disk, of_protocols] {
+      v1::DiagnoseResponse response = DiagnoseMember(self->options_, disk);
+      response.mutable_findings()->MergeFrom(of_protocols->findings());
+      std::stable_sort(
+          response.mutable_findings()->begin(), response.mutable_findings()->end(),
+          [](const v1::Finding& a, const v1::Finding& b) { return a.severity() > b.severity(); });
+      call->Respond(response);
+    };
+    if (options_.add_findings == nullptr || kernel().IsNew()) return respond();
+    options_.add_findings(call->caller(), of_protocols.get(), respond);
   }
 
   const AdminOptions options_;

@@ -41,6 +41,8 @@ struct AdminOptions {
   const Config* config = nullptr;                               // may be null
   AutoCompaction compaction = {};
   const UsageTable* usage = nullptr;  // may be null
+  // ApiContext::add_findings; may be unset.
+  std::function<void(const Caller&, v1::DiagnoseResponse*, std::function<void()>)> add_findings = nullptr;
 };
 
 // The message lacks what only the leader knows.

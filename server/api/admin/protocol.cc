@@ -60,7 +60,8 @@ std::unique_ptr<Api> StartAdmin(const ApiContext& context, Listeners& listeners)
                            .leader_settings = LeaderSettingsOf(context.options),
                            .config = &context.config,
                            .compaction = context.options.auto_compaction,
-                           .usage = &context.usage};
+                           .usage = &context.usage,
+                           .add_findings = context.add_findings};
   rpc::Server& server = listeners.grpc();
   RegisterAdminService(server, admin);
   RegisterOverviewService(

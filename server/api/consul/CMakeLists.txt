@@ -7,5 +7,5 @@ cairn_protocol(cairn_consul WARM
           consul_reads.cc consul_registration.cc consul_sessions.cc consul_status.cc consul_store.cc key_json.cc
           node_checks.cc store_reads.cc consul_acl.cc consul_rights.cc instance_rights.cc
           check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc consul_json.cc
-          instance_snapshot.cc surplus_query.cc
+          instance_snapshot.cc surplus_query.cc callers.cc quorum_watch.cc lock_findings.cc service_findings.cc
   LINK cairn_http cairn_registry re2::re2 PkgConfig::XXHASH)

@@ -85,7 +85,7 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
           {.one_service = true, .nodes = NodesRead::kOfService, .sample = CatalogServiceSample()},
           [node_json](const View& view) {
             Json json = Json::array();
-            VisitSelected({"default", view.request.below}, view, [&](const Instance& instance) {
+            VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
               if (!HasConsulTags(instance, view.request)) return;
               view.filter.AddIfTaken(CatalogServiceJson(instance, node_json(view, instance)), &json);
             });
@@ -103,7 +103,8 @@ void ConsulDoor::AddCatalogReads(HttpRouter& router) {
             return json;
           });
 
-  const ReadKind of_node{.of_caller = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
+  const ReadKind of_node{
+      .of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = AgentServiceSample()};
   AddRead(router, "/v1/catalog/node/*", Rule::kServiceList, of_node,
           [self, node_json](const View& view) -> Json {
             const std::optional<Instance> node = self->NodeInPath(view);

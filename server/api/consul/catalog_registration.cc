@@ -78,6 +78,7 @@ absl::StatusOr<ConsulDoor::CatalogPlan> ConsulDoor::PlanCatalog(const Caller& ca
   absl::StatusOr<CatalogRequest> request = ParseCatalogRequest(body, level);
   if (!request.ok()) return request.status();
   ConsulCaller& node = request->node;
+  node.node = StoredNodeName(*options_.registry, node.node);
   const std::optional<std::string> known_address = FindNodeAddress(*options_.registry, node.node);
   if (request->skip_node_update && known_address) {
     node.address = *known_address;

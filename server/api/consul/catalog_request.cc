@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "proto/errors.h"
@@ -100,7 +101,7 @@ absl::Status ReadExternalCheck(const ConsulJson& json, CatalogRequest* request) 
   }
   if (check.id.empty()) check.id = check.name;
   if (check.id.empty()) return absl::InvalidArgumentError("a check needs a CheckID or a Name");
-  if (!node.empty() && node != request->node.node) {
+  if (!node.empty() && !absl::EqualsIgnoreCase(node, request->node.node)) {
     return absl::InvalidArgumentError(absl::StrCat("check \"", check.id, "\" names node \"", node,
                                                    "\", but the request is for \"", request->node.node,
                                                    "\""));

@@ -19,6 +19,7 @@ namespace {
 
 using cairn::v1::Check;
 
+constexpr absl::Duration kConsulCheckTimeout = absl::Seconds(10);
 // As Consul's shortest: a service that restarts must not be removed.
 constexpr int64_t kShortestRemoveAfterS = 60;
 
@@ -60,15 +61,15 @@ absl::Status ReadRemoval(const ConsulJson& json, Check* check) {
   return absl::OkStatus();
 }
 
-// Consul counts the runs before the one that decides.
+// `out` stays as it is if the field is missing.
 absl::Status ReadRuns(const ConsulJson& check, const char* name, uint32_t* out) {
-  *out = 1;
   const ConsulJson* field = FindField(check, name);
   if (field == nullptr) return absl::OkStatus();
-  if (!field->is_number_integer() || field->get<double>() < 0 || field->get<double>() > 99) {
-    return WrongCheck(name, " is not a whole number from 0 to 99");
+  if (!field->is_number_integer() || field->get<double>() < 0 ||
+      field->get<double>() > registry_limits::kMaxCheckRuns) {
+    return WrongCheck(name, " is not a whole number from 0 to ", registry_limits::kMaxCheckRuns);
   }
-  *out = field->get<uint32_t>() + 1;
+  *out = field->get<uint32_t>();
   return absl::OkStatus();
 }
 
@@ -77,11 +78,12 @@ bool IsTrue(const ConsulJson& check, const char* name) {
   return field != nullptr && field->is_boolean() && field->get<bool>();
 }
 
+// Nomad's agents register checks for 0.0.0.0, the address that they listen on.
 bool MeansThisMachine(const std::string& host) {
   if (host.empty() || absl::EqualsIgnoreCase(host, "localhost")) return true;
   boost::system::error_code is_name;
   const auto address = boost::asio::ip::make_address(host, is_name);
-  return !is_name && address.is_loopback();
+  return !is_name && (address.is_loopback() || address.is_unspecified());
 }
 
 absl::Status TakeTarget(const char* kind, const absl::StatusOr<CheckUrl>& url, const std::string& address,
@@ -170,7 +172,7 @@ absl::Status ReadServerName(const ConsulJson& json, Check* check) {
 absl::Status ReadTtl(const ConsulJson& json, absl::Duration ttl, Check* check) {
   if (ttl <= absl::ZeroDuration() || ttl > absl::Seconds(registry_limits::kMaxCheckTtlS)) {
     return WrongCheck("TTL ", TextField(json, "TTL").value_or(absl::FormatDuration(ttl)),
-                      ": more than 0s and at most 24h is wanted");
+                      ": more than 0s and at most 720h is wanted");
   }
   check->mutable_ttl()->set_ttl_s(static_cast<uint32_t>(WholeSeconds(ttl)));
   return absl::OkStatus();
@@ -181,20 +183,23 @@ absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
   std::optional<absl::Duration> interval;
   std::optional<absl::Duration> timeout;
   uint32_t passing = 0;
+  uint32_t warning = 0;
   uint32_t failing = 0;
   absl::Status status = ReadDuration(json, "Interval", &interval);
   status.Update(ReadDuration(json, "Timeout", &timeout));
   if (!status.ok()) return status;
   if (!interval.has_value()) return WrongCheck("the check has no Interval: write it like \"10s\"");
   status.Update(ReadRuns(json, "SuccessBeforePassing", &passing));
+  status.Update(ReadRuns(json, "FailuresBeforeWarning", &warning));
   status.Update(ReadRuns(json, "FailuresBeforeCritical", &failing));
   check->set_interval_ms(std::max(BoundedMilliseconds(*interval), registry_limits::kMinCheckIntervalMs));
-  if (timeout.has_value() && *timeout != absl::ZeroDuration()) {
-    check->set_timeout_ms(
-        std::min({BoundedMilliseconds(*timeout), check->interval_ms(), registry_limits::kMaxCheckTimeoutMs}));
-  }
-  check->set_passing_after(passing);
-  check->set_failing_after(failing);
+  if (timeout.value_or(absl::ZeroDuration()) == absl::ZeroDuration()) timeout = kConsulCheckTimeout;
+  check->set_timeout_ms(std::clamp(BoundedMilliseconds(*timeout), registry_limits::kMinCheckTimeoutMs,
+                                   registry_limits::kMaxCheckTimeoutMs));
+  // With Consul's default of 0, the first run decides.
+  check->set_passing_after(std::max(passing, 1U));
+  check->set_failing_after(std::max(failing, 1U));
+  if (warning < failing) check->set_warning_after(warning);
   return status;
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "server/api/consul/check_definition.h"
 #include "server/api/consul/consul_instance.h"
+#include "server/api/consul/external_checks.h"
 #include "server/api/consul/known_fields.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -156,6 +157,14 @@ void KeepChecks(const Instance& known, Instance* instance) {
   SetMeta(kNotes + known_as, MetaOf(known, kOwnNotes), instance);
 }
 
+void KeepReportedStates(const Instance& known, Instance* instance) {
+  const auto is_reported = [](const Check& check) { return check.has_ttl() && !IsExternalCheck(check); };
+  for (Check& check : *instance->mutable_checks()) {
+    const Check* before = FindCheck(check.id(), known);
+    if (before != nullptr && is_reported(*before) && is_reported(check)) check.clear_begin_state();
+  }
+}
+
 std::vector<std::string> SharedChecks(const Instance& one, const Instance& other) {
   std::vector<std::string> shared;
   for (const Check& check : one.checks()) {
@@ -210,7 +219,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
                    {"ModifyIndex", instance.mod_revision()}});
   };
   if (const std::string maintenance = NodeMaintenanceOf(instance); !maintenance.empty()) {
-    add("_node_maintenance", "Node Maintenance Mode", "critical", "", maintenance, "maintenance");
+    add("_node_maintenance", "Node Maintenance Mode", "critical", maintenance, maintenance, "maintenance");
   }
   const std::string own = CheckIdOf(instance);
   const std::string note = (instance.draining() ? "draining: " : "") + instance.note();
@@ -218,7 +227,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   const bool is_decided = IsSetByHand(instance) || instance.checks().empty();
   if (own.empty() && is_decided && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) {
     add("_service_maintenance:" + ServiceIdOf(instance), "Service Maintenance Mode",
-        StatusOf(instance.state()), "", note, "maintenance");
+        StatusOf(instance.state()), note, note, "maintenance");
   }
   for (const Check& check : instance.checks()) {
     const cairn::v1::CheckStatus* status = FindStatus(check.id(), instance);

@@ -20,8 +20,8 @@
 
 namespace cairn::server {
 
-// Gives the instance the check, in place of the one of the same id. An interval below a second counts as one,
-// and a timeout above the interval as the interval, as runs do not overlap. INVALID_ARGUMENT.
+// Gives the instance the check, in place of the one of the same id. An interval below a second counts as one.
+// INVALID_ARGUMENT.
 absl::Status AddCheck(const ConsulJson& check, const std::string& default_id, cairn::v1::Instance* instance);
 bool HasCheck(const std::string& id, const cairn::v1::Instance& instance);
 // False: the instance has no such check. One that loses the TTL that it has as a whole becomes permanent.
@@ -32,6 +32,8 @@ std::optional<std::string> ReportedCheck(const std::string& id, const cairn::v1:
 
 // A new registration of `known` keeps the checks that it does not name, as in Consul.
 void KeepChecks(const cairn::v1::Instance& known, cairn::v1::Instance* instance);
+// As in Consul, a TTL check that is registered again keeps its state, whatever its Status says.
+void KeepReportedStates(const cairn::v1::Instance& known, cairn::v1::Instance* instance);
 
 // The ids of those of `one` that `other` has, too.
 std::vector<std::string> SharedChecks(const cairn::v1::Instance& one, const cairn::v1::Instance& other);

@@ -26,11 +26,14 @@
 
 #include "common/url.h"
 #include "server/api/consul/answer_cache.h"
+#include "server/api/consul/callers.h"
 #include "server/api/consul/consul_filter.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/instance_rights.h"
 #include "server/api/consul/known_fields.h"
+#include "server/api/consul/quorum_watch.h"
+#include "server/api/consul/service_findings.h"
 #include "server/core/kernel/kernel.h"
 #include "server/loop/ports.h"
 #include "server/services/registry/registry.h"
@@ -49,8 +52,8 @@ struct ConsulDoorOptions {
   Loop* loop = nullptr;
   rpc::RequestWorker* worker = nullptr;  // writes large answers; null: the loop writes all
   raft::NodeId self;
-  std::string name;     // of this member
-  std::string address;  // MemberAddress
+  std::string name;  // of this member
+  ConsulCallers callers;
   std::string datacenter;
   std::vector<Url> dns_urls;  // where this member serves DNS
   // Kernel's.
@@ -66,6 +69,7 @@ struct ConsulDoorOptions {
   std::function<const storage::AuthTable&()> auth_table;
   // None has been known for so long that a linearizable read would only run out of time.
   std::function<bool()> leader_is_lost;
+  QuorumWatch::Age age;
   // Held replies; one more is refused with 429.
   size_t max_blocking = 4'000;
 };
@@ -78,6 +82,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void AddTo(HttpRouter& router);
   // Where ignored fields are reported. The log outlives the router.
   void SetLog(Logger& log) { log_ = &log; }
+  const UnknownProxies& unknown_proxies() const { return unknown_proxies_; }
 
  private:
   using Instance = cairn::v1::Instance;
@@ -104,6 +109,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
     bool one_service = false;   // the path's rest names it; otherwise the answer depends on all
     bool of_caller = false;     // the answer is about the caller's node
     bool lists_caller = false;  // the answer lists all nodes, so the caller's too
+    bool names_node = false;    // the path's rest names one
     NodesRead nodes = NodesRead::kNone;
     Json sample;  // of an entry, for ConsulFilter
   };
@@ -149,9 +155,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   };
   using ComposingKey = std::pair<AnswerCache::Question, storage::Revision>;
 
-  ConsulCaller CallerOf(const HttpRequest& request) const {
-    return server::CallerOf(request.peer, options_.address);
-  }
+  ConsulCaller CallerOf(const HttpRequest& request) const { return options_.callers.Of(request); }
 
   // --- Rights (consul_rights.cc). A refusal is final, so the calls that return one need a current view. ---
   bool Sees(const Caller& caller, const Instance& instance) const;
@@ -172,10 +176,16 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   // For answers that are not always JSON with status 200.
   HttpHandler ReadHandler(const ReadKind& kind, Compose compose);
   void BeginRead(const HttpRequest& request, const ReadKind& kind, const Compose& compose, HttpReply reply);
+  // Consul merges doubled slashes. They stay only if a service has them in its name.
+  std::string ServiceInPath(const HttpRequest& request) const;
+  // For a read of one service, returns a spelling that the caller may read, or else the one that it asked
+  // for.
+  std::string ReadableSpelling(const Caller& caller, const Read& read) const;
   void Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply);
   // Refuses a caller who may not read the one service. For a list, returns what the list may show.
   absl::StatusOr<Visible> VisibleIn(const Caller& caller, const Read& read) const;
   void Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool stale);
+  void Refuse(const Read& read, const absl::Status& status, HttpReply reply);
   // Gives answers in later turns of the loop, each of which does a little of them: one change may wake
   // thousands, and the loop has elections to keep.
   void AnswerInTurn(Due due);
@@ -192,10 +202,12 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void OnComposed(const ComposingKey& key, HttpResponse response, const absl::Status& status);
   // The revision of the last change of what the answer depends on.
   storage::Revision IndexOf(const Read& read);
-  storage::Revision NodesOfServiceChangedAt(const RegistryScope& service);
+  storage::Revision NodesOfServiceChangedAt(RegistryScope service);
 
   // --- The catalog (catalog_reads.cc) ---
   void AddCatalogReads(HttpRouter& router);
+  // The services that the path names, in any case.
+  static RegistryScope NamedServices(const View& view) { return {"default", view.request.below, true}; }
   // Visits the scope's visible instances whose nodes match ?node-meta.
   static void VisitSelected(const RegistryScope& scope, const View& view, const Visitor& visit);
   // Visits one instance of each visible node that matches ?node-meta, by name. The caller's node always
@@ -297,6 +309,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   const ConsulDoorOptions options_;
   Logger* log_ = nullptr;
   LogLimiter ignored_fields_;
+  UnknownProxies unknown_proxies_;
   size_t blocking_ = 0;
   AnswerCache answers_;
   std::map<ComposingKey, Composing> composing_;

@@ -7,8 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "boost/asio/ip/address.hpp"
 #include "common/absl_view.h"
+#include "common/names/checks.h"
 #include "common/names/limits.h"
-#include "common/peer_host.h"
 #include "server/api/consul/consul_checks.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/known_fields.h"
@@ -157,7 +157,9 @@ ConsulJson WeightsJson(const Instance& instance) {
   return {{"Passing", instance.has_weight() ? instance.weight() : 1}, {"Warning", warning}};
 }
 
-ConsulCaller NodeAt(std::string_view host) {
+}  // namespace
+
+ConsulCaller ConsulNodeAt(std::string_view host) {
   boost::system::error_code error;
   boost::asio::ip::address address = boost::asio::ip::make_address(std::string(host), error);
   if (!error && address.is_v6() && address.to_v6().is_v4_mapped()) {
@@ -168,14 +170,6 @@ ConsulCaller NodeAt(std::string_view host) {
   // Ids begin with a letter or digit; ::1 and 0::1 are the same address.
   caller.node = (caller.address.starts_with(':') ? "0" : "") + caller.address;
   return caller;
-}
-
-}  // namespace
-
-ConsulCaller CallerOf(std::string_view peer, std::string_view member_address) {
-  ConsulCaller caller = NodeAt(HostOfPeer(peer));
-  const bool is_local = Url{.host = caller.address}.IsLoopback();
-  return is_local && !member_address.empty() ? NodeAt(member_address) : caller;
 }
 
 std::string MemberAddress(const std::vector<Url>& client_urls, const std::vector<Url>& peer_urls) {
@@ -241,7 +235,7 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
   if (instance.service().empty()) return absl::InvalidArgumentError("Missing service name");
   instance.set_id(InstanceIdOf(node.node, id.empty() ? instance.service() : id));
   instance.set_address(address.empty() ? node.address : address);
-  if (node.node != NodeAt(node.address).node) {
+  if (node.node != ConsulNodeAt(node.address).node) {
     (*instance.mutable_metadata())[kNodeAddressKey] = node.address;
   }
   std::optional<uint32_t> port;
@@ -258,6 +252,12 @@ absl::StatusOr<Instance> InstanceOfService(const ConsulJson& service, const Cons
 }
 
 void FitToLevel(storage::Level level, Instance* instance) {
+  if (level >= storage::Level::kSafeDefaults) return;
+  for (cairn::v1::Check& check : *instance->mutable_checks()) {
+    check.clear_warning_after();
+    check.set_interval_ms(std::min(check.interval_ms(), registry_limits::kMaxCheckIntervalMsAtLevel11));
+    if (TimeoutOf(check) > IntervalOf(check)) check.set_timeout_ms(check.interval_ms());
+  }
   if (level >= storage::Level::kClientHabits) return;
   instance->mutable_metadata()->erase(kDescription);
   for (cairn::v1::Check& check : *instance->mutable_checks()) {

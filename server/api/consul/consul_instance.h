@@ -45,14 +45,12 @@ ConsulJson ConsulObjectOf(const Fields& fields) {
 
 // --- Requests ---
 
-// The caller's address and the name of its node, from HttpRequest::peer.
+// A caller's address and the name of its node (callers.h).
 struct ConsulCaller {
   std::string address;
   std::string node;
 };
-// A caller from loopback stands on this member's machine, and every machine has a 127.0.0.1: it is known by
-// `member_address`, unless that is empty.
-ConsulCaller CallerOf(std::string_view peer, std::string_view member_address);
+ConsulCaller ConsulNodeAt(std::string_view host);
 // The first that is not loopback; empty: all are.
 std::string MemberAddress(const std::vector<Url>& client_urls, const std::vector<Url>& peer_urls);
 
@@ -72,8 +70,7 @@ std::optional<cairn::v1::InstanceState> ParseConsulStatus(std::string_view text)
 // INVALID_ARGUMENT: what cannot be, with what to do.
 absl::StatusOr<cairn::v1::Instance> InstanceOfService(const ConsulJson& service, const ConsulCaller& node);
 
-// Below feature level 3, drops the fields that the first release accepted and ignored. The registry would
-// refuse them.
+// Drops or lowers what the registry would refuse at this feature level, as earlier releases did.
 void FitToLevel(storage::Level level, cairn::v1::Instance* instance);
 
 cairn::v1::Instance InstanceOfNode(const ConsulCaller& node);

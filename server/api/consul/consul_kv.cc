@@ -19,6 +19,8 @@ constexpr size_t kMaxValueBytes = 512 << 10;  // Consul's
 
 HttpResponse MissingKey() { return HttpResponse::Text(400, "Missing key name\n"); }
 
+bool HasDoubledSlashes(const HttpRequest& request) { return request.path.find("//") != std::string::npos; }
+
 // Those of the parameters that cannot stand together.
 std::optional<HttpResponse> RefuseConflict(const HttpRequest& request,
                                            std::initializer_list<std::string_view> names) {
@@ -89,6 +91,37 @@ HttpResponse ShowNames(const HttpRequest& request, const std::vector<ConsulRow>&
 }
 
 }  // namespace
+
+void ConsulStore::ResolveKey(const Caller& caller, const HttpRequest& request,
+                             absl::AnyInvocable<void(std::string key)> done) {
+  const bool single = !HasQuery(request, "recurse") && !HasQuery(request, "keys");
+  const storage::ScanScope asked{.prefix = request.below, .single = single, .values = false};
+  storage::ScanScope merged = asked;
+  merged.prefix = MergeSlashes("/" + asked.prefix).substr(1);
+  const auto may_read = [&](const storage::ScanScope& scope) {
+    using enum storage::Need::Kind;
+    return options_.kernel->Allows(caller, {single ? kRead : kReadPrefix, scope.prefix});
+  };
+  if (!may_read(merged) || (single && merged.prefix.empty())) return done(asked.prefix);
+  if (!may_read(asked)) return done(merged.prefix);
+  cairn::v1::ReadOptions read;
+  read.set_stale(HasQuery(request, "stale") || options_.leader_is_lost());
+  // The request's own read or write reports a failure of the barrier or of the scan.
+  options_.registry->Barrier(
+      caller, read,
+      [self = shared_from_this(), caller, asked, merged, done = std::move(done)](const auto&) mutable {
+        const auto is_merged = std::make_shared<bool>(false);
+        self->options_.kernel->Scan(
+            caller, {asked, merged},
+            [is_merged, asked](Space, std::string_view key, const storage::TableValue& value) {
+              if (value.version != 0) *is_merged = !key.starts_with(asked.prefix);
+              return value.version == 0;
+            },
+            [is_merged, asked, merged, done = std::move(done)](storage::Result&&) mutable {
+              done(*is_merged ? merged.prefix : asked.prefix);
+            });
+      });
+}
 
 void ConsulStore::GetKey(const HttpRequest& request, HttpReply reply) {
   const std::string& key = request.below;
@@ -175,14 +208,32 @@ void ConsulStore::AddKeys(HttpRouter& router) {
   const auto self = shared_from_this();
   for (const char* path : {"/v1/kv", "/v1/kv/*"}) {
     router.Add("GET", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
-      self->GetKey(request, std::move(reply));
+      if (!HasDoubledSlashes(request)) return self->GetKey(request, std::move(reply));
+      const Caller caller = reply.caller();
+      self->ResolveKey(caller, request,
+                       [self, request = request, reply = std::move(reply)](const std::string& key) mutable {
+                         // Waiting reads with the same path share one answer.
+                         request.path = "/v1/kv/" + key;
+                         request.below = key;
+                         self->GetKey(request, std::move(reply));
+                       });
     });
     router.Add(
         "PUT", path, Rule::kKeys,
         [self](const HttpRequest& request, HttpReply reply) { self->PutKey(request, std::move(reply)); },
         kMaxValueBytes);
     router.Add("DELETE", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
-      self->DeleteKey(request, std::move(reply));
+      if (!HasDoubledSlashes(request)) return self->DeleteKey(request, std::move(reply));
+      const Caller caller = reply.caller();
+      self->ResolveKey(
+          caller, request, [self, request, reply = std::move(reply)](const std::string& key) mutable {
+            // An unset variable in a script doubles a slash too, so the other key is never deleted on a
+            // guess.
+            if (key == request.below) return self->DeleteKey(request, std::move(reply));
+            reply(HttpResponse::Text(
+                400,
+                "the path has doubled slashes, and matches keys only without them: write single slashes\n"));
+          });
     });
   }
 }

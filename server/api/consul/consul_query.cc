@@ -20,22 +20,6 @@ constexpr absl::Duration kDefaultWait = absl::Minutes(5);
 constexpr absl::Duration kMaxWait = absl::Minutes(10);
 constexpr int64_t kJitterPart = 16;  // of the wait, so that clients do not all come back at once
 
-// What the answer does not show is refused rather than left out in silence.
-std::optional<HttpResponse> RefuseUnknown(const HttpRequest& request) {
-  static constexpr std::string_view kNotServed[] = {"partition", "peer"};
-  for (const std::string_view name : kNotServed) {
-    const std::string* value = request.Query(name);
-    if (value != nullptr && !value->empty()) {
-      return HttpResponse::Text(400, "?" + std::string(name) + " is not served: leave it out\n");
-    }
-  }
-  const std::string* name_space = request.Query("ns");
-  if (name_space != nullptr && *name_space != "default" && !name_space->empty()) {
-    return HttpResponse::Text(400, "there is no namespace but default here\n");
-  }
-  return std::nullopt;
-}
-
 }  // namespace
 
 bool HasQuery(const HttpRequest& request, std::string_view name) { return request.Query(name) != nullptr; }
@@ -72,8 +56,10 @@ std::string NoteOf(std::string_view output) {
 bool HasConsulTags(const cairn::v1::Instance& instance, const HttpRequest& request) {
   for (const auto& [name, value] : request.query) {
     if (name != "tag" || value.empty()) continue;
-    if (std::find(instance.tags().begin(), instance.tags().end(), value) == instance.tags().end())
-      return false;
+    const auto is_wanted = [&wanted = value](const std::string& tag) {
+      return absl::EqualsIgnoreCase(tag, wanted);
+    };
+    if (std::ranges::none_of(instance.tags(), is_wanted)) return false;
   }
   return true;
 }
@@ -81,7 +67,6 @@ bool HasConsulTags(const cairn::v1::Instance& instance, const HttpRequest& reque
 std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, const std::string& datacenter,
                                              Random& random, ConsulQuery* query) {
   if (auto refused = RefuseDatacenter(request, datacenter)) return refused;
-  if (auto refused = RefuseUnknown(request)) return refused;
   query->stale = HasQuery(request, "stale");
   query->consistent = HasQuery(request, "consistent");
   if (query->stale && query->consistent) {
@@ -175,7 +160,20 @@ absl::Status ConsulStatusOf(ClientError error) {
   return absl::Status(static_cast<absl::StatusCode>(info.code), std::string(info.text));
 }
 
+std::optional<HttpResponse> RefuseTenants(const HttpRequest& request) {
+  for (const auto& [name, value] : request.query) {
+    if (value.empty()) continue;
+    if (name == "peer") return HttpResponse::Text(400, "?peer is not served: leave it out\n");
+    if (name == "ns" && value != "default")
+      return HttpResponse::Text(400, "there is no namespace but default here\n");
+    if (name == "partition" && value != "default")
+      return HttpResponse::Text(400, "?partition is not served except for default: leave it out\n");
+  }
+  return std::nullopt;
+}
+
 std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request, const std::string& datacenter) {
+  if (auto refused = RefuseTenants(request)) return refused;
   const std::string* dc = request.Query("dc");
   if (dc == nullptr || dc->empty() || absl::EqualsIgnoreCase(*dc, datacenter)) return std::nullopt;
   return HttpResponse::Text(500, "No path to datacenter\n");

@@ -35,7 +35,7 @@ std::optional<HttpResponse> ParseConsulQuery(const HttpRequest& request, const s
 // The same for ?wait alone.
 std::optional<HttpResponse> ParseConsulWait(const HttpRequest& request, Random& random, absl::Duration* wait);
 
-// True if the instance has the tag of each ?tag.
+// True if the instance has the tag of each ?tag, in any case.
 bool HasConsulTags(const cairn::v1::Instance& instance, const HttpRequest& request);
 
 // Whether the parameter is there, whatever its value.
@@ -69,7 +69,9 @@ absl::Status UnknownConsulCheck(const std::string& check);
 absl::Status UnknownConsulService(const std::string& id);
 // What the kernel or the store answered, for ConsulError.
 absl::Status ConsulStatusOf(ClientError error);
-// nullopt: the request's `dc` is ours.
+// Refuses a request for a peer, or for another namespace or partition than the default.
+std::optional<HttpResponse> RefuseTenants(const HttpRequest& request);
+// The same, and also for another datacenter than ours.
 std::optional<HttpResponse> RefuseDatacenter(const HttpRequest& request, const std::string& datacenter);
 
 }  // namespace cairn::server

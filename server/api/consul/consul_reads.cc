@@ -28,22 +28,23 @@ bool IsBesideQuestion(const std::pair<std::string, std::string>& parameter) {
   return name == "index" || name == "wait" || name == "stale" || name == "consistent" || name == "token";
 }
 
+// The result points into the argument.
+storage::Need NeedToReadService(const std::string& service) {
+  return storage::Need::Service(internal::SERVICE_READ, "default", service);
+}
+
 }  // namespace
 
 // One read: what was asked and how it is answered.
 struct ConsulDoor::Read {
-  // Only for a read of one service.
-  storage::Need need() const {
-    return storage::Need::Service(internal::SERVICE_READ, scope.name_space, scope.service);
-  }
-
   // Makes the body and the status, on any thread.
   HttpResponse Write(const InstanceSource& registry, bool has_auth, const Visible& visible) const {
     HttpResponse response = compose({registry, has_auth, request, filter, visible});
     if (scope.service.empty()) return response;
-    registry.Visit(scope, [&response](const Instance& instance) {
-      if (instance.held()) response.headers.emplace_back("X-Cairn-Degraded", "true");
-      return !instance.held();
+    registry.Visit(scope, [&](const Instance& instance) {
+      const bool is_degraded = instance.held() && visible.Service(scope.name_space, instance.service());
+      if (is_degraded) response.headers.emplace_back("X-Cairn-Degraded", "true");
+      return !is_degraded;
     });
     return response;
   }
@@ -76,6 +77,11 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
     reply_->WhenGone([self = shared_from_this()] { self->Drop(); });
     if (door_->IndexOf(*read_) > read_->after) return Answer();
     if (read_->nodes != NodesRead::kNone) WaitForNodes(wait);
+    if (read_->consistent) {
+      quorum_.emplace(*door_->options_.loop, door_->options_.age, [weak = weak_from_this()] {
+        if (const auto self = weak.lock()) self->Fail(LostQuorumError());
+      });
+    }
     services_ = door_->options_.registry->WaitForChange(read_->scope, read_->after, wait,
                                                         [weak = weak_from_this()](bool) {
                                                           if (const auto self = weak.lock()) self->Answer();
@@ -105,7 +111,16 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
     door_->Answer(read_, std::move(answer), read_->stale);
   }
 
+  void Fail(const absl::Status& status) {
+    if (!reply_) return;
+    HttpReply answer = *std::move(reply_);
+    reply_.reset();
+    Drop();
+    door_->Refuse(*read_, status, std::move(answer));
+  }
+
   void Drop() {
+    quorum_.reset();
     services_.reset();
     nodes_.reset();
   }
@@ -116,6 +131,7 @@ class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
   std::optional<HttpReply> reply_;
   std::unique_ptr<Registry::Wait> services_;
   std::unique_ptr<Registry::Wait> nodes_;
+  std::optional<QuorumWatch> quorum_;
 };
 
 void ConsulDoor::AddRead(HttpRouter& router, const std::string& path, Rule rule, const ReadKind& kind,
@@ -148,7 +164,10 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
     read->filter = *std::move(filter);
   }
   read->request = request;
-  read->scope = {"default", kind.one_service ? request.below : ""};
+  if (!kind.of_caller && kind.one_service) read->request.below = ServiceInPath(request);
+  if (kind.names_node) read->request.below = StoredNodeName(*options_.registry, request.below);
+  // Consul's catalog ignores the case of a name, and its agent does not.
+  read->scope = {"default", kind.one_service ? read->request.below : "", /*ignores_case=*/!kind.of_caller};
   read->nodes = kind.nodes;
   const bool may_select_nodes = !kind.of_caller && (HasQuery(request, "node-meta") || !query.filter.empty());
   if (may_select_nodes) read->nodes = kind.one_service ? NodesRead::kOfService : NodesRead::kAll;
@@ -160,13 +179,30 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
   read->after = storage::Revision(query.index);
   if (query.index == 0) return Answer(read, std::move(reply), query.stale);
   std::vector<storage::OwnedNeed> needs;
-  if (kind.one_service) needs.emplace_back(read->need());
+  if (kind.one_service) needs.emplace_back(NeedToReadService(ReadableSpelling(reply.caller(), *read)));
   options_.authorize(reply.caller(), std::move(needs),
                      [self = shared_from_this(), read, wait = query.wait,
                       reply = std::move(reply)](const absl::Status& status) mutable {
                        if (!status.ok()) return reply(ConsulError(status));
                        self->Hold(read, wait, std::move(reply));
                      });
+}
+
+std::string ConsulDoor::ServiceInPath(const HttpRequest& request) const {
+  if (request.path.find("//") == std::string::npos ||
+      !options_.registry->Spellings("default", request.below).empty())
+    return request.below;
+  const std::string merged = MergeSlashes("/" + request.below).substr(1);
+  return merged.empty() ? request.below : merged;
+}
+
+std::string ConsulDoor::ReadableSpelling(const Caller& caller, const Read& read) const {
+  const std::string& asked = read.scope.service;
+  if (!read.scope.ignores_case || options_.allows(caller, NeedToReadService(asked))) return asked;
+  for (const std::string& name : options_.registry->Spellings(read.scope.name_space, asked)) {
+    if (options_.allows(caller, NeedToReadService(name))) return name;
+  }
+  return asked;
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
@@ -185,8 +221,13 @@ void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, Ht
 
 absl::StatusOr<Visible> ConsulDoor::VisibleIn(const Caller& caller, const Read& read) const {
   if (read.scope.service.empty()) return options_.visible_services(caller);
-  if (absl::Status status = options_.check(caller, read.need()); !status.ok()) return status;
-  return Visible();
+  const std::string readable = ReadableSpelling(caller, read);
+  if (absl::Status status = options_.check(caller, NeedToReadService(readable)); !status.ok()) return status;
+  // Callers share one answer unless it has instances of another spelling.
+  const std::vector<std::string> spellings = options_.registry->Spellings(read.scope.name_space, readable);
+  const bool has_others =
+      std::ranges::any_of(spellings, [&](const std::string& name) { return name != readable; });
+  return read.scope.ignores_case && has_others ? options_.visible_services(caller) : Visible();
 }
 
 storage::Revision ConsulDoor::IndexOf(const Read& read) {
@@ -203,7 +244,8 @@ storage::Revision ConsulDoor::IndexOf(const Read& read) {
   return index;
 }
 
-storage::Revision ConsulDoor::NodesOfServiceChangedAt(const RegistryScope& service) {
+storage::Revision ConsulDoor::NodesOfServiceChangedAt(RegistryScope service) {
+  service.ignores_case = true;  // All reads of this name share one entry.
   const Registry& registry = *options_.registry;
   const storage::Revision at_service = registry.ChangedAt(service);
   const storage::Revision at_nodes = registry.ChangedAt({kConsulNodes, ""});
@@ -233,13 +275,17 @@ void ConsulDoor::Answer(const std::shared_ptr<Read>& read, HttpReply reply, bool
           return self->Answer(read, std::move(reply), /*stale=*/true);
         }
         if (header.ok()) return self->AnswerInTurn({read, *std::move(header), stale, std::move(reply)});
-        // The index tells when the service has changed.
-        const absl::Status allowed = self->VisibleIn(reply.caller(), *read).status();
-        if (!allowed.ok()) return reply(ConsulError(allowed));
-        HttpResponse refused = ConsulError(header.status());
-        AddConsulHeaders(self->IndexOf(*read), static_cast<bool>(self->options_.leader()), 0, &refused);
-        reply(std::move(refused));
+        self->Refuse(*read, header.status(), std::move(reply));
       });
+}
+
+void ConsulDoor::Refuse(const Read& read, const absl::Status& status, HttpReply reply) {
+  // The index tells when the service has changed.
+  const absl::Status allowed = VisibleIn(reply.caller(), read).status();
+  if (!allowed.ok()) return reply(ConsulError(allowed));
+  HttpResponse refused = ConsulError(status);
+  AddConsulHeaders(IndexOf(read), static_cast<bool>(options_.leader()), 0, &refused);
+  reply(std::move(refused));
 }
 
 void ConsulDoor::AnswerInTurn(Due due) {

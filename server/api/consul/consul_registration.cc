@@ -132,7 +132,9 @@ void ConsulDoor::ChangeInstance(const Caller& caller, const Place& place, const 
     status = changed.ok() ? self->CheckTakeover(caller, *changed) : changed.status();
     if (!status.ok()) return done(status);
     for (const Instance& one : known) {
-      if (one.service() == changed->service()) SyncExternalTexts(one, &*changed);
+      if (one.service() != changed->service()) continue;
+      SyncExternalTexts(one, &*changed);
+      KeepReportedStates(one, &*changed);
     }
     FitToLevel(self->options_.level(), &*changed);
     if (self->IsRegistered(*changed, known)) return done(known[0]);
@@ -315,12 +317,20 @@ absl::Status ConsulDoor::ReviewFields(const HttpRequest& request, const Json& bo
 }
 
 void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
+  if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
   const auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kService); !status.ok())
     return reply(ConsulError(status));
   absl::StatusOr<Instance> instance = InstanceOfService(*body, CallerOf(request));
   if (!instance.ok()) return reply(ConsulError(instance.status()));
+  if (options_.callers.IsHiddenByProxy(request) && ConsulTextOf(*body, "Address").empty()) {
+    return reply(HttpResponse::Text(400,
+                                    "the request comes from a proxy that does not name its client: give the "
+                                    "service an Address, or let the proxy send X-Forwarded-For\n"));
+  }
+  if (const auto proxy = options_.callers.UnknownProxyOf(request))
+    unknown_proxies_.Note(*proxy, options_.loop->Now());
   const std::string* replace = request.Query("replace-existing-checks");
   const bool keep_checks = replace == nullptr || *replace == "false";
   RegisterInstance(reply.caller(), *std::move(instance), keep_checks, ReplyToConsul(std::move(reply)));
@@ -328,6 +338,7 @@ void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
 
 void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
   const Caller caller = reply.caller();
+  if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
   auto body = ParseConsulObject(request.body);
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCheck); !status.ok())
@@ -366,7 +377,7 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRemoval); !status.ok())
     return reply(ConsulError(status));
-  const std::string node = ConsulTextOf(*body, "Node");
+  const std::string node = StoredNodeName(*options_.registry, ConsulTextOf(*body, "Node"));
   const std::string service_id = ConsulTextOf(*body, "ServiceID");
   const std::string check = ConsulTextOf(*body, "CheckID");
   if (node.empty()) return reply(HttpResponse::Text(400, "Must provide node\n"));

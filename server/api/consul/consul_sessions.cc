@@ -101,13 +101,14 @@ void ConsulStore::CreateSession(const HttpRequest& request, HttpReply reply) {
   if (auto refused = RefuseDatacenter(request, options_.datacenter)) return reply(*std::move(refused));
   absl::StatusOr<internal::ConsulSession> session = ParseSession(request.body);
   if (!session.ok()) return reply(ConsulError(session.status()));
-  const std::string node = CallerOf(request.peer, options_.address).node;
+  const std::string node = options_.callers.Of(request).node;
   options_.registry->Barrier(
       reply.caller(), {},
       [self = shared_from_this(), session = *std::move(session), node,
        reply = std::move(reply)](absl::StatusOr<cairn::v1::RegistryHeader> header) mutable {
         if (!header.ok()) return reply(ConsulError(header.status()));
-        if (session.node().empty()) session.set_node(node);
+        session.set_node(session.node().empty() ? node
+                                                : StoredNodeName(*self->options_.registry, session.node()));
         if (session.node() != node && !self->IsNode(reply.caller(), session.node())) {
           return reply(HttpResponse::Text(500, "Missing node registration\n"));
         }
@@ -187,10 +188,12 @@ void ConsulStore::AddSessions(HttpRouter& router) {
     if (request.below.empty()) return reply(MissingSession());
     show(storage::ConsulSessionKey(request.below), true, request, std::move(reply));
   });
-  router.Add("GET", "/v1/session/node/*", Rule::kLogin, [show](const HttpRequest& request, HttpReply reply) {
-    if (request.below.empty()) return reply(HttpResponse::Text(400, "Missing node name\n"));
-    show(storage::ConsulNodeKey(request.below, ""), false, request, std::move(reply));
-  });
+  router.Add("GET", "/v1/session/node/*", Rule::kLogin,
+             [self, show](const HttpRequest& request, HttpReply reply) {
+               if (request.below.empty()) return reply(HttpResponse::Text(400, "Missing node name\n"));
+               const std::string node = StoredNodeName(*self->options_.registry, request.below);
+               show(storage::ConsulNodeKey(node, ""), false, request, std::move(reply));
+             });
   router.Add("GET", "/v1/session/list", Rule::kLogin, [show](const HttpRequest& request, HttpReply reply) {
     show(storage::ConsulSessionKey(""), false, request, std::move(reply));
   });

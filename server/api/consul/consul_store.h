@@ -41,6 +41,10 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
 
   // --- Keys (consul_kv.cc) ---
   void AddKeys(HttpRouter& router);
+  // Consul merges doubled slashes, but etcd's keys may have them. Calls `done` with the merged key if the
+  // caller can reach only that one, and otherwise with the key as it was asked for.
+  void ResolveKey(const Caller& caller, const HttpRequest& request,
+                  absl::AnyInvocable<void(std::string key)> done);
   void GetKey(const HttpRequest& request, HttpReply reply);
   void PutKey(const HttpRequest& request, HttpReply reply);
   void DeleteKey(const HttpRequest& request, HttpReply reply);

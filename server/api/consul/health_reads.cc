@@ -70,7 +70,7 @@ HttpResponse ConsulDoor::ServiceHealth(const View& view) const {
   }
   NodeChecks nodes(view.registry);
   Json json = Json::array();
-  VisitSelected({"default", request.below}, view, [&](const Instance& instance) {
+  VisitSelected(NamedServices(view), view, [&](const Instance& instance) {
     if (only_passing && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) return;
     if (!HasConsulTags(instance, request) || (only_passing && !nodes.Of(NodeOf(instance)).passes)) return;
     std::vector<Json> checks = ChecksWithNode(instance, nodes);
@@ -142,13 +142,14 @@ void ConsulDoor::AddHealthReads(HttpRouter& router) {
   AddRead(router, "/v1/health/checks/*", Rule::kServiceRead, {.one_service = true, .sample = CheckSample()},
           [](const View& view) {
             Json json = Json::array();
-            VisitSelected({"default", view.request.below}, view, [&](const Instance& service) {
+            VisitSelected(NamedServices(view), view, [&](const Instance& service) {
               AddChecksIfTaken(ShownChecks(service), view.filter, &json);
             });
             return json;
           });
   AddRead(router, "/v1/health/node/*", Rule::kServiceList,
-          {.of_caller = true, .nodes = NodesRead::kAll, .sample = CheckSample()}, [self](const View& view) {
+          {.of_caller = true, .names_node = true, .nodes = NodesRead::kAll, .sample = CheckSample()},
+          [self](const View& view) {
             Json json = Json::array();
             const std::optional<Instance> node = self->NodeInPath(view);
             if (!node) return json;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
+
 namespace cairn::server {
 
 InstanceSnapshot::InstanceSnapshot(std::vector<CatalogInstancePtr> instances)
@@ -15,6 +17,15 @@ InstanceSnapshot::InstanceSnapshot(std::vector<CatalogInstancePtr> instances)
 
 void InstanceSnapshot::Visit(const RegistryScope& scope,
                              const std::function<bool(const v1::Instance&)>& visit) const {
+  if (scope.ignores_case && !scope.service.empty()) {
+    // Only a read of that service asks this way, so the snapshot holds little else.
+    for (const auto& [key, one] : by_service_) {
+      const bool is_in_scope =
+          one->namespace_() == scope.name_space && absl::EqualsIgnoreCase(one->service(), scope.service);
+      if (is_in_scope && !visit(*one)) return;
+    }
+    return;
+  }
   for (auto at = by_service_.lower_bound({scope.name_space, scope.service, {}}); at != by_service_.end();
        ++at) {
     const v1::Instance& one = *at->second;

@@ -59,7 +59,7 @@ constexpr KnownField kCheck[] = {
     "HTTP", "Header", "Method", "Body", "DisableRedirects", "TLSServerName", "TLSSkipVerify", "TCP", "TCPUseTLS",
     "UDP", "GRPC", "GRPCUseTLS", "H2PING", "H2PingUseTLS", "OSService", "Script", "Args", "ScriptArgs",
     "DockerContainerID", "Shell", "AliasNode", "AliasService", "ProxyHTTP", "ProxyGRPC", "TTL", "Interval", "Timeout",
-    "SuccessBeforePassing", {"FailuresBeforeWarning", kIgnored}, "FailuresBeforeCritical", "OutputMaxSize",
+    "SuccessBeforePassing", "FailuresBeforeWarning", "FailuresBeforeCritical", "OutputMaxSize",
     "DeregisterCriticalServiceAfter",
     // The catalog's form of a check.
     "Node", "Output", "ServiceName", "ServiceTags", "Type", "ExposedPort", "PeerName", "CreateIndex", "ModifyIndex",

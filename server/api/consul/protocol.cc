@@ -3,6 +3,7 @@
 
 #include "server/api/consul/consul_door.h"
 #include "server/api/consul/consul_store.h"
+#include "server/api/consul/lock_findings.h"
 #include "server/settings/ceilings.h"
 
 namespace cairn::server {
@@ -17,6 +18,17 @@ constexpr Setting kConsulPort{
     .scheme = "http",
     .serves = "Consul's clients"};
 
+constexpr Setting kConsulProxies{
+    .name = "consul-proxies",
+    .group = kMemberGroup,
+    .placeholder = "NETWORKS",
+    .default_value = "",
+    .description =
+        "Addresses or networks of the load balancers before Consul's API; their X-Forwarded-For names a "
+        "caller's node, and without it they all count as the first",
+    .check = [](const std::string& text) { return ParseCidrs(text).status(); }};
+constexpr Setting kConsulSettings[] = {kConsulPort, kConsulProxies};
+
 void RewordConsulRefusal(const Route& /*route*/, const RefusalText& refusal, HttpResponse* response) {
   const bool lacks_login = refusal.code == GrpcCode::kUnauthenticated;
   const bool has_bad_token = lacks_login && refusal.error != ClientError::kUserEmpty;
@@ -28,10 +40,11 @@ void RewordConsulRefusal(const Route& /*route*/, const RefusalText& refusal, Htt
 constexpr Dialect kConsulDialect{.name = "consul",
                                  .token_parameter = "token",
                                  .reword_refusal = RewordConsulRefusal,
-                                 .serves_late_reads = true};
+                                 .serves_late_reads = true,
+                                 .merges_slashes = true};
 
 ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker& worker,
-                                   const std::string& address) {
+                                   const ConsulCallers& callers) {
   Kernel& kernel = context.kernel;
   return {.registry = &context.registry,
           .random = &context.random,
@@ -39,7 +52,7 @@ ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker
           .worker = &worker,
           .self = kernel.self(),
           .name = context.options.name,
-          .address = address,
+          .callers = callers,
           .datacenter = context.options.datacenter,
           .dns_urls = context.options.UrlsOf("listen-dns-urls"),
           .level = [&kernel] { return kernel.store_status().level(); },
@@ -52,12 +65,26 @@ ConsulDoorOptions CatalogOptionsOf(const ApiContext& context, rpc::RequestWorker
               [&kernel](const Caller& caller) { return kernel.VisibleTo(caller, internal::SERVICE_READ); },
           .auth_table = context.users,
           .leader_is_lost = context.LeaderIsLostCheck(),
+          .age = std::bind_front(&Kernel::StateAgeBound, &kernel),
           .max_blocking = MaxWaiting(context.options, ConsulDoorOptions().max_blocking)};
 }
 
 class ConsulApi final : public Api {
  public:
-  explicit ConsulApi(std::shared_ptr<ConsulStore> store) : store_(std::move(store)) {}
+  ConsulApi(const ApiContext& context, std::shared_ptr<ConsulDoor> catalog,
+            std::shared_ptr<ConsulStore> store)
+      : context_(context), catalog_(std::move(catalog)), store_(std::move(store)) {}
+
+  void AddFindings(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done) override {
+    Kernel& kernel = context_.kernel;
+    AddProxyFinding(catalog_->unknown_proxies().Recent(kernel.loop().Now()), out);
+    // A member that is behind would name what others have long removed.
+    if (!context_.registry.ready() || kernel.StateAgeBound() >= kConsulMaxAge) return done();
+    AddServiceFindings(context_.registry, kernel.VisibleTo(caller, internal::SERVICE_READ).Untracked(), out);
+    AddLockFindings({kernel, context_.member, context_.options.advertise_client_urls.front().ToString(),
+                     context_.users().enabled()},
+                    caller, out, std::move(done));
+  }
 
   void AddMetrics(MetricFamilies* out) const override {
     const ConsulStoreStats stats = store_->stats();
@@ -78,22 +105,25 @@ class ConsulApi final : public Api {
   }
 
  private:
+  const ApiContext& context_;
+  const std::shared_ptr<ConsulDoor> catalog_;
   const std::shared_ptr<ConsulStore> store_;
 };
 
 std::unique_ptr<Api> StartConsul(const ApiContext& context, Listeners& listeners) {
   const Options& options = context.options;
-  const std::string address =
-      MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls);
+  const ConsulCallers callers(
+      MemberAddress(options.advertise_client_urls, options.initial_advertise_peer_urls),
+      *ParseCidrs(options.of_protocols.Text(kConsulProxies)));
   const auto catalog =
-      std::make_shared<ConsulDoor>(CatalogOptionsOf(context, listeners.answer_worker(), address));
+      std::make_shared<ConsulDoor>(CatalogOptionsOf(context, listeners.answer_worker(), callers));
   catalog->SetLog(context.log);
   const auto store = std::make_shared<ConsulStore>(
       ConsulStoreOptions{.kernel = &context.kernel,
                          .listener = context.member,
                          .registry = &context.registry,
                          .random = &context.random,
-                         .address = address,
+                         .callers = callers,
                          .datacenter = options.datacenter,
                          .leader_is_lost = context.LeaderIsLostCheck(),
                          .max_blocking = MaxWaiting(options, ConsulStoreOptions().max_blocking),
@@ -102,12 +132,12 @@ std::unique_ptr<Api> StartConsul(const ApiContext& context, Listeners& listeners
     catalog->AddTo(*router);
     store->AddTo(*router);
   }
-  return std::make_unique<ConsulApi>(store);
+  return std::make_unique<ConsulApi>(context, catalog, store);
 }
 
 }  // namespace
 
 extern const Protocol kConsulProtocol{
-    .settings = {&kConsulPort, 1}, .dialect = &kConsulDialect, .start = StartConsul};
+    .settings = kConsulSettings, .dialect = &kConsulDialect, .start = StartConsul};
 
 }  // namespace cairn::server

@@ -8,6 +8,7 @@
 #include "common/check.h"
 #include "server/api/consul/consul_query.h"
 #include "server/api/consul/known_fields.h"
+#include "storage/tables/consul/consul_records.h"
 
 namespace cairn::server {
 namespace {
@@ -66,7 +67,7 @@ absl::Status ReadSessionTtl(ConsulSession* session) {
     return absl::InvalidArgumentError(absl::StrCat("Invalid Session TTL '", absl::ToInt64Nanoseconds(*ttl),
                                                    "', must be between [10s=24h0m0s]"));
   }
-  session->set_ttl_s(static_cast<uint32_t>(absl::ToInt64Seconds(absl::Ceil(*ttl, absl::Seconds(1)))));
+  session->set_ttl_s(static_cast<uint32_t>(storage::ConsulSessionLeaseS(*ttl)));
   return absl::OkStatus();
 }
 

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/errors.h"
+#include "proto/internal/consul.pb.h"
 #include "server/api/consul/surplus_query.h"
 
 namespace cairn::server {
@@ -18,6 +19,11 @@ constexpr absl::Duration kLeastWaitForOtherKeys = absl::Milliseconds(500);
 // The loop writes an answer of this size in a few milliseconds.
 constexpr size_t kRowsOnLoop = 1'000;
 constexpr size_t kRowBytesOnLoop = 1 << 20;
+
+bool IsMarkOfHeldKey(const storage::TableValue& value) {
+  internal::ConsulKeyMark mark;
+  return value.bytes != nullptr && mark.ParseFromString(*value.bytes) && !mark.session().empty();
+}
 }  // namespace
 
 struct StoreReads::Read {
@@ -27,6 +33,12 @@ struct StoreReads::Read {
     const storage::ScanScope& asked = scopes.front();
     if (asked.space != storage::Space::kEtcd) return std::nullopt;
     return storage::Need{asked.single ? kRead : kReadPrefix, asked.prefix};
+  }
+
+  // True if only a quorum may give this answer.
+  bool NeedsQuorum(const ConsulFound& found) const {
+    if (query.stale) return false;
+    return query.consistent || scopes.front().space != storage::Space::kEtcd || found.shows_lock;
   }
 
   HttpRequest request;
@@ -65,6 +77,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     timer_ = reads_->options_.kernel->loop().After(read_->query.wait, [weak] {
       if (const auto self = weak.lock()) self->OnTime();
     });
+    WatchQuorum(ConsulFound());
     Look();
   }
 
@@ -80,6 +93,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     if (!reply_) return;
     const absl::StatusOr<ConsulFound>& found = answered.found;
     if (!IsAnsweredBy(found)) {
+      WatchQuorum(*found);
       if (found->any_key_index && pause_ == nullptr) WaitForOtherKeys();
       if (std::exchange(again_, false)) Look();
       return;
@@ -99,6 +113,17 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
   }
 
  private:
+  void WatchQuorum(const ConsulFound& found) {
+    if (quorum_ || !read_->NeedsQuorum(found)) return;
+    Kernel& kernel = *reads_->options_.kernel;
+    quorum_.emplace(kernel.loop(), std::bind_front(&Kernel::StateAgeBound, &kernel),
+                    [weak = weak_from_this()] {
+                      const auto self = weak.lock();
+                      Answered failed{LostQuorumError(), {}, std::nullopt};
+                      if (self != nullptr) self->OnFound(failed);
+                    });
+  }
+
   void WaitForOtherKeys() {
     pause_ = reads_->options_.kernel->loop().After(kLeastWaitForOtherKeys, [weak = weak_from_this()] {
       const auto self = weak.lock();
@@ -136,6 +161,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     timer_.reset();
     other_keys_.reset();
     pause_.reset();
+    quorum_.reset();
   }
 
   const std::shared_ptr<StoreReads> reads_;
@@ -147,6 +173,7 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
   // For a missing key or prefix: first the pause, then the wait for any key.
   std::unique_ptr<Timer> pause_;
   std::unique_ptr<ScopeWaits::Wait> other_keys_;
+  std::optional<QuorumWatch> quorum_;
   bool looking_ = false;
   bool again_ = false;  // something changed meanwhile
   bool timed_out_ = false;
@@ -198,9 +225,8 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
 }
 
 void StoreReads::Answer(const std::shared_ptr<Read>& read, HttpReply reply) {
-  const bool stale = read->query.stale;
   Look(
-      reply.caller(), read, stale,
+      reply.caller(), read,
       [self = shared_from_this(), read, reply = std::move(reply)](absl::StatusOr<ConsulFound> found) mutable {
         if (!self->NeedsWorker(found)) return reply(self->Complete(*read, Render(*read, found), found));
         const Caller caller = reply.WaitingCaller();
@@ -246,7 +272,7 @@ void StoreReads::PostLook(const std::shared_ptr<Read>& read) {
 void StoreReads::LookForAll(const std::shared_ptr<Read>& read) {
   // Who asks from now on may have to see what this look misses.
   Asking asking = std::exchange(asking_.at(read->question), {});
-  Look(options_.listener, read, read->query.stale,
+  Look(options_.listener, read,
        [self = shared_from_this(), read,
         asking = std::move(asking)](absl::StatusOr<ConsulFound> found) mutable {
          self->TellSome(
@@ -279,17 +305,37 @@ void StoreReads::TellSome(const std::shared_ptr<Answered>& answered) {
   }
 }
 
-void StoreReads::Look(const Caller& caller, const std::shared_ptr<Read>& read, bool stale, Done done) {
-  stale = stale || (!read->query.consistent && options_.leader_is_lost());
-  Find(caller, read->scopes, stale,
-       [self = shared_from_this(), caller, read, stale,
-        done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
+void StoreReads::Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done) {
+  const auto self = shared_from_this();
+  if (read->query.stale) return Find(caller, read->scopes, /*stale=*/true, std::move(done));
+  if (read->NeedsQuorum(ConsulFound())) return LookWithQuorum(caller, read, std::move(done));
+  if (options_.leader_is_lost()) {
+    return Find(caller, read->scopes, /*stale=*/true,
+                [self, caller, read, done = std::move(done)](absl::StatusOr<ConsulFound> local) mutable {
+                  if (!local.ok() || !read->NeedsQuorum(*local)) return done(std::move(local));
+                  self->LookWithQuorum(caller, read, std::move(done));
+                });
+  }
+  Find(caller, read->scopes, /*stale=*/false,
+       [self, caller, read, done = std::move(done)](absl::StatusOr<ConsulFound> found) mutable {
          const bool failed = absl::IsUnavailable(found.status()) || absl::IsDeadlineExceeded(found.status());
          // Where there is a leader, this member is behind: what it has is no answer.
-         if (failed && !self->options_.kernel->leader() && !stale && !read->query.consistent)
-           return self->Look(caller, read, /*stale=*/true, std::move(done));
-         done(std::move(found));
+         if (!failed || self->options_.kernel->leader()) return done(std::move(found));
+         self->Find(caller, read->scopes, /*stale=*/true,
+                    [read, error = found.status(),
+                     done = std::move(done)](absl::StatusOr<ConsulFound> local) mutable {
+                      if (local.ok() && read->NeedsQuorum(*local)) return done(error);
+                      done(std::move(local));
+                    });
        });
+}
+
+void StoreReads::LookWithQuorum(const Caller& caller, const std::shared_ptr<Read>& read, Done done) {
+  // A holder repeats a failed read a few times before it gives up the lock, so each one must fail quickly.
+  const Kernel& kernel = *options_.kernel;
+  if ((options_.leader_is_lost() || kernel.IsLeftBehind()) && kernel.StateAgeBound() >= kConsulMaxAge)
+    return done(LostQuorumError());
+  Find(caller, read->scopes, /*stale=*/false, std::move(done));
 }
 
 void StoreReads::Find(const Caller& caller, Scopes scopes, bool stale, Done done) {
@@ -322,11 +368,14 @@ void StoreReads::Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done 
   const size_t max_bytes = options_.max_answer_bytes;
   options_.kernel->Scan(
       caller, std::move(scopes),
-      [progress, max_bytes](storage::Space space, std::string_view key, const storage::TableValue& value) {
+      [progress, max_bytes, asked](storage::Space space, std::string_view key,
+                                   const storage::TableValue& value) {
         progress->found.index = std::max(progress->found.index, value.mod_revision);
         if (value.version == 0) return true;
         progress->found.bytes += key.size() + (value.bytes == nullptr ? 0 : value.bytes->size());
         progress->too_large = progress->found.bytes > max_bytes;
+        if (space != asked && !progress->found.shows_lock)
+          progress->found.shows_lock = IsMarkOfHeldKey(value);
         progress->found.rows.push_back({space, std::string(key), value});
         return !progress->too_large;
       },

@@ -1,7 +1,10 @@
 // Reads of Consul's keys and sessions from the store, blocking queries among them.
 //
 // As all reads of Consul's API they are linearizable, and while there is no quorum answered with what this
-// member has (consul_door.h). A blocking query looks again after each change of a key that its answer depends
+// member has (consul_door.h). An answer that shows a session or a held lock is an exception: it needs a
+// quorum unless the read asks for ?stale, or a holder would keep a lock that a rival has got since.
+//
+// A blocking query looks again after each change of a key that its answer depends
 // on, and is answered when its index has moved. All who wait for the same look once together, and what they
 // get is rendered once. The member makes that look in its own name, and checks each caller before it answers.
 //
@@ -29,7 +32,9 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "server/api/consul/callers.h"
 #include "server/api/consul/consul_query.h"
+#include "server/api/consul/quorum_watch.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/scope_waits.h"
 #include "server/core/kernel/system_listener.h"
@@ -45,8 +50,8 @@ struct ConsulStoreOptions {
       Caller::Anonymous();  // follows all changes and reads for the blocking queries of all clients
   Registry* registry = nullptr;
   Random* random = nullptr;
-  std::string address;  // MemberAddress
   // As ConsulDoorOptions'.
+  ConsulCallers callers;
   std::string datacenter;
   std::function<bool()> leader_is_lost;
   // Held replies; one more is refused with 429.
@@ -71,6 +76,7 @@ struct ConsulFound {
   storage::Revision revision;  // of the store when the read began
   int64_t age_ms = 0;          // of what a member without a quorum has
   size_t bytes = 0;            // of the rows' keys and values
+  bool shows_lock = false;     // A session holds one of the keys.
 };
 
 class StoreReads final : public std::enable_shared_from_this<StoreReads>, private SystemListener {
@@ -114,7 +120,9 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   // In several turns, each of which does a little of it.
   void TellSome(const std::shared_ptr<Answered>& answered);
 
-  void Look(const Caller& caller, const std::shared_ptr<Read>& read, bool stale, Done done);
+  void Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
+  // Linearizable. Fails at once if it could only run out of time.
+  void LookWithQuorum(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
   void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   bool NeedsWorker(const absl::StatusOr<ConsulFound>& found) const;
   // Takes the rows of `found`.

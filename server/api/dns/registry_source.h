@@ -6,6 +6,7 @@
 #define CAIRN_SERVER_API_DNS_REGISTRY_SOURCE_H_
 
 #include "common/dns/dns_source.h"
+#include "server/api/dns/failing_nodes.h"
 #include "server/api/dns/node_records.h"
 #include "server/services/registry/registry.h"
 
@@ -13,14 +14,24 @@ namespace cairn::server {
 
 class RegistryDnsSource final : public DnsSource {
  public:
-  explicit RegistryDnsSource(const Registry& registry) : registry_(registry), nodes_(registry) {}
+  explicit RegistryDnsSource(const Registry& registry)
+      : registry_(registry), nodes_(registry), failing_(registry) {}
 
   bool Knows(const DnsSubject&) const override { return registry_.ready(); }
   void Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const override {
-    registry_.Visit({name_space, service}, visit);
+    failing_.Refresh();
+    registry_.Visit({name_space, service, /*ignores_case=*/true}, [&](const v1::Instance& instance) {
+      if (!failing_.Hosts(instance)) return visit(instance);
+      // The name still exists, so the instance is shown as failed and not left out.
+      v1::Instance failed;
+      failed.set_state(v1::INSTANCE_STATE_CRITICAL);
+      return visit(failed);
+    });
   }
   Version VersionOf(const std::string& name_space, const std::string& service) const override {
-    return {registry_.ChangedAt({name_space, service}).value(), registry_.rebuilds()};
+    failing_.Refresh();
+    return {registry_.ChangedAt({name_space, service, /*ignores_case=*/true}).value(),
+            registry_.rebuilds() + failing_.version()};
   }
   uint32_t Serial() const override { return static_cast<uint32_t>(registry_.ChangedAt({}).value()); }
 
@@ -35,6 +46,7 @@ class RegistryDnsSource final : public DnsSource {
  private:
   const Registry& registry_;
   DnsNodes nodes_;
+  mutable FailingNodes failing_;
 };
 
 }  // namespace cairn::server

@@ -109,8 +109,8 @@ class InstanceReader {
     if (duration == 0) duration = kDefaultDurationS;
     const int64_t renewal = Number(lease, "renewalIntervalInSecs", 0, kMaxJavaInt);
     if (renewal != 0) StoreNumber(kRenewalKey, renewal, kDefaultRenewalS);
-    // Eureka's server waits for twice the lease, so heartbeats that come too seldom go unnoticed there.
-    int64_t ttl = renewal < duration ? duration : 2 * duration;
+    // Eureka's server waits for twice the lease, and programs that pause or renew late depend on that.
+    int64_t ttl = 2 * duration;
     if (ttl > registry_limits::kMaxTtlS) ttl = 0;
     StoreNumber(kDurationKey, duration, ttl);
     instance_.set_ttl_s(static_cast<uint32_t>(ttl));

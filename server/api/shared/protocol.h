@@ -16,6 +16,10 @@
 #include "server/telemetry/families.h"
 #include "storage/auth/auth_table.h"
 
+namespace cairn::v1 {
+class DiagnoseResponse;
+}  // namespace cairn::v1
+
 namespace cairn::server {
 
 class Config;
@@ -25,6 +29,10 @@ class Upgrades;
 class UsageTable;
 struct SecurityState;
 struct SyncStats;
+
+// Adds findings to `out`, which lives until `done` is called. They name only what the caller may see.
+using FindTroubles =
+    std::function<void(const Caller& caller, v1::DiagnoseResponse* out, std::function<void()> done)>;
 
 // The context and everything in it outlive the protocol's handlers and its Api.
 struct ApiContext {
@@ -56,6 +64,7 @@ struct ApiContext {
   const SyncStats& syncs;
   std::function<SecurityState()> security;
   std::function<void(MetricFamilies*)> add_metrics;  // of the services and of all protocols
+  FindTroubles add_findings;                         // of all protocols
 };
 
 // The state of a running protocol. It outlives the protocol's handlers.
@@ -63,6 +72,11 @@ class Api {
  public:
   virtual ~Api() = default;
   virtual void AddMetrics(MetricFamilies* /*out*/) const {}
+  // For cairn doctor. See FindTroubles.
+  virtual void AddFindings(const Caller& /*caller*/, v1::DiagnoseResponse* /*out*/,
+                           std::function<void()> done) {
+    done();
+  }
   // Ends the calls that would not end by themselves. Listeners then stops the ports.
   virtual void Stop() {}
 };

@@ -76,6 +76,8 @@ std::vector<storage::LeaseId> Lessor::TakeExpired() {
     if (place > counted_) break;
     Lease& lease = leases_.find(id)->second;
     by_expiry_.erase(by_expiry_.begin());
+    if (lease.deadline <= counted_ && options_.grace != nullptr && !std::exchange(lease.had_grace, true))
+      lease.deadline += options_.grace(id);
     if (lease.deadline > counted_) {  // renewed since it took this place
       lease.expiry_place = lease.deadline;
       by_expiry_.insert({lease.expiry_place, id});
@@ -138,6 +140,7 @@ Lessor::Renewal Lessor::Renew(storage::LeaseId id) {
   const absl::Duration ttl = absl::Seconds(lease.granted_ttl_s);
   // Present() falls back when a gap turns out not to count; a promise once given does not.
   lease.deadline = std::max(lease.deadline, now + ttl);
+  lease.had_grace = false;
   lease.checkpoint_due = std::max(lease.checkpoint_due, now + CheckpointStep(ttl * 2 / 5));
   return {lease.granted_ttl_s, lease.shorter_in_log || lease.checkpoints_pending > 0};
 }

@@ -27,6 +27,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <utility>
 #include <vector>
@@ -54,6 +55,8 @@ class Lessor {
     absl::Duration max_checkpoint_step = absl::Seconds(60);
     // Most leases in one LeaseExpire or LeaseCheckpoint.
     size_t max_leases_per_command = 1000;
+    // Asked when a lease is due. The lease gets this much more time, once after each renewal. May be null.
+    std::function<absl::Duration(storage::LeaseId)> grace = nullptr;
   };
 
   struct Renewal {
@@ -131,6 +134,7 @@ class Lessor {
     Point expiry_place;
     Point checkpoint_place;
     bool expiring = false;             // given out by TakeExpired
+    bool had_grace = false;            // since the last renewal
     bool shorter_in_log = false;       // the last checkpoint applied left less than the full TTL
     uint32_t checkpoints_pending = 0;  // remainders given out and not applied yet
   };

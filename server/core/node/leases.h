@@ -48,7 +48,9 @@ class Leases : NodePart {
   CommandQueue& commands_;
   Reads& reads_;
   LeaseDesk calls_;
-  Lessor lessor_{loop_, {.election_timeout = options_.election_timeout}};
+  Lessor lessor_{loop_, {.election_timeout = options_.election_timeout, .grace = [this](storage::LeaseId id) {
+                           return store().GraceOf(id);
+                         }}};
   // The last entry of the latest tick that left expiries undone. No more are proposed until it is applied.
   raft::LogIndex full_until_;
   raft::Term full_in_;

@@ -93,22 +93,21 @@ absl::Status CheckTargets::CheckAddress(const address& target) const {
     // Nobody's address leads to the member's own machine, whatever its ports are.
     if (is_meant && cidr.Contains(target) && !target.is_unspecified()) return absl::OkStatus();
   }
-  std::string why;
-  if (IsLinkLocal(target)) {
-    why = "is link-local";
-  } else if (target.is_multicast()) {
-    why = "is multicast";
-  } else if (IsNobody(target)) {
-    why = "names no host";
-  } else if (target.is_loopback() && !options_.listens_on_loopback_only) {
-    why = "is loopback, which is each member's own machine, and the members listen beyond it";
-  } else {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(absl::StrCat(
-      target.to_string(), " ", why, ": checks do not go there; register the address under which ",
-      "others reach the instance, or start the members with --check-allow-cidr=", target.to_string(),
-      target.is_v4() ? "/32" : "/128"));
+  const auto refuse = [&target](const char* why, bool can_be_allowed) {
+    std::string text = absl::StrCat(target.to_string(), " ", why, ": checks do not go there; register the ",
+                                    "address under which others reach the instance");
+    if (can_be_allowed) {
+      absl::StrAppend(&text, ", or start the members with --check-allow-cidr=", target.to_string(),
+                      target.is_v4() ? "/32" : "/128");
+    }
+    return absl::InvalidArgumentError(text);
+  };
+  if (IsLinkLocal(target)) return refuse("is link-local", true);
+  if (target.is_multicast()) return refuse("is multicast", false);
+  if (IsNobody(target)) return refuse("names no host", false);
+  if (target.is_loopback() && !options_.listens_on_loopback_only)
+    return refuse("is loopback, which is each member's own machine, and the members listen beyond it", true);
+  return absl::OkStatus();
 }
 
 bool CheckTargets::IsOfMembers(const address& target, uint16_t port) const {

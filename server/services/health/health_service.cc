@@ -261,13 +261,21 @@ void HealthService::OnResult(const std::string& key, const std::shared_ptr<Runni
     target->is_silent = result.timed_out;
     running->target = std::move(target);
   }
-  const auto decided = running->streak.Add(result.state, running->passing_after, running->failing_after);
+  auto decided = running->streak.Add(result.state, running->passing_after, running->failing_after);
+  const auto watched = watched_.find(key);
+  if (watched == watched_.end()) return;
+  // A warning counts as healthy, so a failure must not lift a critical check to it.
+  const cairn::v1::Check& check = running->target->check;
+  if (!decided.has_value() && check.warning_after() != 0 &&
+      running->streak.failures() >= check.warning_after() &&
+      RecordedResult(watched->second, check.id(), /*needs_port=*/false).state ==
+          cairn::v1::INSTANCE_STATE_PASSING)
+    decided = cairn::v1::INSTANCE_STATE_WARNING;
   if (!decided.has_value()) return;
   running->decided = *decided;
   running->note = std::move(result.note);
-  running->port_closed = result.port_closed;
-  const auto watched = watched_.find(key);
-  if (watched != watched_.end()) Report(watched->second, running);
+  running->port_closed = result.port_closed && *decided == cairn::v1::INSTANCE_STATE_CRITICAL;
+  Report(watched->second, running);
 }
 
 HealthService::Recorded HealthService::RecordedResult(const Watched& watched, const std::string& check,

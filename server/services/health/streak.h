@@ -25,6 +25,8 @@ class Streak {
     return outcome;
   }
 
+  uint32_t failures() const { return good_ ? 0 : length_; }
+
  private:
   bool good_ = false;
   uint32_t length_ = 0;

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/absl_view.h"
 #include "common/check.h"
 #include "common/names/checks.h"
@@ -28,6 +29,10 @@ std::string KeyOf(std::string_view name_space, std::string_view service) {
   key.append(name_space).push_back('\0');
   key.append(service);
   return key;
+}
+
+std::string FoldedKeyOf(std::string_view name_space, std::string_view service) {
+  return KeyOf(name_space, absl::AsciiStrToLower(ToAbsl(service)));
 }
 
 }  // namespace
@@ -67,6 +72,7 @@ void Catalog::BeginAt(Revision revision) {
   const Revision since = std::max(revision, changed_);
   services_.clear();
   by_key_.clear();
+  by_folded_key_.clear();
   nodes_.clear();
   empty_.clear();
   by_oldest_removal_.clear();
@@ -139,6 +145,11 @@ const CatalogInstance* Catalog::FindInstance(std::string_view name_space, std::s
   return instance == found->instances.end() ? nullptr : instance->second.get();
 }
 
+Catalog::ServiceList Catalog::Spellings(std::string_view name_space, std::string_view service) const {
+  const auto found = by_folded_key_.find(FoldedKeyOf(name_space, service));
+  return found == by_folded_key_.end() ? ServiceList() : found->second;
+}
+
 void Catalog::VisitServices(std::string_view name_space, std::string_view service,
                             const std::function<bool(const CatalogService&)>& visit) const {
   auto next = services_.lower_bound(ServiceName{std::string(name_space), std::string(service)});
@@ -203,6 +214,14 @@ Revision Catalog::ChangedAt(std::string_view name_space, std::string_view servic
   return found == nullptr ? unknown_since_ : found->changed;
 }
 
+Revision Catalog::AnySpellingChangedAt(std::string_view name_space, std::string_view service) const {
+  const ServiceList spellings = Spellings(name_space, service);
+  Revision changed = spellings.empty() ? unknown_since_ : Revision();
+  for (const CatalogService* one : spellings)
+    changed = std::max({changed, one->changed, one->spelling_dropped});
+  return changed;
+}
+
 std::optional<std::vector<std::string>> Catalog::ServicesChangedAfter(std::string_view name_space,
                                                                       Revision after) const {
   if (after < unknown_since_) return std::nullopt;
@@ -222,6 +241,8 @@ CatalogService& Catalog::ServiceOf(std::string_view name_space, std::string_view
     known->name = {std::string(name_space), std::string(service)};
     known->changed = known->removals_since = unknown_since_;
     services_.emplace(known->name, std::move(added));
+    ServiceList& spellings = by_folded_key_[FoldedKeyOf(name_space, service)];
+    spellings.insert(std::ranges::upper_bound(spellings, known->name, {}, &CatalogService::name), known);
   }
   return *known;
 }
@@ -289,6 +310,10 @@ void Catalog::DropEmpty() {
   by_change_.erase({oldest->changed, oldest});
   by_key_.erase(KeyOf(oldest->name.name_space, oldest->name.service));
   const ServiceName name = oldest->name;
+  const auto spellings = by_folded_key_.find(FoldedKeyOf(name.name_space, name.service));
+  spellings->second.erase(std::ranges::find(spellings->second, oldest));
+  for (CatalogService* other : spellings->second) other->spelling_dropped = oldest->changed;
+  if (spellings->second.empty()) by_folded_key_.erase(spellings);
   services_.erase(name);
   const auto next = services_.lower_bound(ServiceName{name.name_space, {}});
   if (next == services_.end() || next->first.name_space != name.name_space) {

@@ -23,6 +23,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
 #include "common/names/limits.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "server/services/registry/selector.h"
@@ -83,10 +84,11 @@ struct CatalogService {
   ServiceName name;
   absl::btree_map<std::string, CatalogInstancePtr> instances;  // by id
   size_t healthy = 0;
-  size_t held = 0;                   // above 0: the service is degraded
-  storage::Revision changed;         // the last change of any of its instances, removals included
-  std::deque<Removal> removals;      // in order
-  storage::Revision removals_since;  // all later ones stand in `removals`
+  size_t held = 0;                     // above 0: the service is degraded
+  storage::Revision changed;           // the last change of any of its instances, removals included
+  std::deque<Removal> removals;        // in order
+  storage::Revision removals_since;    // all later ones stand in `removals`
+  storage::Revision spelling_dropped;  // the last change of a forgotten service of this name in another case
   // Made when asked for; until the next change.
   absl::flat_hash_map<std::string, Encoded> encoded;  // by key of the selector
   mutable std::optional<std::vector<std::string>> tags;
@@ -123,6 +125,9 @@ class Catalog {
   const CatalogService* Find(std::string_view name_space, std::string_view service) const;
   const CatalogInstance* FindInstance(std::string_view name_space, std::string_view service,
                                       std::string_view id) const;
+  // The services whose names differ from this one at most in the case of ASCII letters, by name.
+  using ServiceList = absl::InlinedVector<CatalogService*, 1>;
+  ServiceList Spellings(std::string_view name_space, std::string_view service) const;
   // In order of namespace and service, from the first that is not less than (name_space, service), until
   // `visit` answers false. Services without instances are passed over.
   void VisitServices(std::string_view name_space, std::string_view service,
@@ -144,6 +149,8 @@ class Catalog {
   // The revision of the last change of a service (or at most a later one, never an earlier one), of any
   // service of a namespace (`service` empty), of any (both empty). At least 1; never goes back.
   storage::Revision ChangedAt(std::string_view name_space, std::string_view service) const;
+  // The same for all Spellings() of one service.
+  storage::Revision AnySpellingChangedAt(std::string_view name_space, std::string_view service) const;
 
   // See Registry::ServicesChangedAfter.
   std::optional<std::vector<std::string>> ServicesChangedAfter(std::string_view name_space,
@@ -169,7 +176,8 @@ class Catalog {
 
   storage::Revision revision_{1};
   absl::btree_map<ServiceName, std::unique_ptr<CatalogService>> services_;
-  absl::flat_hash_map<std::string, CatalogService*> by_key_;  // namespace NUL service
+  absl::flat_hash_map<std::string, CatalogService*> by_key_;     // namespace NUL service
+  absl::flat_hash_map<std::string, ServiceList> by_folded_key_;  // the same, with the service in lower case
   absl::btree_set<std::string> nodes_;  // of each instance: namespace NUL node NUL service NUL id
   absl::btree_map<std::string, storage::Revision> namespaces_changed_;
   storage::Revision changed_{1};

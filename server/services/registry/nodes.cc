@@ -68,4 +68,12 @@ std::optional<std::string> FindNodeAddress(const Registry& registry, const std::
   return address;
 }
 
+std::string StoredNodeName(const Registry& registry, const std::string& node) {
+  if (FindNodeAddress(registry, node)) return node;
+  for (const std::string& name : registry.Spellings(kConsulNodes, node)) {
+    if (FindNodeAddress(registry, name)) return name;
+  }
+  return node;
+}
+
 }  // namespace cairn::server

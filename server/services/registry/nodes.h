@@ -37,6 +37,10 @@ std::vector<storage::Need> NeedsOfNodeAddress(const Registry& registry, const ca
 // The lookup uses this member's copy of the registry, and reads only that node's instances.
 std::optional<std::string> FindNodeAddress(const Registry& registry, const std::string& node);
 
+// Returns the name under which the node is stored. Consul ignores the case, so a name that no node has
+// exactly stands for a node record in another case.
+std::string StoredNodeName(const Registry& registry, const std::string& node);
+
 }  // namespace cairn::server
 
 #endif  // CAIRN_SERVER_SERVICES_REGISTRY_NODES_H_

@@ -165,6 +165,14 @@ void RegistryService::ListServices(const Caller& caller, v1::ListServicesRequest
 
 void RegistryService::Visit(const RegistryScope& scope,
                             const std::function<bool(const cairn::v1::Instance& instance)>& visit) const {
+  if (scope.ignores_case && !scope.service.empty()) {
+    for (const CatalogService* service : catalog_.Spellings(scope.name_space, scope.service)) {
+      for (const auto& [id, instance] : service->instances) {
+        if (!visit(instance->whole())) return;
+      }
+    }
+    return;
+  }
   catalog_.VisitServices(
       scope.name_space, scope.name_space.empty() ? std::string() : scope.service,
       [&](const CatalogService& service) {

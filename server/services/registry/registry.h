@@ -36,8 +36,9 @@ struct CatalogInstance;
 
 // What a held read waits for: a change of one service, of the list of services of a namespace, or of all.
 struct RegistryScope {
-  std::string name_space;  // empty = all namespaces
-  std::string service;     // empty = all services of it
+  std::string name_space;     // empty = all namespaces
+  std::string service;        // empty = all services of it
+  bool ignores_case = false;  // `service` also means the services that differ in the case of ASCII letters.
 };
 
 // The namespace of node records. A record's service is the node's name, and its id is that name plus "/".
@@ -131,6 +132,9 @@ class Registry : public InstanceSource {
   virtual std::shared_ptr<const CatalogInstance> FindInstance(std::string_view name_space,
                                                               std::string_view service,
                                                               std::string_view id) const = 0;
+
+  // Returns the services that have this name in any case, in order. Some may have lost their last instance.
+  virtual std::vector<std::string> Spellings(std::string_view name_space, std::string_view service) const = 0;
 
   // The revision of the last change within the scope, also of what was removed; never goes back, and is at
   // least 1. For blocking queries: changes elsewhere do not move it.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/names/limits.h"
 #include "common/names/names.h"
@@ -19,10 +20,11 @@ uint32_t MinTtlSeconds(absl::Duration election_timeout) {
   return std::max(floor, registry_limits::kMinTtlS);
 }
 
-// The key of a namespace is a prefix of its services' keys. An empty name stands for all.
+// The key of a namespace is a prefix of its services' keys. An empty name stands for all. All spellings of a
+// service share a key.
 std::string WaitKey(const std::string& name_space, const std::string& service) {
   if (name_space.empty()) return "";
-  return name_space + '\0' + (service.empty() ? "" : service + '\0');
+  return name_space + '\0' + (service.empty() ? "" : absl::AsciiStrToLower(service) + '\0');
 }
 
 struct ChangeWait final : Registry::Wait {
@@ -117,7 +119,17 @@ void RegistryService::FailAll(const absl::Status& why) {
   fresh_reads_.FailAll(why);
 }
 
+std::vector<std::string> RegistryService::Spellings(std::string_view name_space,
+                                                    std::string_view service) const {
+  std::vector<std::string> names;
+  for (const CatalogService* one : catalog_.Spellings(name_space, service))
+    names.push_back(one->name.service);
+  return names;
+}
+
 Revision RegistryService::ChangedAt(const RegistryScope& scope) const {
+  if (scope.ignores_case && !scope.service.empty())
+    return catalog_.AnySpellingChangedAt(scope.name_space, scope.service);
   return catalog_.ChangedAt(scope.name_space, scope.service);
 }
 

@@ -128,6 +128,7 @@ class RegistryService final : public Registry, private TableFeed::Owner {
   }
   CatalogInstancePtr FindInstance(std::string_view name_space, std::string_view service,
                                   std::string_view id) const override;
+  std::vector<std::string> Spellings(std::string_view name_space, std::string_view service) const override;
   storage::Revision ChangedAt(const RegistryScope& scope) const override;
   std::optional<std::vector<std::string>> ServicesChangedAfter(std::string_view name_space,
                                                                storage::Revision after) const override {

@@ -53,8 +53,9 @@ absl::Status StatusFor(const InstanceId& instance, ClientError error) {
 }
 
 absl::Status CheckLevelOf(const Instance& instance, storage::Level level) {
-  if (level >= storage::Level::kClientHabits) return absl::OkStatus();
-  const std::string cause = BeyondFirstRelease(instance);
+  if (level >= storage::Level::kSafeDefaults) return absl::OkStatus();
+  std::string cause = ChecksBeyondLevel11(instance);
+  if (cause.empty() && level < storage::Level::kClientHabits) cause = BeyondFirstRelease(instance);
   if (cause.empty()) return absl::OkStatus();
   const absl::Status refused = StatusOf(ClientError::kLevelTooLow);
   return absl::Status(refused.code(), absl::StrCat(refused.message(), " (", cause, ")"));

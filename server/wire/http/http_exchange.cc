@@ -94,6 +94,8 @@ bool HttpExchange::BeginRequest(std::string_view method, std::string_view target
     Refuse(400, "malformed request: one Host header is wanted");
   } else if (!ParseTarget(target, &pending_)) {
     Refuse(400, "malformed request: the target is no path");
+  } else {
+    core_->router.MendPath(pending_);
   }
   return !refused_;
 }

@@ -79,4 +79,12 @@ bool ParseQuery(std::string_view rest, HttpRequest* request) {
   return true;
 }
 
+std::string MergeSlashes(std::string_view path) {
+  std::string merged;
+  for (const char c : path) {
+    if (c != '/' || !merged.ends_with('/')) merged.push_back(c);
+  }
+  return merged;
+}
+
 }  // namespace cairn::server

@@ -48,6 +48,9 @@ bool ParseTarget(std::string_view target, HttpRequest* request);
 // "name=value&…", of a target or as a form in a body, into the query. False: it is none.
 bool ParseQuery(std::string_view text, HttpRequest* request);
 
+// Replaces each run of slashes with one.
+std::string MergeSlashes(std::string_view path);
+
 }  // namespace cairn::server
 
 #endif  // CAIRN_SERVER_WIRE_HTTP_HTTP_MESSAGE_H_

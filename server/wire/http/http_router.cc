@@ -35,6 +35,15 @@ const HttpRouter::Route* HttpRouter::RouteOf(const Methods& methods, std::string
   return found == methods.end() ? nullptr : &found->second;
 }
 
+void HttpRouter::MendPath(HttpRequest& request) const {
+  if (request.path.find("//") == std::string::npos || (request.method != "GET" && request.method != "HEAD") ||
+      Find(request.path).methods != nullptr)
+    return;
+  std::string merged = MergeSlashes(request.path);
+  const cairn::Route* route = AccessOf(request.method, merged);
+  if (route != nullptr && route->dialect->merges_slashes) request.path = std::move(merged);
+}
+
 size_t HttpRouter::MaxBodyBytes(std::string_view method, std::string_view path) const {
   const Found found = Find(path);
   const Route* route = found.methods == nullptr ? nullptr : RouteOf(*found.methods, method);

@@ -39,6 +39,9 @@ class HttpRouter {
   void Add(const std::string& method, std::string path, RouteRule rule, HttpHandler handler,
            size_t max_body_bytes = kDefaultMaxBodyBytes);
 
+  // Applies Dialect::merges_slashes to a request that no route serves. Call it before the functions below.
+  void MendPath(HttpRequest& request) const;
+
   // Calls the handler, or answers 404, or 405 with the methods that there are. Fills in `below`.
   void Serve(HttpRequest& request, HttpReply reply) const;
 

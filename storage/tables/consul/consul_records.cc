@@ -47,6 +47,18 @@ std::string ConsulTtlCheckOf(const cairn::v1::Instance& instance) {
   return std::string("service:").append(ConsulServiceIdOf(instance.id()));
 }
 
+int64_t ConsulSessionLeaseS(absl::Duration ttl) {
+  return absl::ToInt64Seconds(absl::Ceil(2 * ttl, absl::Seconds(1)));
+}
+
+std::string ConsulHeldPrefix() { return KeyIn(kHeld, ""); }
+
+std::pair<std::string_view, std::string_view> SplitConsulHeldKey(std::string_view key) {
+  key.remove_prefix(ConsulHeldPrefix().size());
+  const size_t end = key.find(kConsulSeparator);
+  return {key.substr(0, end), key.substr(end + 1)};
+}
+
 std::string ConsulRunCheckId(std::string_view id) {
   constexpr size_t kMostBytes = 64;
   const auto is_plain = [](char c) {

@@ -4,9 +4,12 @@
 #ifndef CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RECORDS_H_
 #define CAIRN_STORAGE_TABLES_CONSUL_CONSUL_RECORDS_H_
 
+#include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
+#include "absl/time/time.h"
 #include "proto/cairn/v1/registry.pb.h"
 #include "proto/internal/consul.pb.h"
 
@@ -40,6 +43,15 @@ std::string ConsulTtlCheckOf(const cairn::v1::Instance& instance);
 std::string ConsulRunCheckId(std::string_view id);
 // What follows the node in an instance's id; the whole id when it has no node.
 std::string_view ConsulServiceIdOf(std::string_view instance_id);
+
+// The seconds that a session lasts without a renewal. As in Consul, these are two TTLs, and Patroni counts on
+// both.
+int64_t ConsulSessionLeaseS(absl::Duration ttl);
+
+// The prefix of all ConsulHeldKey().
+std::string ConsulHeldPrefix();
+// Returns the session and the key of a ConsulHeldKey().
+std::pair<std::string_view, std::string_view> SplitConsulHeldKey(std::string_view key);
 
 // Of which of the tables a key is.
 bool IsConsulSessionKey(std::string_view key);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "common/check.h"
 #include "storage/tables/consul/consul_records.h"
 #include "storage/tables/consul/pending_keys.h"
@@ -154,6 +155,13 @@ ConsulResult CreateConsulSession(const cairn::internal::ConsulSessionCreation& r
     txn->Put(Space::kSystem, ConsulInstanceKey(KeyOfInstance(instance), request.id()), "", 0);
   }
   return result;
+}
+
+int64_t GraceOfConsulSessionS(const TableValue& value) {
+  const ConsulSession session = ParseSession(value);
+  absl::Duration ttl;
+  if (!absl::ParseDuration(session.ttl(), &ttl)) return 0;
+  return std::max<int64_t>(ConsulSessionLeaseS(ttl) - session.ttl_s(), 0);
 }
 
 void EndConsulSession(std::string_view id, TableTxn* txn) {

@@ -34,6 +34,9 @@ void OnInstanceChanged(std::string_view instance_key, TableTxn* txn);
 // The lease to which these records of Consul's tables are attached has ended by expiry.
 void ExpireConsulRecords(std::span<const std::string> keys, TableTxn* txn);
 
+// Releases up to da54308 gave a session a lease of only one TTL. Returns the seconds that this session lacks.
+int64_t GraceOfConsulSessionS(const TableValue& value);
+
 }  // namespace cairn::storage
 
 #endif  // CAIRN_STORAGE_TABLES_CONSUL_SESSION_RULES_H_

@@ -107,6 +107,10 @@ struct TableRules {
   void (*expire)(std::span<const std::string> keys, TableTxn* txn) = nullptr;
   // Returns the key of the record that the expiry of `key` rewrites, if that can be another and a large one.
   std::string (*rewritten_by_expiry)(std::string_view key) = nullptr;
+  // True for the keys whose leases may get more time than was granted. The leader then calls grace_s() with
+  // the key's value. This changes only when the leader proposes the expiry, so it needs no feature level.
+  bool (*may_have_grace)(std::string_view key) = nullptr;
+  int64_t (*grace_s)(const TableValue& value) = nullptr;
   // After another table's command or expiry, on_changed gets each changed key that begins with
   // followed_table. A table has one follower at most.
   char followed_table = 0;

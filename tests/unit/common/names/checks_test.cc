@@ -50,10 +50,10 @@ TEST(ChecksTest, DefaultsAreFilledIn) {
 TEST(ChecksTest, WhatIsOutOfRangeIsRefusedWithTheRange) {
   Check check = Http();
   check.set_interval_ms(999);
-  EXPECT_EQ(WhyRefused(check), "checks[0]: interval_ms 999 is out of range: use 1000 to 3600000");
-  check.set_interval_ms(2'000);
-  check.set_timeout_ms(2'001);
-  EXPECT_THAT(WhyRefused(check), HasSubstr("timeout_ms 2001 is above the interval of 2000 ms"));
+  EXPECT_EQ(WhyRefused(check), "checks[0]: interval_ms 999 is out of range: use 1000 to 2592000000");
+  check = Http();
+  check.set_warning_after(101);
+  EXPECT_THAT(WhyRefused(check), HasSubstr("warning_after 101"));
   check = Http();
   check.set_timeout_ms(99);
   EXPECT_THAT(WhyRefused(check), HasSubstr("use 100 to 60000"));
@@ -130,9 +130,9 @@ TEST(ChecksTest, OneThatItsOwnerReportsNeedsNoPortAndStaysTheSameWhereverThatIs)
   instance.set_address("10.0.0.2");
   check.mutable_ttl()->set_ttl_s(20);
   EXPECT_EQ(FingerprintOf(check, instance), before);
-  for (const uint32_t ttl_s : {0u, 86'401u}) {
+  for (const uint32_t ttl_s : {0u, 2'592'001u}) {
     check.mutable_ttl()->set_ttl_s(ttl_s);
-    EXPECT_THAT(WhyRefused(check), HasSubstr("use 1 to 86400"));
+    EXPECT_THAT(WhyRefused(check), HasSubstr("use 1 to 2592000"));
   }
 }
 

@@ -83,6 +83,7 @@ TEST(DeployFilesTest, SingleMemberFileHasEverySetting) {
                                             "listen-zookeeper-urls",
                                             "log-outputs",
                                             "max-concurrent-streams",
+                                            "consul-proxies",
                                             "warning-unary-request-duration",
                                             "zookeeper-login-timeout",
                                             "zookeeper-max-ephemeral-nodes",

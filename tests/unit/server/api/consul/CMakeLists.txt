@@ -1,6 +1,6 @@
 cairn_test(consul_test
   SOURCES
-    consul_catalog_test.cc
+    callers_test.cc consul_catalog_test.cc
     consul_checks_test.cc
     consul_filter_test.cc
     consul_store_test.cc

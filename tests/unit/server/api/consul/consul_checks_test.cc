@@ -38,7 +38,7 @@ TEST_F(ConsulTest, WhatMembersCanRunBecomesChecksOfTheInstance) {
   EXPECT_EQ(http.interval_ms(), 5'000u);
   EXPECT_EQ(http.timeout_ms(), 2'000u);
   EXPECT_EQ(http.passing_after(), 1u);
-  EXPECT_EQ(http.failing_after(), 3u) << "Consul counts the failures before";
+  EXPECT_EQ(http.failing_after(), 2u);
   EXPECT_EQ(instance->checks(1).id(), "port");
   EXPECT_TRUE(instance->checks(1).has_tcp());
   EXPECT_EQ(instance->checks(1).port(), 81u);
@@ -62,7 +62,7 @@ TEST_F(ConsulTest, AnIdNamesOneCheck) {
   ASSERT_EQ(instance->checks_size(), 2);
   EXPECT_EQ(instance->checks(1).id(), "alive") << "without an id the name is it";
   EXPECT_EQ(instance->checks(1).interval_ms(), 1'000u);
-  EXPECT_EQ(instance->checks(1).timeout_ms(), 1'000u);
+  EXPECT_EQ(instance->checks(1).timeout_ms(), 10'000u);
   Put("/v1/agent/check/register",
       R"({"ServiceID":"x","ID":"service:x","HTTP":"http://127.0.0.1:82/","Interval":"10s"})");
   instance = registry_.Find("web", "10.1.1.1/x");
@@ -282,7 +282,7 @@ TEST_F(ConsulTest, AServiceThatRegistersAgainDoesNotFlap) {
   EXPECT_EQ(Get("/v1/health/state/passing").size(), 2u) << "with serfHealth";
   Put("/v1/agent/service/register",
       R"({"name":"web","id":"web-1","check":{"ttl":"10s","status":"warning"}})");
-  EXPECT_EQ(Get("/v1/health/state/warning").size(), 1u) << "but as it says, when it says";
+  EXPECT_EQ(Get("/v1/health/state/passing").size(), 2u) << "as in Consul, Status affects only a new check";
 }
 
 TEST_F(ConsulTest, AServiceThatRegistersAgainUnchangedWakesNobody) {

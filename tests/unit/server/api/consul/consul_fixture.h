@@ -55,7 +55,7 @@ class ConsulTest : public ::testing::Test {
     options.registry = &registry_;
     options.random = &random_;
     options.loop = &loop_;
-    options.address = address;
+    options.callers = ConsulCallers(address);
     options.self = raft::NodeId(1);
     options.name = "m1";
     options.datacenter = "dc1";
@@ -73,6 +73,7 @@ class ConsulTest : public ::testing::Test {
     };
     options.leader = [this] { return leader_; };
     options.leader_is_lost = [this] { return leader_is_lost_; };
+    options.age = [] { return absl::ZeroDuration(); };
     options.check = [](const Caller&, const storage::Need&) { return absl::OkStatus(); };
     options.authorize = [](const Caller&, const auto&, auto done) { done(absl::OkStatus()); };
     options.allows = [](const Caller&, const storage::Need&) { return true; };

@@ -638,6 +638,42 @@ TEST_F(ConsulStoreTest, WithoutAQuorumForLongReadsAskForNone) {
   EXPECT_EQ(Call("GET", "/v1/kv/k?consistent").status, 500);
 }
 
+TEST_F(ConsulStoreTest, ASessionsLeaseIsTwoTtls) {
+  const std::string session = Session(R"({"TTL":"10.5s"})");
+  EXPECT_EQ(Get("/v1/session/info/" + session)[0]["TTL"], "10.5s");
+  EXPECT_EQ(kernel_.store().AllLeases().at(0).granted_ttl_s, 21);
+}
+
+TEST_F(ConsulStoreTest, WithoutAQuorumOnlyAStaleReadShowsALock) {
+  Put("/v1/kv/k?acquire=" + Session());
+  registry_.linearizable_reads = absl::UnavailableError("no leader");
+  kernel_.set_leader(raft::NodeId());
+  for (const bool is_lost : {false, true}) {
+    leader_is_lost_ = is_lost;
+    for (const std::string target : {"/v1/kv/k?", "/v1/kv/?recurse&", "/v1/session/list?"}) {
+      EXPECT_EQ(Call("GET", target).status, 500) << target;
+      EXPECT_EQ(Call("GET", target + "stale").status, 200) << target;
+    }
+  }
+}
+
+TEST_F(ConsulStoreTest, AWaitingReadOfALockOutlastsAnElectionButNotALostQuorum) {
+  Put("/v1/kv/lock?acquire=" + Session());
+  Put("/v1/kv/plain");
+  const auto lock = Start("GET", "/v1/kv/lock?index=100");
+  const auto consistent = Start("GET", "/v1/kv/plain?index=100&consistent");
+  const auto plain = Start("GET", "/v1/kv/plain?index=100");
+  for (const int age_s : {0, 6, 0, 7}) {
+    EXPECT_FALSE(lock->answered() || consistent->answered());
+    kernel_.set_time_without_leader(absl::Seconds(age_s));
+    kernel_.Settle();
+    kernel_.fake_loop().Advance(absl::Seconds(7));
+  }
+  for (const auto& read : {lock, consistent}) EXPECT_EQ(read->answer.value_or(HttpResponse()).status, 500);
+  EXPECT_FALSE(plain->answered());
+  EXPECT_EQ(store_->stats().held_reads, 1u);
+}
+
 TEST_F(ConsulStoreTest, AFullDiskIsSaidToBe) {
   kernel_.set_failure(ClientError::kNoSpace);
   const HttpResponse answer = Call("PUT", "/v1/kv/k", "1");

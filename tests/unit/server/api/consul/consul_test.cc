@@ -116,7 +116,7 @@ TEST_F(ConsulTest, WhatCannotBeRunIsRefusedAndSaysSo) {
         std::pair(R"({"UDP":"x:1"})", "UDP checks are not run"),
         std::pair(R"({"script":"/bin/true"})", "Script checks are never run"),
         std::pair(R"({"interval":"10s"})", "none of TTL, HTTP, TCP and GRPC"),
-        std::pair(R"({"TTL":"soon"})", "is no duration"), std::pair(R"({"TTL":"25h"})", "at most 24h"),
+        std::pair(R"({"TTL":"soon"})", "is no duration"), std::pair(R"({"TTL":"721h"})", "at most 720h"),
         std::pair(R"({"TTL":"10s","Status":"fine"})", "passing, warning or critical")}) {
     const HttpResponse refused =
         Call("PUT", "/v1/agent/service/register", std::string(R"({"Name":"web","Check":)") + check + "}");

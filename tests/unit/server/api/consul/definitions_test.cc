@@ -44,7 +44,7 @@ TEST_F(DefinitionsTest, NamesMayHaveUnderscores) {
   EXPECT_EQ(check.id(), "c");
   EXPECT_TRUE(check.http().tls_skip_verify());
   EXPECT_EQ(check.remove_after_s(), 120u);
-  EXPECT_EQ(check.failing_after(), 3u);
+  EXPECT_EQ(check.failing_after(), 2u);
   EXPECT_EQ(Get("/v1/agent/services")["web"]["EnableTagOverride"], true);
 }
 
@@ -150,6 +150,28 @@ TEST_F(DefinitionsTest, AProxysFieldsAreShownInConsulsSpelling) {
     EXPECT_EQ(Call("PUT", kRegisterService, R"({"Name":"a",)" + fields + "}").status, 400)
         << fields.substr(0, 50);
   }
+}
+
+TEST_F(DefinitionsTest, AnUnspecifiedTargetIsTheServicesOwnAddress) {
+  for (const char* fields :
+       {R"("TCP":"0.0.0.0:81")", R"("HTTP":"http://[::]:81/")", R"("GRPC":"0.0.0.0:81")"})
+    EXPECT_EQ(Registered(fields).address(), "") << fields;
+  EXPECT_EQ(Registered(R"("TCP":"0.1.2.3:81")").address(), "0.1.2.3") << "the registry refuses it";
+}
+
+TEST_F(DefinitionsTest, BelowLevelTwelveACheckKeepsToWhatOlderMembersAccept) {
+  const auto registered = [this](const std::string& interval) {
+    Put(kRegisterService, R"({"Name":"web","Check":{"TCP":":81","FailuresBeforeWarning":1,
+        "FailuresBeforeCritical":3,"Interval":")" +
+                              interval + R"("}})");
+    const cairn::v1::Check& check = registry_.Find("web", "10.1.1.1/web")->checks(0);
+    return std::vector<uint32_t>{check.interval_ms(), check.timeout_ms(), check.warning_after()};
+  };
+  EXPECT_THAT(registered("6h"), ElementsAre(21'600'000, 10'000, 1));
+  EXPECT_THAT(registered("2s"), ElementsAre(2'000, 10'000, 1));
+  cluster_level_ = storage::Level::kLimitsAndObservers;
+  EXPECT_THAT(registered("6h"), ElementsAre(3'600'000, 10'000, 0));
+  EXPECT_THAT(registered("2s"), ElementsAre(2'000, 2'000, 0));
 }
 
 TEST_F(DefinitionsTest, BelowLevelThreeTheFirstReleasesInputIsStoredAsThen) {

@@ -37,7 +37,7 @@ class FixedRegistry final : public Registry {
   }
   void Visit(const RegistryScope& scope,
              const std::function<bool(const cairn::v1::Instance& instance)>& visit) const override {
-    ++visits;
+    if (scope.name_space != kConsulNodes) ++visits;
     for (const auto& [key, instance] : instances_) {
       if (!scope.name_space.empty() && std::get<0>(key) != scope.name_space) continue;
       if (!scope.service.empty() && std::get<1>(key) != scope.service) continue;
@@ -54,6 +54,7 @@ class FixedRegistry final : public Registry {
       return NodeNameOf(instance) != node || visit(instance);
     });
   }
+  std::vector<std::string> Spellings(std::string_view, std::string_view) const override { return {}; }
   storage::Revision ChangedAt(const RegistryScope& scope) const override {
     if (scope.service.empty()) return storage::Revision(revision_);
     const auto at = changed_.find({scope.name_space, scope.service});

@@ -321,6 +321,12 @@ class FakeRegistry final : public Registry {
     }
   }
 
+  // This registry matches names exactly.
+  std::vector<std::string> Spellings(std::string_view name_space, std::string_view service) const override {
+    if (!changed_.contains({std::string(name_space), std::string(service)})) return {};
+    return {std::string(service)};
+  }
+
   storage::Revision ChangedAt(const RegistryScope& scope) const override {
     int64_t at = 1;
     for (const auto& [name, revision] : changed_) {

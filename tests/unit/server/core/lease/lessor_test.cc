@@ -69,6 +69,20 @@ class LessorTest : public ::testing::Test {
   Lessor lessor_{clock_, DefaultOptions()};
 };
 
+TEST_F(LessorTest, GivesGraceOnceAfterEachRenewal) {
+  Lessor lessor(clock_, {.grace = [](LeaseId id) { return absl::Seconds(id == LeaseId(1) ? 10 : 0); }});
+  lessor.BecomeLeader(raft::Term(7), std::vector<LeaseInfo>{{LeaseId(1), 10}, {LeaseId(2), 10}},
+                      absl::ZeroDuration());
+  std::vector<std::pair<int64_t, int>> ends;  // the lease and the second
+  for (int second = 1; second <= 60; ++second) {
+    clock_.Advance(absl::Seconds(1));
+    lessor.QuorumConfirmed(clock_.Now());
+    for (const LeaseId id : lessor.TakeExpired()) ends.emplace_back(id.value(), second);
+    if (second == 19) lessor.Renew(LeaseId(1));
+  }
+  EXPECT_THAT(ends, ElementsAre(std::pair(2, 10), std::pair(1, 39)));
+}
+
 TEST_F(LessorTest, ExpiresALeaseAtItsTtlAndNotBefore) {
   Lead();
   Grant(1, 5);

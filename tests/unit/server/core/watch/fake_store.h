@@ -153,6 +153,7 @@ class FakeStore : public storage::Store {
   std::vector<storage::LeaseInfo> AllLeases() const override { return {}; }
   size_t lease_count() const override { return 0; }
   absl::Duration EstimateExpiry(storage::LeaseId) const override { return {}; }
+  absl::Duration GraceOf(storage::LeaseId) override { return {}; }
   std::vector<storage::QuotaUse> Quotas() const override { return {}; }
   storage::QuotaCharges ChargesOf(const internal::Command&) const override { return {}; }
   uint64_t KeysInRanges(const internal::Command&) const override { return 0; }

@@ -42,6 +42,7 @@ TEST(CheckTargetsTest, LinkLocalMulticastAndNobodyAreRefused) {
     EXPECT_THAT(TargetRefusal(targets, address), HasSubstr("is multicast"));
   for (const char* address : {"0.0.0.0", "0.1.2.3", "255.255.255.255", "::"}) {
     EXPECT_THAT(TargetRefusal(targets, address), HasSubstr("names no host"));
+    EXPECT_THAT(TargetRefusal(targets, address), ::testing::Not(HasSubstr("--check-allow-cidr")));
   }
 }
 

@@ -82,7 +82,7 @@ class HealthServiceTest : public testing::Test {
     kernel_.Settle();
   }
   cairn::v1::RegisterResult Register(const std::string& id, uint32_t interval_ms = 10'000,
-                                     uint32_t failing_after = 1) {
+                                     uint32_t failing_after = 1, uint32_t warning_after = 0) {
     cairn::v1::RegisterRequest request;
     cairn::v1::Instance* instance = request.add_instances();
     instance->set_service("web");
@@ -94,6 +94,7 @@ class HealthServiceTest : public testing::Test {
     check->mutable_tcp();
     check->set_interval_ms(interval_ms);
     check->set_failing_after(failing_after);
+    check->set_warning_after(warning_after);
     cairn::v1::RegisterResult result;
     registry_.Register(Caller::Anonymous(), request,
                        [&](absl::StatusOr<cairn::v1::RegisterResponse> response) {
@@ -108,11 +109,11 @@ class HealthServiceTest : public testing::Test {
     const CatalogInstance* found = registry_.catalog().FindInstance("default", "web", id);
     return found == nullptr ? kNothing : found->shown;
   }
-  void RaiseLevel() {
+  void RaiseLevel(storage::Level level = storage::Level::kClientHabits) {
     internal::Command command;
-    command.mutable_raise_level()->set_level(storage::NumberOf(storage::Level::kClientHabits));
+    command.mutable_raise_level()->set_level(storage::NumberOf(level));
     kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {command});
-    ASSERT_EQ(kernel_.store().level(), storage::Level::kClientHabits);
+    ASSERT_EQ(kernel_.store().level(), level);
   }
   void TakePlan(const std::vector<uint64_t>& members) {
     internal::RegistryCommand command;
@@ -227,6 +228,28 @@ TEST_F(HealthServiceTest, SoManyFailuresInARowAreNeeded) {
   EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_PASSING);
   while (prober_.runs < before + 3) Advance(absl::Seconds(1));
   EXPECT_EQ(Shown("1").state(), INSTANCE_STATE_CRITICAL);
+}
+
+TEST_F(HealthServiceTest, OnlyAPassingCheckWarnsBeforeItFails) {
+  RaiseLevel(storage::Level::kSafeDefaults);
+  Advance(absl::Seconds(1));
+  Register("1", 60'000, /*failing_after=*/3, /*warning_after=*/2);
+  const auto states_of_runs = [this](cairn::v1::InstanceState outcome, size_t count) {
+    prober_.state = outcome;
+    std::vector<cairn::v1::InstanceState> states;
+    while (states.size() < count) {
+      for (const int before = prober_.runs; prober_.runs == before;) Advance(absl::Seconds(1));
+      states.push_back(Shown("1").state());
+    }
+    return states;
+  };
+  EXPECT_THAT(
+      states_of_runs(INSTANCE_STATE_CRITICAL, 3),
+      testing::ElementsAre(INSTANCE_STATE_STARTING, INSTANCE_STATE_STARTING, INSTANCE_STATE_CRITICAL));
+  EXPECT_THAT(states_of_runs(INSTANCE_STATE_PASSING, 1), testing::ElementsAre(INSTANCE_STATE_PASSING));
+  EXPECT_THAT(states_of_runs(INSTANCE_STATE_CRITICAL, 3),
+              testing::ElementsAre(INSTANCE_STATE_PASSING, cairn::v1::INSTANCE_STATE_WARNING,
+                                   INSTANCE_STATE_CRITICAL));
 }
 
 TEST_F(HealthServiceTest, RegisteringOverAndOverDoesNotHideFailures) {

@@ -177,6 +177,22 @@ TEST_F(CatalogTest, AllServicesTogetherRememberALimitedNumberOfRemovals) {
   EXPECT_TRUE(catalog_.KnowsSince(catalog_.Find("default", "s1"), second));
 }
 
+TEST_F(CatalogTest, TheSpellingsOfAServiceShareAnIndexThatNeverGoesBack) {
+  Put("web", "a");
+  Put("Web", "a");
+  Delete("Web", "a");
+  const Revision gone = revision_;
+  EXPECT_EQ(catalog_.Spellings("default", "WEB").size(), 2u);
+  EXPECT_EQ(catalog_.AnySpellingChangedAt("default", "WEB"), gone);
+  for (size_t i = 0; i < registry_limits::kEmptyServicesKept; ++i) {
+    Put("s" + std::to_string(i), "a");
+    Delete("s" + std::to_string(i), "a");
+  }
+  EXPECT_THAT(catalog_.Spellings("default", "WEB"), testing::ElementsAre(catalog_.Find("default", "web")));
+  EXPECT_EQ(catalog_.AnySpellingChangedAt("default", "WEB"), gone);
+  EXPECT_LT(ChangedAt("web"), gone);
+}
+
 TEST_F(CatalogTest, ForgetsServicesLongWithoutInstancesButNotThatTheyChanged) {
   Put("first", "a");
   Delete("first", "a");

@@ -293,6 +293,27 @@ TEST_F(RegistryServiceTest, LeaseThatHasEndedWithoutThisMemberKnowingIsDecidedBy
   EXPECT_FALSE(Shown("a").expired());
 }
 
+TEST_F(RegistryServiceTest, AHeartbeatWithoutAGenerationFollowsARegistrationThatOvertakesIt) {
+  const int64_t first = Register(Instance("a", 10)).generation();
+  kernel_.HoldRenewals();
+  cairn::v1::HeartbeatRequest request;
+  for (const int64_t generation : {int64_t{0}, first}) {
+    cairn::v1::InstanceId* id = request.add_heartbeats()->mutable_instance();
+    *id = IdOf("a");
+    id->set_generation(generation);
+  }
+  std::optional<absl::StatusOr<cairn::v1::HeartbeatResponse>> answer;
+  service_->Heartbeat(Caller::Anonymous(), request, [&](auto response) { answer = std::move(response); });
+  Register(Instance("a", 10));
+  for (const size_t renewal : {0, 1}) kernel_.Answer(renewal, {ClientError::kOk, 0, 0});
+  kernel_.Settle();
+  ASSERT_EQ(kernel_.held_renewals(), 3u) << "the new lease is renewed";
+  kernel_.Answer(2, {ClientError::kOk, 10, 10});
+  kernel_.Settle();
+  ASSERT_TRUE(answer.has_value() && answer->ok());
+  EXPECT_THAT((*answer)->not_found(), ElementsAre(1));
+}
+
 TEST_F(RegistryServiceTest, HeartbeatsFailTogetherWithoutAQuorum) {
   Register(Instance("a", 10));
   kernel_.set_failure(ClientError::kTimeout);
@@ -641,6 +662,31 @@ TEST_F(RegistryServiceTest, WideNamesNeedFeatureLevelThree) {
   kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
   EXPECT_EQ(Register(Instance("größe")).code(), 0);
   EXPECT_THAT(Ids(), ElementsAre("größe", "plain"));
+}
+
+TEST_F(RegistryServiceTest, WiderChecksNeedFeatureLevelTwelve) {
+  std::vector<cairn::v1::Instance> instances(4, Instance("a"));
+  for (cairn::v1::Instance& instance : instances) {
+    cairn::v1::Check* check = instance.add_checks();
+    check->set_id("alive");
+    check->set_port(80);
+    check->mutable_tcp();
+  }
+  instances[0].mutable_checks(0)->set_timeout_ms(10'001);
+  instances[1].mutable_checks(0)->set_interval_ms(3'600'001);
+  instances[2].mutable_checks(0)->set_warning_after(1);
+  instances[3].mutable_checks(0)->mutable_ttl()->set_ttl_s(86'401);
+  for (const storage::Level level : {storage::Level::kLimitsAndObservers, storage::Level::kSafeDefaults}) {
+    internal::Command raise;
+    raise.mutable_raise_level()->set_level(NumberOf(level));
+    kernel_.harness().ChangeConfiguration(storage::VotersOf({storage::kSelf}), {raise});
+    for (const cairn::v1::Instance& instance : instances) {
+      const std::string error = Register(instance).error();
+      EXPECT_EQ(error.find("(checks[0] has ") != std::string::npos, level < storage::Level::kSafeDefaults)
+          << error;
+      EXPECT_EQ(error.empty(), level == storage::Level::kSafeDefaults) << error;
+    }
+  }
 }
 
 TEST_F(RegistryServiceTest, AMemberThatMayBeBehindDoesNotRefuseWideNames) {

@@ -58,6 +58,16 @@ TEST_P(ConsulStoreTest, EtcdsPutChangesTheValueAndTheIndexAndNothingElse) {
   EXPECT_EQ(after.lock_index(), 1u);
 }
 
+TEST_P(ConsulStoreTest, ASessionWithALeaseOfOneTtlGetsTheSecondAsGrace) {
+  for (const uint32_t lease_s : {15u, 30u}) {
+    const std::string id = std::to_string(lease_s);
+    ConsulCommand command = CreateSessionCommand(id, {.ttl_s = lease_s});
+    command.mutable_create_session()->mutable_session()->set_ttl("15.0s");
+    Do(command);
+    EXPECT_EQ(h_.store().GraceOf(LeaseId(LeaseOf(ConsulSessionKey(id)))), absl::Seconds(30 - lease_s));
+  }
+}
+
 TEST_P(ConsulStoreTest, WhenEtcdDeletesAKeyFlagsAndLockGoInTheSameRevision) {
   Do(CreateSessionCommand("s"));
   Do(TxnOf({LockOp("k1", "s", "1"), SetOp("k2", "2", 5), SetOp("k3", "3")}));
