@@ -404,8 +404,8 @@ class Examination {
       return Add(Finding::WARNING, "settings", member.member.id(),
                  absl::StrCat(NameOf(member.member), " has ", member.diagnosis->leader_settings(), ", but ",
                               NameOf(first->member), " has ", first->diagnosis->leader_settings()),
-                 "only the leader's settings act, so give all members the same build, retention, "
-                 "--listen-zookeeper-urls and --zookeeper-services-path");
+                 "give all members the same build, retention, --listen-zookeeper-urls, "
+                 "--zookeeper-services-path and --consul-proxies");
     }
   }
 

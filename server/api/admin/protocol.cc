@@ -19,9 +19,11 @@ std::string LeaderSettingsOf(const Options& options) {
     text = absl::StrCat("compaction after ", absl::FormatDuration(compaction.period));
   if (compaction.mode == AutoCompaction::Mode::kRevision)
     text = absl::StrCat("compaction after ", compaction.revisions, " revisions");
-  const auto path = options.of_protocols.texts.find("zookeeper-services-path");
-  if (path != options.of_protocols.texts.end() && !path->second.empty())
-    absl::StrAppend(&text, " and --zookeeper-services-path ", path->second);
+  for (const char* name : {"zookeeper-services-path", "consul-proxies"}) {
+    const auto value = options.of_protocols.texts.find(name);
+    if (value != options.of_protocols.texts.end() && !value->second.empty())
+      absl::StrAppend(&text, " and --", name, " ", value->second);
+  }
   return compaction.is_soft ? text + " (with a soft retention)" : text;
 }
 

@@ -8,4 +8,5 @@ cairn_protocol(cairn_consul WARM
           node_checks.cc store_reads.cc consul_acl.cc consul_rights.cc instance_rights.cc
           check_definition.cc known_fields.cc consul_checks.cc consul_txn.cc session_request.cc consul_json.cc
           instance_snapshot.cc surplus_query.cc callers.cc quorum_watch.cc lock_findings.cc service_findings.cc
+          doubled_slashes.cc
   LINK cairn_http cairn_registry re2::re2 PkgConfig::XXHASH)

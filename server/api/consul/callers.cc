@@ -75,4 +75,9 @@ std::optional<std::string> ConsulCallers::ForwardedHost(const HttpRequest& reque
   return host;
 }
 
+absl::Status HiddenByProxyError(const std::string& next_step) {
+  return absl::InvalidArgumentError("the request comes from a proxy that does not name its client; " +
+                                    next_step + ", or let the proxy send X-Forwarded-For");
+}
+
 }  // namespace cairn::server

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "common/cidr.h"
 #include "server/api/consul/consul_instance.h"
 #include "server/wire/http/http_message.h"
@@ -40,6 +41,9 @@ class ConsulCallers {
   std::string member_address_;
   std::vector<Cidr> proxies_;
 };
+
+// INVALID_ARGUMENT for a request that could affect other hosts behind its proxy.
+absl::Status HiddenByProxyError(const std::string& next_step);
 
 }  // namespace cairn::server
 

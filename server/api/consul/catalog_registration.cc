@@ -166,7 +166,7 @@ void ConsulDoor::ApplyCatalog(const Caller& caller, CatalogPlan plan, Finished d
     self->ApplyCatalog(caller, std::move(plan), std::move(done));
   };
   if (service) {
-    RegisterInstance(caller, *std::move(service), /*keep_checks=*/true, std::move(go_on));
+    RegisterInstance(caller, *std::move(service), {}, std::move(go_on));
   } else if (next) {
     ChangeInstance(caller, next->first, next->second, kMostTries,
                    [caller, self, go_on = std::move(go_on)](absl::StatusOr<Instance> changed) mutable {

@@ -46,10 +46,9 @@ absl::Status ReadDuration(const ConsulJson& check, const char* name, std::option
 
 int64_t WholeSeconds(absl::Duration time) { return absl::ToInt64Seconds(absl::Ceil(time, absl::Seconds(1))); }
 
-// A time that is too long stays above the limit, so that the registry refuses it.
 uint32_t BoundedMilliseconds(absl::Duration time) {
   return static_cast<uint32_t>(
-      std::clamp<int64_t>(absl::ToInt64Milliseconds(time), 1, registry_limits::kMaxCheckIntervalMs + 1));
+      std::clamp<int64_t>(absl::ToInt64Milliseconds(time), 1, registry_limits::kMaxCheckIntervalMs));
 }
 
 absl::Status ReadRemoval(const ConsulJson& json, Check* check) {

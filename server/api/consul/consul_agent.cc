@@ -219,6 +219,7 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
   using Act = std::function<void(const HttpRequest&, const Instance&, HttpReply)>;
   const auto on_service = [self](const Act& act) {
     return [self, act](const HttpRequest& request, HttpReply reply) {
+      if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
       self->WhenCurrent(
           reply.caller(), [self, act, request, reply = std::move(reply)](absl::Status status) mutable {
             if (!status.ok()) return reply(ConsulError(status));
@@ -255,10 +256,13 @@ void ConsulDoor::AddAgent(HttpRouter& router) {
                std::string reason;
                if (!maintain(request, &on, &reason))
                  return reply(HttpResponse::Text(400, "Missing value for enable\n"));
+               if (on && self->options_.callers.IsHiddenByProxy(request))
+                 return reply(ConsulError(HiddenByProxyError("use agent/service/maintenance")));
                self->MaintainNode(self->CallerOf(request), on, reason, std::move(reply));
              });
 
   const HttpHandler remove_check = [self](const HttpRequest& request, HttpReply reply) {
+    if (auto refused = RefuseTenants(request)) return reply(*std::move(refused));
     self->RemoveCheck(reply.caller(), self->CallerOf(request).node, request.below,
                       ReplyToConsul(std::move(reply)));
   };

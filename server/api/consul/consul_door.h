@@ -120,6 +120,10 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
     std::string id;
     std::string service = "";  // empty: whichever has the id
   };
+  struct Registering {
+    bool keeps_checks = true;  // those that the registration omits
+    bool shares_node = false;  // Several hosts are this node, so the ID may be another host's.
+  };
   // A check that is reported.
   struct Reported {
     cairn::v1::InstanceId instance;
@@ -236,7 +240,7 @@ class ConsulDoor final : public std::enable_shared_from_this<ConsulDoor> {
   void RegisterCheck(const HttpRequest& request, HttpReply reply);
   void DeregisterCatalog(const HttpRequest& request, HttpReply reply);
   // Replaces what the node has under that ID, of any service.
-  void RegisterInstance(const Caller& caller, Instance instance, bool keep_checks, Finished done);
+  void RegisterInstance(const Caller& caller, Instance instance, Registering how, Finished done);
   // The service has registered anew: the life that was to end is over.
   void EndDrain(const Caller& caller, const Instance& instance, Finished done);
   // Of a change of an instance that others change at the same time: each time one of them has got on.

@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "server/api/consul/consul_store.h"
+#include "server/api/consul/doubled_slashes.h"
 #include "server/api/consul/key_json.h"
 #include "storage/tables/consul/consul_records.h"
 
@@ -18,8 +19,6 @@ using storage::Space;
 constexpr size_t kMaxValueBytes = 512 << 10;  // Consul's
 
 HttpResponse MissingKey() { return HttpResponse::Text(400, "Missing key name\n"); }
-
-bool HasDoubledSlashes(const HttpRequest& request) { return request.path.find("//") != std::string::npos; }
 
 // Those of the parameters that cannot stand together.
 std::optional<HttpResponse> RefuseConflict(const HttpRequest& request,
@@ -92,49 +91,19 @@ HttpResponse ShowNames(const HttpRequest& request, const std::vector<ConsulRow>&
 
 }  // namespace
 
-void ConsulStore::ResolveKey(const Caller& caller, const HttpRequest& request,
-                             absl::AnyInvocable<void(std::string key)> done) {
-  const bool single = !HasQuery(request, "recurse") && !HasQuery(request, "keys");
-  const storage::ScanScope asked{.prefix = request.below, .single = single, .values = false};
-  storage::ScanScope merged = asked;
-  merged.prefix = MergeSlashes("/" + asked.prefix).substr(1);
-  const auto may_read = [&](const storage::ScanScope& scope) {
-    using enum storage::Need::Kind;
-    return options_.kernel->Allows(caller, {single ? kRead : kReadPrefix, scope.prefix});
-  };
-  if (!may_read(merged) || (single && merged.prefix.empty())) return done(asked.prefix);
-  if (!may_read(asked)) return done(merged.prefix);
-  cairn::v1::ReadOptions read;
-  read.set_stale(HasQuery(request, "stale") || options_.leader_is_lost());
-  // The request's own read or write reports a failure of the barrier or of the scan.
-  options_.registry->Barrier(
-      caller, read,
-      [self = shared_from_this(), caller, asked, merged, done = std::move(done)](const auto&) mutable {
-        const auto is_merged = std::make_shared<bool>(false);
-        self->options_.kernel->Scan(
-            caller, {asked, merged},
-            [is_merged, asked](Space, std::string_view key, const storage::TableValue& value) {
-              if (value.version != 0) *is_merged = !key.starts_with(asked.prefix);
-              return value.version == 0;
-            },
-            [is_merged, asked, merged, done = std::move(done)](storage::Result&&) mutable {
-              done(*is_merged ? merged.prefix : asked.prefix);
-            });
-      });
-}
-
-void ConsulStore::GetKey(const HttpRequest& request, HttpReply reply) {
-  const std::string& key = request.below;
-  if (HasQuery(request, "keys")) {
-    return reads_->Serve(request, {{.space = Space::kEtcd, .prefix = key, .values = false}}, ShowNames,
-                         std::move(reply));
+void ConsulStore::GetKey(const HttpRequest& request, const std::vector<std::string>& keys, HttpReply reply) {
+  const bool names_only = HasQuery(request, "keys");
+  const bool single = !names_only && !HasQuery(request, "recurse");
+  StoreReads::Scopes scopes;
+  for (const std::string& key : keys) {
+    if (single && key.empty()) return reply(MissingKey());
+    scopes.push_back({.space = Space::kEtcd, .prefix = key, .single = single, .values = !names_only});
+    if (!names_only)
+      scopes.push_back({.space = Space::kSystem, .prefix = storage::ConsulMarkKey(key), .single = single});
   }
-  const bool single = !HasQuery(request, "recurse");
-  if (single && key.empty()) return reply(MissingKey());
-  reads_->Serve(request,
-                {{.space = Space::kEtcd, .prefix = key, .single = single},
-                 {.space = Space::kSystem, .prefix = storage::ConsulMarkKey(key), .single = single}},
-                ShowKeys, std::move(reply));
+  StoreReads::RenderRows show = names_only ? ShowNames : ShowKeys;
+  if (keys.size() > 1) show = ShowOneSpelling(std::move(show));
+  reads_->Serve(request, std::move(scopes), std::move(show), std::move(reply));
 }
 
 void ConsulStore::ProposeOne(internal::ConsulOp op, HttpReply reply) {
@@ -204,37 +173,48 @@ void ConsulStore::DeleteKey(const HttpRequest& request, HttpReply reply) {
                            });
 }
 
+void ConsulStore::GetMergedKey(const HttpRequest& request, HttpReply reply) {
+  const Caller caller = reply.caller();
+  FindKeySpelling(
+      options_, caller, request,
+      [self = shared_from_this(), request = request, reply = std::move(reply)](KeySpelling found) mutable {
+        const std::string merged = MergedKeyOf(request);
+        // A blocking query must end when either key appears.
+        if (found == KeySpelling::kNeither)
+          return self->GetKey(request, {request.below, merged}, std::move(reply));
+        if (found != KeySpelling::kAsked) {
+          // Waiting reads with the same path share one answer.
+          request.path = "/v1/kv/" + merged;
+          request.below = merged;
+        }
+        self->GetKey(request, {request.below}, std::move(reply));
+      });
+}
+
+HttpHandler ConsulStore::KeyWriter(void (ConsulStore::*write)(const HttpRequest&, HttpReply)) {
+  return [self = shared_from_this(), write](const HttpRequest& request, HttpReply reply) {
+    if (!HasDoubledSlashes(request)) return ((*self).*write)(request, std::move(reply));
+    const Caller caller = reply.caller();
+    FindKeySpelling(
+        self->options_, caller, request,
+        [self, write, request, reply = std::move(reply)](KeySpelling found) mutable {
+          if (found != KeySpelling::kMerged) return ((*self).*write)(request, std::move(reply));
+          reply(HttpResponse::Text(
+              400,
+              "the path has doubled slashes, and matches keys only without them: write single slashes\n"));
+        });
+  };
+}
+
 void ConsulStore::AddKeys(HttpRouter& router) {
   const auto self = shared_from_this();
   for (const char* path : {"/v1/kv", "/v1/kv/*"}) {
     router.Add("GET", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
-      if (!HasDoubledSlashes(request)) return self->GetKey(request, std::move(reply));
-      const Caller caller = reply.caller();
-      self->ResolveKey(caller, request,
-                       [self, request = request, reply = std::move(reply)](const std::string& key) mutable {
-                         // Waiting reads with the same path share one answer.
-                         request.path = "/v1/kv/" + key;
-                         request.below = key;
-                         self->GetKey(request, std::move(reply));
-                       });
+      if (HasDoubledSlashes(request)) return self->GetMergedKey(request, std::move(reply));
+      self->GetKey(request, {request.below}, std::move(reply));
     });
-    router.Add(
-        "PUT", path, Rule::kKeys,
-        [self](const HttpRequest& request, HttpReply reply) { self->PutKey(request, std::move(reply)); },
-        kMaxValueBytes);
-    router.Add("DELETE", path, Rule::kKeys, [self](const HttpRequest& request, HttpReply reply) {
-      if (!HasDoubledSlashes(request)) return self->DeleteKey(request, std::move(reply));
-      const Caller caller = reply.caller();
-      self->ResolveKey(
-          caller, request, [self, request, reply = std::move(reply)](const std::string& key) mutable {
-            // An unset variable in a script doubles a slash too, so the other key is never deleted on a
-            // guess.
-            if (key == request.below) return self->DeleteKey(request, std::move(reply));
-            reply(HttpResponse::Text(
-                400,
-                "the path has doubled slashes, and matches keys only without them: write single slashes\n"));
-          });
-    });
+    router.Add("PUT", path, Rule::kKeys, KeyWriter(&ConsulStore::PutKey), kMaxValueBytes);
+    router.Add("DELETE", path, Rule::kKeys, KeyWriter(&ConsulStore::DeleteKey));
   }
 }
 

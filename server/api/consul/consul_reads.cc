@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/api/consul/consul_door.h"
+#include "server/api/consul/doubled_slashes.h"
 #include "server/api/consul/instance_snapshot.h"
 #include "server/api/consul/surplus_query.h"
 #include "server/services/registry/nodes.h"
@@ -50,6 +51,7 @@ struct ConsulDoor::Read {
   }
 
   HttpRequest request;
+  std::optional<std::string> node_in_path;  // as asked for; `request.below` gets its stored name
   RegistryScope scope;
   NodesRead nodes = NodesRead::kNone;
   Compose compose;
@@ -165,7 +167,7 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
   }
   read->request = request;
   if (!kind.of_caller && kind.one_service) read->request.below = ServiceInPath(request);
-  if (kind.names_node) read->request.below = StoredNodeName(*options_.registry, request.below);
+  if (kind.names_node) read->node_in_path = request.below;
   // Consul's catalog ignores the case of a name, and its agent does not.
   read->scope = {"default", kind.one_service ? read->request.below : "", /*ignores_case=*/!kind.of_caller};
   read->nodes = kind.nodes;
@@ -189,10 +191,9 @@ void ConsulDoor::BeginRead(const HttpRequest& request, const ReadKind& kind, con
 }
 
 std::string ConsulDoor::ServiceInPath(const HttpRequest& request) const {
-  if (request.path.find("//") == std::string::npos ||
-      !options_.registry->Spellings("default", request.below).empty())
+  if (!HasDoubledSlashes(request) || !options_.registry->Spellings("default", request.below).empty())
     return request.below;
-  const std::string merged = MergeSlashes("/" + request.below).substr(1);
+  const std::string merged = MergedKeyOf(request);
   return merged.empty() ? request.below : merged;
 }
 
@@ -419,6 +420,11 @@ void ConsulDoor::Respond(Due due) {
   if (!visible.ok()) return due.reply(ConsulError(visible.status()));
   if (due.answer == nullptr || due.visible_id != visible->id()) {
     due.visible_id = visible->id();
+    if (due.read->node_in_path) {
+      // A worker may still use the old object.
+      due.read = std::make_shared<Read>(*due.read);
+      due.read->request.below = StoredNodeName(*options_.registry, *due.read->node_in_path);
+    }
     due.index = IndexOf(*due.read);
     due.answer = Composed(due, visible->Untracked());
     due.without_anonymous = visible->UsesAnonymous() ? Composed(due, visible->WithoutAnonymous()) : nullptr;

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/names/limits.h"
 #include "common/utf8.h"
@@ -14,6 +16,7 @@
 #include "server/api/consul/consul_door.h"
 #include "server/api/consul/external_checks.h"
 #include "server/api/consul/node_record.h"
+#include "storage/tables/registry/instance_record.h"
 
 namespace cairn::server {
 namespace {
@@ -78,13 +81,18 @@ ConsulDoor::Instances ConsulDoor::WithCheck(const std::string& node, const std::
 
 // --- Changes of instances ---
 
-void ConsulDoor::RegisterInstance(const Caller& caller, Instance instance, bool keep_checks, Finished done) {
+void ConsulDoor::RegisterInstance(const Caller& caller, Instance instance, Registering how, Finished done) {
   const Place place{"default", NodeOf(instance), instance.id()};
-  const auto change = [instance = std::move(instance), keep_checks](const Instances& known) {
+  const auto change = [instance = std::move(instance),
+                       how](const Instances& known) -> absl::StatusOr<Instance> {
     Instance changed = instance;
     for (const Instance& one : known) {
+      if (how.shares_node && one.address() != changed.address() && storage::IsHealthy(one.state())) {
+        return HiddenByProxyError(absl::StrCat("a healthy service at ", one.address(),
+                                               " has this ID: deregister it or choose another ID"));
+      }
       if (one.service() != changed.service()) continue;
-      if (keep_checks) KeepChecks(one, &changed);
+      if (how.keeps_checks) KeepChecks(one, &changed);
       changed.set_draining(one.draining());    // for EndDrain
       changed.set_set_state(one.set_state());  // for TakeNames
     }
@@ -271,9 +279,10 @@ void ConsulDoor::RemoveInstances(const Caller& caller, Instances instances, Fini
 
 void ConsulDoor::RemoveCheck(const Caller& caller, const std::string& node, const std::string& check,
                              Finished done) {
-  WhenCurrent(caller, [caller, self = shared_from_this(), node, check,
+  WhenCurrent(caller, [caller, self = shared_from_this(), asked = node, check,
                        done = std::move(done)](absl::Status status) mutable {
     if (!status.ok()) return done(status);
+    const std::string node = StoredNodeName(*self->options_.registry, asked);
     const Instances found = self->MeantBy(caller, SharedId::kCheck, self->WithCheck(node, check));
     if (found.empty()) return done(UnknownConsulCheck(check));
     const Place place{found[0].namespace_(), node, found[0].id(), found[0].service()};
@@ -324,16 +333,15 @@ void ConsulDoor::RegisterService(const HttpRequest& request, HttpReply reply) {
     return reply(ConsulError(status));
   absl::StatusOr<Instance> instance = InstanceOfService(*body, CallerOf(request));
   if (!instance.ok()) return reply(ConsulError(instance.status()));
-  if (options_.callers.IsHiddenByProxy(request) && ConsulTextOf(*body, "Address").empty()) {
-    return reply(HttpResponse::Text(400,
-                                    "the request comes from a proxy that does not name its client: give the "
-                                    "service an Address, or let the proxy send X-Forwarded-For\n"));
-  }
+  const bool is_hidden = options_.callers.IsHiddenByProxy(request);
+  if (is_hidden && ConsulTextOf(*body, "Address").empty())
+    return reply(ConsulError(HiddenByProxyError("give the service an Address")));
   if (const auto proxy = options_.callers.UnknownProxyOf(request))
     unknown_proxies_.Note(*proxy, options_.loop->Now());
   const std::string* replace = request.Query("replace-existing-checks");
   const bool keep_checks = replace == nullptr || *replace == "false";
-  RegisterInstance(reply.caller(), *std::move(instance), keep_checks, ReplyToConsul(std::move(reply)));
+  RegisterInstance(reply.caller(), *std::move(instance),
+                   {.keeps_checks = keep_checks, .shares_node = is_hidden}, ReplyToConsul(std::move(reply)));
 }
 
 void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
@@ -348,6 +356,8 @@ void ConsulDoor::RegisterCheck(const HttpRequest& request, HttpReply reply) {
   const bool of_node = service_id.empty();
   const std::string name = ConsulTextOf(*body, "Name");
   if (of_node && name.empty()) return reply(HttpResponse::Text(400, "Missing check name\n"));
+  if (of_node && options_.callers.IsHiddenByProxy(request))
+    return reply(ConsulError(HiddenByProxyError("give the check a ServiceID")));
   // Not copied with the function: to copy one that is nested deeply takes much of the stack.
   const auto check = std::make_shared<const ConsulJson>(std::move(*body));
   const auto change = [=](const Instances& known) -> absl::StatusOr<Instance> {
@@ -377,7 +387,7 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
   if (!body) return reply(ConsulNoObject());
   if (absl::Status status = ReviewFields(request, *body, ConsulBody::kCatalogRemoval); !status.ok())
     return reply(ConsulError(status));
-  const std::string node = StoredNodeName(*options_.registry, ConsulTextOf(*body, "Node"));
+  const std::string node = ConsulTextOf(*body, "Node");
   const std::string service_id = ConsulTextOf(*body, "ServiceID");
   const std::string check = ConsulTextOf(*body, "CheckID");
   if (node.empty()) return reply(HttpResponse::Text(400, "Must provide node\n"));
@@ -397,13 +407,18 @@ void ConsulDoor::DeregisterCatalog(const HttpRequest& request, HttpReply reply) 
     reply(status.ok() || (sees_all && absl::IsNotFound(status)) ? ConsulAnswer(true) : ConsulError(status));
   };
   if (service_id.empty() && !check.empty()) return RemoveCheck(reply.caller(), node, check, std::move(done));
-  WhenCurrent(reply.caller(), [caller, self = shared_from_this(), node, service_id,
+  WhenCurrent(reply.caller(), [caller, self = shared_from_this(), asked = node, service_id,
                                done = std::move(done)](absl::Status status) mutable {
+    const std::string node = StoredNodeName(*self->options_.registry, asked);
     if (status.ok() && service_id.empty()) status = self->options_.check(caller, NeedToWriteNode(node));
     if (!status.ok()) return done(status);
     Instances found = ServicesOf(*self->options_.registry, node, [&service_id](const Instance& one) {
-      return service_id.empty() || ServiceIdOf(one) == service_id;
+      return service_id.empty() || absl::EqualsIgnoreCase(ServiceIdOf(one), service_id);
     });
+    // Consul's catalog ignores the case of an ID. An exact match comes first here.
+    const auto is_exact = [&service_id](const Instance& one) { return ServiceIdOf(one) == service_id; };
+    if (!service_id.empty() && std::ranges::any_of(found, is_exact))
+      std::erase_if(found, std::not_fn(is_exact));
     if (service_id.empty()) {
       for (Instance& own : self->Find({kConsulNodes, node}, nullptr)) found.push_back(std::move(own));
     } else {

@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
@@ -41,11 +42,11 @@ class ConsulStore final : public std::enable_shared_from_this<ConsulStore> {
 
   // --- Keys (consul_kv.cc) ---
   void AddKeys(HttpRouter& router);
-  // Consul merges doubled slashes, but etcd's keys may have them. Calls `done` with the merged key if the
-  // caller can reach only that one, and otherwise with the key as it was asked for.
-  void ResolveKey(const Caller& caller, const HttpRequest& request,
-                  absl::AnyInvocable<void(std::string key)> done);
-  void GetKey(const HttpRequest& request, HttpReply reply);
+  // `keys` has the key or prefix of the path, and may have its form without doubled slashes.
+  void GetKey(const HttpRequest& request, const std::vector<std::string>& keys, HttpReply reply);
+  // These two apply the rules of doubled_slashes.h.
+  void GetMergedKey(const HttpRequest& request, HttpReply reply);
+  HttpHandler KeyWriter(void (ConsulStore::*write)(const HttpRequest&, HttpReply));
   void PutKey(const HttpRequest& request, HttpReply reply);
   void DeleteKey(const HttpRequest& request, HttpReply reply);
   // One operation, answered with true, false, or why it could not be tried.

@@ -18,7 +18,8 @@
 
 namespace cairn::server {
 
-// Consul holds a request this long while it has no leader (rpc_hold_timeout), so an election ends no read.
+// Consul holds a request this long while it has no leader (rpc_hold_timeout). An election at the default
+// timeout is shorter.
 inline constexpr absl::Duration kConsulMaxAge = absl::Seconds(7);
 
 // UNAVAILABLE, for a read that needs a quorum.

@@ -15,6 +15,7 @@
 #include "common/message_text.h"
 #include "common/url.h"
 #include "proto/cairn/v1/admin.pb.h"
+#include "server/api/consul/node_record.h"
 #include "storage/tables/consul/consul_records.h"
 
 namespace cairn::server {
@@ -36,17 +37,23 @@ std::string ShellWord(const std::string& text) {
 }
 
 // True if an agent's call from another address has registered the instance.
-bool IsRegisteredFromElsewhere(const v1::Instance& instance) {
-  const std::string_view node = NodeNameOf(instance);
-  return node != instance.address() && Url{.host = std::string(node)}.IsAddress();
+bool IsRegisteredFromElsewhere(const InstanceSource& registry, const v1::Instance& instance) {
+  const std::string node(NodeNameOf(instance));
+  if (node == instance.address() || !Url{.host = node}.IsAddress()) return false;
+  bool is_external = false;
+  registry.VisitNode(kConsulNodes, node, [&is_external](const v1::Instance& record) {
+    is_external = IsRegisteredNode(record);
+    return false;
+  });
+  return !is_external;
 }
 
 // The instances of one service.
 using ServiceInstances = std::vector<const v1::Instance*>;
 
-void AddDoubles(const ServiceInstances& instances, v1::DiagnoseResponse* out) {
-  if (std::ranges::none_of(instances, [](const auto* one) { return IsRegisteredFromElsewhere(*one); }))
-    return;
+void AddDoubles(const InstanceSource& registry, const ServiceInstances& instances,
+                v1::DiagnoseResponse* out) {
+  if (instances.size() < 2) return;
   using Program = std::tuple<std::string_view, std::string_view, uint32_t>;  // ID, address and port
   absl::flat_hash_map<Program, const v1::Instance*> known;
   std::set<std::string> nodes;
@@ -59,7 +66,7 @@ void AddDoubles(const ServiceInstances& instances, v1::DiagnoseResponse* out) {
     // Each machine has its own loopback.
     if (is_new || Url{.host = one->address()}.IsLoopback()) continue;
     for (const v1::Instance* each : {other->second, one}) {
-      if (IsRegisteredFromElsewhere(*each) && nodes.size() < kNamedInFindings)
+      if (IsRegisteredFromElsewhere(registry, *each) && nodes.size() < kNamedInFindings)
         nodes.emplace(NodeNameOf(*each));
     }
     if (doubles++ == 0) first = {other->second, one};
@@ -72,7 +79,8 @@ void AddDoubles(const ServiceInstances& instances, v1::DiagnoseResponse* out) {
                    " twice under one ID",
                    doubles > 1 ? absl::StrCat(", and has ", doubles - 1, " more doubles") : "",
                    ": the callers ", absl::StrJoin(nodes, ", "), " may be one load balancer or proxy"),
-      absl::StrCat("if so, start all members with --consul-proxies=", absl::StrJoin(nodes, ","),
+      absl::StrCat("unless they are hosts that share that address, add ", absl::StrJoin(nodes, ","),
+                   " to --consul-proxies on all members"
                    ", remove both entries, and let the program register again: cairn service deregister -- ",
                    ShellWord(example.service()), " ", ShellWord(example.id()), " ",
                    ShellWord(first.second->id())),
@@ -90,7 +98,8 @@ void AddUnresolvedHost(const ServiceInstances& instances, v1::DiagnoseResponse* 
           absl::StrCat("instance ", QuotedInMessage(one->id()), " of service ",
                        QuotedInMessage(one->service()),
                        " may be alive, but the members cannot resolve its check's host name"),
-          "add the name to the members' DNS, or register an IP address; Spring Cloud Consul does that with "
+          "check that the members' DNS works and has the name, or register an IP address; Spring Cloud "
+          "Consul does that with "
           "spring.cloud.consul.discovery.prefer-ip-address=true",
           out);
     }
@@ -118,7 +127,7 @@ void AddServiceFindings(const InstanceSource& registry, const Visible& visible, 
   ServiceInstances service;
   const auto judge = [&] {
     if (!service.empty() && visible.Service("default", service.front()->service())) {
-      AddDoubles(service, out);
+      AddDoubles(registry, service, out);
       AddUnresolvedHost(service, out);
     }
     service.clear();

@@ -28,11 +28,14 @@ bool IsMarkOfHeldKey(const storage::TableValue& value) {
 
 struct StoreReads::Read {
   // Sessions need only the login that their routes ask for.
-  std::optional<storage::Need> need() const {
+  std::vector<storage::Need> needs() const {
     using enum storage::Need::Kind;
-    const storage::ScanScope& asked = scopes.front();
-    if (asked.space != storage::Space::kEtcd) return std::nullopt;
-    return storage::Need{asked.single ? kRead : kReadPrefix, asked.prefix};
+    std::vector<storage::Need> all;
+    for (const storage::ScanScope& scope : scopes) {
+      if (scope.space == storage::Space::kEtcd)
+        all.push_back({scope.single ? kRead : kReadPrefix, scope.prefix});
+    }
+    return all;
   }
 
   // True if only a quorum may give this answer.
@@ -100,8 +103,8 @@ class StoreReads::Held final : public std::enable_shared_from_this<Held> {
     }
     HttpReply reply = *std::move(reply_);
     Drop();
-    if (const std::optional<storage::Need> need = read_->need()) {
-      const absl::Status allowed = reads_->options_.kernel->Check(reply.caller(), *need);
+    for (const storage::Need& need : read_->needs()) {
+      const absl::Status allowed = reads_->options_.kernel->Check(reply.caller(), need);
       if (!allowed.ok()) return reply(ConsulError(allowed));
     }
     if (!answered.rendered) {
@@ -221,6 +224,8 @@ void StoreReads::Serve(const HttpRequest& request, Scopes scopes, RenderRows ren
     return parameter.first == "index" || parameter.first == "wait" || parameter.first == "token";
   });
   if (read->query.index == 0) return Answer(read, std::move(reply));
+  // The scopes of a path with doubled slashes depend on the caller's rights.
+  read->question.second.emplace_back("scopes", std::to_string(read->scopes.size()));
   Hold(std::move(read), std::move(reply));
 }
 
@@ -240,7 +245,7 @@ void StoreReads::Answer(const std::shared_ptr<Read>& read, HttpReply reply) {
 
 void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
   std::vector<storage::OwnedNeed> needs;
-  if (const std::optional<storage::Need> need = read->need()) needs.emplace_back(*need);
+  for (const storage::Need& need : read->needs()) needs.emplace_back(need);
   options_.kernel->Authorize(
       reply.caller(), std::move(needs),
       [self = shared_from_this(), read = std::move(read),
@@ -335,7 +340,22 @@ void StoreReads::LookWithQuorum(const Caller& caller, const std::shared_ptr<Read
   const Kernel& kernel = *options_.kernel;
   if ((options_.leader_is_lost() || kernel.IsLeftBehind()) && kernel.StateAgeBound() >= kConsulMaxAge)
     return done(LostQuorumError());
-  Find(caller, read->scopes, /*stale=*/false, std::move(done));
+  // The read's own time limit grows with the election timeout.
+  struct Race {
+    void Finish(absl::StatusOr<ConsulFound> found) {
+      quorum.reset();
+      if (done != nullptr) std::exchange(done, nullptr)(std::move(found));
+    }
+    Done done;
+    std::optional<QuorumWatch> quorum;
+  };
+  const auto race = std::make_shared<Race>();
+  race->done = std::move(done);
+  race->quorum.emplace(options_.kernel->loop(), std::bind_front(&Kernel::StateAgeBound, options_.kernel),
+                       [weak = std::weak_ptr(race)] {
+                         if (const auto lost = weak.lock()) lost->Finish(LostQuorumError());
+                       });
+  Find(caller, read->scopes, /*stale=*/false, std::bind_front(&Race::Finish, race));
 }
 
 void StoreReads::Find(const Caller& caller, Scopes scopes, bool stale, Done done) {

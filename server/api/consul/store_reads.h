@@ -91,7 +91,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   ~StoreReads() override;
 
   // Answers the request with what `render` makes of the scopes. The first scope is the one asked about; the
-  // others may only change with it or be there with it.
+  // others may only change with it, be there with it, or stand in for it.
   void Serve(const HttpRequest& request, Scopes scopes, RenderRows render, HttpReply reply);
 
   // Once. Linearizable, or what this member has.
@@ -121,7 +121,7 @@ class StoreReads final : public std::enable_shared_from_this<StoreReads>, privat
   void TellSome(const std::shared_ptr<Answered>& answered);
 
   void Look(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
-  // Linearizable. Fails at once if it could only run out of time.
+  // Linearizable. Fails as soon as the member's data is too old (quorum_watch.h).
   void LookWithQuorum(const Caller& caller, const std::shared_ptr<Read>& read, Done done);
   void Scan(const Caller& caller, Scopes scopes, int64_t age_ms, Done done);
   bool NeedsWorker(const absl::StatusOr<ConsulFound>& found) const;

@@ -1,5 +1,6 @@
 #include "server/api/eureka/registration.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <utility>
@@ -110,8 +111,8 @@ class InstanceReader {
     const int64_t renewal = Number(lease, "renewalIntervalInSecs", 0, kMaxJavaInt);
     if (renewal != 0) StoreNumber(kRenewalKey, renewal, kDefaultRenewalS);
     // Eureka's server waits for twice the lease, and programs that pause or renew late depend on that.
-    int64_t ttl = 2 * duration;
-    if (ttl > registry_limits::kMaxTtlS) ttl = 0;
+    const int64_t longest = registry_limits::kMaxTtlS;
+    const int64_t ttl = duration > longest ? 0 : std::min(2 * duration, longest);
     StoreNumber(kDurationKey, duration, ttl);
     instance_.set_ttl_s(static_cast<uint32_t>(ttl));
     instance_.set_remove_after_s(ttl == 0 ? 0 : 1);

@@ -69,6 +69,14 @@ bool IsOutdated(const CatalogInstance& stored, int64_t client_timestamp) {
   return timestamp != 0 && timestamp < client_timestamp;
 }
 
+// A program that starts out of service keeps registering so after a deploy tool has set it UP.
+bool IsPutInService(const CatalogInstance& stored, const v1::Instance& registered) {
+  const auto is_out = [](const v1::Instance& one) {
+    return ParseStatus(StoredText(one, kStatusKey)) == InstanceStatus::kOutOfService;
+  };
+  return stored.reported == v1::INSTANCE_STATE_PASSING && is_out(stored.shown) && is_out(registered);
+}
+
 void RenewLease(Registry& registry, const Target& target, HttpReply reply) {
   v1::HeartbeatRequest request;
   target.CopyTo(request.add_heartbeats()->mutable_instance());
@@ -99,7 +107,9 @@ class Change : public std::enable_shared_from_this<Change> {
       if (stored != nullptr && timestamp != 0 && timestamp < DirtyTimestamp(stored->shown)) return Succeed();
       const bool has_override = stored != nullptr && OverrideOf(stored->shown).has_value();
       const std::optional<InstanceStatus> overridden = has_override ? std::nullopt : registration.overridden;
-      Replace(stored, registration.instance,
+      v1::Instance instance = registration.instance;
+      if (stored != nullptr && IsPutInService(*stored, instance)) instance.set_state(stored->reported);
+      Replace(stored, std::move(instance),
               [this, overridden] { overridden.has_value() ? SetOverride(overridden) : Succeed(); });
     });
   }

@@ -197,8 +197,9 @@ def a_check_waits_for_its_own_timeout(api):
 
 
 def by_default_each_run_decides(api):
-    states = states_after(api, "plain", [200, 500, 204, 429, 404, 302])
-    assert states == ["passing", "critical", "passing", "warning", "critical", "passing"]
+    # cairn would delay a fifth change of one check.
+    assert states_after(api, "plain", [200, 500, 204]) == ["passing", "critical", "passing"]
+    assert states_after(api, "other", [429, 404, 302]) == ["warning", "critical", "passing"]
 
 
 def thresholds_count_the_run_that_decides(api):

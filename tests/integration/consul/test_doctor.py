@@ -51,7 +51,7 @@ def test_doctor_names_a_balancers_doubles_and_its_advice_makes_them_one(cli, clu
     (finding,) = doctor("consul-doubles")
     assert name in finding["text"] and "balancer" in finding["text"]
 
-    restart_with_proxies(cluster, re.search(r"--consul-proxies=(\S+),", finding["next_step"])[1])
+    restart_with_proxies(cluster, re.search(r"add (\S+) to --consul-proxies", finding["next_step"])[1])
     run_advice(cli, cluster, finding, "cairn")
     for api in (first, second):
         api.register(name, **SHOP)
@@ -65,10 +65,29 @@ def test_doctor_names_a_balancers_doubles_and_its_advice_makes_them_one(cli, clu
     assert states() == {"127.0.0.4": "critical"}
 
 
-def test_a_balancer_that_hides_its_clients_needs_their_addresses(cluster):
+def test_hosts_that_a_balancer_hides_cannot_take_each_others_place(cluster):
     restart_with_proxies(cluster, "127.0.0.2")
-    refused = ConsulApi(cluster.endpoints[0], source="127.0.0.2").ask("PUT", "agent/service/register", {"Name": "web"})
-    assert refused.status == 400 and "give the service an Address" in refused.text
+    api = ConsulApi(cluster.endpoints[0], source="127.0.0.2")
+    api.register("shop", **SHOP)
+    api.put("agent/check/pass/service:shop-7")
+    moved = SHOP | {"Name": "shop", "Address": "10.0.0.8"}
+    for path, body in (
+        ("service/register", {"Name": "web"}),
+        ("service/register", moved),
+        ("check/register", {"Name": "disk", "TTL": "1h"}),
+        ("maintenance?enable=true", None),
+    ):
+        refused = api.ask("PUT", f"agent/{path}", body)
+        assert refused.status == 400 and "X-Forwarded-For" in refused.text
+    api.put("agent/check/fail/service:shop-7")
+    api.put("agent/service/register", moved)
+
+
+def test_one_address_on_two_external_nodes_is_no_double(cluster, doctor):
+    for node in ("10.0.0.1", "10.0.0.2"):
+        body = {"Node": node, "Address": node, "Service": {"Service": "db", "Address": "10.0.0.9"}}
+        ConsulApi(cluster.endpoints[0]).put("catalog/register", body)
+    assert not doctor("consul-doubles")
 
 
 def test_doctor_names_a_proxy_whose_header_would_tell_its_clients_apart(cluster, doctor):
@@ -105,3 +124,9 @@ def test_doctor_names_the_locks_that_never_end_and_its_command_frees_them(cli, c
     assert '"endless"' in finding["text"] and "endless" not in str(nameless)
     run_advice(cli, cluster, finding, "curl", CONSUL_HTTP_TOKEN=token)
     assert api.acquire("endless", rival) and not locks_for("root")
+
+
+def test_doctor_names_a_check_whose_host_does_not_resolve(own_network, cluster, doctor):
+    ConsulApi(cluster.endpoints[0]).register("spring", Check={"TCP": "laptop.invalid:80", "Interval": "1s"})
+    (finding,) = wait_until(lambda: doctor("check-host"), WAIT_SECONDS, "the check's first run", every=0.2)
+    assert '"spring"' in finding["text"] and "prefer-ip-address" in finding["next_step"]

@@ -54,6 +54,19 @@ def test_consuls_reads_of_a_lock_fail_before_a_rival_wins(relayed, place):
     assert holder.get("kv/setting?raw") == 1
 
 
+def test_a_holders_retries_fail_in_time_with_a_long_election_timeout(server):
+    flags = ["--election-timeout=30000", "--heartbeat-interval=100"]
+    with Cluster(server, flags=flags, start=False) as cluster, contextlib.closing(PeerRelay(cluster)) as relay:
+        cluster.start()
+        leader = cluster.leader()
+        holder, rival = ConsulApi(cluster.endpoints[(leader + 1) % 3]), ConsulApi(cluster.endpoints[leader])
+        assert holder.acquire("job", holder.session(TTL="15s", LockDelay="0s"))
+        relay.cut_off(cluster.members[(leader + 1) % 3])
+        # `consul lock` gives up after its fourth failed read.
+        assert [holder.ask("GET", "kv/job?consistent").status for _ in range(4)] == [500] * 4
+        assert not rival.acquire("job", rival.session())
+
+
 def test_etcds_keep_alives_promise_no_time_in_which_a_rival_wins(relayed, place):
     cluster, relay = relayed
     api, ttl_s = cluster.api, 2

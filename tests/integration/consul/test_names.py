@@ -1,10 +1,11 @@
 """Capitals and doubled slashes in Consul's API and in DNS."""
 
+import json
 import subprocess
 
 import pytest
 from harness import wait_until
-from harness.auth import AuthCluster, add_user, fixed_token, grant
+from harness.auth import AuthCluster, add_user, fixed_token, grant, metric_total
 from harness.cluster import free_port
 from harness.consul import WAIT_SECONDS, ConsulApi, in_background
 
@@ -67,19 +68,31 @@ def test_a_new_spelling_ends_a_blocking_query(root):
     assert wait_until(lambda: waiting, WAIT_SECONDS, "the query") == [["Later"]]
 
 
+def test_a_query_for_a_missing_node_finds_it_in_another_case(root):
+    index = root.ask("GET", "catalog/node/NEW1").index
+    waiting = in_background(lambda: root.get(f"catalog/node/NEW1?index={index}"))
+    root.put("catalog/register", {"Node": "new1", "Address": "10.0.0.8"})
+    assert wait_until(lambda: waiting, WAIT_SECONDS, "the query")[0]["Node"]["Node"] == "new1"
+    assert root.get("catalog/node/NEW1")["Node"]["Node"] == "new1"
+
+
 def test_a_node_is_one_node_in_any_case(root):
     for node, service in (("Db1", "first"), ("db1", "second")):
         root.put("catalog/register", {"Node": node, "Address": "10.0.0.9", "Service": {"Service": service}})
     assert list(root.get("catalog/node/DB1")["Services"]) == ["first", "second"]
+    root.put("catalog/deregister", {"Node": "dB1", "ServiceID": "FIRST"})
+    assert list(root.get("catalog/node/DB1")["Services"]) == ["second"]
     root.put("catalog/deregister", {"Node": "dB1"})
     assert root.get("catalog/node/Db1") is None
 
 
-def test_dns_finds_a_service_in_any_case(root, dns_port):
+def test_dns_finds_a_service_in_any_case_unless_lower_case_exists(root, dns_port):
     root.register("Billing", Address="10.0.0.1")
     assert addresses(dns_port, "billing") == ["10.0.0.1"]
     root.register("BILLING", Address="10.0.0.2")
     assert addresses(dns_port, "billing") == addresses(dns_port, "bIlLiNg") == ["10.0.0.1", "10.0.0.2"]
+    root.register("billing", Address="10.0.0.3")
+    assert addresses(dns_port, "billing") == ["10.0.0.3"]
 
 
 def test_dns_leaves_out_the_services_of_a_failing_node(root, dns_port):
@@ -94,12 +107,24 @@ def test_dns_leaves_out_the_services_of_a_failing_node(root, dns_port):
 def test_a_key_with_doubled_slashes_comes_before_the_merged_one(root):
     root.put("kv/both/key", "1")
     assert root.get("kv/both//key?raw") == root.get("kv//both/key?raw") == 1
-    refused = root.ask("DELETE", "kv/both//?recurse")
-    assert refused.status == 400 and "single slashes" in refused.text
-    root.put("kv/both//key", "2")
+    for method, path in (("DELETE", "kv/both//?recurse"), ("PUT", "kv/both//key?cas=0")):
+        refused = root.ask(method, path)
+        assert refused.status == 400 and "single slashes" in refused.text
+    root.put("txn", [{"KV": {"Verb": "set", "Key": "both//key", "Value": "Mg=="}}])
     assert root.get("kv/both//key?raw") == 2
     assert root.must("DELETE", "kv/both//key") and root.get("kv/both/key?raw") == 1
     assert root.ask("GET", "kv/none//key").status == 404
+
+
+@pytest.mark.parametrize(
+    ("path", "key"), [("a//key?raw", "a/key"), ("b//key?raw", "b//key"), ("c//?keys", "c/key"), ("d//?keys", "d//key")]
+)
+def test_a_query_with_doubled_slashes_waits_for_both_keys(cluster, root, path, key):
+    index = root.ask("GET", f"kv/{path}").index
+    waiting = in_background(lambda: root.get(f"kv/{path}&index={index}"))
+    wait_until(lambda: metric_total(cluster.members[0], "cairn_consul_held_reads"), WAIT_SECONDS, "the query to wait")
+    root.put(f"kv/{key}", json.dumps([key]))
+    assert wait_until(lambda: waiting, WAIT_SECONDS, "the answer") == [[key]]
 
 
 def test_doubled_slashes_give_no_right(cluster, root):

@@ -82,7 +82,7 @@ def test_a_registration_comes_back_unchanged_and_fills_the_registrys_fields(clus
     assert (instance.id, instance.address, instance.state) == (SPRING["instanceId"], "127.0.0.9", PASSING)
     assert [(port.name, port.number) for port in instance.ports] == [("http", 8080)]
     assert (instance.zone, instance.version, instance.weight) == ("north", "1.10", 7)
-    assert (instance.ttl_s, instance.remove_after_s) == (600, 1)
+    assert (instance.ttl_s, instance.remove_after_s) == (1200, 1)
     assert [key for key in instance.metadata if not key.startswith("eureka-")] == ["management.port"]
 
 
@@ -145,13 +145,13 @@ def test_numbers_and_booleans_may_be_strings_and_fields_may_be_null(cluster, eur
     assert (instance["port"], instance["securePort"]) == tuple({"$": n, "@enabled": "true"} for n in (8080, 8443))
     assert instance["metadata"] == {"n": "1.5", "b": "false", "weight": "heavy"}
     assert (instance["status"], instance["lastDirtyTimestamp"], instance["ipAddr"]) == ("UP", "5", "::1")
-    assert stored(cluster, "loose").ttl_s == 90
+    assert stored(cluster, "loose").ttl_s == 180
     assert "@class" not in stored(cluster, "loose").metadata
 
 
 def test_a_registration_cannot_write_hidden_keys(cluster, eureka):
     eureka.register("HIDDEN", "a", hostName="127.0.0.9", metadata={"eureka-host": "x", "consul-node-address": "x"})
-    assert list(stored(cluster, "hidden").metadata) == ["eureka-dirty"]
+    assert sorted(stored(cluster, "hidden").metadata) == ["eureka-dirty", "eureka-duration"]
 
 
 def test_amazons_data_centre_keeps_its_metadata_and_supplies_the_id(eureka):
@@ -246,6 +246,14 @@ def test_another_override_replaces_a_drain_and_deleting_cancels_both(cluster, eu
     assert not stored(cluster, "manual").set_state and not stored(cluster, "manual").draining
 
 
+def test_an_instance_that_starts_out_of_service_stays_up_when_it_registers_again(eureka):
+    eureka.register("STAGED", "a", status="OUT_OF_SERVICE")
+    assert eureka.status("PUT", "apps/STAGED/a/status?value=UP") == 200
+    for own, expected in (("OUT_OF_SERVICE", "UP"), ("DOWN", "DOWN"), ("OUT_OF_SERVICE", "OUT_OF_SERVICE")):
+        eureka.register("STAGED", "a", status=own)
+        assert shown(eureka, "STAGED")[0] == expected
+
+
 def test_up_ends_an_override_and_hides_no_later_failure(cluster, eureka):
     for own in ("UP", "OUT_OF_SERVICE"):
         eureka.register("BACK", "a", status=own)
@@ -291,9 +299,9 @@ def test_the_value_of_a_removed_override_becomes_the_own_status(eureka):
 
 @pytest.mark.parametrize(
     ("duration", "renewal", "ttl_s"),
-    [(40, 39, 40), (40, 40, 80), (40, 60, 80), (20, None, 20), (604_800, 30, 604_800), (2**31 - 1, 30, 0)],
+    [(40, 39, 80), (40, 60, 80), (20, None, 40), (2_000_000, 30, 2_592_000), (2**31 - 1, 30, 0)],
 )
-def test_only_a_lease_that_its_heartbeats_do_not_fit_lasts_twice_as_long(cluster, eureka, duration, renewal, ttl_s):
+def test_a_lease_lasts_twice_as_long(cluster, eureka, duration, renewal, ttl_s):
     eureka.register("TWICE", "a", leaseInfo={"durationInSecs": duration, "renewalIntervalInSecs": renewal})
     assert stored(cluster, "twice").ttl_s == ttl_s
     assert eureka.instance("TWICE", "a")["leaseInfo"]["durationInSecs"] == duration

@@ -674,6 +674,15 @@ TEST_F(ConsulStoreTest, AWaitingReadOfALockOutlastsAnElectionButNotALostQuorum) 
   EXPECT_EQ(store_->stats().held_reads, 1u);
 }
 
+TEST_F(ConsulStoreTest, AConsistentReadOfOldDataDoesNotWaitForItsTimeLimit) {
+  registry_.holds_barriers = true;
+  kernel_.set_time_without_leader(absl::Seconds(7));
+  const auto read = Start("GET", "/v1/kv/lock?consistent");
+  EXPECT_FALSE(read->answered());
+  kernel_.fake_loop().Advance(absl::Seconds(1));
+  EXPECT_EQ(read->answer.value_or(HttpResponse()).status, 500);
+}
+
 TEST_F(ConsulStoreTest, AFullDiskIsSaidToBe) {
   kernel_.set_failure(ClientError::kNoSpace);
   const HttpResponse answer = Call("PUT", "/v1/kv/k", "1");
