@@ -192,8 +192,9 @@ absl::Status ReadRhythm(const ConsulJson& json, Check* check) {
   status.Update(ReadRuns(json, "FailuresBeforeWarning", &warning));
   status.Update(ReadRuns(json, "FailuresBeforeCritical", &failing));
   check->set_interval_ms(std::max(BoundedMilliseconds(*interval), registry_limits::kMinCheckIntervalMs));
-  if (timeout.value_or(absl::ZeroDuration()) == absl::ZeroDuration()) timeout = kConsulCheckTimeout;
-  check->set_timeout_ms(std::clamp(BoundedMilliseconds(*timeout), registry_limits::kMinCheckTimeoutMs,
+  absl::Duration wait = timeout.value_or(absl::ZeroDuration());
+  if (wait == absl::ZeroDuration()) wait = kConsulCheckTimeout;
+  check->set_timeout_ms(std::clamp(BoundedMilliseconds(wait), registry_limits::kMinCheckTimeoutMs,
                                    registry_limits::kMaxCheckTimeoutMs));
   // With Consul's default of 0, the first run decides.
   check->set_passing_after(std::max(passing, 1U));

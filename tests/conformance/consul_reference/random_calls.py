@@ -56,7 +56,8 @@ class KeyCalls(Calls):
         verb = self.one(*TXN_VERBS)
         fields = {"Verb": verb, "Key": f"{self.word}/{self.one(*KEYS[: 4 if verb == 'lock' else 6])}"}
         if verb in ("set", "cas", "lock", "unlock"):
-            fields |= {"Value": base64.b64encode(self.value(fields["Key"]).encode()).decode(), **self.some(Flags=7)}
+            # Consul 1.7.3 reports a new ModifyIndex for an operation that changes nothing.
+            fields |= {"Value": base64.b64encode(self.random.randbytes(8)).decode(), **self.some(Flags=7)}
         if verb in ("lock", "unlock", "check-session"):
             fields["Session"] = self.session()
         text = json.dumps({"KV": fields})

@@ -178,8 +178,7 @@ def an_interval_is_a_second_at_least(api):
 
 
 def check_slow_target(api, name, seconds, begin, end, **check):
-    # allowed-sleep: the target's slowness is the subject.
-    with target(lambda: time.sleep(seconds) or 200) as url:
+    with target(lambda: time.sleep(seconds) or 200) as url:  # allowed-sleep: the target's slowness is the subject
         api.register(name, Check={"HTTP": url, "Interval": "1s", "Status": begin, **check})
         wait_for(lambda: state_of(api, name) == end)
 

@@ -48,6 +48,10 @@ def cable(endpoint):
         listener.shutdown(socket.SHUT_RDWR)
 
 
+def renewals_of(node):
+    return node.log(1 << 20).count("the leader with the lock")
+
+
 def insert_until(node, stop, commits):
     """Notes when each committed insert began and ended."""
     while not stop.wait(0.1):
@@ -79,8 +83,8 @@ def test_a_cut_off_primary_stops_before_its_standby_commits(relayed, back_end, c
         writers = [pool.submit(insert_until, node, stop, commits) for node, commits in ((first, old), (second, new))]
         try:
             # The old primary lasts longest if the cut follows a renewal.
-            renewals = first.log(1 << 20).count("the leader with the lock")
-            wait_until(lambda: old and first.log(1 << 20).count("the leader with the lock") > renewals, SECONDS, "a renewal")
+            before = renewals_of(first)
+            wait_until(lambda: old and renewals_of(first) > before, SECONDS, "a renewal")
             is_plugged.clear() if cut == "link" else relay.cut_off(cluster.members[0])
             wait_until(lambda: new, SECONDS, "the new primary", every=0.5)
             first.wait_for("SELECT pg_is_in_recovery()", [(True,)])

@@ -109,7 +109,8 @@ def test_doctor_names_the_locks_that_never_end_and_its_command_frees_them(cli, c
     token = fixed_token(cluster.root, "root")
     api = ConsulApi(cluster.endpoints[0], headers={"X-Consul-Token": token})
     api.register("worker", Check={"TTL": "1h", "Status": "passing"})
-    for key, fields in (("endless", {"LockDelay": "0s"}), ("timed", {"TTL": "1h"}), ("tied", {"Checks": ["service:worker"]})):
+    sessions = {"endless": {"LockDelay": "0s"}, "timed": {"TTL": "1h"}, "tied": {"Checks": ["service:worker"]}}
+    for key, fields in sessions.items():
         assert api.acquire(key, api.session(**fields))
     rival = api.session(TTL="1h")
     api.session()
