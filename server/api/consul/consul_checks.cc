@@ -219,7 +219,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
                    {"ModifyIndex", instance.mod_revision()}});
   };
   if (const std::string maintenance = NodeMaintenanceOf(instance); !maintenance.empty()) {
-    add("_node_maintenance", "Node Maintenance Mode", "critical", maintenance, maintenance, "maintenance");
+    add("_node_maintenance", "Node Maintenance Mode", "critical", "", maintenance, "maintenance");
   }
   const std::string own = CheckIdOf(instance);
   const std::string note = (instance.draining() ? "draining: " : "") + instance.note();
@@ -227,7 +227,7 @@ std::vector<ConsulJson> ChecksJson(const Instance& instance) {
   const bool is_decided = IsSetByHand(instance) || instance.checks().empty();
   if (own.empty() && is_decided && instance.state() != cairn::v1::INSTANCE_STATE_PASSING) {
     add("_service_maintenance:" + ServiceIdOf(instance), "Service Maintenance Mode",
-        StatusOf(instance.state()), note, note, "maintenance");
+        StatusOf(instance.state()), "", note, "maintenance");
   }
   for (const Check& check : instance.checks()) {
     const cairn::v1::CheckStatus* status = FindStatus(check.id(), instance);

@@ -27,7 +27,10 @@ def trimmed(value):
     fields = {name: trimmed(field) for name, field in value.items() if not is_overlooked(field)}
     if "Node" in fields and "Address" in fields:
         fields.pop("ID", None)
-    # Consul leaves the old tags on a check, and shows a maintenance's reason only in Notes.
+    # Consul shows a maintenance's reason in Notes, and cairn in Output.
+    if "_maintenance" in fields.get("CheckID", ""):
+        fields.pop("Notes", None)
+    # Consul leaves the old tags on a check.
     for name in ("ServiceTags", "Definition", "Type", "Output") if "CheckID" in fields else ():
         fields.pop(name, None)
     if "What" in fields:
