@@ -78,7 +78,7 @@ void AgeRecorder::OnWritten(absl::Time time, const absl::Status& status) {
   if (!status.ok()) return LookAfter(kBetweenRecordsOfObserver);
   records_need_ = time == storage::kNeverObserved;
   if (records_need_ != node_.needs_catch_up()) return Look();
-  LookAfter(node_.is_observer() ? kBetweenRecordsOfObserver : kBetweenRecordsOfVoter);
+  LookAfter(node_.role() == MemberRole::kObserver ? kBetweenRecordsOfObserver : kBetweenRecordsOfVoter);
 }
 
 }  // namespace cairn::server

@@ -219,8 +219,7 @@ void Server::RunAs(const absl::StatusOr<std::optional<JoinedAs>>& joined) {
     for (const internal::MemberRecord& member : as->members) {
       MemberInfo info = KnownMember(raft::NodeId(member.member_id()), member.name(),
                                     {member.peer_urls().begin(), member.peer_urls().end()});
-      info.is_learner = member.learner();
-      info.is_observer = member.observer();
+      info.role = RoleOf(member);
       known_members_.push_back(std::move(info));
     }
   } else if (joined.ok()) {

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "proto/errors.h"
 #include "server/access/route.h"
 #include "server/access/usage.h"
 
@@ -58,6 +59,13 @@ struct Login {
   std::shared_ptr<const JwtLogin> jwt = nullptr;  // only with LoginKind::kJwt
 };
 
+// The place of one watch or waiting request. It counts for its caller while `holding` lives.
+struct WatchPlace {
+  // kWatchLimit if the user has too many, and kTooManyRequests if the member has.
+  ClientError refusal = ClientError::kOk;
+  Holding holding = {};
+};
+
 class Caller {
  public:
   // A caller without a login and without a connection.
@@ -99,8 +107,30 @@ class Caller {
   }
   // Null unless the caller is a user with limits.
   Limiter* limiter() const { return usage() == nullptr ? nullptr : usage()->limiter; }
-  // True if the user's limits allow one more watch or lease.
+  // True if the user's limits allow one more watch or lease. Counts an excess.
   bool MayHold(size_t Usage::* count) const { return limiter() == nullptr || limiter()->MayHold(count); }
+  // The opposite, which counts nothing.
+  bool IsAtLimit(size_t Usage::* count) const {
+    return limiter() != nullptr && limiter()->is_enforced() && limiter()->IsFull(count);
+  }
+  // Takes a watch within the user's limit, and within the member's places as HasRoom() judges them.
+  WatchPlace TakeWatch(size_t Usage::* count = &Usage::watches, size_t taken = 0, size_t ceiling = 1) const {
+    if (!MayHold(&Usage::watches)) return {ClientError::kWatchLimit};
+    if (!HasRoom(count, taken, ceiling)) return {ClientError::kTooManyRequests};
+    return {.holding = Hold(&Usage::watches)};
+  }
+  // Applies the user's rate to a request on an open stream or connection, which is never refused. Returns
+  // false if it may run now. Otherwise calls `resume` at its turn, and charges it only if `is_open()`.
+  template <typename IsOpen, typename Resume>
+  bool Delays(Limiter::Lane lane, IsOpen is_open, Resume resume) const {
+    if (limiter() == nullptr || limiter()->TryCall(lane)) return false;
+    limiter()->Wait(lane, Limiter::Late::kServed,
+                    [usage = login_->usage, lane, is_open, resume](bool) mutable {
+                      if (usage->limiter != nullptr && is_open()) usage->limiter->ChargeCall(lane);
+                      resume();
+                    });
+    return true;
+  }
   // Counts an answer to a call of the caller's route. Events are no answers.
   void CountAnswer(size_t bytes) const {
     Usage* own = usage();

@@ -43,6 +43,8 @@ class Limiter {
   // What the user can use now without a wait.
   virtual Allowance AtHand() const = 0;
 
+  // False if the limits only report.
+  virtual bool is_enforced() const = 0;
   // `count` is `watches`, `leases` or `connections`.
   virtual bool IsFull(size_t Usage::* count) const = 0;
   // True if the user may have one more. Counts an excess.

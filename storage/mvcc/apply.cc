@@ -89,9 +89,9 @@ void StoreImpl::ApplyCommand(uint64_t term, const Command& command, Outcome* out
   answer.request_id = command.request_id();
   std::string* body = ours ? &answer.result.body : nullptr;
   WriteTxn txn(applied_.revision);
-  ClientError error = CheckAlarms(command);
+  const std::unique_ptr<TableCommand> table = IsTableCommand(command) ? ParseTableCommand(command) : nullptr;
+  ClientError error = CheckAlarms(command, table.get());
   if (IsTableCommand(command)) {
-    const std::unique_ptr<TableCommand> table = ParseTableCommand(command);
     CAIRN_CHECK(table != nullptr) << "entry " << applied_.applied_index << " does not parse";
     if (error == ClientError::kOk) error = Authorize(auth(), *this, ActorOfCommand(command), *table).error;
     if (error == ClientError::kOk) error = ApplyToTable(*table, command.actor().user(), body, &txn, outcome);

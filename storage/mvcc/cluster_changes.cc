@@ -206,7 +206,7 @@ bool StoreImpl::corrupt() const {
 }
 
 // What the alarms that stand do not allow.
-ClientError StoreImpl::CheckAlarms(const Command& command) const {
+ClientError StoreImpl::CheckAlarms(const Command& command, const TableCommand* table) const {
   if (state_.cluster.alarms.empty()) return ClientError::kOk;
   bool reads_or_writes = false;
   bool takes_space = false;
@@ -225,7 +225,6 @@ ClientError StoreImpl::CheckAlarms(const Command& command) const {
       reads_or_writes = true;
       break;
     default:
-      const std::unique_ptr<TableCommand> table = ParseTableCommand(command);
       reads_or_writes = table != nullptr;
       takes_space = table != nullptr && table->Cost() != 0;
   }

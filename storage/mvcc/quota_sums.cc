@@ -23,10 +23,10 @@ void GrowthOfTxn(const etcdserverpb::TxnRequest& txn, GrowthVisitor visit) {
   }
 }
 
-void GrowthOfCommand(const internal::Command& command, GrowthVisitor visit) {
+void GrowthOfCommand(const internal::Command& command, const TableCommand* table, GrowthVisitor visit) {
   if (command.has_put()) return GrowthOfPut(command.put(), visit);
   if (command.has_txn()) return GrowthOfTxn(command.txn(), visit);
-  if (const std::unique_ptr<TableCommand> table = ParseTableCommand(command)) table->VisitGrowth(visit);
+  if (table != nullptr) table->VisitGrowth(visit);
 }
 
 }  // namespace
@@ -62,9 +62,9 @@ std::vector<QuotaUse> QuotaSums::All() const {
   return all;
 }
 
-QuotaCharges QuotaSums::ChargesOf(const internal::Command& command) const {
+QuotaCharges QuotaSums::ChargesOf(const internal::Command& command, const TableCommand* table) const {
   QuotaCharges charges;
-  GrowthOfCommand(command, [&](const Growth& growth) {
+  GrowthOfCommand(command, table, [&](const Growth& growth) {
     KeyIndex& index = keys_.of(growth.space);
     const PrefixSums::Tracked* innermost = index.sums().Find(growth.key);
     if (innermost == nullptr) return;

@@ -16,6 +16,7 @@
 #include "storage/mvcc/key_spaces.h"
 #include "storage/mvcc/quota_use.h"
 #include "storage/mvcc/work_budget.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::storage {
 
@@ -30,7 +31,7 @@ class QuotaSums {
   bool Count(WorkBudget* budget);
 
   std::vector<QuotaUse> All() const;
-  QuotaCharges ChargesOf(const internal::Command& command) const;
+  QuotaCharges ChargesOf(const internal::Command& command, const TableCommand* table) const;
 
  private:
   const AuthTable& table_;

@@ -38,6 +38,8 @@
 
 namespace cairn::storage {
 
+class TableCommand;
+
 // Runs `work` on a thread that may block, then `done` on the core loop.
 using OffloadFn = std::function<void(absl::AnyInvocable<void()> work, absl::AnyInvocable<void()> done)>;
 
@@ -328,11 +330,14 @@ class Store : public StoreStatus, public StoreFacts {
   // The founder's, from the first entry; 0 before it.
   virtual uint64_t cluster_id() const = 0;
   // What the alarms that stand would answer to the command: kOk, kNoSpace or kCorrupt. NOSPACE of any member
-  // stops what takes space: puts, transactions with puts in either branch, grants of leases.
-  virtual ClientError CheckAlarms(const cairn::internal::Command& command) const = 0;
+  // stops what takes space: puts, transactions with puts in either branch, grants of leases. `table` is the
+  // parsed command if it belongs to a table.
+  virtual ClientError CheckAlarms(const cairn::internal::Command& command,
+                                  const TableCommand* table) const = 0;
 
   // Estimates what the command would add to each quota. It counts both branches of a transaction.
-  virtual QuotaCharges ChargesOf(const cairn::internal::Command& command) const = 0;
+  virtual QuotaCharges ChargesOf(const cairn::internal::Command& command,
+                                 const TableCommand* table) const = 0;
 
   // Users, roles and session tokens. The table is ahead of applied_index() between Apply and Commit.
   virtual const AuthTable& auth() const = 0;

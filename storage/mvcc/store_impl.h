@@ -112,7 +112,7 @@ class StoreImpl : public Store {
   uint64_t cluster_id() const override { return state_.cluster.cluster_id; }
   Level level() const override { return state_.cluster.level; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override;
-  ClientError CheckAlarms(const cairn::internal::Command& command) const override;
+  ClientError CheckAlarms(const cairn::internal::Command& command, const TableCommand* table) const override;
   bool corrupt() const override;
   const AuthTable& auth() const override { return state_.cluster.auth; }
   bool AllKeysOfLease(int64_t lease, absl::FunctionRef<bool(std::string_view key)> test) const override;
@@ -137,8 +137,8 @@ class StoreImpl : public Store {
   uint64_t live_bytes() const override { return state_.keys.live_bytes(); }
 
   std::vector<QuotaUse> Quotas() const override { return quotas_.All(); }
-  QuotaCharges ChargesOf(const cairn::internal::Command& command) const override {
-    return quotas_.ChargesOf(command);
+  QuotaCharges ChargesOf(const cairn::internal::Command& command, const TableCommand* table) const override {
+    return quotas_.ChargesOf(command, table);
   }
 
   // For reads under way.

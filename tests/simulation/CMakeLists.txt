@@ -27,6 +27,7 @@ cairn_library(cairn_simulation
     sim_loop.cc
     slow_drills.cc
     theme.cc
+    user_clients.cc
     verdict.cc
     watcher.cc
     zookeeper_client.cc

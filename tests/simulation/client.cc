@@ -374,7 +374,7 @@ void Client::HashKv(Member& member) {
   Ask(
       member,
       [revision](Member& member, server::Kernel::Done done) {
-        member.node().HashKv(Caller::Anonymous(), storage::Revision(revision), std::move(done));
+        member.node().HashKv(member.login, storage::Revision(revision), std::move(done));
       },
       [this, revision](const storage::Result* result) {
         if (OutcomeOf(result) != Outcome::kOk) return;

@@ -34,6 +34,7 @@ class Client {
     double lazy_leases = 0;
     // Each lease is kept alive by a timer of its own, at some part of its TTL, until its owner forgets it.
     bool timed_renewals = false;
+    std::string user;        // empty without a login
     uint64_t leases = 3;     // of one client, at most
     double clock_error = 0;  // by how much a clock may be wrong: a leader's TTL is shorter by so much
   };
@@ -121,13 +122,13 @@ class Client {
   static Outcome OutcomeOf(const storage::Result* result);
 
   const int number_;
-  // With a usage of its own, each client gets its own turns.
-  const Caller caller_ = NewCaller();
   Scheduler& scheduler_;
   Dice dice_;
   History& history_;
   MemberPicker pick_;
   const Workload workload_;
+  // With a usage of its own, each client gets its own turns.
+  const Caller caller_ = NewCaller(workload_.user);
 
   bool finished_ = false;
   std::vector<std::shared_ptr<Call>> calls_;  // not answered yet

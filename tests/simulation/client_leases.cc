@@ -48,13 +48,12 @@ void Client::GrantManyLeases(Member& member) {
     command.mutable_lease_grant()->set_ttl_s(lease.ttl_s);
     member.loop().Schedule(absl::Microseconds(50), [this, &member, lease, command = std::move(command),
                                                     began = scheduler_.now()]() mutable {
-      member.node().Propose(Caller::Anonymous(), std::move(command),
-                            [this, lease, began](storage::Result&& result) {
-                              if (OutcomeOf(&result) != Outcome::kOk) return;
-                              history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
-                              history_.LeaseMayLive(lease.id, scheduler_.now() + absl::Seconds(lease.ttl_s));
-                              PutLeaseKey(lease, 0, /*attach=*/true);
-                            });
+      member.node().Propose(member.login, std::move(command), [this, lease, began](storage::Result&& result) {
+        if (OutcomeOf(&result) != Outcome::kOk) return;
+        history_.LeaseAlive(lease.id, lease.ttl_s, Promised(began, lease.ttl_s));
+        history_.LeaseMayLive(lease.id, scheduler_.now() + absl::Seconds(lease.ttl_s));
+        PutLeaseKey(lease, 0, /*attach=*/true);
+      });
     });
   }
   Put(member);
@@ -86,7 +85,7 @@ void Client::PutLeaseKey(const Lease& lease, int number, bool attach) {
   scheduler_.After(kPatience, [shared_finish] { (*shared_finish)(nullptr); });
   member->loop().Schedule(
       absl::Microseconds(50), [member, command = std::move(command), shared_finish]() mutable {
-        member->node().Propose(Caller::Anonymous(), std::move(command),
+        member->node().Propose(member->login, std::move(command),
                                [shared_finish](storage::Result&& result) { (*shared_finish)(&result); });
       });
 }
@@ -121,7 +120,7 @@ void Client::AskToKeepAlive(Member& member, const Lease& lease,
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
   member.loop().Schedule(absl::Microseconds(50), [&member, call, lease, finish] {
-    member.node().LeaseKeepAlive(Caller::Anonymous(), storage::LeaseId(lease.id),
+    member.node().LeaseKeepAlive(member.login, storage::LeaseId(lease.id),
                                  [call, finish](server::LeaseTime time) {
                                    call->answered = true;
                                    finish(&time);
@@ -186,7 +185,7 @@ void Client::AskTimeToLive(Member& member) {
   };
   scheduler_.After(kPatience, [finish] { finish(nullptr); });
   member.loop().Schedule(absl::Microseconds(50), [&member, call, lease, finish] {
-    member.node().LeaseTimeToLive(Caller::Anonymous(), storage::LeaseId(lease.id),
+    member.node().LeaseTimeToLive(member.login, storage::LeaseId(lease.id),
                                   [call, finish](server::LeaseTime time) {
                                     call->answered = true;
                                     finish(&time);

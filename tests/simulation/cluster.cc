@@ -7,6 +7,7 @@
 #include "tests/simulation/health_clients.h"
 #include "tests/simulation/lock_clients.h"
 #include "tests/simulation/registry_clients.h"
+#include "tests/simulation/user_clients.h"
 #include "tests/simulation/zookeeper_clients.h"
 
 namespace cairn::sim {
@@ -213,6 +214,9 @@ void Cluster::MakeServiceClients() {
     services_ =
         std::make_unique<LockClients>(options_.seed * 0x589965CC75374CC3ull + 5, scheduler_, history_, pick,
                                       LockHistory::Terms{profile_.clock_error, profile_.election_timeout});
+  } else if (profile_.users) {
+    services_ = std::make_unique<UserClients>(options_.seed * 0xC6A4A7935BD1E995ull + 5, scheduler_, history_,
+                                              pick, profile_.election_timeout);
   } else if (profile_.zookeeper) {
     services_ = std::make_unique<ZooKeeperClients>(
         options_.seed * 0x1D8E4E27C47D124Full + 5, scheduler_, history_, pick,
@@ -243,6 +247,7 @@ Member& Cluster::AddMember(raft::NodeId id, bool founds) {
   members_.push_back(std::make_unique<Member>(scheduler_, network_, dice_, std::move(options),
                                               profile_.disks[drawn], profile_.clock_rates[drawn]));
   Member* member = members_.back().get();
+  if (profile_.users) member->login = NewCaller(profile_.workload.user);
   member->on_fatal = [this, member](const absl::Status& reason) {
     if (failed_syncs_ != nullptr && failed_syncs_->OnFatal(*member, reason)) return;
     Violate(Checker::kInvariant,
@@ -483,8 +488,7 @@ void Cluster::Join(Member& member) {
       info.id = raft::NodeId(record.member_id());
       info.name = record.name();
       info.peer_urls.assign(record.peer_urls().begin(), record.peer_urls().end());
-      info.is_learner = record.learner();
-      info.is_observer = record.observer();
+      info.role = server::RoleOf(record);
       named = named || info.id == member.id();
       has_run = has_run || (info.id == member.id() && record.incarnation() != 0);
     }
@@ -532,7 +536,8 @@ Member* Cluster::PickRunning() {
   const bool voters_only = profile_.has(FaultKind::kMembers) && !dice_.Chance(0.15);
   for (auto& member : members_) {
     if (!member->running() || member->suspect()) continue;
-    if (!voters_only || member->configuration().IsVoter(member->id()) || member->node().is_observer())
+    if (!voters_only || member->configuration().IsVoter(member->id()) ||
+        member->node().role() == server::MemberRole::kObserver)
       running.push_back(member.get());
   }
   return running.empty() ? nullptr : running[dice_.Below(running.size())];

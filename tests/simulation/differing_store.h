@@ -133,8 +133,9 @@ class DifferingStore final : public storage::Store {
   std::vector<storage::LeaseInfo> AllLeases() const override { return real_.AllLeases(); }
   size_t lease_count() const override { return real_.lease_count(); }
   std::vector<storage::QuotaUse> Quotas() const override { return real_.Quotas(); }
-  storage::QuotaCharges ChargesOf(const internal::Command& command) const override {
-    return real_.ChargesOf(command);
+  storage::QuotaCharges ChargesOf(const internal::Command& command,
+                                  const storage::TableCommand* table) const override {
+    return real_.ChargesOf(command, table);
   }
   uint64_t KeysInRanges(const internal::Command& command) const override {
     return real_.KeysInRanges(command);
@@ -163,8 +164,9 @@ class DifferingStore final : public storage::Store {
   storage::Level level() const override { return real_.level(); }
   uint64_t cluster_id() const override { return real_.cluster_id(); }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override { return real_.Alarms(); }
-  ClientError CheckAlarms(const internal::Command& command) const override {
-    return real_.CheckAlarms(command);
+  ClientError CheckAlarms(const internal::Command& command,
+                          const storage::TableCommand* table) const override {
+    return real_.CheckAlarms(command, table);
   }
   bool corrupt() const override { return real_.corrupt(); }
   storage::BackgroundWork DoBackgroundWork(absl::Duration budget) override {

@@ -121,7 +121,7 @@ bool Drills::Ask(Member& via, const internal::MemberChange& change) {
   world_.note("a drill asks for " + what);
   const auto answer = std::make_shared<std::optional<ClientError>>();
   via.loop().Schedule(absl::ZeroDuration(), [&via, change, answer] {
-    via.node().ChangeMembers(Caller::Anonymous(), change, [answer](ClientError error) { *answer = error; });
+    via.node().ChangeMembers(via.login, change, [answer](ClientError error) { *answer = error; });
   });
   Await([&answer] { return answer->has_value(); }, kDrillLimit);
   const ClientError error = answer->value_or(ClientError::kTimeout);
@@ -189,7 +189,7 @@ void Drills::ProposeEmptyDelete(Member& via, size_t key_bytes, std::shared_ptr<b
   via.loop().Schedule(absl::ZeroDuration(), [&via, key_bytes, written = std::move(written)] {
     internal::Command command;
     command.mutable_delete_range()->set_key(std::string(key_bytes, 'a'));
-    via.node().Propose(Caller::Anonymous(), std::move(command), [written](storage::Result&& result) {
+    via.node().Propose(via.login, std::move(command), [written](storage::Result&& result) {
       if (result.error == ClientError::kOk) *written = true;
     });
   });

@@ -152,14 +152,14 @@ void FaultInjector::Inject(FaultKind kind) {
 void FaultInjector::MoveLeader(Member& leader, raft::NodeId to) {
   world_.note(absl::StrCat("member ", leader.id().value(), " is asked to make ", to.value(), " the leader"));
   if (!profile_.renew_at_moves || world_.dice.Chance(0.3))
-    return leader.node().MoveLeader(Caller::Anonymous(), to, [](ClientError) {});
+    return leader.node().MoveLeader(leader.login, to, [](ClientError) {});
   // In the middle of keep-alives.
   const absl::Duration within = profile_.election_timeout / 10;
   world_.renew(within);
   const bool forgotten = world_.dice.Chance(0.4);
   Later(world_.dice.Between(absl::ZeroDuration(), within), [this, &leader, to, forgotten] {
     if (!leader.leads() || leader.paused()) return;
-    leader.node().MoveLeader(Caller::Anonymous(), to, [](ClientError) {});
+    leader.node().MoveLeader(leader.login, to, [](ClientError) {});
     if (forgotten) LoseSightOf(leader);
   });
 }
@@ -177,7 +177,7 @@ void FaultInjector::MoveLeaderSlowly(Member& leader, Member& successor) {
   world_.renew(wait);
   Later(timeout / 50, [this, &leader, &successor, timeout] {
     if (!leader.leads() || leader.paused()) return;
-    leader.node().MoveLeader(Caller::Anonymous(), successor.id(), [](ClientError) {});
+    leader.node().MoveLeader(leader.login, successor.id(), [](ClientError) {});
     const std::vector<Member*> active = Active();
     size_t unaware = (active.size() - 1) / 2;  // the others are enough to elect it
     for (Member* other : active) {

@@ -119,6 +119,8 @@ class Member final : public server::NodeObserver {
   std::function<void()> on_quarantined;  // in the middle of its turn
   // Before anything happens in a new life: its state is open.
   std::function<void()> on_open;
+  // The login with which the simulator's operators and watchers call it.
+  Caller login = Caller::Anonymous();
   // What it would write to its log of events.
   std::function<void(std::string)> on_note;
   // Optional, before Start: the result of each sync of its log.

@@ -356,7 +356,7 @@ void Operators::Ask(Change change, Answered answered) {
   };
   world_.scheduler.After(kPatience, [finish] { finish(std::nullopt); });
   via->loop().Schedule(absl::Microseconds(50), [via, change = std::move(change), finish] {
-    via->node().ChangeMembers(Caller::Anonymous(), change, [finish](ClientError error) { finish(error); });
+    via->node().ChangeMembers(via->login, change, [finish](ClientError error) { finish(error); });
   });
 }
 

@@ -175,7 +175,7 @@ void Pod::BeginAs(const server::SetStep& step) {
     server::MemberInfo& member = members.emplace_back();
     member.id = raft::NodeId(row.id());
     member.peer_urls.assign(row.peer_urls().begin(), row.peer_urls().end());
-    member.is_learner = row.learner();
+    member.role = row.learner() ? server::MemberRole::kLearner : server::MemberRole::kVoter;
   }
   if (!volume_->founds()) volume_->SetMembers(std::move(members));
   RunNode();

@@ -127,6 +127,10 @@ void Profile::DrawServices(const RunOptions& options) {
   const bool drawn = !registry && !config && !health && !locks && zookeeper_dice.Chance(0.2);
   zookeeper = (drawn || options.zookeeper) && options.newest_level >= storage::Level::kZooKeeper;
   if (zookeeper) registry = config = health = locks = false;
+  Dice user_dice(options.seed * 0xA24BAED4963EE407ull + 29);
+  users = free && !config && !health && !locks && !zookeeper && !has(FaultKind::kBadMemory) &&
+          options.newest_level >= storage::Level::kAuth && user_dice.Chance(0.3);
+  if (users) workload.user = "root";
   if (!config || !dice.Chance(0.3)) return;
   config_large_value_bytes = 20 << 10;
   // Snapshots in small parts would take too long.
@@ -180,6 +184,7 @@ std::string Profile::Describe() const {
   if (health) absl::StrAppend(&text, "; with health checks");
   if (locks) absl::StrAppend(&text, "; with locks");
   if (zookeeper) absl::StrAppend(&text, "; with ZooKeeper's clients");
+  if (users) absl::StrAppend(&text, "; with users");
   if (config) absl::StrAppend(&text, "; with configurations");
   if (config_large_value_bytes > 0) absl::StrAppend(&text, " of large values");
   return text;

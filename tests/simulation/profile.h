@@ -110,6 +110,7 @@ struct Profile {
   bool health = false;                  // members check the instances of a service
   bool locks = false;                   // owners of sessions want the same locks
   bool zookeeper = false;               // ZooKeeper's clients use the members
+  bool users = false;                   // users have rights, quotas and limits
   bool observers = false;               // most learners are observers
   bool renew_at_moves = false;          // clients keep their leases alive just when a leader hands over
   bool certificates = false;            // each member's certificate fits only its current address

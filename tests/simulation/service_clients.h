@@ -29,6 +29,7 @@ struct ServiceCounts {
   uint64_t guard_aborts = 0;
   uint64_t check_results = 0;  // that were recorded
   uint64_t locks = 0;
+  uint64_t refusals = 0;    // for a right, a quota or a limit
   uint64_t incomplete = 0;  // histories that were not judged to the end
   uint64_t held = 0;        // instances that had failed, and were shown as good
   uint64_t zookeeper_writes = 0;
@@ -44,6 +45,7 @@ struct ServiceCounts {
     check_results += other.check_results;
     held += other.held;
     locks += other.locks;
+    refusals += other.refusals;
     incomplete += other.incomplete;
     zookeeper_writes += other.zookeeper_writes;
     zookeeper_events += other.zookeeper_events;

@@ -133,7 +133,8 @@ void PrintTotals(const Totals& totals) {
       static_cast<unsigned long long>(totals.process_bytes >> 10));
   std::printf(
       "%llu registrations, %llu releases of configurations, %llu rollouts (%llu ended by their guards), %llu "
-      "results of health checks, %llu failures held back, %llu locks taken; %llu histories not "
+      "results of health checks, %llu failures held back, %llu locks taken, %llu writes of users refused; "
+      "%llu histories not "
       "judged to the end\n",
       static_cast<unsigned long long>(totals.services.registrations),
       static_cast<unsigned long long>(totals.services.releases),
@@ -142,6 +143,7 @@ void PrintTotals(const Totals& totals) {
       static_cast<unsigned long long>(totals.services.check_results),
       static_cast<unsigned long long>(totals.services.held),
       static_cast<unsigned long long>(totals.services.locks),
+      static_cast<unsigned long long>(totals.services.refusals),
       static_cast<unsigned long long>(totals.services.incomplete));
   std::printf(
       "%s\n",

@@ -87,7 +87,7 @@ void Watcher::Connect(Member& member, int64_t start_revision) {
   member_ = &member;
   stream_ = std::make_shared<Stream>(this);
   server::WatchHub& hub = member.node().watches();
-  stream_->id = hub.OpenStream(Caller::Anonymous(), stream_.get());
+  stream_->id = hub.OpenStream(member.login, stream_.get());
   etcdserverpb::WatchRequest request;
   etcdserverpb::WatchCreateRequest* create = request.mutable_create_request();
   create->set_key(wishes_.key);

@@ -3,13 +3,14 @@
 #define CAIRN_TESTS_UNIT_CALLERS_H_
 
 #include <memory>
+#include <string>
 
 #include "server/access/caller.h"
 
 namespace cairn {
 
-inline Caller NewCaller() {
-  return {std::make_shared<const Login>(Login{.usage = std::make_shared<Usage>()}), nullptr};
+inline Caller NewCaller(const std::string& user = "") {
+  return {std::make_shared<const Login>(Login{.user = user, .usage = std::make_shared<Usage>()}), nullptr};
 }
 
 }  // namespace cairn

@@ -183,8 +183,8 @@ v1::ClusterMember MemberMessage(const MemberInfo& member) {
   out.set_name(member.name);
   for (const std::string& url : member.peer_urls) out.add_peer_urls(url);
   for (const std::string& url : member.client_urls) out.add_client_urls(url);
-  out.set_learner(member.is_learner);
-  out.set_observer(member.is_observer);
+  out.set_learner(member.role != MemberRole::kVoter);
+  out.set_observer(member.role == MemberRole::kObserver);
   out.set_auto_promote(member.auto_promote);
   out.set_votes(member.votes);
   out.set_started(member.started);
@@ -231,7 +231,6 @@ v1::DiagnoseResponse DiagnoseMember(const AdminOptions& options, const std::opti
   if (!measured.is_new) measured.quotas = kernel.store_status().Quotas();
   measured.integrity = kernel.GetIntegrity();
   measured.time_without_leader = kernel.TimeWithoutLeader();
-  measured.is_observer = kernel.is_observer();
   measured.age = kernel.StateAge();
   measured.election_timeout = options.election_timeout;
   measured.syncs = options.syncs->recent.size();

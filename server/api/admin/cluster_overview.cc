@@ -105,8 +105,8 @@ v1::GetOverviewResponse MakeOverview(const Kernel& kernel, const OverviewAnswers
     out.set_name(member.name);
     *out.mutable_client_urls() = facts.member.client_urls();
     *out.mutable_peer_urls() = facts.member.peer_urls();
-    out.set_learner(member.is_learner);
-    out.set_observer(member.is_observer);
+    out.set_learner(member.role != MemberRole::kVoter);
+    out.set_observer(member.role == MemberRole::kObserver);
     for (const etcdserverpb::AlarmMember& alarm : alarms) {
       if (alarm.memberid() == member.id.value()) out.add_alarms(AlarmType_Name(alarm.alarm()));
     }

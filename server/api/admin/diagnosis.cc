@@ -197,7 +197,7 @@ void Findings::JudgeProgress() {
     if (peer.id == measured_.self) continue;
     const uint64_t behind = status.last_index.value() - std::min(peer.match, status.last_index).value();
     const auto member = std::ranges::find(measured_.members, peer.id, &MemberInfo::id);
-    const bool observes = member != measured_.members.end() && member->is_observer;
+    const bool observes = member != measured_.members.end() && member->role == MemberRole::kObserver;
     const std::string who = absl::StrCat(observes       ? "observer "
                                          : peer.learner ? "learner "
                                                         : "",
@@ -230,11 +230,14 @@ void Findings::JudgeAge() {
                           : "it hears no leader: check the network between it and the voters");
   }
   // The finding about the quorum covers a voter without a leader.
-  if (!measured_.is_observer && (!has_leader || measured_.age == absl::ZeroDuration())) return;
+  if (measured_.status.role != MemberRole::kObserver &&
+      (!has_leader || measured_.age == absl::ZeroDuration()))
+    return;
   if (measured_.age == absl::ZeroDuration())
     return Add(Finding::OK, "age", measured_.self, "this observer keeps up with the leader");
   Add(Finding::WARNING, "age", measured_.self,
-      absl::StrCat(measured_.is_observer ? "this observer" : "this member", " serves data that may be ",
+      absl::StrCat(measured_.status.role == MemberRole::kObserver ? "this observer" : "this member",
+                   " serves data that may be ",
                    absl::FormatDuration(absl::Ceil(measured_.age, absl::Seconds(1))), " old"),
       has_leader ? "it hears the leader but falls behind: check its network and its disk, and "
                    "that its --election-timeout exceeds the round trip"
@@ -300,7 +303,8 @@ void Findings::JudgeQuota() {
   const std::string text = absl::StrFormat("the state takes %s of %s (%.0f %%)", Mebibytes(status.disk_bytes),
                                            Mebibytes(status.quota_bytes), 100 * used);
   const std::string next = "compact, delete what is not needed, or raise --quota-backend-bytes";
-  const char* effect = measured_.is_observer ? ": this observer refuses writes" : ": writes are refused";
+  const char* effect = measured_.status.role == MemberRole::kObserver ? ": this observer refuses writes"
+                                                                      : ": writes are refused";
   if (used >= 1) return Add(Finding::CRITICAL, "quota", measured_.self, text + effect, next);
   if (used >= kQuotaWarning) return Add(Finding::WARNING, "quota", measured_.self, text, next);
   if (used >= kQuotaNote) return Add(Finding::NOTE, "quota", measured_.self, text, next);

@@ -25,7 +25,6 @@ struct Measurements {
   std::vector<storage::QuotaUse> quotas;
   IntegrityStatus integrity;
   absl::Duration time_without_leader;
-  bool is_observer = false;
   bool is_new = false;
   absl::Duration age;  // of the data
   absl::Duration election_timeout = absl::Seconds(1);

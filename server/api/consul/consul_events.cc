@@ -20,8 +20,8 @@ HttpResponse NoEvents() {
 // A query that waits until its time is over. Its connection owns it.
 class ConsulDoor::EventWait final : public std::enable_shared_from_this<EventWait> {
  public:
-  EventWait(std::shared_ptr<ConsulDoor> door, HttpReply reply)
-      : door_(std::move(door)), reply_(std::move(reply)) {
+  EventWait(std::shared_ptr<ConsulDoor> door, Holding watch, HttpReply reply)
+      : door_(std::move(door)), reply_(std::move(reply)), watch_(std::move(watch)) {
     ++door_->blocking_;
   }
   ~EventWait() { --door_->blocking_; }
@@ -36,7 +36,7 @@ class ConsulDoor::EventWait final : public std::enable_shared_from_this<EventWai
  private:
   const std::shared_ptr<ConsulDoor> door_;
   HttpReply reply_;
-  const Holding watch_ = reply_.caller().Hold(&Usage::watches);
+  const Holding watch_;
   std::unique_ptr<Timer> timer_;
 };
 
@@ -46,12 +46,10 @@ void ConsulDoor::ListEvents(const HttpRequest& request, HttpReply reply) {
   if (index == nullptr || index->empty() || *index == "0") return reply(NoEvents());
   absl::Duration wait;
   if (auto refused = ParseConsulWait(request, *options_.random, &wait)) return reply(*std::move(refused));
-  if (!reply.caller().MayHold(&Usage::watches))
-    return PauseSurplusQuery(*options_.loop, wait, std::move(reply),
-                             [](HttpReply paused) { paused(NoEvents()); });
-  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
-    return reply(TooManyBlockingQueries(options_.max_blocking));
-  std::make_shared<EventWait>(shared_from_this(), std::move(reply))->Begin(wait);
+  std::optional<Holding> watch = PlaceBlockingQuery(*options_.loop, blocking_, options_.max_blocking, wait,
+                                                    reply, [](HttpReply paused) { paused(NoEvents()); });
+  if (watch)
+    std::make_shared<EventWait>(shared_from_this(), *std::move(watch), std::move(reply))->Begin(wait);
 }
 
 }  // namespace cairn::server

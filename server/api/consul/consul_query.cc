@@ -113,11 +113,6 @@ HttpResponse ConsulDone() {
   return response;
 }
 
-HttpResponse TooManyBlockingQueries(size_t limit) {
-  return HttpResponse::Text(429, "too many blocking queries wait at this member (limit " +
-                                     std::to_string(limit) + "): ask another one\n");
-}
-
 HttpResponse ConsulError(const absl::Status& status) {
   // Clients repeat a request after a 500, which is of no use before the upgrade is finished.
   const bool needs_upgrade =

@@ -61,7 +61,6 @@ void AddConsulHeaders(storage::Revision index, bool known_leader, int64_t age_ms
 
 HttpResponse ConsulAnswer(const ConsulJson& json);
 HttpResponse ConsulDone();  // without a body
-HttpResponse TooManyBlockingQueries(size_t limit);
 HttpResponse ConsulError(const absl::Status& status);
 // Answers without a body, or with the error.
 absl::AnyInvocable<void(absl::Status)> ReplyToConsul(HttpReply reply);

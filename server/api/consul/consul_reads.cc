@@ -66,11 +66,8 @@ struct ConsulDoor::Read {
 // A read that waits for a change. Owned by its connection until it is answered.
 class ConsulDoor::Held final : public std::enable_shared_from_this<Held> {
  public:
-  Held(std::shared_ptr<ConsulDoor> door, std::shared_ptr<Read> read, HttpReply reply)
-      : door_(std::move(door)),
-        read_(std::move(read)),
-        watch_(reply.caller().Hold(&Usage::watches)),
-        reply_(std::move(reply)) {
+  Held(std::shared_ptr<ConsulDoor> door, std::shared_ptr<Read> read, Holding watch, HttpReply reply)
+      : door_(std::move(door)), read_(std::move(read)), watch_(std::move(watch)), reply_(std::move(reply)) {
     ++door_->blocking_;
   }
   ~Held() { --door_->blocking_; }
@@ -207,17 +204,15 @@ std::string ConsulDoor::ReadableSpelling(const Caller& caller, const Read& read)
 }
 
 void ConsulDoor::Hold(const std::shared_ptr<Read>& read, absl::Duration wait, HttpReply reply) {
-  if (!reply.caller().MayHold(&Usage::watches)) {
-    return PauseSurplusQuery(*options_.loop, wait, std::move(reply),
-                             [self = shared_from_this(), read](HttpReply paused) {
-                               self->Answer(read, std::move(paused), read->stale);
-                             });
-  }
-  if (!reply.caller().HasRoom(&Usage::long_polls, blocking_, options_.max_blocking))
-    return reply(TooManyBlockingQueries(options_.max_blocking));
+  std::optional<Holding> watch =
+      PlaceBlockingQuery(*options_.loop, blocking_, options_.max_blocking, wait, reply,
+                         [self = shared_from_this(), read](HttpReply paused) {
+                           self->Answer(read, std::move(paused), read->stale);
+                         });
+  if (!watch) return;
   // The call remembers what its list may show, and the server ends the call when that narrows.
   if (read->scope.service.empty()) options_.visible_services(reply.caller());
-  std::make_shared<Held>(shared_from_this(), read, std::move(reply))->Begin(wait);
+  std::make_shared<Held>(shared_from_this(), read, *std::move(watch), std::move(reply))->Begin(wait);
 }
 
 absl::StatusOr<Visible> ConsulDoor::VisibleIn(const Caller& caller, const Read& read) const {

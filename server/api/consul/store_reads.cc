@@ -61,11 +61,8 @@ struct StoreReads::Answered {
 // A read that waits for a change. Owned by its connection until it is answered.
 class StoreReads::Held final : public std::enable_shared_from_this<Held> {
  public:
-  Held(std::shared_ptr<StoreReads> reads, std::shared_ptr<Read> read, HttpReply reply)
-      : reads_(std::move(reads)),
-        read_(std::move(read)),
-        watch_(reply.caller().Hold(&Usage::watches)),
-        reply_(std::move(reply)) {
+  Held(std::shared_ptr<StoreReads> reads, std::shared_ptr<Read> read, Holding watch, HttpReply reply)
+      : reads_(std::move(reads)), read_(std::move(read)), watch_(std::move(watch)), reply_(std::move(reply)) {
     ++reads_->blocking_;
   }
   ~Held() { Drop(); }
@@ -251,13 +248,11 @@ void StoreReads::Hold(std::shared_ptr<Read> read, HttpReply reply) {
       [self = shared_from_this(), read = std::move(read),
        reply = std::move(reply)](const absl::Status& status) mutable {
         if (!status.ok()) return reply(ConsulError(status));
-        if (!reply.caller().MayHold(&Usage::watches)) {
-          return PauseSurplusQuery(self->options_.kernel->loop(), read->query.wait, std::move(reply),
-                                   [self, read](HttpReply paused) { self->Answer(read, std::move(paused)); });
-        }
-        if (!reply.caller().HasRoom(&Usage::long_polls, self->blocking_, self->options_.max_blocking))
-          return reply(TooManyBlockingQueries(self->options_.max_blocking));
-        std::make_shared<Held>(self, std::move(read), std::move(reply))->Begin();
+        std::optional<Holding> watch = PlaceBlockingQuery(
+            self->options_.kernel->loop(), self->blocking_, self->options_.max_blocking, read->query.wait,
+            reply, [self, read](HttpReply paused) { self->Answer(read, std::move(paused)); });
+        if (watch)
+          std::make_shared<Held>(self, std::move(read), *std::move(watch), std::move(reply))->Begin();
       });
 }
 

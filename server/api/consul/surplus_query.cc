@@ -4,7 +4,10 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+
 namespace cairn::server {
+namespace {
 
 void PauseSurplusQuery(Loop& loop, absl::Duration wait, HttpReply reply,
                        absl::AnyInvocable<void(HttpReply)> answer) {
@@ -20,6 +23,22 @@ void PauseSurplusQuery(Loop& loop, absl::Duration wait, HttpReply reply,
   });
   // The connection owns the query through this callback.
   paused->reply.WhenGone([paused] { paused->timer.reset(); });
+}
+
+}  // namespace
+
+std::optional<Holding> PlaceBlockingQuery(Loop& loop, size_t blocking, size_t max_blocking,
+                                          absl::Duration wait, HttpReply& reply,
+                                          absl::AnyInvocable<void(HttpReply)> answer) {
+  WatchPlace place = reply.caller().TakeWatch(&Usage::long_polls, blocking, max_blocking);
+  if (place.refusal == ClientError::kOk) return std::move(place.holding);
+  if (place.refusal == ClientError::kWatchLimit) {
+    PauseSurplusQuery(loop, wait, std::move(reply), std::move(answer));
+  } else {
+    reply(HttpResponse::Text(429, absl::StrCat("too many blocking queries wait at this member (limit ",
+                                               max_blocking, "): ask another one\n")));
+  }
+  return std::nullopt;
 }
 
 }  // namespace cairn::server

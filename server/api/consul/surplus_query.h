@@ -5,6 +5,9 @@
 #ifndef CAIRN_SERVER_API_CONSUL_SURPLUS_QUERY_H_
 #define CAIRN_SERVER_API_CONSUL_SURPLUS_QUERY_H_
 
+#include <cstddef>
+#include <optional>
+
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
 #include "server/loop/ports.h"
@@ -12,10 +15,12 @@
 
 namespace cairn::server {
 
-// Calls `answer` after the pause, or after the query's own `wait` if that is shorter, unless the client has
-// left.
-void PauseSurplusQuery(Loop& loop, absl::Duration wait, HttpReply reply,
-                       absl::AnyInvocable<void(HttpReply)> answer);
+// Returns the place of a blocking query, while `blocking` of `max_blocking` are taken. Otherwise takes
+// `reply`: a full member refuses the query, and a surplus query gets `answer` after the pause, or after its
+// own `wait` if that is shorter.
+std::optional<Holding> PlaceBlockingQuery(Loop& loop, size_t blocking, size_t max_blocking,
+                                          absl::Duration wait, HttpReply& reply,
+                                          absl::AnyInvocable<void(HttpReply)> answer);
 
 }  // namespace cairn::server
 

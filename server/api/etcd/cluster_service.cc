@@ -29,7 +29,7 @@ void Fill(const MemberInfo& member, etcdserverpb::Member* out) {
   out->set_name(member.name);
   for (const std::string& url : member.peer_urls) out->add_peerurls(url);
   for (const std::string& url : member.client_urls) out->add_clienturls(url);
-  out->set_islearner(member.is_learner);
+  out->set_islearner(member.role != MemberRole::kVoter);
 }
 
 // All that the responses but MemberAdd's hold.
@@ -75,7 +75,7 @@ void MemberAdd(DoorContext& door, UnaryCall call, MemberAddRequest& request) {
   MemberInfo added;
   added.id = id;
   added.peer_urls = *urls;
-  added.is_learner = request.islearner();
+  added.role = request.islearner() ? MemberRole::kLearner : MemberRole::kVoter;
   Fill(added, response.mutable_member());
   Change(std::move(call), std::move(change), std::move(response));
 }

@@ -76,7 +76,7 @@ bool DoorContext::RefusedStream(rpc::Call& call, OnLearner on_learner) const {
 
 bool DoorContext::Refused(rpc::Call& call, OnLearner on_learner, bool leader_is_missing) const {
   ClientError error = ClientError::kOk;
-  if (on_learner == OnLearner::kRefused && kernel_.is_learner()) {
+  if (on_learner == OnLearner::kRefused && kernel_.role() == MemberRole::kLearner) {
     error = ClientError::kNotSupportedForLearner;
   } else if (leader_is_missing && NeedsLeader(call)) {
     error = ClientError::kNoLeader;

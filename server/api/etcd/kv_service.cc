@@ -40,7 +40,7 @@ bool OnlyRanges(const Ops& ops) {
 }
 
 void Range(DoorContext& door, UnaryCall call, RangeRequest& request) {
-  if (!request.serializable() && door.kernel().is_learner()) {
+  if (!request.serializable() && door.kernel().role() == MemberRole::kLearner) {
     return call.Fail(ClientError::kNotSupportedForLearner);
   }
   if (Refused(door, call, request)) return;

@@ -42,7 +42,7 @@ void Status(DoorContext& door, UnaryCall call, StatusRequest&) {
   response.set_raftindex(status.committed_index.value());
   response.set_raftterm(status.term.value());
   response.set_raftappliedindex(status.applied_index.value());
-  response.set_islearner(status.is_learner);
+  response.set_islearner(status.role != MemberRole::kVoter);
   for (const std::string& problem : status.problems) response.add_errors(problem);
   for (const AlarmMember& alarm : kernel.store_status().Alarms()) response.add_errors(AlarmText(alarm));
   call.Answer(kernel.store_status().revision(), response.SerializeAsString());

@@ -64,7 +64,8 @@ class RangeStream final : public rpc::StreamHandler {
       return End(GrpcCode::kInternal, "the message is no etcdserverpb.RangeRequest");
     request_.DiscardUnknownFields();
     Kernel& kernel = door_->kernel();
-    if (!request_.serializable() && kernel.is_learner()) return End(ClientError::kNotSupportedForLearner);
+    if (!request_.serializable() && kernel.role() == MemberRole::kLearner)
+      return End(ClientError::kNotSupportedForLearner);
     if (const ClientError error = kernel.store_status().Check(request_); error != ClientError::kOk)
       return End(error);
     if (const std::string_view why = WhyNotStreamed(request_); !why.empty())

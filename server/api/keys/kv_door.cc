@@ -68,7 +68,7 @@ std::shared_ptr<void> KvDoor::BeginWaiting(const Caller& caller) {
 void KvDoor::Get(const HttpRequest& request, HttpReply reply) {
   absl::StatusOr<KvRead> read = ParseKvRead(request);
   if (!read.ok()) return reply(JsonError(read.status(), "docs/http.md describes what /kv takes"));
-  if (!read->stale && kernel().is_learner() && read->kind != KvRead::Kind::kEvents) {
+  if (!read->stale && kernel().role() == MemberRole::kLearner && read->kind != KvRead::Kind::kEvents) {
     return reply(AnswerOfError(ClientError::kNotSupportedForLearner));
   }
   switch (read->kind) {
@@ -91,8 +91,8 @@ void KvDoor::Watch(KvRead read, HttpReply reply) {
                      [self = shared_from_this(), read = std::move(read),
                       reply = std::move(reply)](const absl::Status& status) mutable {
                        if (!status.ok()) return reply(JsonError(status));
-                       if (!reply.caller().MayHold(&Usage::watches))
-                         return reply(AnswerOfError(ClientError::kWatchLimit));
+                       const ClientError refusal = reply.caller().TakeWatch().refusal;
+                       if (refusal != ClientError::kOk) return reply(AnswerOfError(refusal));
                        auto place = self->BeginWaiting(reply.caller());
                        if (!place) return reply(TooManyWaiting(self->options().max_waiting));
                        ServeKvEvents(self->kernel(), read, std::move(place), std::move(reply));

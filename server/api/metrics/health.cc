@@ -95,19 +95,20 @@ constexpr Check kLinearizableRead = {"linearizable_read",
                                      }};
 // A member that is meant to vote is a learner in Raft until it has caught up.
 bool IsLearning(Kernel& kernel) {
-  if (kernel.is_observer()) return kernel.IsCatchingUp();
+  if (kernel.role() == MemberRole::kObserver) return kernel.IsCatchingUp();
   if (kernel.IsNew()) return true;
   const std::vector<MemberInfo> members = kernel.Members();
   const auto self = std::ranges::find(members, kernel.self(), &MemberInfo::id);
   const bool has_begun = std::ranges::any_of(members, &MemberInfo::votes);
-  return kernel.is_learner() || (has_begun && (self == members.end() || !self->votes));
+  return kernel.role() == MemberRole::kLearner || (has_begun && (self == members.end() || !self->votes));
 }
 
 void CheckNonLearner(Kernel& kernel, const Caller& /*prober*/, ReadDone done) {
   if (!IsLearning(kernel)) return done("");
-  if (kernel.is_observer()) return done("the observer has not caught up");
-  done(kernel.IsNew() && !kernel.is_learner() ? "the member is new or rebuilt, and has not caught up"
-                                              : "not supported for learner");
+  if (kernel.role() == MemberRole::kObserver) return done("the observer has not caught up");
+  done(kernel.IsNew() && kernel.role() != MemberRole::kLearner
+           ? "the member is new or rebuilt, and has not caught up"
+           : "not supported for learner");
 }
 
 void CheckPeerConnections(Kernel& kernel, const Caller& /*prober*/, ReadDone done) {

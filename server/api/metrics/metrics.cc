@@ -24,7 +24,7 @@ void AddRaft(const Kernel& kernel, const KernelStatus& status, const KernelStats
   out->Gauge("etcd_server_is_leader", "Whether this member leads: 1 is yes.",
              status.leader == kernel.self() ? 1 : 0);
   out->Gauge("etcd_server_is_learner", "Whether this member is a learner: 1 is yes.",
-             status.is_learner ? 1 : 0);
+             status.role == MemberRole::kVoter ? 0 : 1);
   out->Gauge("cairn_state_age_seconds", "How old this member's data may be. 0: it keeps up with the leader.",
              absl::ToDoubleSeconds(kernel.StateAge()));
   out->Counter("etcd_server_leader_changes_seen_total", "Leaders seen, each new one.", stats.leader_changes);
@@ -62,7 +62,9 @@ void AddMembers(const Kernel& kernel, const KernelStatus& status, MetricFamilies
   size_t observers = 0;
   const std::vector<MemberInfo> members = kernel.Members();
   for (const MemberInfo& member : members)
-    ++(member.is_observer ? observers : member.is_learner ? learners : voters);
+    ++(member.role == MemberRole::kObserver  ? observers
+       : member.role == MemberRole::kLearner ? learners
+                                             : voters);
   const std::string help = "Members of the cluster, by what they are meant to be.";
   out->Gauge("cairn_members", help, voters, {{"kind", "voter"}});
   out->Gauge("cairn_members", help, learners, {{"kind", "learner"}});

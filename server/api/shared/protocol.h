@@ -41,7 +41,8 @@ struct ApiContext {
     // An observer on a congested link hears its leader, but a linearizable read would run out of time.
     return [this] {
       return LeaderIsLost(kernel, options.election_timeout) ||
-             (kernel.is_observer() && kernel.StateAge() > absl::ZeroDuration() && !kernel.IsCatchingUp());
+             (kernel.role() == MemberRole::kObserver && kernel.StateAge() > absl::ZeroDuration() &&
+              !kernel.IsCatchingUp());
     };
   }
 

@@ -75,12 +75,9 @@ void V2Door::Serve(const HttpRequest& request, HttpReply reply) {
 
 void V2Door::Wait(const V2Request& request, HttpReply reply) {
   if (!events_.in_service()) return reply(V2ErrorAnswer(kernel_, ClientError::kCorrupt));
-  if (!reply.caller().MayHold(&Usage::watches))
-    return reply(V2ErrorAnswer(kernel_, ClientError::kWatchLimit));
-  if (!reply.caller().HasRoom(&Usage::long_polls, events_.watchers(), options_.max_waiting)) {
-    return reply(V2ErrorAnswer(kernel_, ClientError::kTooManyRequests));
-  }
-  ServeV2Watch(kernel_, events_, request, std::move(reply));
+  WatchPlace place = reply.caller().TakeWatch(&Usage::long_polls, events_.watchers(), options_.max_waiting);
+  if (place.refusal != ClientError::kOk) return reply(V2ErrorAnswer(kernel_, place.refusal));
+  ServeV2Watch(kernel_, events_, request, std::move(place.holding), std::move(reply));
 }
 
 void V2Door::Read(const V2Request& request, HttpReply reply) {

@@ -73,9 +73,11 @@ V2Json EventJson(Kernel& kernel, const Caller& caller, const V2Event& event) {
 // Owned by its connection until it is answered, or the stream ends.
 class Waiting final : public V2Events::Watcher, public std::enable_shared_from_this<Waiting> {
  public:
-  Waiting(Kernel& kernel, V2Events& events, const V2Request& request, int64_t began, HttpReply reply)
+  Waiting(Kernel& kernel, V2Events& events, const V2Request& request, int64_t began, Holding watch,
+          HttpReply reply)
       : kernel_(kernel),
         caller_(reply.caller()),
+        watch_(std::move(watch)),
         events_(events),
         path_(request.path),
         needs_(V2ReadNeeds(request.path)),
@@ -159,7 +161,7 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 
   Kernel& kernel_;
   const Caller caller_;
-  const Holding watch_ = caller_.Hold(&Usage::watches);
+  const Holding watch_;
   V2Events& events_;
   const std::string path_;
   const std::vector<storage::OwnedNeed> needs_;
@@ -176,7 +178,8 @@ class Waiting final : public V2Events::Watcher, public std::enable_shared_from_t
 
 }  // namespace
 
-void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, HttpReply reply) {
+void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, Holding watch,
+                  HttpReply reply) {
   const int64_t now = kernel.store_status().revision().value();
   const auto from =
       static_cast<int64_t>(std::min<uint64_t>(request.wait_index, std::numeric_limits<int64_t>::max()));
@@ -187,7 +190,8 @@ void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, Ht
                                                                events.known_from().value(), "/", from, "]")},
                       now));
   }
-  std::make_shared<Waiting>(kernel, events, request, now, std::move(reply))->Begin(storage::Revision(from));
+  std::make_shared<Waiting>(kernel, events, request, now, std::move(watch), std::move(reply))
+      ->Begin(storage::Revision(from));
 }
 
 }  // namespace cairn::server

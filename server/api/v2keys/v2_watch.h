@@ -14,7 +14,7 @@
 namespace cairn::server {
 
 // `events` outlives the connections.
-void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, HttpReply reply);
+void ServeV2Watch(Kernel& kernel, V2Events& events, const V2Request& request, Holding watch, HttpReply reply);
 
 }  // namespace cairn::server
 

@@ -79,9 +79,10 @@ absl::Status ParseDiscoveryRequest(std::string_view message, xds::DiscoveryReque
 
 }  // namespace
 
-XdsStream::XdsStream(XdsServer& server, rpc::CallPtr call)
+XdsStream::XdsStream(XdsServer& server, rpc::CallPtr call, Holding watch)
     : server_(server),
       call_(std::move(call)),
+      watch_(std::move(watch)),
       connected_unix_ms_(absl::ToUnixMillis(absl::Now())),
       connected_at_(server.Now()),
       caller_bytes_(server.caller_bytes().try_emplace(KeyOfCaller(call_->caller())).first) {}

@@ -25,12 +25,13 @@ std::unique_ptr<rpc::StreamHandler> XdsServer::Open(rpc::CallPtr call) {
     Fail(*call, serving);
     return nullptr;
   }
-  if (!call->caller().MayHold(&Usage::watches)) {
+  WatchPlace place = call->caller().TakeWatch();
+  if (place.refusal != ClientError::kOk) {
     Fail(*call, WatchLimitOfStream());
     return nullptr;
   }
   if (poll_timer_ == nullptr) Poll();
-  auto stream = std::make_unique<XdsStream>(*this, std::move(call));
+  auto stream = std::make_unique<XdsStream>(*this, std::move(call), std::move(place.holding));
   streams_.push_back(*stream);
   ++stats_.streams;
   if (!stream->Charge(xds_limits::kStreamCost)) return nullptr;

@@ -39,7 +39,7 @@ struct XdsDue;
 
 class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, public XdsHook<XdsDue> {
  public:
-  XdsStream(XdsServer& server, rpc::CallPtr call);
+  XdsStream(XdsServer& server, rpc::CallPtr call, Holding watch);
   ~XdsStream() override { Close(); }
 
   void OnMessage(std::string_view message) override;
@@ -141,7 +141,7 @@ class XdsStream final : public rpc::StreamHandler, public XdsHook<XdsOpen>, publ
 
   XdsServer& server_;
   const rpc::CallPtr call_;
-  const Holding watch_ = call_->caller().Hold(&Usage::watches);
+  const Holding watch_;
   const int64_t connected_unix_ms_;
   const absl::Duration connected_at_;  // by the loop's clock
   const XdsCallerBytes::iterator caller_bytes_;

@@ -42,7 +42,7 @@ std::string VersionAndDay() {
 }
 
 std::string ModeOf(const server::Kernel& kernel) {
-  if (kernel.is_observer()) return "observer";
+  if (kernel.role() == server::MemberRole::kObserver) return "observer";
   if (kernel.leader() != kernel.self()) return "follower";
   return kernel.Members().size() == 1 ? "standalone" : "leader";
 }

@@ -60,7 +60,7 @@ void Hub::LoadZxidBase() {
 
 std::string_view Hub::WhyNotServing() const {
   if (!out_of_service_.empty()) return out_of_service_;
-  if (kernel().is_learner()) return "this member is a learner: connect to a voter";
+  if (kernel().role() == server::MemberRole::kLearner) return "this member is a learner: connect to a voter";
   if (server::LeaderIsLost(kernel(), options_.election_timeout))
     return "this member has no leader: check that it reaches a majority of the members";
   if (kernel().IsLeftBehind()) return "this member's disk has stalled: use another member";

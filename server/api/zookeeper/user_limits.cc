@@ -7,15 +7,16 @@ namespace cairn::zookeeper {
 
 // ZooKeeper has no error that its clients would retry, so each request is finally served.
 bool Connection::IsDelayed(Op op) {
-  Limiter* const limiter = access_.limiter();
-  if (limiter == nullptr || std::exchange(first_.asked_limiter, true)) return false;
-  const Limiter::Lane lane = IsWrite(op) ? Limiter::Lane::kWrites : Limiter::Lane::kReads;
-  if (limiter->TryCall(lane)) return false;
+  if (access_.limiter() == nullptr || std::exchange(first_.asked_limiter, true)) return false;
+  // A closed connection has at most one waiting request, so its charge is small.
+  waiting_ = access_.caller().Delays(
+      IsWrite(op) ? Limiter::Lane::kWrites : Limiter::Lane::kReads, [] { return true; },
+      lifetime_.Guard([this] {
+        waiting_ = delays_.is_waiting = false;
+        Wake();
+      }));
+  if (!waiting_) return false;
   delays_.is_waiting = delays_.has_waited = true;
-  limiter->Wait(lane, Limiter::Late::kServed, Await([this, lane](bool /*may_run*/) {
-                  delays_.is_waiting = false;
-                  if (Limiter* current = access_.limiter()) current->ChargeCall(lane);
-                }));
   if (delays_.timer == nullptr) ReassureLater();
   return true;
 }

@@ -20,7 +20,7 @@ bool SpaceAlarm::standing() const {
 }
 
 bool SpaceAlarm::Counts(Cause cause) const {
-  return cause == Cause::kQuota || kernel_.is_observer() ||
+  return cause == Cause::kQuota || kernel_.role() == MemberRole::kObserver ||
          kernel_.store().configuration().IsVoter(kernel_.self());
 }
 
@@ -36,7 +36,8 @@ void SpaceAlarm::Reconcile() {
     return causes_[static_cast<size_t>(cause)] == true && Counts(cause);
   };
   // A full observer refuses only the writes of its own clients.
-  const bool wanted = !kernel_.is_observer() && (wants(Cause::kQuota) || wants(Cause::kVolume));
+  const bool wanted =
+      kernel_.role() != MemberRole::kObserver && (wants(Cause::kQuota) || wants(Cause::kVolume));
   const bool unknown = std::find(causes_.begin(), causes_.end(), std::nullopt) != causes_.end();
   if (wanted) {
     ours_ = true;  // whoever raised it

@@ -1,6 +1,5 @@
 #include "server/core/kernel/audit.h"
 
-#include <memory>
 #include <optional>
 
 #include "absl/strings/ascii.h"
@@ -113,14 +112,14 @@ std::string TargetOfAuth(const internal::AuthCommand& change) {
 
 }  // namespace
 
-std::string Audit::TargetOf(const internal::Command& command) {
+std::string Audit::TargetOf(const internal::Command& command, const storage::TableCommand* table) {
   if (command.has_auth()) return TargetOfAuth(command.auth());
   if (command.has_lease_grant()) return absl::StrCat("lease ", absl::Hex(command.lease_grant().id()));
   if (command.has_compact()) return absl::StrCat("compact at revision ", command.compact().revision());
   if (storage::IsTableCommand(command)) {
-    const std::unique_ptr<storage::TableCommand> table = storage::ParseTableCommand(command);
     if (table == nullptr) return "a write with text that is not UTF-8";
     if (std::optional<std::string> target = table->AuditTarget()) return *std::move(target);
+    return storage::DescribeNeeds([table](storage::NeedVisitor visit) { storage::NeedsOf(*table, visit); });
   }
   if (command.has_alarm_change()) {
     const internal::AlarmChange& alarm = command.alarm_change();

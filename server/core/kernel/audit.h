@@ -13,6 +13,7 @@
 #include "proto/errors.h"
 #include "server/access/caller.h"
 #include "storage/auth/authorize.h"
+#include "storage/tables/shared/table_rules.h"
 
 namespace cairn::server {
 
@@ -52,7 +53,8 @@ class Audit {
     if (Covers(AuditScope::kSecurity)) sink_(entry);
   }
 
-  static std::string TargetOf(const internal::Command& command);
+  // `table` is the parsed command if it belongs to a table.
+  static std::string TargetOf(const internal::Command& command, const storage::TableCommand* table);
   static std::string TargetOf(const internal::MemberChange& change);
 
  private:

@@ -35,19 +35,31 @@ class Loop;
 class SystemListener;
 class WatchHub;
 
+// What a member is meant to be. etcd's API shows an observer as a learner.
+enum class MemberRole : uint8_t {
+  kVoter,
+  kLearner,   // It refuses most calls.
+  kObserver,  // It serves every call, and never votes.
+};
+
+inline MemberRole RoleOf(const internal::MemberRecord& member) {
+  return member.observer()  ? MemberRole::kObserver
+         : member.learner() ? MemberRole::kLearner
+                            : MemberRole::kVoter;
+}
+
 struct MemberInfo {
   raft::NodeId id;
   std::string name;  // empty until the member has said so through the log
   std::vector<std::string> peer_urls;
   std::vector<std::string> client_urls;
-  bool is_learner = false;    // as etcd shows it: what the member is meant to be
+  MemberRole role = MemberRole::kVoter;
   bool auto_promote = false;  // a learner that becomes a voter once it has caught up
   bool votes = false;         // in Raft, now
   bool started = false;       // its data directory is known
   raft::NodeId replaces;      // leaves when this one can vote; 0 = nobody
   std::string problem;        // why this member takes nothing from it; empty: no reason is known
   uint64_t incarnation = 0;   // of its data directory; 0 = not known
-  bool is_observer = false;   // a learner that serves every call
 };
 
 struct KernelStatus {
@@ -59,7 +71,7 @@ struct KernelStatus {
   uint64_t disk_bytes = 0;
   uint64_t live_bytes = 0;
   uint64_t quota_bytes = 0;
-  bool is_learner = false;              // as etcd shows it, so also on an observer
+  MemberRole role = MemberRole::kVoter;
   std::vector<raft::PeerStatus> peers;  // the leader's view; empty on others
   std::vector<raft::NodeId> connected;  // members whose connections to and from this one stand
   bool in_step = true;                  // It has applied what its leader had committed when they met.
@@ -91,9 +103,7 @@ class Kernel {
   virtual Loop& loop() = 0;
   virtual raft::Term term() const = 0;
   virtual raft::NodeId leader() const = 0;  // 0 = none known
-  // A learner refuses most calls. This is false on an observer.
-  virtual bool is_learner() const = 0;
-  virtual bool is_observer() const = 0;
+  virtual MemberRole role() const = 0;
   virtual std::vector<MemberInfo> Members() const = 0;  // by id
   virtual KernelStatus GetStatus() const = 0;
   virtual KernelStats GetStats() const = 0;
@@ -121,7 +131,7 @@ class Kernel {
   // space --- Checks against the rights that this member has applied, so call it in the turn that makes the
   // answer. The status is worded for the cairn APIs. A refusal is audited. See also Route::keeps_rights.
   virtual absl::Status Check(const Caller& caller, const storage::Need& need) = 0;
-  // The same for the start of a call: a refusal is final only after a linearizable barrier. Calls `done` at
+  // The same for the start of a call: a refusal is final only after MemberKernel::CatchUp(). Calls `done` at
   // once if the caller has the rights.
   virtual void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs,
                          absl::AnyInvocable<void(absl::Status)> done) = 0;

@@ -7,6 +7,7 @@
 
 #include <utility>
 
+#include "server/core/kernel/client_status.h"
 #include "server/core/kernel/kernel.h"
 #include "server/core/kernel/rights.h"
 #include "storage/ports/log_store.h"
@@ -20,6 +21,10 @@ class MemberKernel : public Kernel {
   virtual storage::Store& store() = 0;
 
   virtual Rights& rights() = 0;
+  // Comes before a refusal or a list that depends on rights, because this member may be behind. Calls `done`
+  // with kOk when its state may decide: it has caught up, or it cannot. An error means that it stops, is
+  // damaged, or is still catching up at the time limit.
+  virtual void CatchUp(const Caller& caller, ErrorDone done) = 0;
   // Reports that stored data is damaged. After OK, the member serves nothing until it has the leader's state.
   // FAILED_PRECONDITION says why no rebuild is possible, and the member then continues.
   virtual absl::Status ReportDamage(const absl::Status& damage) = 0;
@@ -33,13 +38,13 @@ class MemberKernel : public Kernel {
   void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs,
                  absl::AnyInvocable<void(absl::Status)> done) final {
     const bool is_allowed = rights().Ask(caller, needs) == ClientError::kOk;
-    // Without a barrier, this member's own state decides.
     auto decide = [this, caller, needs = std::move(needs),
-                   done = std::move(done)](ClientError /*error*/) mutable {
+                   done = std::move(done)](ClientError error) mutable {
+      if (error != ClientError::kOk) return done(StatusOf(error));
       done(rights().CheckAndExplain(
           caller, [&needs](storage::NeedVisitor visit) { storage::NeedsOf(needs, visit); }));
     };
-    is_allowed ? decide(ClientError::kOk) : LinearizableBarrier(caller, std::move(decide));
+    is_allowed ? decide(ClientError::kOk) : CatchUp(caller, std::move(decide));
   }
   bool Allows(const Caller& caller, const storage::Need& need) final {
     return rights().Ask(caller, need) == ClientError::kOk;

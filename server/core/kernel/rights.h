@@ -21,6 +21,7 @@
 #include "server/loop/ports.h"
 #include "storage/auth/authorize.h"
 #include "storage/mvcc/store.h"
+#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 

@@ -59,6 +59,7 @@ class UserLimiter final : public Limiter {
   void ChargeAnswer(size_t bytes) override;
   void ChargeWrite(size_t bytes) override { ChargeSize(written_, bytes); }
   Allowance AtHand() const override;
+  bool is_enforced() const override { return !limits_.report_only(); }
   bool IsFull(size_t Usage::* count) const override;
   bool MayHold(size_t Usage::* count) override;
 

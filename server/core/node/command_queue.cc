@@ -44,7 +44,7 @@ bool CanBeRead(const internal::Command& command, const std::string& bytes) {
     case internal::Command::kLeaseCheckpoint:
       return true;  // These frequent commands have no string fields.
     default:
-      // Refusal() has parsed a table's command already.
+      // WriteChecks has parsed a table's command already.
       return storage::IsTableCommand(command) || internal::Command().ParseFromString(bytes);
   }
 }
@@ -60,29 +60,22 @@ CommandQueue::CommandQueue(NodeContext& context, Peers& peers, const LogWriter& 
       proposals_(self(), first_request_id,
                  {.time_limit = options_.time_limit(), .window_commands = options_.write_window}) {}
 
+ClientError CommandQueue::MemberRefusal(const internal::Command& command,
+                                        const storage::TableCommand* table) const {
+  using enum ClientError;
+  if (context_.stopped) return kStopped;
+  if (gate_ != Gate::kOpen && !GateAllows(command)) return kCorrupt;
+  return learner_ && !LearnerMayPropose(command, table) ? kNotSupportedForLearner : kOk;
+}
+
 ClientError CommandQueue::Refusal(Write& write) {
   using enum ClientError;
   if (context_.stopped) return kStopped;
-  if (write.source == Source::kFollower) {
-    if (!is_leader() || raft_.term() != write.term) return kLeaderChanged;
-    // A quarantined leader is about to hand over, so the caller may try again.
-    if (!GateAllows(write)) return gate_ == Gate::kQuarantined ? kNoLeader : kCorrupt;
-    // The follower has made the remaining checks.
-    return forwarded_bytes_ + write.batch->size() > kMaxQueuedBytes ? kTooManyRequests : kOk;
-  }
-  internal::Command& command = *write.command;
-  std::unique_ptr<storage::TableCommand> table;
-  if (storage::IsTableCommand(command)) {
-    table = storage::ParseTableCommand(command);
-    if (table == nullptr) return kNotUtf8;
-  }
-  write.is_urgent = IsUrgentCommand(command, table.get()) || write.caller->is_member();
+  internal::Command& command = write.command;
+  write.is_urgent = IsUrgentCommand(command, write.table) || write.caller.is_member();
   if (write.source == Source::kCaller) {
-    if (!GateAllows(write)) return kCorrupt;
-    if (learner_ && !LearnerMayPropose(command, table.get())) return kNotSupportedForLearner;
-    if (NeedsHigherLevel(command, table.get())) return kLevelTooLow;
-    if (const ClientError alarm = store().CheckAlarms(command); alarm != kOk) return alarm;
-    const uint64_t cost = table != nullptr ? table->Cost() : SpaceCost(command);
+    if (const ClientError error = MemberRefusal(command, write.table); error != kOk) return error;
+    const uint64_t cost = write.table != nullptr ? write.table->Cost() : SpaceCost(command);
     if (const ClientError full = admission_ ? admission_->Admit(cost) : kOk; full != kOk) return full;
     const uint64_t unapplied = raft_.commit() - store().applied_index();
     if (unapplied > (write.is_urgent ? 2 : 1) * options_.max_unapplied_entries) return kTooManyRequests;
@@ -91,33 +84,34 @@ ClientError CommandQueue::Refusal(Write& write) {
   const bool is_full =
       proposals_.waiting() >= options_.max_waiting || proposals_.queued_bytes() >= kMaxQueuedBytes;
   if (is_full && !proposals_.has_held()) return kTooManyRequests;
-  write.bytes = Serialize(*write.caller, command);
+  write.bytes = Serialize(write.caller, command);
   // The actor does not count, so that a login never makes a request too large.
   if (write.bytes.size() > options_.max_request_bytes && command.ByteSizeLong() > options_.max_request_bytes)
     return kRequestTooLarge;
   return CanBeRead(command, write.bytes) ? kOk : kNotUtf8;
 }
 
-// An operator repairs stopped writes by logging in and changing members. A quarantined leader must accept
-// alarms, or two quarantined members could hand leadership to each other forever.
-bool CommandQueue::GateAllows(const Write& write) const {
-  if (gate_ == Gate::kOpen) return true;
-  const auto allows = [this](const internal::Command& command) {
-    const bool repairs =
-        command.has_member_change() || command.has_member_attributes() || command.auth().has_add_token();
-    return command.has_alarm_change() || (repairs && gate_ == Gate::kWritesStopped);
-  };
-  if (write.command != nullptr) return allows(*write.command);
-  internal::CommandBatch batch;
-  return batch.ParseFromString(*write.batch) && std::ranges::all_of(batch.commands(), allows);
+// The follower has made the other checks.
+ClientError CommandQueue::RefusalOfForwarded(raft::Term term, const std::string& batch) const {
+  using enum ClientError;
+  if (context_.stopped) return kStopped;
+  if (!is_leader() || raft_.term() != term) return kLeaderChanged;
+  if (gate_ != Gate::kOpen) {
+    internal::CommandBatch parsed;
+    const auto allows = [this](const internal::Command& command) { return GateAllows(command); };
+    // A quarantined leader is about to hand over, so the caller may try again.
+    if (!parsed.ParseFromString(batch) || !std::ranges::all_of(parsed.commands(), allows))
+      return gate_ == Gate::kQuarantined ? kNoLeader : kCorrupt;
+  }
+  return forwarded_bytes_ + batch.size() > kMaxQueuedBytes ? kTooManyRequests : kOk;
 }
 
-bool CommandQueue::NeedsHigherLevel(const internal::Command& command, const storage::TableCommand* table) {
-  const storage::Level level = store().level();
-  if (level == storage::kNewestLevel) return false;
-  // Reflection costs memory, so only a cluster below the newest level builds this table.
-  if (!levels_.has_value()) levels_.emplace(*internal::Command::descriptor());
-  return levels_->Of(command) > level || (table != nullptr && table->NeededLevel() > level);
+// An operator repairs stopped writes by logging in and changing members. A quarantined leader must accept
+// alarms, or two quarantined members could hand leadership to each other forever.
+bool CommandQueue::GateAllows(const internal::Command& command) const {
+  const bool repairs =
+      command.has_member_change() || command.has_member_attributes() || command.auth().has_add_token();
+  return command.has_alarm_change() || (repairs && gate_ == Gate::kWritesStopped);
 }
 
 bool CommandQueue::NeedsActor(const Caller& caller) const {
@@ -137,11 +131,11 @@ std::string CommandQueue::Serialize(const Caller& caller, internal::Command& com
   return bytes;
 }
 
-void CommandQueue::Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done) {
-  Write write{.source = source, .command = &command, .caller = &caller};
+void CommandQueue::Add(Write&& write, Kernel::Done& done) {
+  const Caller& caller = write.caller;
   if (const ClientError error = Refusal(write); error != ClientError::kOk) return done({.error = error});
   caller.CountWrite(write.bytes.size());
-  const uint64_t keys = command.has_put() ? 0 : store().KeysInRanges(command);
+  const uint64_t keys = write.command.has_put() ? 0 : store().KeysInRanges(write.command);
   if (keys >= kTimedKeys) {
     done = [this, caller, done = std::move(done)](storage::Result&& result) mutable {
       if (result.error == ClientError::kOk)
@@ -168,12 +162,11 @@ bool CommandQueue::AppendNow(internal::Command command) {
 
 void CommandQueue::OnForwarded(raft::NodeId from, raft::Term term, std::vector<raft::Payload> batches) {
   for (raft::Payload& batch : batches) {
-    Write write{.source = Source::kFollower, .batch = std::move(batch), .term = term};
-    if (const ClientError error = Refusal(write); error != ClientError::kOk) {
-      Refuse(from, write.batch, error);
+    if (const ClientError error = RefusalOfForwarded(term, *batch); error != ClientError::kOk) {
+      Refuse(from, batch, error);
     } else {
-      forwarded_bytes_ += write.batch->size();
-      forwarded_.push_back({from, std::move(write.batch)});
+      forwarded_bytes_ += batch->size();
+      forwarded_.push_back({from, std::move(batch)});
     }
   }
 }

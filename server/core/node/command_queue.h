@@ -1,10 +1,10 @@
-// Takes commands to the log or to the leader, and answers their callers. Refusal() decides every refusal.
+// Takes commands to the log or to the leader, and answers their callers. It refuses what this member cannot
+// take or has no room for. WriteChecks makes the other checks.
 #ifndef CAIRN_SERVER_CORE_NODE_COMMAND_QUEUE_H_
 #define CAIRN_SERVER_CORE_NODE_COMMAND_QUEUE_H_
 
 #include <deque>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "server/core/kernel/admission.h"
@@ -13,7 +13,6 @@
 #include "server/core/node/log_writer.h"
 #include "server/core/node/proposals.h"
 #include "server/core/node/spare_followers.h"
-#include "storage/tables/shared/command_level.h"
 #include "storage/tables/shared/table_rules.h"
 
 namespace cairn::server {
@@ -32,17 +31,22 @@ class CommandQueue : NodePart {
   void SetGate(Gate gate) { gate_ = gate; }
   Gate gate() const { return gate_; }
 
+  // Returns why this member takes no such command: it stops, is damaged, or is a learner. `table` is the
+  // parsed command if it belongs to a table.
+  ClientError MemberRefusal(const internal::Command& command, const storage::TableCommand* table) const;
   // The log entry names the caller, so that Apply checks the rights again.
-  void Propose(const Caller& caller, internal::Command& command, Kernel::Done done) {
-    Add(Source::kCaller, caller, command, std::move(done));
+  void Propose(const Caller& caller, internal::Command& command, const storage::TableCommand* table,
+               Kernel::Done&& done) {
+    Add({.source = Source::kCaller, .command = command, .table = table, .caller = caller}, done);
   }
-  // Proposes a command of the member's own.
+  // Proposes a command of the member's own, which belongs to no table.
   void Propose(internal::Command command, Kernel::Done done) {
-    Propose(MemberKernel::own(), command, std::move(done));
+    Propose(MemberKernel::own(), command, nullptr, std::move(done));
   }
   // Proposes a command that repairs the cluster, which only the limits of the queue can refuse.
   void ProposeRepair(internal::Command command, Kernel::Done done) {
-    Add(Source::kRepair, MemberKernel::own(), command, std::move(done));
+    Add({.source = Source::kRepair, .command = command, .table = nullptr, .caller = MemberKernel::own()},
+        done);
   }
   // Appends a command of the leader to the log in this very term. Returns false if Raft refuses it.
   bool AppendNow(internal::Command command);
@@ -68,15 +72,14 @@ class CommandQueue : NodePart {
   const Proposals& proposals() const { return proposals_; }
 
  private:
-  enum class Source : uint8_t { kCaller, kRepair, kFollower };
+  enum class Source : uint8_t { kCaller, kRepair };
   struct Write {
     Source source;
-    internal::Command* command = nullptr;  // not for kFollower
-    const Caller* caller = nullptr;        // not for kFollower
-    raft::Payload batch = nullptr;         // only for kFollower
-    raft::Term term = {};                  // only for kFollower
-    std::string bytes = {};                // Refusal() serializes an accepted command into this field.
-    bool is_urgent = false;                // Refusal() sets this too.
+    internal::Command& command;
+    const storage::TableCommand* table;
+    const Caller& caller;
+    std::string bytes = {};  // Refusal() serializes an accepted command into this field.
+    bool is_urgent = false;  // Refusal() sets this too.
   };
   struct Forwarded {
     raft::NodeId from;
@@ -89,13 +92,12 @@ class CommandQueue : NodePart {
     storage::Result result;
   };
 
-  void Add(Source source, const Caller& caller, internal::Command& command, Kernel::Done done);
+  void Add(Write&& write, Kernel::Done& done);
   bool NeedsActor(const Caller& caller) const;
   std::string Serialize(const Caller& caller, internal::Command& command);
   ClientError Refusal(Write& write);
-  bool GateAllows(const Write& write) const;
-  // `table` is the parsed command if it belongs to a table.
-  bool NeedsHigherLevel(const internal::Command& command, const storage::TableCommand* table);
+  ClientError RefusalOfForwarded(raft::Term term, const std::string& batch) const;
+  bool GateAllows(const internal::Command& command) const;
   void AppendQueued();
   void ForwardQueued();
   void RefuseAllForwarded(ClientError error);
@@ -106,7 +108,6 @@ class CommandQueue : NodePart {
   Admission* admission_ = nullptr;
   bool learner_ = false;
   Gate gate_ = Gate::kOpen;
-  std::optional<storage::CommandLevels> levels_;
 
   Proposals proposals_;
   internal::Actor actor_;  // Each command borrows it, which saves two allocations.

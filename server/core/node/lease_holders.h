@@ -1,4 +1,4 @@
-// Counts the leases that this member has granted to each caller, and applies a user's limit of leases.
+// Counts the leases that this member has granted to each caller, for a user's limit of leases.
 //
 // Survives a crash: nothing. The log does not say who holds a lease.
 #ifndef CAIRN_SERVER_CORE_NODE_LEASE_HOLDERS_H_
@@ -18,17 +18,15 @@ class LeaseHolders : NodePart {
  public:
   explicit LeaseHolders(NodeContext& context) : NodePart(context) {}
 
-  // Counts a grant from now on, and makes `done` take that back if the grant fails. Returns false if the
-  // caller may have no further lease.
-  bool Add(const Caller& caller, int64_t id, Kernel::Done& done) {
-    if (!caller.MayHold(&Usage::leases)) return false;
+  // Counts a grant from now on, and makes `done` take that back if the grant fails.
+  void Add(const Caller& caller, int64_t id, Kernel::Done& done) {
+    caller.MayHold(&Usage::leases);  // Counts the excess over a limit that only reports.
     if (caller.usage() == nullptr || Exists(id) || !held_.try_emplace(id, caller.Hold(&Usage::leases)).second)
-      return true;
+      return;
     done = [this, id, done = std::move(done)](storage::Result&& result) mutable {
       if (result.error != ClientError::kOk && !Exists(id)) held_.erase(id);
       done(std::move(result));
     };
-    return true;
   }
 
   void OnApplied(std::span<const storage::LeaseChange> changes) {

@@ -155,10 +155,10 @@ void Membership::Reload() {
   members_ = store().Members();
   const auto own = std::ranges::find(members_, self().value(), &internal::MemberRecord::member_id);
   const auto told = std::ranges::find(options_.members, self(), &MemberInfo::id);
-  observes_ = own != members_.end() ? own->observer() : told != options_.members.end() && told->is_observer;
-  learner_ = !observes_ &&
-             (own != members_.end() ? own->learner() : told != options_.members.end() && told->is_learner);
-  commands_.SetLearner(learner_);
+  role_ = own != members_.end()            ? RoleOf(*own)
+          : told != options_.members.end() ? told->role
+                                           : MemberRole::kVoter;
+  commands_.SetLearner(role_ == MemberRole::kLearner);
   peers_.OnMembersChanged(members_);
   changes_.OnTable(members_);
   std::erase_if(approvals_,
@@ -208,8 +208,7 @@ std::vector<MemberInfo> Membership::Members() const {
     member.name = record.name();
     member.peer_urls.assign(record.peer_urls().begin(), record.peer_urls().end());
     member.client_urls.assign(record.client_urls().begin(), record.client_urls().end());
-    member.is_learner = record.learner();
-    member.is_observer = record.observer();
+    member.role = RoleOf(record);
     member.auto_promote = record.auto_promote();
     // A new voter counts only after the joint configuration has ended.
     const raft::Configuration& configuration = store().configuration();
@@ -273,7 +272,7 @@ void Membership::Reconcile() {
 
 void Membership::Change(const Caller& caller, internal::MemberChange change, Kernel::ErrorDone done) {
   if (context_.stopped) return done(ClientError::kStopped);
-  if (learner_) return done(ClientError::kNotSupportedForLearner);
+  if (role_ == MemberRole::kLearner) return done(ClientError::kNotSupportedForLearner);
   // An older build cannot connect to an https address.
   const auto is_https = [](const std::string& url) { return url.starts_with("https:"); };
   // A cluster with https members has no such build. Its level stays low if a founder is lost at once.
@@ -322,7 +321,7 @@ void Membership::OnCheckAnswer(const MemberCheckAnswer& answer) {
   if (!change.has_value()) return;
   internal::Command command;
   *command.mutable_member_change() = *std::move(change);
-  commands_.Propose(changes_.CallerOf(answer.call_id), command,
+  commands_.Propose(changes_.CallerOf(answer.call_id), command, /*table=*/nullptr,
                     context_.lifetime.Guard([this, id = answer.call_id](const storage::Result& result) {
                       changes_.OnProposed(id, result.error, store().configuration());
                       if (result.error == ClientError::kOk || context_.stopped) return;

@@ -47,8 +47,7 @@ class Membership final : public Upgrades, NodePart {
   MemberChanges& changes() { return changes_; }
 
   std::vector<MemberInfo> Members() const;
-  bool is_learner() const { return learner_; }  // false on an observer
-  bool is_observer() const { return observes_; }
+  MemberRole role() const { return role_; }
   UpgradeStatus GetUpgrade() const override { return upgrades_.Describe(UpgradeView()); }
   void FinishUpgrade() override;
 
@@ -74,8 +73,7 @@ class Membership final : public Upgrades, NodePart {
   absl::Duration founding_reported_at_;
   std::vector<internal::MemberRecord> members_;
   storage::Level reported_level_ = store().level();
-  bool learner_ = false;
-  bool observes_ = false;
+  MemberRole role_ = MemberRole::kVoter;
   bool publishing_ = false;
   bool published_ = false;
   bool left_ = false;  // The removal of this member is applied.

@@ -4,7 +4,6 @@
 #include "common/check.h"
 #include "server/core/kernel/client_status.h"
 #include "server/core/kernel/system_listener.h"
-#include "storage/tables/all/all_tables.h"
 
 namespace cairn::server {
 namespace {
@@ -109,55 +108,12 @@ void Node::Stop() {
 
 // --- Calls that are checked before they start ---
 
-void Node::Propose(const Caller& caller, internal::Command command, Done done) {
-  if (rights_.Ask(caller, command) == ClientError::kOk)
-    return ProposeChecked(caller, command, std::move(done));
-  // A command that does not parse names no rights. The queue refuses it for its text, whoever sends it.
-  if (storage::IsTableCommand(command) && storage::ParseTableCommand(command) == nullptr)
-    return ProposeAudited(caller, command, std::move(done));
-  checks_.Run(caller, std::move(command),
-              [this, caller, done = std::move(done)](ClientError error, internal::Command& checked) mutable {
-                if (error != ClientError::kOk) return done({.error = error});
-                ProposeChecked(caller, checked, std::move(done));
-              });
-}
-
-void Node::ProposeChecked(const Caller& caller, internal::Command& command, Done&& done) {
-  if (command.has_lease_grant() && !lease_holders_.Add(caller, command.lease_grant().id(), done))
-    return done({.error = ClientError::kLeaseLimit});
-  if (quotas_.Covers(caller)) return quotas_.Run(caller, command, std::move(done));
-  ProposeWithinQuotas(caller, command, std::move(done));
-}
-
-void Node::ProposeWithinQuotas(const Caller& caller, internal::Command& command, Done&& done) {
-  if (alarm_waits_.Delays(caller, command))
-    return alarm_waits_.Add(caller, std::move(command), std::move(done));
-  ProposeAudited(caller, command, std::move(done));
-}
-
-void Node::ProposeAudited(const Caller& caller, internal::Command& command, Done&& done) {
-  // After each start, a member clears its own alarm without knowing whether the alarm stands.
-  const auto changes_nothing = [&] {
-    return caller.is_member() && command.alarm_change().clear() && store().Alarms().empty();
-  };
-  const bool is_audited = rights_.audit().Covers(caller, command) && !changes_nothing();
-  if (!is_audited && caller.call_rights() == nullptr)
-    return commands_.Propose(caller, command, std::move(done));
-  commands_.Propose(caller, command,
-                    [this, caller, is_audited, is_auth = command.has_auth(),
-                     target = is_audited ? Audit::TargetOf(command) : "",
-                     done = std::move(done)](storage::Result&& result) mutable {
-                      // A change of users can fail with the same errors as a refusal.
-                      if (storage::IsRefusal(result.error) && !is_auth) {
-                        rights_.Refuse(caller, {result.error}, target);
-                      } else if (is_audited) {
-                        rights_.audit().Record({.caller = caller,
-                                                .target = target,
-                                                .result = result.error,
-                                                .revision = result.revision.value()});
-                      }
-                      done(std::move(result));
-                    });
+template <typename Request, typename Next>
+void Node::CheckRights(const Caller& caller, const Request& request, Next next) {
+  if (rights_.Ask(caller, request) == ClientError::kOk) return next(ClientError::kOk);
+  CatchUp(caller, [this, caller, request, next = std::move(next)](ClientError error) mutable {
+    next(error == ClientError::kOk ? rights_.Check(caller, request) : error);
+  });
 }
 
 Kernel::ErrorDone Node::Audited(const Caller& caller, std::string target, ErrorDone done) {
@@ -168,28 +124,27 @@ Kernel::ErrorDone Node::Audited(const Caller& caller, std::string target, ErrorD
 }
 
 void Node::LeaseKeepAlive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
-  auto renew = [this, caller, id, done = std::move(done)](ClientError error, const auto&) mutable {
+  auto renew = [this, caller, id, done = std::move(done)](ClientError error) mutable {
     if (error != ClientError::kOk) return done({.error = error});
     leases_.Ask(caller, id, /*keep_alive=*/true, std::move(done));
   };
   // The store's own leases belong to instances, sessions and tokens.
   if (IsInternal(id))
-    return checks_.Run(caller, storage::Need{storage::Need::Kind::kLogin}, std::move(renew));
-  checks_.Run(caller, storage::LeaseUse{id.value()}, std::move(renew));
+    return CheckRights(caller, storage::Need{storage::Need::Kind::kLogin}, std::move(renew));
+  CheckRights(caller, storage::LeaseUse{id.value()}, std::move(renew));
 }
 
 void Node::LeaseTimeToLive(const Caller& caller, storage::LeaseId id, LeaseDone done) {
-  checks_.Run(caller, storage::Need{storage::Need::Kind::kLogin},
-              [this, caller, id, done = std::move(done)](ClientError error, const auto&) mutable {
+  CheckRights(caller, storage::Need{storage::Need::Kind::kLogin},
+              [this, caller, id, done = std::move(done)](ClientError error) mutable {
                 if (error != ClientError::kOk) return done({.error = error});
                 leases_.Ask(caller, id, /*keep_alive=*/false, std::move(done));
               });
 }
 
 void Node::ChangeMembers(const Caller& caller, internal::MemberChange change, ErrorDone done) {
-  checks_.Run(caller, kNeedsOperate,
-              [this, caller, change = std::move(change), done = std::move(done)](ClientError error,
-                                                                                 const auto&) mutable {
+  CheckRights(caller, kNeedsOperate,
+              [this, caller, change = std::move(change), done = std::move(done)](ClientError error) mutable {
                 if (error != ClientError::kOk) return done(error);
                 ErrorDone audited = Audited(caller, Audit::TargetOf(change), std::move(done));
                 membership_.Change(caller, std::move(change), std::move(audited));
@@ -197,18 +152,17 @@ void Node::ChangeMembers(const Caller& caller, internal::MemberChange change, Er
 }
 
 void Node::MoveLeader(const Caller& caller, raft::NodeId to, ErrorDone done) {
-  checks_.Run(caller, kNeedsOperate,
-              [this, caller, to, done = std::move(done)](ClientError error, const auto&) mutable {
-                if (error != ClientError::kOk) return done(error);
-                leadership_.MoveLeader(
-                    to, Audited(caller, absl::StrCat("move the leader to member ", absl::Hex(to.value())),
-                                std::move(done)));
-              });
+  CheckRights(caller, kNeedsOperate, [this, caller, to, done = std::move(done)](ClientError error) mutable {
+    if (error != ClientError::kOk) return done(error);
+    leadership_.MoveLeader(
+        to,
+        Audited(caller, absl::StrCat("move the leader to member ", absl::Hex(to.value())), std::move(done)));
+  });
 }
 
 void Node::TakeSnapshot(const Caller& caller, SnapshotDone done) {
-  checks_.Run(caller, storage::Need::Cluster(internal::CLUSTER_BACKUP),
-              [this, caller, done = std::move(done)](ClientError error, const auto&) mutable {
+  CheckRights(caller, storage::Need::Cluster(internal::CLUSTER_BACKUP),
+              [this, caller, done = std::move(done)](ClientError error) mutable {
                 if (error != ClientError::kOk) return done(StatusOf(error));
                 rights_.audit().Record({caller, "begin a snapshot"});
                 transfer_.TakeSnapshot(std::move(done));
@@ -247,7 +201,7 @@ void Node::Tick() {
   raft_.Tick();
   commands_.proposals().Expire(now, bool(raft_.leader()));
   reads_.Tick(now);
-  alarm_waits_.Tick(now);
+  waits_.Tick(now, store().applied_index().value() + transfer_.progress().received_bytes);
   leases_.calls().Tick(now);
   membership_.BeginTick(now);
   leadership_.Tick(now);
@@ -343,7 +297,7 @@ void Node::OnApplied(storage::Outcome outcome) {
   }
   watches_.OnApplied(std::move(outcome.events));
   if (outcome.compacted) watches_.OnCompacted(outcome.compacted);
-  lease_holders_.OnApplied(outcome.leases);
+  writes_.lease_holders().OnApplied(outcome.leases);
   leases_.OnApplied(outcome.leases, leadership_.led_until());
   const bool first_of_term = commands_.OnApplied(std::move(outcome.results), applier_.batch_time());
   if (members_changed) membership_.changes().OnConfiguration(store().configuration());
@@ -387,7 +341,7 @@ void Node::SwitchState() {
   membership_.Reload();
   membership_.changes().OnConfiguration(store().configuration());
   commands_.OnStateReplaced();
-  lease_holders_.OnStateReplaced();
+  writes_.lease_holders().OnStateReplaced();
   reads_.runner().Use(store());
   commands_.AnswerCompactions();
   reads_.OnApplied();
@@ -486,8 +440,8 @@ void Node::OnOutdated(raft::NodeId by, const std::string& why) {
 // --- Reports ---
 
 bool Node::IsCatchingUp() const {
-  const bool is_behind =
-      is_observer() ? reads_.age().HoldsReadersBack(context_.loop.Now()) : !reads_.lag().once_in_step();
+  const bool is_behind = role() == MemberRole::kObserver ? reads_.age().HoldsReadersBack(context_.loop.Now())
+                                                         : !reads_.lag().once_in_step();
   return (raft_.leader() && is_behind) || reads_.IsNew() || !store_status().applied_index();
 }
 
@@ -498,7 +452,7 @@ bool Node::IsLeftBehind() const {
 KernelStatus Node::GetStatus() const {
   KernelStatus status;
   status.leader = raft_.leader();
-  status.is_learner = is_learner() || is_observer();
+  status.role = role();
   status.peers = raft_.peers();
   status.connected = peers_.Connected();
   status.in_step = reads_.lag().in_step();
@@ -524,7 +478,7 @@ KernelStats Node::GetStats() const {
   stats.log_bytes = context_.log.kept_bytes();
   stats.commands_waiting = commands_.proposals().waiting();
   stats.commands_failed = commands_.proposals().failed();
-  stats.quota_refusals = quotas_.refusals();
+  stats.quota_refusals = writes_.quota_refusals();
   stats.reads_waiting = reads_.barriers().waiting();
   stats.read_rounds = reads_.barriers().rounds();
   stats.read_rounds_failed = reads_.barriers().rounds_failed();

@@ -4,8 +4,8 @@
 // handles them all, so batches form by themselves: one log entry for all commands, one confirmation for all
 // reads, and one frame for each peer.
 //
-//   Propose ─▶ CommandQueue ─▶ Raft ─▶ LogWriter ─┐                ┌─▶ CommandQueue (answers)
-//                                └───▶ Peers ─────┴─▶ Applier ─▶ Store ─▶ WatchHub, Leases
+//   Propose ─▶ WriteChecks ─▶ CommandQueue ─▶ Raft ─▶ LogWriter ─┐                ┌─▶ CommandQueue (answers)
+//                                               └───▶ Peers ─────┴─▶ Applier ─▶ Store ─▶ WatchHub, Leases
 //   Range ─▶ Reads ─▶ Raft (ReadIndex) ─▶ applied far enough ─▶ Store
 //
 // Each part owns its state, and refers only to parts that are declared before it below.
@@ -23,15 +23,12 @@
 #include <vector>
 
 #include "server/core/kernel/member_kernel.h"
-#include "server/core/node/alarm_waits.h"
-#include "server/core/node/call_checks.h"
-#include "server/core/node/lease_holders.h"
 #include "server/core/node/leases.h"
 #include "server/core/node/peer_queries.h"
-#include "server/core/node/quota_checks.h"
 #include "server/core/node/stall_watch.h"
 #include "server/core/node/state_transfer.h"
 #include "server/core/node/voter_links.h"
+#include "server/core/node/write_checks.h"
 
 namespace cairn::server {
 
@@ -64,8 +61,7 @@ class Node final : public MemberKernel, public NetEvents {
   Loop& loop() override { return context_.loop; }
   raft::Term term() const override { return raft_.term(); }
   raft::NodeId leader() const override { return raft_.leader(); }
-  bool is_learner() const override { return membership_.is_learner(); }
-  bool is_observer() const override { return membership_.is_observer(); }
+  MemberRole role() const override { return membership_.role(); }
   std::vector<MemberInfo> Members() const override { return membership_.Members(); }
   KernelStatus GetStatus() const override;
   KernelStats GetStats() const override;
@@ -81,7 +77,9 @@ class Node final : public MemberKernel, public NetEvents {
   bool IsLeftBehind() const override;
   const storage::StoreStatus& store_status() const override { return context_.keeper.store(); }
 
-  void Propose(const Caller& caller, internal::Command command, Done done) override;
+  void Propose(const Caller& caller, internal::Command command, Done done) override {
+    writes_.Propose(caller, command, done);
+  }
   void Range(const Caller& caller, etcdserverpb::RangeRequest request, Done done) override {
     reads_.Range(caller, std::move(request), std::move(done));
   }
@@ -115,6 +113,9 @@ class Node final : public MemberKernel, public NetEvents {
   // --- MemberKernel ---
   storage::Store& store() override { return context_.keeper.store(); }
   Rights& rights() override { return rights_; }
+  void CatchUp(const Caller& caller, ErrorDone done) override {
+    waits_.Add(caller, CatchUpWaits::Kind::kCall, /*bytes=*/0, std::move(done));
+  }
   absl::Status ReportDamage(const absl::Status& damage) override { return integrity_.ReportDamage(damage); }
   void CheckLog(raft::LogIndex from, size_t bytes,
                 absl::AnyInvocable<void(storage::CheckedEntries)> done) override {
@@ -149,9 +150,10 @@ class Node final : public MemberKernel, public NetEvents {
   void OnLeadershipChanged();
   void OnApplied(storage::Outcome outcome);
   void OnQuarantined();
-  void ProposeChecked(const Caller& caller, internal::Command& command, Done&& done);
-  void ProposeWithinQuotas(const Caller& caller, internal::Command& command, Done&& done);
-  void ProposeAudited(const Caller& caller, internal::Command& command, Done&& done);
+  // Calls `next` with kOk or the refusal. `request` is anything that storage::NeedsOf() takes, and owns its
+  // data.
+  template <typename Request, typename Next>
+  void CheckRights(const Caller& caller, const Request& request, Next next);
   ErrorDone Audited(const Caller& caller, std::string target, ErrorDone done);
   void OnRightsChanged(bool narrowed);
   void SetOutOfService(std::string_view reason);
@@ -170,16 +172,8 @@ class Node final : public MemberKernel, public NetEvents {
   Integrity integrity_;
   Membership membership_;
   Reads reads_;
-  CallChecks checks_{rights_, reads_};
-  AlarmWaits alarm_waits_{context_, reads_,
-                          [this](const Caller& caller, internal::Command& command, Done&& done) {
-                            ProposeAudited(caller, command, std::move(done));
-                          }};
-  QuotaChecks quotas_{context_, reads_, rights_.audit(),
-                      [this](const Caller& caller, internal::Command& command, Done&& done) {
-                        ProposeWithinQuotas(caller, command, std::move(done));
-                      }};
-  LeaseHolders lease_holders_{context_};
+  CatchUpWaits waits_{context_, leadership_, reads_};
+  WriteChecks writes_{context_, rights_, commands_, waits_};
   Leases leases_;
   Applier applier_;
   LogFeed feed_;

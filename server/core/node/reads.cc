@@ -103,7 +103,7 @@ void Reads::Scan(const Caller& caller, std::vector<storage::ScanScope> scopes,
 ClientError Reads::BarrierRefusal() const {
   if (context_.stopped) return ClientError::kStopped;
   if (integrity_.quarantined()) return ClientError::kCorrupt;
-  return membership_.is_learner() ? ClientError::kNotSupportedForLearner : ClientError::kOk;
+  return membership_.role() == MemberRole::kLearner ? ClientError::kNotSupportedForLearner : ClientError::kOk;
 }
 
 void Reads::Barrier(const Caller& caller, Kernel::ErrorDone done) {
@@ -137,7 +137,7 @@ absl::Duration Reads::StateAge() const {
   const absl::Duration now = loop_.Now();
   // An observer keeps the age 0 during a short election. With a higher age, it would answer Consul's default
   // reads from its own data.
-  if (!raft_.leader() && !membership_.is_observer()) return age_.Bound(now);
+  if (!raft_.leader() && membership_.role() != MemberRole::kObserver) return age_.Bound(now);
   return age_.Age(now, 2 * DataAge::kRoundInterval + options_.election_timeout);
 }
 

@@ -220,9 +220,11 @@ class WatchHub::Impl final : public CatchUp::Owner, public RightsSweep::Owner {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on one stream (limit ",
                                                options_.max_watchers_per_stream, "): open another stream"));
     }
-    if (!stream.caller.MayHold(&Usage::watches))
-      return RefuseCreate(stream, InfoOf(ClientError::kWatchLimit).text);
-    if (!stream.caller.HasRoom(&Usage::watches, watchers_, options_.max_watchers)) {
+    // The stream has one Holding for all its watches.
+    const ClientError refusal =
+        stream.caller.TakeWatch(&Usage::watches, watchers_, options_.max_watchers).refusal;
+    if (refusal == ClientError::kWatchLimit) return RefuseCreate(stream, InfoOf(refusal).text);
+    if (refusal != ClientError::kOk) {
       return RefuseCreate(stream, absl::StrCat("etcdserver: too many watches on this member (limit ",
                                                options_.max_watchers, "): use another member"));
     }

@@ -149,6 +149,8 @@ class ConfigService final : public Config, private TableFeed::Owner {
   // Kernel::Authorize. If `done` gets OK, this object still exists.
   void Authorize(const Caller& caller, std::vector<storage::OwnedNeed> needs, Checked done);
   void Authorize(const Caller& caller, internal::Right right, const std::string& name, Checked done);
+  // MemberKernel::CatchUp(), for an answer that shows less without a right. `done` is as above.
+  void CatchUp(const Caller& caller, Checked done);
   // Barrier() that checks the right in the turn that calls `done`.
   void CheckedBarrier(const Caller& caller, internal::Right right, const std::string& name,
                       const v1::ReadOptions& read, Done<v1::ConfigHeader> done);

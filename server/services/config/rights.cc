@@ -20,20 +20,20 @@ void ConfigService::Authorize(const Caller& caller, internal::Right right, const
   Authorize(caller, {storage::OwnedNeed(storage::Need::Config(right, name))}, std::move(done));
 }
 
+void ConfigService::CatchUp(const Caller& caller, Checked done) {
+  kernel_.CatchUp(caller, [alive = alive_, done = std::move(done)](ClientError) mutable {
+    done(*alive ? absl::OkStatus() : TableFeed::Stopping());
+  });
+}
+
 void ConfigService::AuthorizeWatch(const Caller& caller, const v1::WatchConfigRequest& request,
                                    Checked done) {
   Authorize(caller, internal::CONFIG_READ, request.namespace_(),
             [this, caller, name = request.namespace_(), mode = SecretModeOf(request),
              done = std::move(done)](const absl::Status& status) mutable {
-              if (!status.ok() || mode == SecretMode::kWithheld || !LacksRightOnSecrets(caller, name) ||
-                  kernel_.leader() == raft::NodeId()) {
+              if (!status.ok() || mode == SecretMode::kWithheld || !LacksRightOnSecrets(caller, name))
                 return done(status);
-              }
-              // The right may just have been given at another member.
-              kernel_.LinearizableBarrier(caller,
-                                          [alive = alive_, done = std::move(done)](ClientError) mutable {
-                                            done(*alive ? absl::OkStatus() : TableFeed::Stopping());
-                                          });
+              CatchUp(caller, std::move(done));
             });
 }
 
@@ -69,11 +69,7 @@ void ConfigService::ReadableConfigs(const Caller& caller, const std::string& onl
     done(kernel_.VisibleTo(caller, internal::CONFIG_READ));
   };
   if (!only.empty()) return Authorize(caller, internal::CONFIG_READ, only, std::move(answer));
-  if (!IsAuthOn() || kernel_.leader() == raft::NodeId()) return answer(absl::OkStatus());
-  // If the barrier fails, this member's own state decides.
-  kernel_.LinearizableBarrier(caller, [alive = alive_, answer = std::move(answer)](ClientError) mutable {
-    answer(*alive ? absl::OkStatus() : TableFeed::Stopping());
-  });
+  IsAuthOn() ? CatchUp(caller, std::move(answer)) : answer(absl::OkStatus());
 }
 
 std::vector<v1::ConfigParent> ConfigService::NewParents(const std::string& name,

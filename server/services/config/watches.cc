@@ -76,8 +76,9 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
                                                                const Caller& caller, bool counts_by_user,
                                                                std::string peer_address,
                                                                TableWatchSink* sink) {
-  if (!caller.MayHold(&Usage::watches)) return WatchLimitOfStream();
-  if (!caller.HasRoom(&Usage::watches, watchers().size(), config_limits::kWatches)) {
+  WatchPlace place = caller.TakeWatch(&Usage::watches, watchers().size(), config_limits::kWatches);
+  if (place.refusal == ClientError::kWatchLimit) return WatchLimitOfStream();
+  if (place.refusal != ClientError::kOk) {
     return absl::ResourceExhaustedError(
         absl::StrCat("this member has ", config_limits::kWatches,
                      " watches of configurations already: use another member"));
@@ -92,7 +93,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> ConfigWatches::Add(const cairn::v1::
       ConfigClientKey(watcher->name_space, watcher->identity.id, counts_by_user ? caller.user() : "");
   watcher->client = ConfigClientHash(watcher->key);
   watcher->sink = sink;
-  watcher->holding = caller.Hold(&Usage::watches);
+  watcher->holding = std::move(place.holding);
   watcher->client_name = request.client_name();
   watcher->peer_address = std::move(peer_address);
   watcher->after_version = request.after_version();

@@ -29,10 +29,8 @@ void RegistryService::WritableServices(const Caller& caller, const ServiceName& 
     done(kernel_.VisibleTo(caller, internal::SERVICE_WRITE));
   };
   if (!only.service.empty()) return AuthorizeWrite(caller, only.name_space, only.service, std::move(answer));
-  if (!kernel_.rights().table().enabled() || kernel_.leader() == raft::NodeId())
-    return answer(absl::OkStatus());
-  // If the barrier fails, this member's own state decides.
-  kernel_.LinearizableBarrier(caller, [alive = alive_, answer = std::move(answer)](ClientError) mutable {
+  if (!kernel_.rights().table().enabled()) return answer(absl::OkStatus());
+  kernel_.CatchUp(caller, [alive = alive_, answer = std::move(answer)](ClientError) mutable {
     answer(*alive ? absl::OkStatus() : TableFeed::Stopping());
   });
 }

@@ -83,8 +83,9 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1
                                                                  const Caller& caller,
                                                                  std::string peer_address,
                                                                  TableWatchSink* sink) {
-  if (!caller.MayHold(&Usage::watches)) return WatchLimitOfStream();
-  if (!caller.HasRoom(&Usage::watches, watchers().size(), registry_limits::kWatches)) {
+  WatchPlace place = caller.TakeWatch(&Usage::watches, watchers().size(), registry_limits::kWatches);
+  if (place.refusal == ClientError::kWatchLimit) return WatchLimitOfStream();
+  if (place.refusal != ClientError::kOk) {
     return absl::ResourceExhaustedError(absl::StrCat(
         "this member has ", registry_limits::kWatches,
         " watches of the registry already: use another member, or one watch for each service and "
@@ -109,7 +110,7 @@ absl::StatusOr<std::unique_ptr<TableWatch>> RegistryWatches::Add(const cairn::v1
   const auto watcher = std::make_shared<Subscriber>();
   watcher->group = group;
   watcher->sink = sink;
-  watcher->holding = caller.Hold(&Usage::watches);
+  watcher->holding = std::move(place.holding);
   watcher->client_name = request.client_name();
   watcher->peer_address = std::move(peer_address);
   watcher->after = Revision(request.after_revision());

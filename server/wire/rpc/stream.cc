@@ -308,7 +308,7 @@ void Stream::Deliver() {
   if (admitting()) return;
   const size_t max_bytes = connection_->core().options.max_receive_message_bytes;
   while (!paused() && !finished()) {
-    if (Limiter* limiter = caller_.limiter(); limiter != nullptr && DelaysMessage(*limiter)) return;
+    if (caller_.limiter() != nullptr && DelaysMessage()) return;
     Frame frame;
     const FrameReader::Result result = reader_.Pull(max_bytes, &frame);
     if (result == FrameReader::Result::kNeedMore) break;
@@ -344,22 +344,20 @@ void Stream::DeliverKept() {
 }
 
 // A refusal would end all watches of the stream, so each message is finally served.
-bool Stream::DelaysMessage(Limiter& limiter) {
+bool Stream::DelaysMessage() {
   Frame frame;
   if (state_.payment == Payment::kPaid || !method_->route.is_limited ||
       reader_.Peek(connection_->core().options.max_receive_message_bytes, &frame) !=
-          FrameReader::Result::kMessage ||
-      limiter.TryCall(Limiter::Lane::kReads))
+          FrameReader::Result::kMessage)
     return false;
-  state_.payment = Payment::kAwaited;
-  limiter.Wait(Limiter::Lane::kReads, Limiter::Late::kServed,
-               [stream = boost::intrusive_ptr<Stream>(this)](bool) {
-                 stream->state_.payment = Payment::kPaid;
-                 Limiter* const current = stream->caller_.limiter();
-                 if (current != nullptr && !stream->finished()) current->ChargeCall(Limiter::Lane::kReads);
-                 stream->DeliverKept();
-               });
-  return true;
+  const bool waits = caller_.Delays(
+      Limiter::Lane::kReads, [this] { return !finished(); },
+      [stream = boost::intrusive_ptr<Stream>(this)] {
+        stream->state_.payment = Payment::kPaid;
+        stream->DeliverKept();
+      });
+  if (waits) state_.payment = Payment::kAwaited;
+  return waits;
 }
 
 std::optional<std::string_view> Stream::Unpack(const Frame& frame) {

@@ -159,7 +159,7 @@ class Stream final : public Call, private TimerEntry {
   // Delivers what has waited, and lets the client send more.
   void DeliverKept();
   // Returns true if a complete message must wait for the user's limit of calls.
-  bool DelaysMessage(Limiter& limiter);
+  bool DelaysMessage();
   // The message within `frame`; nothing when the call failed on it.
   std::optional<std::string_view> Unpack(const Frame& frame);
   void FailOnFrame(FrameReader::Result result, const Frame& frame);

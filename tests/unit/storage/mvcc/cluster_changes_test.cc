@@ -290,7 +290,7 @@ TEST_P(ClusterChangesTest, WhileSpaceIsShortNothingThatTakesItGoesThrough) {
   Command nested;
   *nested.mutable_txn()->add_success()->mutable_request_txn() = txn.txn();
   EXPECT_EQ(Error(nested), ClientError::kNoSpace);
-  EXPECT_EQ(h_.store().CheckAlarms(nested), ClientError::kNoSpace);
+  EXPECT_EQ(h_.store().CheckAlarms(nested, /*table=*/nullptr), ClientError::kNoSpace);
   EXPECT_EQ(h_.store().revision().value(), revision);
   EXPECT_FALSE(h_.store().corrupt());
 }

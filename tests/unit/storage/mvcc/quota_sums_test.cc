@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "storage/ports/growth.h"
+#include "storage/tables/all/all_tables.h"
 #include "tests/unit/storage/mvcc/cluster_commands.h"
 #include "tests/unit/storage/mvcc/store_fixture.h"
 #include "tests/unit/storage/tables/command_text.h"
@@ -37,7 +38,8 @@ class QuotaSumsTest : public testing::Test {
   // By the quota's prefix.
   std::map<std::string, uint64_t> Charges(const std::string& text) {
     std::map<std::string, uint64_t> bytes;
-    for (const QuotaCharge& charge : harness_.store().ChargesOf(CommandFromText(text)))
+    const internal::Command command = CommandFromText(text);
+    for (const QuotaCharge& charge : harness_.store().ChargesOf(command, ParseTableCommand(command).get()))
       bytes[charge.use->quota.name()] = charge.bytes;
     return bytes;
   }

@@ -110,6 +110,7 @@ class LocalKernel final : public MemberKernel {
     ++barriers_;
     done(failure_);
   }
+  void CatchUp(const Caller&, ErrorDone done) override { done(ClientError::kOk); }
   void HashKv(const Caller&, storage::Revision at, Done done) override {
     done(harness_.Run(store().StartHashKv(at)));
   }
@@ -141,7 +142,7 @@ class LocalKernel final : public MemberKernel {
       MemberInfo added;
       added.id = id;
       added.peer_urls = urls;
-      added.is_learner = change.learner();
+      added.role = change.learner() ? MemberRole::kLearner : MemberRole::kVoter;
       added.auto_promote = change.auto_promote();
       added.replaces = raft::NodeId(change.replaces());
       members_.push_back(std::move(added));
@@ -151,7 +152,7 @@ class LocalKernel final : public MemberKernel {
     } else if (change.kind() == internal::MemberChange::UPDATE) {
       found->peer_urls = urls;
     } else {
-      found->is_learner = false;
+      found->role = MemberRole::kVoter;
     }
     done(ClientError::kOk);
   }
@@ -162,8 +163,7 @@ class LocalKernel final : public MemberKernel {
   void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone done) override {
     done(absl::UnimplementedError("this kernel has no log"));
   }
-  bool is_learner() const override { return learner_; }
-  bool is_observer() const override { return false; }
+  MemberRole role() const override { return learner_ ? MemberRole::kLearner : MemberRole::kVoter; }
   KernelStatus GetStatus() const override {
     KernelStatus status;
     status.leader = leader_;
@@ -174,7 +174,7 @@ class LocalKernel final : public MemberKernel {
     status.disk_bytes = 2000;
     status.live_bytes = 1000;
     status.quota_bytes = 3000;
-    status.is_learner = learner_;
+    status.role = role();
     status.peers = peers_;
     status.connected = connected_;
     status.problems = {"etcdserver: no leader"};
@@ -235,7 +235,7 @@ class LocalKernel final : public MemberKernel {
     members[0].started = true;
     members[1].id = raft::NodeId(8);
     members[1].peer_urls = {"http://127.0.0.1:3380"};
-    members[1].is_learner = true;
+    members[1].role = MemberRole::kLearner;
     return members;
   }
   static WatchHubOptions HubOptions() {

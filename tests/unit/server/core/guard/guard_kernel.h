@@ -115,6 +115,7 @@ class GuardKernel final : public MemberKernel {
   void RangeChunk(const Caller&, etcdserverpb::RangeRequest, std::string, Done) override { Unexpected(); }
   void ReadTxn(const Caller&, etcdserverpb::TxnRequest, Done) override { Unexpected(); }
   void LinearizableBarrier(const Caller&, ErrorDone) override { Unexpected(); }
+  void CatchUp(const Caller&, ErrorDone) override { Unexpected(); }
   void HashKv(const Caller&, storage::Revision, Done done) override {
     etcdserverpb::HashKVResponse response;
     response.set_hash(hash);
@@ -136,8 +137,7 @@ class GuardKernel final : public MemberKernel {
   void ChangeMembers(const Caller&, internal::MemberChange, ErrorDone) override { Unexpected(); }
   void TakeSnapshot(const Caller&, SnapshotDone) override { Unexpected(); }
   void FollowLog(const Caller&, std::optional<LogPosition>, FollowDone) override { Unexpected(); }
-  bool is_learner() const override { return false; }
-  bool is_observer() const override { return observes; }
+  MemberRole role() const override { return observes ? MemberRole::kObserver : MemberRole::kVoter; }
   KernelStats GetStats() const override {
     KernelStats stats;
     stats.snapshots_installed = snapshots_installed;

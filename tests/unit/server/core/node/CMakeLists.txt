@@ -19,6 +19,7 @@ cairn_test(state_transfer_test SOURCES state_transfer_test.cc LINK cairn_simulat
 cairn_test(integrity_scenes_test SOURCES copied_states_test.cc damage_scenes_test.cc integrity_scenes_test.cc rights_scenes_test.cc upgrade_scenes_test.cc LINK cairn_simulation LABELS unit sanitized levels)
 cairn_test(membership_scenes_test
   SOURCES membership_scenes_test.cc observer_scenes_test.cc quota_scenes_test.cc slow_scenes_test.cc
+          write_checks_test.cc
   LINK cairn_simulation
   LABELS unit sanitized)
 cairn_test(registry_scenes_test SOURCES registry_scenes_test.cc LINK cairn_simulation LABELS unit sanitized)

@@ -1,4 +1,3 @@
-#include "storage/tables/v2keys/v2_rules.h"
 #include "tests/unit/server/core/node/parts_fixture.h"
 
 namespace cairn::server {
@@ -72,21 +71,9 @@ TEST_F(CommandQueueTest, RefusesACommandThatIsTooLarge) {
   EXPECT_FALSE(commands_.proposals().has_queued());
 }
 
-// Such a command would end every member that applies it, and again at each start.
-TEST_F(CommandQueueTest, RefusesAStringThatNoMemberCouldParse) {
-  internal::V2Command command;
-  command.set_path("/\xff");
-  EXPECT_EQ(*Propose(storage::CommandOf(command)), ClientError::kNotUtf8);
-  EXPECT_FALSE(commands_.proposals().has_queued());
-  command.set_path("/\xc3\xa4");
-  EXPECT_FALSE(Propose(storage::CommandOf(command))->has_value());
-}
-
 TEST_F(CommandQueueTest, RefusalsComeInAFixedOrder) {
   Lead();
-  Propose(Alarm());
-  Settle();
-  EXPECT_EQ(*Propose(Put(2500)), ClientError::kNoSpace);
+  EXPECT_EQ(*Propose(Put(2500)), ClientError::kRequestTooLarge);
   commands_.SetLearner(true);
   EXPECT_EQ(*Propose(Put(2500)), ClientError::kNotSupportedForLearner);
   commands_.SetGate(CommandQueue::Gate::kWritesStopped);

@@ -53,7 +53,7 @@ class IntegrityScenesTest : public ScenesTest {
     sim::Member& learner = AddMember(id, /*founders=*/0);
     learner.Start();
     EXPECT_TRUE(RunUntil([&] {
-      return learner.node().is_learner() &&
+      return learner.node().role() == MemberRole::kLearner &&
              learner.store().applied_index() == Leader()->store().applied_index();
     }));
     return learner;

@@ -345,7 +345,7 @@ TEST_F(IntegrityScenesTest, ALearnerThatDiffersIsRebuiltAndIsNotInTheVotersWay) 
   ASSERT_TRUE(RunUntil([&] { return Alarmed(learner); }));
   ASSERT_TRUE(RunUntil([&] { return AllWell(); }));
   EXPECT_EQ(learner.node().GetStats().snapshots_installed, installed + 1);
-  EXPECT_TRUE(learner.node().is_learner());
+  EXPECT_EQ(learner.node().role(), MemberRole::kLearner);
   EXPECT_EQ(Read(learner, /*serializable=*/true, &value), ClientError::kOk);
   EXPECT_EQ(value, "right");
 }

@@ -236,7 +236,7 @@ TEST_F(MembershipScenesTest, ALearnerTakesNoCommandsButSaysWhatItsClientsReporte
   EXPECT_EQ(Change(add), ClientError::kOk);
   Member& learner = Add(2, 1);
   learner.Start();
-  ASSERT_TRUE(RunUntil([&] { return learner.node().is_learner(); }));
+  ASSERT_TRUE(RunUntil([&] { return learner.node().role() == MemberRole::kLearner; }));
   const auto propose = [&](const std::function<void(internal::ConfigCommand * command)>& fill) {
     internal::ConfigCommand command;
     command.set_namespace_("a/b/c");
@@ -262,7 +262,7 @@ TEST_F(MembershipScenesTest, ALearnerWithAutoPromoteVotesByItself) {
   ASSERT_EQ(Change(add), ClientError::kOk);
   Add(4, 0).Start();
   ASSERT_TRUE(RunUntil([&] { return Votes(4); }));
-  EXPECT_FALSE(InfoOf(4).is_learner);
+  EXPECT_EQ(InfoOf(4).role, MemberRole::kVoter);
 }
 
 TEST_F(MembershipScenesTest, AReplacementIsShownOnlyWhenTheConfigurationIsNotJointAnyMore) {

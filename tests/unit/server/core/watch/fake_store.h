@@ -155,7 +155,9 @@ class FakeStore : public storage::Store {
   absl::Duration EstimateExpiry(storage::LeaseId) const override { return {}; }
   absl::Duration GraceOf(storage::LeaseId) override { return {}; }
   std::vector<storage::QuotaUse> Quotas() const override { return {}; }
-  storage::QuotaCharges ChargesOf(const internal::Command&) const override { return {}; }
+  storage::QuotaCharges ChargesOf(const internal::Command&, const storage::TableCommand*) const override {
+    return {};
+  }
   uint64_t KeysInRanges(const internal::Command&) const override { return 0; }
   bool FindLease(storage::LeaseId, storage::LeaseInfo*) const override { return false; }
   std::vector<std::string> KeysOfLease(storage::LeaseId) const override { return {}; }
@@ -185,7 +187,9 @@ class FakeStore : public storage::Store {
   storage::Level level() const override { return storage::kNewestLevel; }
   uint64_t cluster_id() const override { return 0; }
   std::vector<etcdserverpb::AlarmMember> Alarms() const override { return {}; }
-  ClientError CheckAlarms(const cairn::internal::Command&) const override { return ClientError::kOk; }
+  ClientError CheckAlarms(const cairn::internal::Command&, const storage::TableCommand*) const override {
+    return ClientError::kOk;
+  }
   bool corrupt() const override { return false; }
   storage::BackgroundWork DoBackgroundWork(absl::Duration) override { return storage::BackgroundWork::kNone; }
   void Flush() override {}

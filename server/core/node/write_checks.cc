@@ -1,0 +1,136 @@
+#include "server/core/node/write_checks.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/format_bytes.h"
+#include "storage/ports/need_text.h"
+#include "storage/tables/all/all_tables.h"
+
+namespace cairn::server {
+namespace {
+
+bool IsOverQuota(const storage::QuotaCharge& charge) {
+  return charge.use->used_bytes + charge.use->proposed_bytes + charge.bytes > charge.use->quota.bytes();
+}
+
+std::string ExplainQuotaExcess(const storage::QuotaCharge& charge) {
+  const ErrorInfo& info = InfoOf(ClientError::kQuotaExceeded);
+  const auto size = [](uint64_t bytes) { return FormatBytes(static_cast<int64_t>(bytes)); };
+  const storage::QuotaUse& use = *charge.use;
+  return absl::StrCat(
+      std::string(info.text), ": ", storage::DescribeQuota(use.quota), " holds ",
+      size(use.used_bytes + use.proposed_bytes), " of ", size(use.quota.bytes()), ", and the write needs ",
+      size(charge.bytes), ": ", std::string(info.next_step),
+      use.quota.kind() == internal::QuotaRecord::CONFIG ? "; cairn config retention drops old releases" : "");
+}
+
+}  // namespace
+
+// No check waits, counts or audits, because the list can run twice. The queue can still lack room for a write
+// that passes.
+ClientError WriteChecks::Refusal(Write& write) {
+  using enum ClientError;
+  const auto& [caller, command, table, charges] = write;
+  if (table == nullptr && storage::IsTableCommand(command)) return kNotUtf8;
+  if (const ClientError error = table ? rights_.Ask(caller, *table) : rights_.Ask(caller, command);
+      error != kOk)
+    return error;
+  if (command.has_lease_grant() && caller.IsAtLimit(&Usage::leases)) return kLeaseLimit;
+  if (ExceedsQuota(write)) return kQuotaExceeded;
+  if (const ClientError error = commands_.MemberRefusal(command, table); error != kOk) return error;
+  if (NeedsHigherLevel(write)) return kLevelTooLow;
+  return store().CheckAlarms(command, table);
+}
+
+// Apply checks no quota, so the writes that other members have in flight can exceed one.
+bool WriteChecks::ExceedsQuota(Write& write) const {
+  if (store().auth().quotas().empty() || write.caller.is_member()) return false;
+  write.charges = store().ChargesOf(write.command, write.table);
+  return std::ranges::any_of(write.charges, IsOverQuota);
+}
+
+bool WriteChecks::NeedsHigherLevel(const Write& write) {
+  const storage::Level level = store().level();
+  if (level == storage::kNewestLevel) return false;
+  // Reflection costs memory, so only a cluster below the newest level builds this table.
+  if (!levels_.has_value()) levels_.emplace(*internal::Command::descriptor());
+  return levels_->Of(write.command) > level || (write.table != nullptr && write.table->NeededLevel() > level);
+}
+
+void WriteChecks::Propose(const Caller& caller, internal::Command& command, Kernel::Done& done) {
+  using enum ClientError;
+  std::unique_ptr<storage::TableCommand> table;
+  if (storage::IsTableCommand(command)) table = storage::ParseTableCommand(command);
+  Write write{caller, command, table.get()};
+  const ClientError error = Refusal(write);
+  // The member's own commands raise and clear the alarms, so they never wait.
+  if (error == kOk && (!waits_.HasWritesOf(caller) || caller.is_member())) return Accept(write, done);
+  if (error == kNotUtf8 || caller.is_member()) return Refuse(write, error, done);
+
+  const size_t bytes = command.ByteSizeLong() * (table == nullptr ? 1 : 2);
+  waits_.Add(caller, error == kOk ? CatchUpWaits::Kind::kLaterWrite : CatchUpWaits::Kind::kRefusedWrite,
+             bytes,
+             [this, caller, command = std::move(command), table = std::move(table),
+              done = std::move(done)](ClientError waited) mutable {
+               Write again{caller, command, table.get()};
+               const ClientError refusal = Refusal(again);
+               refusal == kOk ? Accept(again, done) : Refuse(again, waited == kOk ? refusal : waited, done);
+             });
+}
+
+void WriteChecks::Accept(Write& write, Kernel::Done& done) {
+  if (write.command.has_lease_grant())
+    lease_holders_.Add(write.caller, write.command.lease_grant().id(), done);
+  if (!write.charges.empty()) {
+    for (const storage::QuotaCharge& charge : write.charges) charge.use->proposed_bytes += charge.bytes;
+    done = [charges = std::move(write.charges), done = std::move(done)](storage::Result&& result) mutable {
+      for (const storage::QuotaCharge& charge : charges) charge.use->proposed_bytes -= charge.bytes;
+      done(std::move(result));
+    };
+  }
+  if (rights_.audit().Covers(write.caller, write.command) || write.caller.call_rights() != nullptr)
+    AuditResult(write, done);
+  commands_.Propose(write.caller, write.command, write.table, std::move(done));
+}
+
+void WriteChecks::Refuse(const Write& write, ClientError error, Kernel::Done& done) {
+  storage::Result result{.error = error};
+  if (storage::IsRefusal(error)) {
+    // This check counts and audits the missing right.
+    write.table ? rights_.Check(write.caller, *write.table) : rights_.Check(write.caller, write.command);
+    return done(std::move(result));
+  }
+  if (error == ClientError::kLeaseLimit) write.caller.MayHold(&Usage::leases);  // Counts the excess.
+  if (error == ClientError::kQuotaExceeded) {
+    ++quota_refusals_;
+    result.body = ExplainQuotaExcess(*std::ranges::find_if(write.charges, IsOverQuota));
+  }
+  AuditResult(write, done);
+  done(std::move(result));
+}
+
+// Makes `done` audit the write, and tell its call of a refusal by Apply.
+void WriteChecks::AuditResult(const Write& write, Kernel::Done& done) {
+  const auto& [caller, command, table, charges] = write;
+  // After each start, a member clears its own alarm without knowing whether the alarm stands.
+  const bool changes_nothing =
+      caller.is_member() && command.alarm_change().clear() && store().Alarms().empty();
+  const bool is_audited = rights_.audit().Covers(caller, command) && !changes_nothing;
+  if (!is_audited && caller.call_rights() == nullptr) return;
+  done = [this, caller = write.caller, is_audited, is_auth = command.has_auth(),
+          target = is_audited ? Audit::TargetOf(command, table) : "",
+          done = std::move(done)](storage::Result&& result) mutable {
+    // A change of users can fail with the same errors as a refusal.
+    if (storage::IsRefusal(result.error) && !is_auth) {
+      rights_.Refuse(caller, {result.error}, target);
+    } else if (is_audited) {
+      rights_.audit().Record({caller, target, result.error, /*is_refusal=*/false, result.revision.value()});
+    }
+    done(std::move(result));
+  };
+}
+
+}  // namespace cairn::server
