@@ -250,9 +250,10 @@ def ask_http(endpoint, method, target, body=None, headers=None, source=1):
         return answer.status, answer.headers, answer.read().decode(errors="replace")
 
 
-def metric_total(member, name):
-    """Returns the sum of a metric over all its labels."""
-    return sum(prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])[name].values())
+def metric_total(member, name, **labels):
+    """Adds up the series of a metric that have these labels."""
+    series = prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])[name]
+    return sum(value for own, value in series.items() if set(labels.items()) <= set(own))
 
 
 def cap_memory(member, spare_bytes):

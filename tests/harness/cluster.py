@@ -139,8 +139,14 @@ class Cluster:
     of a hidden voter, and the first that runs counts as the leader. Neither works for members with TLS.
     """
 
+    # For several members whose flags name none. None is the server's default. See integration/conftest.py.
+    election_timeout_ms = None
+
     def __init__(self, program, members=3, flags=(), api=None, start=True, observers=0):
         self.program = str(program)
+        names_timeout = any(flag.startswith("--election-timeout") for flag in flags)
+        if self.election_timeout_ms and members + observers > 1 and not names_timeout:
+            flags = [f"--election-timeout={self.election_timeout_ms}", *flags]
         self.api = api or Api()
         memory = pathlib.Path("/dev/shm")
         self.directory = pathlib.Path(

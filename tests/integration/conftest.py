@@ -20,6 +20,16 @@ def pytest_addoption(parser):
     parser.addoption("--server", help="program under test, a path or a name; default build/cairnd")
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "default_times: the test is about elections, or needs TTLs below 8 s")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    """With the server's default of one second, a busy machine brings about elections, and calls fail."""
+    Cluster.election_timeout_ms = None if item.get_closest_marker("default_times") else 5000
+
+
 @pytest.fixture(scope="session")
 def api():
     return Api()

@@ -83,7 +83,7 @@ class Services:
 
 def test_setup_cuts_nobody_off_and_close_refuses_all_without_a_login(server, cli):
     # The heartbeats are not repeated, so an election must not interrupt them.
-    with AuthCluster(server, members=3, flags=["--election-timeout=5000"]) as cluster:
+    with AuthCluster(server, members=3) as cluster:
         services, stranger, root = Services(cluster), cluster.caller(), cluster.root
         services.register()
 

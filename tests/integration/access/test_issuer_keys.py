@@ -20,7 +20,7 @@ def issuer(tmp_path):
 
 @pytest.fixture
 def cluster(server, cli, tmp_path):
-    flags = [*zk.STEADY, f"--issuer-token-file={tmp_path}/own"]
+    flags = [f"--issuer-token-file={tmp_path}/own"]
     with own_settings(tmp_path), secured(server, 2, flags) as running:
         running.user("ann")
         running.cairn = Cairn(cli, "--endpoints", running.endpoints[0], f"--user=root:{password_of('root')}")

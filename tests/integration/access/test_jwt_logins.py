@@ -47,7 +47,7 @@ def issuer(tmp_path_factory):
 @pytest.fixture
 def cluster(server, cli, issuer, tmp_path):
     """Tokens of SUBJECT log in as ann. Each test ends with a search for tokens in the logs."""
-    with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2, flags=zk.STEADY) as running:
+    with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2) as running:
         running.enable()
         running.user("ann", (READWRITE, b"a", b"b"))
         issuer.trust(running.root, "ann", key_set=issuer.key_set().encode())

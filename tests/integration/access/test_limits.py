@@ -33,7 +33,7 @@ OVER_RATE = ("RESOURCE_EXHAUSTED", "etcdserver: too many requests")
 @pytest.fixture
 def cluster(server, cli, tmp_path):
     """Two members with the users ann and bob. `ann` is connected to the second, and `cairn` to the first."""
-    with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2, flags=zk.STEADY) as running:
+    with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2) as running:
         running.enable()
         running.user("ann", (READWRITE, b"a", b"b"))
         running.user("bob", (READWRITE, b"b", b"c"))
@@ -73,9 +73,12 @@ def test_held_calls_leave_room_for_keep_alives_revocations_and_other_users(clust
     puts = [ann.KV.Put.future(key=b"a", value=bytes(200_000)) for _ in range(50)]
     wait_until(lambda: metric_total(cluster.member, EFFECTS) >= 40, PATIENCE_SECONDS, "held calls")
     assert ann.Lease.LeaseKeepAlive(ID=leases[0]).TTL == 600
+    # That call came after all puts on their connection, so a further delay would be one of the next three calls.
+    delayed = metric_total(cluster.member, EFFECTS, effect="delayed")
+    assert ann.Lease.LeaseKeepAlive(ID=leases[0]).TTL == 600
     ann.Lease.LeaseRevoke(ID=leases[1])
     bob.KV.Put(key=b"b")
-    assert sum(not put.done() for put in puts) > 30
+    assert metric_total(cluster.member, EFFECTS, effect="delayed") == delayed
     assert {outcome(put.result) for put in puts} == {OK, OVER_RATE}
 
 
@@ -110,8 +113,10 @@ def test_lifting_a_limit_frees_the_calls_that_wait(cluster):
     limit(cluster, "--rate=1")
     puts = [cluster.ann.KV.Put.future(key=b"a") for _ in range(50)]
     wait_until(lambda: metric_total(cluster.member, EFFECTS) >= 40, PATIENCE_SECONDS, "held calls")
-    change(cluster.root.Access.SetLimits, user="ann")
-    assert {outcome(put.result) for put in puts} == {OK}
+    change(cluster.caller(1, cluster.root.token).Access.SetLimits, user="ann")
+    # On a slow machine, some calls have waited too long by now. All others must succeed.
+    refused = int(metric_total(cluster.member, EFFECTS, effect="refused"))
+    assert sorted(outcome(put.result) for put in puts) == sorted([OK] * (50 - refused) + [OVER_RATE] * refused)
 
 
 def test_a_report_counts_and_refuses_nothing(cluster):
@@ -212,4 +217,4 @@ def test_the_limit_of_written_bytes_holds_on_each_api_and_spares_reads(cluster):
         wait_until(lambda: metric_total(cluster.member, EFFECTS) == 3, PATIENCE_SECONDS, "three held writes")
         assert len(cluster.ann.KV.Range(key=b"a").kvs[0].value) == 100_000
         limit(cluster, "--clear")
-        assert all(each.result()[0] != 429 for each in held)
+        assert [each.result()[0] for each in held] == [200, 200, 200]

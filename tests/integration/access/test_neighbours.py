@@ -1,6 +1,7 @@
 """`cairn top` names the busiest callers, and a flood does not keep the others out."""
 
 import contextlib
+import itertools
 import json
 import os
 import pty
@@ -10,7 +11,7 @@ import socket
 import subprocess
 
 import pytest
-from harness import find_build_directory, prometheus, wait_until
+from harness import find_build_directory, wait_until
 from harness import zookeeper as zk
 from harness.auth import (
     PATIENCE_SECONDS,
@@ -25,7 +26,8 @@ from harness.auth import (
 )
 from harness.cluster import free_port
 
-PENDING = "etcd_server_proposals_pending"
+HANDLED = "grpc_server_handled_total"
+HTTP_REQUESTS = "cairn_http_requests_total"
 RECEIVED = "grpc_server_msg_received_total"
 WIDEST_WINDOW = 8000
 PATIENT = ["--election-timeout=30000"]
@@ -45,12 +47,7 @@ def top(cli, cluster, *arguments):
 
 def wait_for_calls(member, method, count):
     """The number of pending proposals cannot show this, because a member proposes commands of its own."""
-
-    def received():
-        metrics = prometheus.parse(ask_http(member.endpoint, "GET", "/metrics")[2])
-        return sum(value for labels, value in metrics[RECEIVED].items() if ("grpc_method", method) in labels)
-
-    wait_until(lambda: received() == count, PATIENCE_SECONDS, f"{count} calls of {method}")
+    wait_until(lambda: metric_total(member, RECEIVED, grpc_method=method) == count, PATIENCE_SECONDS, f"{count} calls")
 
 
 @contextlib.contextmanager
@@ -96,10 +93,10 @@ def test_a_full_queue_refuses_the_flood_and_not_the_quiet_caller(server):
         for other in others:
             other.pause()
         with flood([member.endpoint], "--operations=90", "--outstanding=90", "--value-bytes=1000000") as load:
-            wait_until(lambda: metric_total(member, RECEIVED) > 90, 60, "the flood")
-            wait_until(lambda: 67 <= metric_total(member, PENDING) < 90, PATIENCE_SECONDS, "a full queue")
+            wait_for_calls(member, "Put", 90)
+            wait_until(lambda: metric_total(member, HANDLED, grpc_code="ResourceExhausted"), 60, "a full queue")
             put = quiet.KV.Put.future(key=b"quiet", value=bytes(1_200_000))
-            wait_until(lambda: metric_total(member, RECEIVED) > 91, 60, "the quiet put")
+            wait_for_calls(member, "Put", 91)
             for other in others:
                 other.resume()
             assert put.result().header.revision > 0
@@ -131,9 +128,10 @@ def test_a_quiet_write_overtakes_transactions_with_large_ranges(server, cli):
         compare = [{"key": b"k", "range_end": b"l", "target": "MOD", "result": "GREATER", "mod_revision": 0}]
         txns = [caller.KV.Txn.future(compare=compare, success=[{"request_put": {"key": b"a"}}]) for _ in range(200)]
         wait_for_calls(member, "Txn", 160 + 200)
-        pending = metric_total(member, PENDING)
+        # Each look at the metrics is a request too.
+        without_put = itertools.count(metric_total(member, HTTP_REQUESTS) + 1)
         with contextlib.closing(send_http(member.endpoint, "PUT", "/kv/quiet", source=3)) as quiet:
-            wait_until(lambda: metric_total(member, PENDING) > pending, PATIENCE_SECONDS, "the quiet put")
+            wait_until(lambda: metric_total(member, HTTP_REQUESTS) > next(without_put), 60, "the quiet put")
             for other in others:
                 other.resume()
             assert int(quiet.getresponse().headers["X-Cairn-Revision"]) - before < 20

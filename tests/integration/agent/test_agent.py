@@ -17,6 +17,8 @@ from harness import wait_until
 from harness.agent import SECONDS, Agent
 from harness.cluster import free_port
 
+pytestmark = pytest.mark.default_times
+
 
 class LocalService:
     """A service of this machine with a /health, which does as it is told."""

@@ -18,7 +18,6 @@ from harness import Cluster, wait_until
 from harness.http_versions import http_connection
 from harness.prometheus import parse
 
-FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 SEED = 20263
 NOSPACE, CORRUPT = 1, 2
 ACTIVATE, DEACTIVATE = 1, 2
@@ -133,24 +132,17 @@ def test_an_alarm_is_unhealthy_until_it_is_disarmed(cluster):
         assert get(member, "/health")[0] == 200
 
 
-@pytest.fixture
-def steady_cluster(server):
-    """Three members for one test, with the file's FLAGS."""
-    with Cluster(server, flags=FLAGS) as running:
-        yield running
-
-
-def test_metrics_follow_the_load(steady_cluster):
-    leader = steady_cluster.leader()
-    member = steady_cluster.members[leader]
+def test_metrics_follow_the_load(cluster):
+    leader = cluster.leader()
+    member = cluster.members[leader]
     before = scrape(member)
     count = 200
-    with steady_cluster.connect(leader) as client:
+    with cluster.connect(leader) as client:
         for number in range(count):
-            client.KV.Put(steady_cluster.api.PutRequest(key=b"load-%d" % number, value=bytes(100)), timeout=20)
+            client.KV.Put(cluster.api.PutRequest(key=b"load-%d" % number, value=bytes(100)), timeout=20)
         with pytest.raises(grpc.RpcError):
-            client.KV.Put(steady_cluster.api.PutRequest(key=b""), timeout=20)
-        client.Lease.LeaseGrant(steady_cluster.api.LeaseGrantRequest(TTL=100), timeout=20)
+            client.KV.Put(cluster.api.PutRequest(key=b""), timeout=20)
+        client.Lease.LeaseGrant(cluster.api.LeaseGrantRequest(TTL=100), timeout=20)
         after = scrape(member)
 
     def grown(name, **labels):
@@ -184,7 +176,7 @@ def test_metrics_follow_the_load(steady_cluster):
     assert len(after["etcd_network_peer_round_trip_time_seconds_count"]) == 2
     assert grown("cairn_http_answers_total", port="client", code="2xx") == 1  # the scrape before
     assert value(after, "cairn_http_requests_total", port="consul") == 0
-    followers = [scrape(other) for other in steady_cluster.members if other is not member]
+    followers = [scrape(other) for other in cluster.members if other is not member]
     assert [value(found, "etcd_server_is_leader") for found in followers] == [0, 0]
 
 

@@ -11,7 +11,6 @@ import pytest
 from harness import Client, Cluster
 from harness.http_versions import http_connection
 
-FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 
 
 class Answer:
@@ -338,7 +337,7 @@ def test_the_server_s_own_tables_are_not_reached(member):
 
 
 def test_stale_reads_need_no_quorum(server):
-    with Cluster(server, flags=FLAGS) as cluster:
+    with Cluster(server) as cluster:
         first = cluster.members[0]
         ask(first, "PUT", "/kv/left", b"1")
         for other in cluster.members[1:]:

@@ -12,7 +12,6 @@ import pytest
 from harness import Client, Cluster
 from harness.http_versions import http_connection
 
-FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 
 
 class Answer:
@@ -305,7 +304,7 @@ def test_v3_frees_a_key_from_v2_s_time_to_live(members, v3, api):
 
 
 def test_times_to_live_survive_the_leader(server):
-    with Cluster(server, flags=FLAGS) as cluster:
+    with Cluster(server) as cluster:
         survivors = cluster.members
         keys(survivors[0], "PUT", "/kept/a", value="1", ttl="8")
         made = keys(survivors[0], "PUT", "/kept/dir", dir="true", ttl="8").json["node"]["modifiedIndex"]
@@ -320,7 +319,7 @@ def test_times_to_live_survive_the_leader(server):
 
 
 def test_a_member_that_starts_knows_the_events_before(server):
-    with Cluster(server, flags=FLAGS) as cluster:
+    with Cluster(server) as cluster:
         first = keys(cluster.members[0], "PUT", "/past", value="1").json["node"]["modifiedIndex"]
         keys(cluster.members[0], "PUT", "/past", value="2", prevValue="1")
         cluster.members[1].kill()

@@ -14,6 +14,8 @@ import pytest
 
 from harness import Api, Client, Cluster, despite_elections, find_build_directory, wait_until
 
+pytestmark = pytest.mark.default_times
+
 FAKETIME = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
 REAL_TIMERS = find_build_directory() / "tests" / "libreal_timers.so"
 CRITICAL = 4  # InstanceState

@@ -10,6 +10,8 @@ from harness import Api, Client, wait_until
 from harness.agent import SECONDS, Agent
 from harness.namespaces import NamespacedCluster
 
+pytestmark = pytest.mark.default_times
+
 
 @pytest.fixture(scope="module")
 def cluster(server, own_network):

@@ -174,6 +174,7 @@ def test_sigterm_lets_an_http_answer_under_way_come_whole(server):
 # --- Logs ---
 
 
+@pytest.mark.default_times
 def test_log_tells_the_story_of_a_cluster(cluster):
     """Part by part: started and ready, elected, peer lost and back, slow request; one line a fact."""
     leader = cluster.leader()

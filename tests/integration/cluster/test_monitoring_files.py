@@ -61,7 +61,7 @@ def test_each_alert_links_to_a_section_of_the_manual():
 
 
 def test_a_leader_that_stands_still_counts_late_heartbeats(server):
-    with TlsCluster(server, flags=["--heartbeat-interval=50", "--election-timeout=5000"]) as cluster:
+    with TlsCluster(server, flags=["--heartbeat-interval=50"]) as cluster:
         leader = cluster.leader()
 
         def late():

@@ -9,7 +9,10 @@ import time
 
 import grpc
 
+import pytest
 from harness import despite_elections, wait_until
+
+pytestmark = pytest.mark.default_times
 
 ROUNDS = 5
 READS = 40

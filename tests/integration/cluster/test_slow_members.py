@@ -13,6 +13,8 @@ from harness.logins import Cairn, own_settings
 from harness.slow import SlowDisks, ThinLink
 from harness.tls import TlsCluster
 
+pytestmark = pytest.mark.default_times
+
 AGE = "cairn_state_age_seconds"
 
 

@@ -11,7 +11,6 @@ from harness import Api, Client, wait_until
 from harness.http_versions import http_connection
 
 PROTO = "proto/cairn/v1/config.proto"
-FLAGS = ["--election-timeout=5000"]  # requests over HTTP are not made again when a busy machine brings about an election
 
 
 @pytest.fixture(scope="session")

@@ -11,6 +11,8 @@ from harness.auth import metric_total
 from harness.consul import WAIT_SECONDS, ConsulApi
 from harness.peer_relay import PeerRelay
 
+pytestmark = pytest.mark.default_times
+
 
 @pytest.fixture(scope="module")
 def relayed(server):

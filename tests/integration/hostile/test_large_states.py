@@ -10,7 +10,7 @@ import select
 import pytest
 from harness import wait_until
 from harness.auth import PATIENCE_SECONDS, AuthCluster, ask_http, send_http
-from harness.eureka import STEADY, Eureka
+from harness.eureka import Eureka
 
 NAMES = [f"{number:x}" for number in range(1000)]
 CHECKS = [{"id": name, "ttl": {"ttl_s": 3600}} for name in NAMES[:64]]
@@ -18,7 +18,7 @@ CHECKS = [{"id": name, "ttl": {"ttl_s": 3600}} for name in NAMES[:64]]
 
 @pytest.fixture
 def single(server):
-    with AuthCluster(server, flags=STEADY) as running:
+    with AuthCluster(server) as running:
         yield running
 
 

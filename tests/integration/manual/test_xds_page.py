@@ -51,7 +51,7 @@ def test_every_command_of_the_page_works(run_step, server, tmp_path):
 
 
 def test_the_program_logs_in_by_certificate_to_a_list_of_members(run_step, server):
-    with TlsCluster(server, flags=["--election-timeout=5000"]) as cluster:
+    with TlsCluster(server) as cluster:
         enable_auth(cluster.endpoints[0], cluster.credentials())
         files = {"CAIRN_CACERT": cluster.trusted, "CAIRN_CERT": cluster.root.cert, "CAIRN_KEY": cluster.root.key}
         # A program that starts takes the first member that answers.

@@ -33,7 +33,7 @@ def registry():
 def doors(server):
     """Three members, each with every door open."""
     # Requests over HTTP are not made again when a busy machine brings about an election.
-    with Cluster(server, flags=["--election-timeout=5000"], start=False) as running:
+    with Cluster(server, start=False) as running:
         used = []
         for member in running.members:
             member.ports = {}

@@ -13,7 +13,7 @@ from harness.waiting import wait_until
 
 @pytest.fixture(scope="module")
 def cluster(server):
-    with AuthCluster(server, members=3, flags=["--election-timeout=5000"]) as running:
+    with AuthCluster(server, members=3) as running:
         yield running
 
 

@@ -318,6 +318,7 @@ def test_loopback_is_refused_by_members_that_listen_beyond_it_unless_allowed(ser
             wait_for_state(registry, calls, "local", PASSING)
 
 
+@pytest.mark.default_times
 def test_when_members_die_or_stand_still_others_take_over(server, registry):
     """Each member runs a share; nobody's results of an earlier plan count."""
     with Cluster(server) as cluster, HttpBackend() as web:

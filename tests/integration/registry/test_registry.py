@@ -11,6 +11,8 @@ import pytest
 from harness import Api, Client, despite_elections, wait_until
 from harness.prometheus import parse
 
+pytestmark = pytest.mark.default_times
+
 PROTO = "proto/cairn/v1/registry.proto"
 PASSING, CRITICAL, DRAINING = 2, 4, 5  # InstanceState
 

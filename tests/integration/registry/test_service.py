@@ -9,6 +9,8 @@ import pytest
 
 from harness import wait_until
 
+pytestmark = pytest.mark.default_times
+
 OK, FAILED, USAGE, NO = 0, 1, 2, 3
 
 

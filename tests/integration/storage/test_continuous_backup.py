@@ -245,6 +245,7 @@ def test_each_revision_can_be_restored_and_other_points_are_refused(single, cli,
 # --- Failures of the cluster and of the backup ---
 
 
+@pytest.mark.default_times
 def test_one_period_spans_dead_frozen_and_replaced_leaders(cluster, cli, backup):
     cluster.lead_from(0)
     backup.start(client_of(cli, cluster))

@@ -28,12 +28,11 @@ from harness.tls import (
 LARGE = random.Random(1).randbytes(1_400_000)
 VERSIONS = [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3]
 # These tests do not repeat calls, so a busy machine must not cause an election.
-FLAGS = ["--election-timeout=5000"]
 
 
 @pytest.fixture(scope="module")
 def cluster(server, api):
-    with TlsCluster(server, flags=FLAGS, api=api) as running:
+    with TlsCluster(server, api=api) as running:
         yield running
 
 

@@ -24,7 +24,7 @@ from harness.tls import (
 )
 
 # No call may fail, so a busy machine must not cause an election.
-FLAGS = ["--election-timeout=5000", "--log-level=debug"]
+FLAGS = ["--log-level=debug"]
 
 
 @pytest.fixture

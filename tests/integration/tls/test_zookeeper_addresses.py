@@ -17,7 +17,7 @@ ENDPOINT = f"127.0.0.1:{PORT}"
 @pytest.fixture(scope="module")
 def cluster(own_network, server):
     subprocess.run(["ip", "address", "add", OTHER_MACHINE, "dev", "lo"], check=True)
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as running:
+    with zk.ZooKeeperCluster(server) as running:
         yield running
 
 

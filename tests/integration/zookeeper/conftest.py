@@ -12,7 +12,7 @@ _numbers = itertools.count()
 @pytest.fixture(scope="session")
 def trio(server):
     """Three members with authentication off. No test harms them."""
-    with zk.ZooKeeperCluster(server, members=3, flags=[*zk.STEADY, "--zookeeper-min-session-timeout=1s"]) as running:
+    with zk.ZooKeeperCluster(server, members=3, flags=["--zookeeper-min-session-timeout=1s"]) as running:
         yield running
 
 

@@ -24,7 +24,7 @@ class SecuredCluster(zk.ZooKeeperCluster):
     def _describe(self, count, flags):
         self.audit_path = self.directory / "audit.jsonl"
         own = [f"--audit-log={self.audit_path}", "--audit-reads", "--log-level=debug"]
-        return super()._describe(count, [*flags, *own, *zk.STEADY])
+        return super()._describe(count, [*flags, *own])
 
     def __enter__(self):
         self.enable()

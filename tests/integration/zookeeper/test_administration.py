@@ -55,7 +55,7 @@ def test_sessions_shows_the_clients_of_all_members(cairn, connect, top):
 
 
 def test_sessions_reads_all_pages_and_names_a_lost_member(server, cli):
-    with zk.ZooKeeperCluster(server, members=3, flags=zk.STEADY) as cluster:
+    with zk.ZooKeeperCluster(server, members=3) as cluster:
         leader = cluster.leader()
         opened = set()
         for _ in range(1003):
@@ -128,7 +128,7 @@ def test_a_bad_repair_is_refused(cairn, arguments, text):
 
 
 def test_repairs_need_root_and_paths_need_a_grant(server, cli, tmp_path):
-    with zk.ZooKeeperCluster(server, flags=[*zk.STEADY, f"--audit-log={tmp_path}/audit"]) as cluster:
+    with zk.ZooKeeperCluster(server, flags=[f"--audit-log={tmp_path}/audit"]) as cluster:
         with cluster.session() as client:
             write(client, *(zk.create(path, mode=zk.EPHEMERAL) for path in ("/shop", "/other")))
         cluster.enable()

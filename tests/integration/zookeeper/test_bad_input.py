@@ -19,7 +19,7 @@ def cluster(server):
 
     Each test has a new member, because a member logs only ten closed connections a second.
     """
-    flags = [*zk.STEADY, f"--zookeeper-watch-bytes={32 * MIB}"]
+    flags = [f"--zookeeper-watch-bytes={32 * MIB}"]
     with zk.ZooKeeperCluster(server, flags=flags) as running, running.session() as bystander:
         yield running
         bystander.do(zk.set_data("/", b""))

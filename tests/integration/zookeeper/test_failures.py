@@ -147,7 +147,7 @@ def test_nodes_and_sessions_survive_kill_9_of_all_members(cluster, stack):
 
 
 def test_nodes_and_sessions_survive_a_compaction_and_reach_a_member_by_snapshot(server, stack):
-    cluster = stack.enter_context(zk.ZooKeeperCluster(server, members=3, flags=[*zk.STEADY, "--snapshot-count=200"]))
+    cluster = stack.enter_context(zk.ZooKeeperCluster(server, members=3, flags=["--snapshot-count=200"]))
     leader = cluster.leader()
     behind = 1 if leader == 2 else 2
     cluster.members[behind].kill()

@@ -40,13 +40,13 @@ def settings(tmp_path_factory):
 
 @pytest.fixture
 def new_cluster(server, stack):
-    return lambda *flags: stack.enter_context(zk.ZooKeeperCluster(server, flags=[*zk.STEADY, *flags]))
+    return lambda *flags: stack.enter_context(zk.ZooKeeperCluster(server, flags=flags))
 
 
 @pytest.fixture(scope="module")
 def empty(server):
     """Every import into this member fails."""
-    with zk.ZooKeeperCluster(server, flags=[*zk.STEADY, f"--max-request-bytes={MAX_REQUEST_BYTES}"]) as running:
+    with zk.ZooKeeperCluster(server, flags=[f"--max-request-bytes={MAX_REQUEST_BYTES}"]) as running:
         yield running
 
 
@@ -353,7 +353,7 @@ def test_the_import_needs_role_root_is_audited_and_logs_in_at_the_source(cli, ne
 
 def test_an_ensemble_with_tls_is_verified(server, cli, new_cluster, tmp_path):
     cairn = client_of(cli, new_cluster())
-    with zk.TlsZooKeeperCluster(server, members=1, flags=zk.STEADY) as source:
+    with zk.TlsZooKeeperCluster(server, members=1) as source:
         with source.session(tls=source.context()) as client:
             client.do(zk.create("/large", b"x" * 200_000))
         identity = ["--from-cert", source.root.cert, "--from-key", source.root.key]

@@ -14,7 +14,7 @@ def peak_bytes(member):
 
 def test_set_watches_keeps_no_copies_of_acls(server):
     acl = [*zk.OPEN_ACL, (zk.READ, "digest", "a:" + "b" * 500_000)]
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster, cluster.session() as client:
+    with zk.ZooKeeperCluster(server) as cluster, cluster.session() as client:
         client.do(zk.create("/a", acl=acl))
         before = peak_bytes(cluster.members[0])
         client.do(zk.set_watches(0, data=["/a"] * 1000))
@@ -39,7 +39,7 @@ def test_a_multi_read_uses_at_most_256_mib_of_nodes(client, top):
 
 
 def test_short_writes_that_copy_a_large_node_are_spread_over_commands(server):
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster, cluster.session() as client:
+    with zk.ZooKeeperCluster(server) as cluster, cluster.session() as client:
         client.do(zk.create("/a", bytes(1_000_000)))
         before = cluster.root.Maintenance.Status().raftIndex
         replies = client.pipeline([zk.set_acl("/a", zk.OPEN_ACL), zk.exists("/a")] * 40)
@@ -61,7 +61,7 @@ def test_the_scheme_auth_adds_at_most_64_kib_to_an_acl(client, top):
 
 
 def test_a_multi_read_loads_few_copies_of_a_node_from_the_disk(server):
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster:
+    with zk.ZooKeeperCluster(server) as cluster:
         with cluster.session() as client:
             client.do(zk.create("/a", random.Random(1).randbytes(1_000_000)))
         cluster.members[0].terminate()

@@ -24,7 +24,7 @@ def many_files():
 
 
 def test_an_address_with_10000_connections_leaves_room_for_others(server, stack, many_files):
-    cluster = stack.enter_context(zk.ZooKeeperCluster(server, flags=zk.STEADY))
+    cluster = stack.enter_context(zk.ZooKeeperCluster(server))
     cluster.session().close()
     endpoint = cluster.members[0].zookeeper
     hello = zk.buffer(bytes(12) + zk.int32(40000) + bytes(8) + zk.buffer(bytes(16)))
@@ -41,7 +41,7 @@ def test_an_address_with_10000_connections_leaves_room_for_others(server, stack,
 
 
 def test_a_flag_raises_the_limit_on_ephemeral_nodes_for_all_members(server):
-    with zk.ZooKeeperCluster(server, members=3, flags=zk.STEADY) as cluster:
+    with zk.ZooKeeperCluster(server, members=3) as cluster:
         cluster.members[0].terminate()
         cluster.members[0].set_flags(zookeeper_max_ephemeral_nodes=11_000)
         cluster.start()
@@ -55,7 +55,7 @@ def test_a_flag_raises_the_limit_on_ephemeral_nodes_for_all_members(server):
 
 
 def test_the_log_names_the_limits_of_requests(server):
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster, cluster.session() as client:
+    with zk.ZooKeeperCluster(server) as cluster, cluster.session() as client:
         client.call(zk.multi(*[zk.check("/", -1)] * 10_001))
         client.call(zk.multi_read(*[zk.get("/")] * 10_001))
         client.do(zk.auth("a" * 900 + ":password"))
@@ -76,7 +76,7 @@ def test_a_long_acl_decides_for_each_of_many_watchers(connect, client, top):
 
 def test_a_node_can_be_rewritten_beyond_the_quota(server):
     quota, data = 64 << 20, os.urandom(500_000)
-    flags = [*zk.STEADY, f"--quota-backend-bytes={quota}"]
+    flags = [f"--quota-backend-bytes={quota}"]
     with zk.ZooKeeperCluster(server, members=3, flags=flags) as cluster:
         with cluster.session((cluster.leader() + 1) % 3) as client:
             client.do(zk.create("/state"))

@@ -12,7 +12,7 @@ from harness.logins import client_of
 
 @pytest.fixture(scope="module")
 def alone(server):
-    with zk.ZooKeeperCluster(server, flags=[*zk.STEADY, "--zookeeper-services-path=/services"]) as cluster:
+    with zk.ZooKeeperCluster(server, flags=["--zookeeper-services-path=/services"]) as cluster:
         yield cluster
 
 
@@ -96,7 +96,7 @@ def test_the_leader_counts_its_followers(trio):
 
 
 def test_a_closed_cluster_shows_addresses_and_settings_only_with_cluster_read(server):
-    with zk.TlsZooKeeperCluster(server, members=1, flags=[*zk.STEADY, "--client-cert-optional"]) as cluster:
+    with zk.TlsZooKeeperCluster(server, members=1, flags=["--client-cert-optional"]) as cluster:
         with Caller(cluster.endpoints[0], credentials=cluster.credentials()) as root:
             for user in ("root", "monitor", "ann"):
                 add_user(root, user)
@@ -130,7 +130,7 @@ def test_doctor_warns_if_only_some_members_compact_and_mirror(trio, server, cli)
         return [one["text"] for one in findings if one["check"] == "settings"]
 
     assert warnings_of(trio) == []
-    with zk.ZooKeeperCluster(server, members=2, flags=zk.STEADY) as cluster:
+    with zk.ZooKeeperCluster(server, members=2) as cluster:
         for member in cluster.members:
             member.terminate()
         cluster.members[0].set_flags(zookeeper_services_path="/services")

@@ -17,7 +17,7 @@ LEVEL_8_RELEASE = SOURCE_ROOT / "tests" / "released" / "e4ff72b"
 
 @pytest.fixture
 def single(server, tmp_path):
-    flags = [*zk.STEADY, f"--quota-backend-bytes={QUOTA}", "--zookeeper-min-session-timeout=1s"]
+    flags = [f"--quota-backend-bytes={QUOTA}", "--zookeeper-min-session-timeout=1s"]
     with own_settings(tmp_path), zk.ZooKeeperCluster(server, flags=flags) as cluster:
         yield cluster
 

@@ -30,7 +30,7 @@ class MirrorCluster(zk.ZooKeeperCluster):
 
 @pytest.fixture(scope="module")
 def cluster(server):
-    with MirrorCluster(server, members=3, flags=[*zk.STEADY, "--zookeeper-min-session-timeout=1s"]) as running:
+    with MirrorCluster(server, members=3, flags=["--zookeeper-min-session-timeout=1s"]) as running:
         yield running
 
 
@@ -199,7 +199,7 @@ def test_a_new_leader_reconciles_what_the_old_one_missed(cluster, client):
 
 
 def test_a_leader_without_the_path_only_removes_instances(server):
-    with MirrorCluster(server, flags=zk.STEADY) as alone:
+    with MirrorCluster(server) as alone:
         (member,) = alone.members
         with alone.session() as client:
             announce(client, "old", {"stays": data_of(), "leaves": data_of()})

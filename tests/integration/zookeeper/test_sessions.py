@@ -149,7 +149,7 @@ def test_a_connection_that_ends_without_close_session_leaves_its_session(trio, c
 
 
 def test_a_paused_member_ends_no_session(server, stack):
-    cluster = stack.enter_context(zk.ZooKeeperCluster(server, flags=zk.STEADY))
+    cluster = stack.enter_context(zk.ZooKeeperCluster(server))
     (member,) = cluster.members
     clients = [stack.enter_context(cluster.session(timeout_ms=4000)) for _ in range(5)]
     for client in clients:

@@ -28,7 +28,7 @@ def turn_authentication_on(root):
 
 
 def start(server, *flags):
-    return zk.TlsZooKeeperCluster(server, members=1, flags=[*zk.STEADY, *flags])
+    return zk.TlsZooKeeperCluster(server, members=1, flags=flags)
 
 
 @pytest.fixture(scope="module")

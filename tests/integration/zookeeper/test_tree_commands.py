@@ -52,7 +52,7 @@ def test_a_long_list_comes_in_pages(cairn, trio, client, top):
 
 def test_large_nodes_shorten_a_page_and_are_listed_after_a_restart(server, cli):
     names = [f"{number:03}" for number in range(200)]
-    with zk.ZooKeeperCluster(server, flags=zk.STEADY) as cluster:
+    with zk.ZooKeeperCluster(server) as cluster:
         with cluster.session() as client:
             write(client, zk.create("/n"), *(zk.create(f"/n/{name}", b"x" * 30_000) for name in names))
         page = cluster.root.ZooKeeperTree.ListZooKeeperChildren(path="/n", limit=1000)
@@ -149,7 +149,7 @@ def test_an_acl_sees_the_callers_address_also_over_http(cairn, trio, client, top
 
 
 def test_a_role_sees_its_subtree_and_the_way_there_and_root_passes_acls(server, cli, tmp_path):
-    with zk.ZooKeeperCluster(server, flags=[*zk.STEADY, "--audit-reads", f"--audit-log={tmp_path}/audit"]) as cluster:
+    with zk.ZooKeeperCluster(server, flags=["--audit-reads", f"--audit-log={tmp_path}/audit"]) as cluster:
         with cluster.session() as client:
             paths = ("/apps", "/apps/shop", "/apps/shop/a", "/apps/shop2", "/other")
             write(client, *(zk.create(path, b"data") for path in paths), zk.create("/apps/shop/b", b"hid", acl=[ANN]))

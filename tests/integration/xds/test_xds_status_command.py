@@ -20,7 +20,7 @@ def settings(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def members(server):
-    with AuthCluster(server, members=3, flags=["--election-timeout=5000"]) as running:
+    with AuthCluster(server, members=3) as running:
         yield running
 
 

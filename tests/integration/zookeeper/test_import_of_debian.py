@@ -19,7 +19,7 @@ def test_the_copy_equals_debians_zookeeper(server, cli, tmp_path):
         own_settings(tmp_path),
         Ensemble(settings=SCHEMES) as source,
         source.session() as original,
-        zk.ZooKeeperCluster(server, flags=zk.STEADY) as target,
+        zk.ZooKeeperCluster(server) as target,
     ):
         cairn, command = client_of(cli, target), ["zookeeper", "import", "--from", source.hosts]
         original.do(zk.create("/masked", acl=[(zk.READ, "world", "anyone"), ANN]))
