@@ -114,7 +114,7 @@ class Node final : public MemberKernel, public NetEvents {
   storage::Store& store() override { return context_.keeper.store(); }
   Rights& rights() override { return rights_; }
   void CatchUp(const Caller& caller, ErrorDone done) override {
-    waits_.Add(caller, CatchUpWaits::Kind::kCall, /*bytes=*/0, std::move(done));
+    waits_.Add(caller, RefusalWaits::Kind::kCall, /*bytes=*/0, std::move(done));
   }
   absl::Status ReportDamage(const absl::Status& damage) override { return integrity_.ReportDamage(damage); }
   void CheckLog(raft::LogIndex from, size_t bytes,
@@ -172,7 +172,7 @@ class Node final : public MemberKernel, public NetEvents {
   Integrity integrity_;
   Membership membership_;
   Reads reads_;
-  CatchUpWaits waits_{context_, leadership_, reads_};
+  RefusalWaits waits_{context_, peers_, leadership_, reads_};
   WriteChecks writes_{context_, rights_, commands_, waits_};
   Leases leases_;
   Applier applier_;

@@ -71,7 +71,7 @@ void WriteChecks::Propose(const Caller& caller, internal::Command& command, Kern
   if (error == kNotUtf8 || caller.is_member()) return Refuse(write, error, done);
 
   const size_t bytes = command.ByteSizeLong() * (table == nullptr ? 1 : 2);
-  waits_.Add(caller, error == kOk ? CatchUpWaits::Kind::kLaterWrite : CatchUpWaits::Kind::kRefusedWrite,
+  waits_.Add(caller, error == kOk ? RefusalWaits::Kind::kLaterWrite : RefusalWaits::Kind::kRefusedWrite,
              bytes,
              [this, caller, command = std::move(command), table = std::move(table),
               done = std::move(done)](ClientError waited) mutable {

@@ -9,16 +9,16 @@
 #include <optional>
 #include <string>
 
-#include "server/core/node/catch_up_waits.h"
 #include "server/core/node/command_queue.h"
 #include "server/core/node/lease_holders.h"
+#include "server/core/node/refusal_waits.h"
 #include "storage/tables/shared/command_level.h"
 
 namespace cairn::server {
 
 class WriteChecks : NodePart {
  public:
-  WriteChecks(NodeContext& context, Rights& rights, CommandQueue& commands, CatchUpWaits& waits)
+  WriteChecks(NodeContext& context, Rights& rights, CommandQueue& commands, RefusalWaits& waits)
       : NodePart(context), rights_(rights), commands_(commands), waits_(waits) {}
 
   // As in Kernel.
@@ -44,7 +44,7 @@ class WriteChecks : NodePart {
 
   Rights& rights_;
   CommandQueue& commands_;
-  CatchUpWaits& waits_;
+  RefusalWaits& waits_;
   LeaseHolders lease_holders_{context_};
   std::optional<storage::CommandLevels> levels_;
   uint64_t quota_refusals_ = 0;

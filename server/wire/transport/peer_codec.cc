@@ -198,10 +198,6 @@ void AppendHello(const internal::Hello& hello, std::string* out) {
   AppendFrame(FrameType::kHello, hello, out);
 }
 
-void AppendMemberQuery(const internal::MemberQuery& query, std::string* out) {
-  AppendFrame(FrameType::kMemberQuery, query, out);
-}
-
 void AppendMemberAnswer(const internal::MemberAnswer& answer, std::string* out) {
   AppendFrame(FrameType::kMemberAnswer, answer, out);
 }

@@ -45,7 +45,6 @@ enum class FrameType : uint32_t {
 
 void AppendFrame(FrameType type, const google::protobuf::MessageLite& body, std::string* out);
 void AppendHello(const internal::Hello& hello, std::string* out);
-void AppendMemberQuery(const internal::MemberQuery& query, std::string* out);
 void AppendMemberAnswer(const internal::MemberAnswer& answer, std::string* out);
 
 class BatchEncoder {

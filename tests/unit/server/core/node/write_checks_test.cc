@@ -89,7 +89,7 @@ TEST_F(WriteChecksTest, WithoutAQuorumEachCheckGivesItsOwnRefusal) {
   RaiseNoSpace();
   sim::Member& alone = *Leader();
   for (auto& other : members_) {
-    if (other.get() != &alone) other->Crash(/*silent=*/true);
+    if (other.get() != &alone) other->Crash(/*silent=*/false);
   }
   for (const bool knows_of_the_loss : {false, true}) {
     const std::vector<Answer> answers = {Send(alone, ann_, "put {key: 'b'}"),
@@ -115,6 +115,22 @@ TEST_F(WriteChecksTest, AMemberThatHasJustStartedWaitsForItsLeader) {
   EXPECT_EQ(AsAnn(restarted, "put {key: 'b'}"), ClientError::kOk);
 }
 
+TEST_F(WriteChecksTest, TheWaitOutlastsAnElection) {
+  for (const std::string key : {"b", "c", "d", "e"}) {
+    sim::Member& restarted = Follower();
+    restarted.store().Flush();
+    RunFor(absl::Seconds(1));
+    restarted.Crash(/*silent=*/false);
+    Grant(key);
+    sim::Member& lost = *Leader();
+    lost.Crash(/*silent=*/true);
+    restarted.Start();
+    EXPECT_EQ(AsAnn(restarted, "put {key: '" + key + "'}"), ClientError::kOk) << key;
+    lost.Start();
+    RunFor(absl::Seconds(5));
+  }
+}
+
 TEST_F(WriteChecksTest, OnlyTheSameCallersWritesWaitBehindARefusedOne) {
   sim::Member& behind = MemberBehindAGrant();
   const Answer refused = Send(behind, ann_, "put {key: 'b'}");
@@ -130,7 +146,7 @@ TEST_F(WriteChecksTest, StrangersLeaveRoomForUsers) {
   size_t waiting = 0;
   for (int i = 0; i < 5000; ++i) waiting += Send(behind, NewCaller(), "put {key: 'b'}")->has_value() ? 0 : 1;
   EXPECT_GT(waiting, 0U);
-  EXPECT_LT(waiting * CatchUpWaits::kBytesPerCall, CatchUpWaits::kMaxBytes * 6 / 10);
+  EXPECT_LT(waiting * RefusalWaits::kBytesPerCall, RefusalWaits::kMaxBytes * 6 / 10);
   EXPECT_EQ(AsAnn(behind, "put {key: 'b'}"), ClientError::kOk);
 }
 

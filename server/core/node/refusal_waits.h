@@ -1,10 +1,10 @@
 // Holds a call that this member's state refuses, until the member has caught up. It may not have applied a
 // right, a deletion or a disarm that another member has already answered.
 //
-// A call waits for one linearizable barrier. If the member has known no leader, or has made no progress, for
-// an election timeout, the wait ends and its own state decides.
-#ifndef CAIRN_SERVER_CORE_NODE_CATCH_UP_WAITS_H_
-#define CAIRN_SERVER_CORE_NODE_CATCH_UP_WAITS_H_
+// A call waits for one linearizable barrier. The member's own state decides if it cannot catch up: for an
+// election timeout, it applies nothing or reaches no quorum. A quorum gets three, to elect a leader.
+#ifndef CAIRN_SERVER_CORE_NODE_REFUSAL_WAITS_H_
+#define CAIRN_SERVER_CORE_NODE_REFUSAL_WAITS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -16,7 +16,7 @@
 
 namespace cairn::server {
 
-class CatchUpWaits : NodePart {
+class RefusalWaits : NodePart {
  public:
   enum class Kind : uint8_t {
     kCall,          // anything but a write
@@ -28,8 +28,8 @@ class CatchUpWaits : NodePart {
   static constexpr size_t kMaxBytes = 32 << 20;
   static constexpr size_t kBytesPerCall = 16 << 10;
 
-  CatchUpWaits(NodeContext& context, const Leadership& leadership, Reads& reads)
-      : NodePart(context), leadership_(leadership), reads_(reads) {}
+  RefusalWaits(NodeContext& context, const Peers& peers, const Leadership& leadership, Reads& reads)
+      : NodePart(context), peers_(peers), leadership_(leadership), reads_(reads) {}
 
   bool HasWritesOf(const Caller& caller) const {
     return !writers_.empty() && writers_.contains(caller.usage());
@@ -54,9 +54,11 @@ class CatchUpWaits : NodePart {
   };
   using Waits = std::multimap<uint64_t, Wait>;  // by the number of the barrier, and then by arrival
 
-  bool LacksLeader() const { return leadership_.TimeWithoutLeader() >= options_.election_timeout; }
+  // True if no leader will confirm a barrier that has `waited` so long.
+  bool LacksLeader(absl::Duration waited) const;
   void End(Waits::iterator wait, ClientError error);
 
+  const Peers& peers_;
   const Leadership& leadership_;
   Reads& reads_;
   Waits waits_;
@@ -69,4 +71,4 @@ class CatchUpWaits : NodePart {
 
 }  // namespace cairn::server
 
-#endif  // CAIRN_SERVER_CORE_NODE_CATCH_UP_WAITS_H_
+#endif  // CAIRN_SERVER_CORE_NODE_REFUSAL_WAITS_H_

@@ -1,14 +1,16 @@
-#include "server/core/node/catch_up_waits.h"
+#include "server/core/node/refusal_waits.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "raft/quorum.h"
+
 namespace cairn::server {
 
-void CatchUpWaits::Add(const Caller& caller, Kind kind, size_t bytes, Kernel::ErrorDone then) {
+void RefusalWaits::Add(const Caller& caller, Kind kind, size_t bytes, Kernel::ErrorDone then) {
   bytes += kBytesPerCall;
   const size_t room = caller.user().empty() ? kMaxBytes / 2 : kMaxBytes;
-  if (!caller.HasRoom(&Usage::waiting_reads, bytes_ + bytes, room) || LacksLeader() ||
+  if (!caller.HasRoom(&Usage::waiting_reads, bytes_ + bytes, room) || LacksLeader(absl::ZeroDuration()) ||
       reads_.BarrierRefusal() != ClientError::kOk) {
     // A write that will be proposed must not overtake the caller's waiting writes.
     const auto is_earlier_write = [&caller](const Waits::value_type& wait) {
@@ -29,21 +31,31 @@ void CatchUpWaits::Add(const Caller& caller, Kind kind, size_t bytes, Kernel::Er
   if (kind == Kind::kLaterWrite) return;
   // A barrier also covers the calls that came before it.
   reads_.Barrier([this, barrier](ClientError error) {
+    if (error == ClientError::kTimeout) error = ClientError::kOk;  // No leader has confirmed it.
     while (!waits_.empty() && waits_.begin()->first <= barrier) End(waits_.begin(), error);
   });
 }
 
-void CatchUpWaits::Tick(absl::Duration now, uint64_t progress) {
-  if (std::exchange(progress_, progress) != progress) progress_at_ = now;
+bool RefusalWaits::LacksLeader(absl::Duration waited) const {
+  const absl::Duration without_leader = std::max(waited, leadership_.TimeWithoutLeader());
+  if (without_leader < options_.election_timeout) return false;
+  const auto is_up = [this](raft::NodeId voter) { return peers_.IsSelfOrUp(voter); };
+  return without_leader >= 3 * options_.election_timeout || !raft::Quorum(raft_.configuration()).Has(is_up);
+}
+
+void RefusalWaits::Tick(absl::Duration now, uint64_t progress) {
+  const bool is_applying = raft_.leader() && reads_.barriers().confirmed_rounds() > 0;
+  if (std::exchange(progress_, progress) != progress || !is_applying) progress_at_ = now;
   while (!waits_.empty()) {
     const Wait& first = waits_.begin()->second;
-    const bool is_stuck = now - std::max(first.since, progress_at_) >= options_.election_timeout;
-    if (first.kind != Kind::kLaterWrite && !is_stuck && !LacksLeader()) return;
+    const bool is_stuck = is_applying ? now - std::max(first.since, progress_at_) >= options_.election_timeout
+                                      : LacksLeader(now - first.since);
+    if (first.kind != Kind::kLaterWrite && !is_stuck) return;
     End(waits_.begin(), ClientError::kOk);
   }
 }
 
-void CatchUpWaits::End(Waits::iterator wait, ClientError error) {
+void RefusalWaits::End(Waits::iterator wait, ClientError error) {
   Wait ended = std::move(wait->second);
   waits_.erase(wait);
   bytes_ -= ended.bytes;
