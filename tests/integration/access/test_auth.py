@@ -255,7 +255,6 @@ def test_an_oversized_body_without_a_login_is_refused_before_it_arrives(one, por
         assert connection.getresponse().status == 413
 
 
-@pytest.mark.default_times
 def test_a_paused_leader_does_not_serve_a_right_that_was_revoked_meanwhile(three):  # etcd #21417, #21378
     token = three.user("paused", (READ, b"paused")).token
     leader = three.leader()

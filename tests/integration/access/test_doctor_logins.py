@@ -29,6 +29,7 @@ def test_a_missing_or_wrong_login_is_called_refused(cli, cluster, tmp_path):
         assert not [one for one in findings if one[1] == "peer" or "nobody answers" in one[2]], findings
 
 
+@pytest.mark.default_times
 def test_a_password_is_enough_to_learn_of_silent_members_and_a_lost_quorum(cli, cluster):
     running, killed, paused = cluster.members
     root = as_root(Cairn(cli, "--endpoints", ",".join(cluster.endpoints), "--timeout", "3s"))

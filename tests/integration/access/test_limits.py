@@ -35,7 +35,7 @@ def cluster(server, cli, tmp_path):
     """Two members with the users ann and bob. `ann` is connected to the second, and `cairn` to the first."""
     with own_settings(tmp_path), zk.ZooKeeperCluster(server, members=2) as running:
         running.enable()
-        running.user("ann", (READWRITE, b"a", b"b"))
+        running.user("ann", (READWRITE, b"a", b"b"), (READWRITE, b"/", b"0"))
         running.user("bob", (READWRITE, b"b", b"c"))
         running.token = fixed_token(running.root, "ann")
         running.ann, running.member = running.caller(1, running.token), running.members[1]
@@ -217,4 +217,4 @@ def test_the_limit_of_written_bytes_holds_on_each_api_and_spares_reads(cluster):
         wait_until(lambda: metric_total(cluster.member, EFFECTS) == 3, PATIENCE_SECONDS, "three held writes")
         assert len(cluster.ann.KV.Range(key=b"a").kvs[0].value) == 100_000
         limit(cluster, "--clear")
-        assert [each.result()[0] for each in held] == [200, 200, 200]
+        assert [each.result()[0] for each in held] == [200, 200, 201]

@@ -215,6 +215,7 @@ def test_a_client_with_a_user_name_goes_on_without_authentication(shared_cluster
     subprocess.run(["etcdctl", f"--endpoints={endpoint}", "--user=u:p", "put", "a", "1"], check=True, timeout=PATIENCE)
 
 
+@pytest.mark.default_times
 def test_waiters_survive_the_loss_of_members(cluster):
     with users_of(cluster) as (holder, leaving, staying):
         holder.lock().result()

@@ -107,6 +107,7 @@ def test_sigterm_hands_leadership_over_and_ends_with_0(cluster):
     all_there(cluster, writer)
 
 
+@pytest.mark.default_times
 def test_kill_of_the_leader_is_followed_by_another(cluster):
     gaps = []
     with Writer(cluster) as writer:

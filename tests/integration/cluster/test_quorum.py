@@ -9,6 +9,8 @@ import pytest
 from guard import resident_bytes
 from harness import Client, Cluster, despite_elections, wait_until
 
+pytestmark = pytest.mark.default_times
+
 NO_QUORUM_TEXTS = {
     "etcdserver: no leader",
     "etcdserver: request timed out",

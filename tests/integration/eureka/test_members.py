@@ -8,6 +8,8 @@ from harness.auth import AuthCluster, ask_http, metric_total
 from harness.cluster import free_port
 from harness.eureka import ClientCache, Eureka, statuses_of
 
+pytestmark = pytest.mark.default_times
+
 
 @pytest.fixture(scope="module")
 def cluster(server):

@@ -13,6 +13,8 @@ from guard import Guard
 from harness import wait_until
 from harness.api import load_messages
 
+pytestmark = pytest.mark.default_times
+
 HELLO, BATCH = 1, 2
 HANDSHAKE_SECONDS = 3  # server/wire/transport/transport_options.h
 SEED = 20263

@@ -7,6 +7,8 @@ from harness.auth import AuthCluster, metric_total
 from harness.waiting import wait_until
 from spring_tenant import Tenant
 
+pytestmark = pytest.mark.default_times
+
 
 @pytest.fixture(scope="module")
 def three_members(server):

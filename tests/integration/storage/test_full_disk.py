@@ -209,6 +209,7 @@ def test_full_disk_of_one_of_three_loses_nothing(server, mounted, role):
             all_there(cluster, client, acknowledged)
 
 
+@pytest.mark.default_times
 def test_leader_whose_state_has_no_room_lets_another_lead(server, mounted):
     """Its log has room: without a hand-over it would go on leading, and answer nobody."""
     with Cluster(server, members=3) as cluster:

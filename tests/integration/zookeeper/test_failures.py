@@ -10,6 +10,8 @@ from harness import zookeeper as zk
 from harness.auth import metric_total
 from harness.peer_relay import PeerRelay
 
+pytestmark = pytest.mark.default_times
+
 
 class RelayedCluster(zk.Sessions, Cluster):
     def _describe(self, count, flags):
