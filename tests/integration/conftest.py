@@ -21,7 +21,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    config.addinivalue_line("markers", "default_times: the test is about elections, or needs TTLs below 8 s")
+    config.addinivalue_line("markers", "default_times: the test is about elections or lost members, or needs short TTLs")
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -20,16 +20,18 @@ class RegistryDnsSource final : public DnsSource {
   bool Knows(const DnsSubject&) const override { return registry_.ready(); }
   void Visit(const std::string& name_space, const std::string& service, const Visitor& visit) const override {
     failing_.Refresh();
-    // DNS has no rights, so whoever may register `WEB` must not add to the answers for an existing `web`.
     bool exists = false;
-    registry_.Visit({name_space, service}, [&exists](const v1::Instance&) { return !(exists = true); });
-    registry_.Visit({name_space, service, /*ignores_case=*/!exists}, [&](const v1::Instance& instance) {
+    const auto show = [&](const v1::Instance& instance) {
+      exists = true;
       if (!failing_.Hosts(instance)) return visit(instance);
       // The name still exists, so the instance is shown as failed and not left out.
       v1::Instance failed;
       failed.set_state(v1::INSTANCE_STATE_CRITICAL);
       return visit(failed);
-    });
+    };
+    registry_.Visit({name_space, service}, show);
+    // DNS has no rights, so whoever may register `WEB` must not add to the answers for an existing `web`.
+    if (!exists) registry_.Visit({name_space, service, /*ignores_case=*/true}, show);
   }
   Version VersionOf(const std::string& name_space, const std::string& service) const override {
     failing_.Refresh();

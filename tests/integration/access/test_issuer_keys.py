@@ -4,7 +4,6 @@ import json
 
 import pytest
 from harness import wait_until
-from harness import zookeeper as zk
 from harness.auth import BAD_TOKEN, OK, PATIENCE_SECONDS, outcome, password_of, secured
 from harness.issuer import Issuer, Key
 from harness.logins import Cairn, own_settings

@@ -9,6 +9,8 @@ import pytest
 from harness import Cluster
 from harness.waiting import despite_elections, wait_until
 
+pytestmark = pytest.mark.default_times
+
 VALUE = b"v" * 2000
 BEHIND = 3000  # puts that the stopped member misses
 WATCH_SECONDS = 240

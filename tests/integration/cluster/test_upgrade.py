@@ -180,6 +180,7 @@ def catch_up_by_snapshot(cluster, index):
     assert value_of(cluster, b"missed", index) == member.name.encode()
 
 
+@pytest.mark.default_times
 def test_snapshots_travel_between_the_builds_in_both_directions(start, old, server):
     cluster = start([old, old, server], flags=["--snapshot-count=100"])
     catch_up_by_snapshot(cluster, 2)

@@ -307,6 +307,7 @@ def test_the_guard_aborts_though_the_leader_is_killed(cluster, config):
 # --- Members get another state, come and go ---
 
 
+@pytest.mark.default_times
 def test_a_member_that_gets_a_snapshot_shows_the_rollout_that_is_open(server, config):
     name = "acme/prod/shop"
     with Cluster(server, flags=["--snapshot-count=200"]) as cluster, connect_all(config, cluster) as members:

@@ -410,6 +410,7 @@ def test_another_cluster_at_the_same_address_starts_a_new_period(single, cli, ba
     wait_until(lambda: "has replaced another" not in cairn("doctor", code=None), SECONDS, "the end of the warning")
 
 
+@pytest.mark.default_times
 def test_all_members_warn_of_a_replaced_cluster_also_if_the_new_log_was_cut(server, cli, backup):
     with Cluster(server, flags=["--snapshot-count=10"]) as cluster:
         cairn = client_of(cli, cluster)

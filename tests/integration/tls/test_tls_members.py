@@ -7,6 +7,8 @@ from harness import Cluster, despite_elections, wait_until
 from harness.cluster import free_port
 from harness.tls import LOOPBACK, PATIENCE, Authority, TlsCluster, pair_files, whole_log
 
+pytestmark = pytest.mark.default_times
+
 ALLOWED = "--peer-cert-allowed-cn=m0,m1,m2"
 
 

@@ -8,6 +8,8 @@ from harness import Cluster, despite_elections, find_build_directory, wait_until
 from harness.auth import AuthCluster, metric_total
 from harness.xds import CDS, EDS, PATIENCE_SECONDS, Ads, configure, instance, register, register_all
 
+pytestmark = pytest.mark.default_times
+
 
 @pytest.fixture(scope="module")
 def running_three(server):

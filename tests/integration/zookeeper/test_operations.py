@@ -17,7 +17,8 @@ LEVEL_8_RELEASE = SOURCE_ROOT / "tests" / "released" / "e4ff72b"
 
 @pytest.fixture
 def single(server, tmp_path):
-    flags = [f"--quota-backend-bytes={QUOTA}", "--zookeeper-min-session-timeout=1s"]
+    # With the port's default, the member gives up history, and only a fast writer would fill the store.
+    flags = [f"--quota-backend-bytes={QUOTA}", "--auto-compaction-retention=1h", "--zookeeper-min-session-timeout=1s"]
     with own_settings(tmp_path), zk.ZooKeeperCluster(server, flags=flags) as cluster:
         yield cluster
 
