@@ -37,7 +37,11 @@ class Side:
             self.sessions.append(answer.json["ID"])
         if answer.headers.get_content_type() != "application/json" or not answer.text:
             return answer.status, answer.text if answer.status == 200 else None
+        known = dict(self.steps)
         shown = self.plain(answer.json)
+        if path == "txn":
+            # One that creates a key and deletes it again changes nothing, so cairn gives its index to the next write.
+            self.steps = known
         if method == "GET" and "X-Consul-Index" in answer.headers:
             # A blocking query misses a change that leaves the index where it was.
             state = trimmed(shown)
