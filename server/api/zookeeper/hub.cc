@@ -9,7 +9,6 @@
 #include "common/zookeeper/paths.h"
 #include "proto/etcd/kv.pb.h"
 #include "server/api/zookeeper/connection.h"
-#include "server/core/kernel/leader_needs.h"
 #include "storage/mvcc/wire.h"
 #include "storage/tables/zookeeper/records.h"
 
@@ -75,6 +74,14 @@ void Hub::CloseAll() {
 }
 
 ConnectionId Hub::Add(Connection* connection) {
+  // As in ZooKeeper, all connections close without a leader. A lock's holder can then stop well before its
+  // session ends, which Patroni needs.
+  if (leader_need_ == nullptr) {
+    leader_need_ = leader_needs_.Add([this] {
+      leader_need_.reset();
+      while (!connections_.empty()) connections_.begin()->second->Drop(WhyNotServing());
+    });
+  }
   connections_.emplace(++last_id_, connection);
   return last_id_;
 }

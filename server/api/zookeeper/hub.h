@@ -29,6 +29,7 @@
 #include "server/api/zookeeper/traffic.h"
 #include "server/api/zookeeper/watches.h"
 #include "server/core/kernel/kernel.h"
+#include "server/core/kernel/leader_needs.h"
 #include "server/core/kernel/system_listener.h"
 #include "server/loop/ports.h"
 #include "server/telemetry/log_limiter.h"
@@ -146,6 +147,8 @@ class Hub final : private server::SystemListener {
   std::map<std::string_view, server::LogLimiter> limits_;
   std::map<uint64_t, std::unique_ptr<server::Timer>> session_ends_;
   uint64_t last_session_end_ = 0;
+  server::LeaderNeeds leader_needs_{kernel(), options_.election_timeout};
+  std::unique_ptr<server::LeaderNeeds::Need> leader_need_;  // from the first connection on
   Lifetime lifetime_;
 };
 

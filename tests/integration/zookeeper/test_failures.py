@@ -119,6 +119,17 @@ def test_the_applied_writes_of_a_pipeline_form_a_prefix_when_the_leader_dies(clu
     assert len(applied) >= len(replies) and applied == names[: len(applied)]
 
 
+def test_a_cut_off_member_closes_an_idle_connection_with_a_long_session(cluster, stack):
+    """Patroni can need 20 of its session's 30 seconds to stop."""
+    member = cluster.members[cluster.leader()]
+    client = stack.enter_context(cluster.session(cluster.leader(), timeout_ms=40_000))
+    before = metric_total(member, "cairn_zookeeper_dropped_connections_total")
+    cluster.relay.cut_off(member)
+    assert client.until_closed() == []
+    # The end of a silent client's session would not count.
+    assert metric_total(member, "cairn_zookeeper_dropped_connections_total") > before
+
+
 def test_a_member_without_a_quorum_closes_its_connections_and_has_no_read_only_mode(cluster, stack):
     client = stack.enter_context(cluster.session(0, timeout_ms=4000, last_byte=b"\1"))
     for member in cluster.members[1:]:
