@@ -269,6 +269,7 @@ bool CommandQueue::OnApplied(std::vector<storage::CommandResult> results, absl::
   answered_ = std::max<int64_t>(std::ssize(results), 1);
   const storage::Revision compacted = store().physically_compacted_revision();
   for (storage::CommandResult& applied : results) {
+    proposals_.OnApplied(applied.request_id);
     if (applied.wait_for_physical_compaction <= compacted) {
       proposals_.Complete(applied.request_id, std::move(applied.result));
     } else if (compactions_.size() < options_.max_waiting) {

@@ -53,6 +53,10 @@ void Proposals::SizeWindows() {
   lane.max_bytes = narrow(lane.max_bytes, kNarrowestBytes);
 }
 
+void Proposals::OnApplied(uint64_t request_id) {
+  if (const Waiter* waiter = Find(request_id)) newest_applied_ = std::max(newest_applied_, waiter->place);
+}
+
 void Proposals::TimeCommit(uint64_t request_id, absl::Duration now) {
   if (const Waiter* waiter = Find(request_id)) commit_time_.Add(now - waiter->sent_at, now);
 }
@@ -128,6 +132,7 @@ raft::Payload Proposals::TakeBatch(raft::Term term, bool forwarded, absl::Durati
       waiter->state = forwarded ? State::kForwarded : State::kAppended;
       waiter->term = term;
       waiter->sent_at = now;
+      waiter->place = ++sent_;
       AppendCommand(next.bytes, &batch);
       ++commands;
       work += next.work;
@@ -178,7 +183,7 @@ Kernel::Done Proposals::Take(uint64_t request_id) {
 void Proposals::SettleSentBefore(raft::Term term) {
   for (; !forwards_.empty() && forward_term_ < term; forwards_.pop_back()) {
     Waiter* waiter = Find(forwards_.back().request_id);
-    if (waiter == nullptr) continue;
+    if (waiter == nullptr || waiter->place < newest_applied_) continue;
     waiter->state = State::kQueued;
     waiter->repeat = Repeat::kNever;
     waiter->ignores_refusals = !std::exchange(waiter->is_dropped, false);

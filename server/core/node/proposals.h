@@ -78,7 +78,8 @@ class Proposals {
   // earlier term may still have to go first.
   raft::Payload TakeBatch(raft::Term term, bool forwarded, absl::Duration now = {});
 
-  // The command has been applied `now`. Comes before Complete().
+  // The command has been applied. Both calls come before Complete() or Take().
+  void OnApplied(uint64_t request_id);
   void TimeCommit(uint64_t request_id, absl::Duration now);
 
   // Whether somebody waits for its result.
@@ -101,6 +102,7 @@ class Proposals {
 
   // Commands sent in an earlier term than `term`, of which an entry has been applied: they can no longer
   // commit, because no entry of a term follows one of a later term. Forwarded ones are queued again, once.
+  // One that was lost while a later one was applied fails instead, because a repeat would swap their order.
   // The results of all applied entries must have been passed to Complete() or Take().
   void SettleSentBefore(raft::Term term);
 
@@ -133,6 +135,7 @@ class Proposals {
     bool ignores_refusals = false;  // One may still come for the first attempt.
     uint32_t window_bytes = 0;      // 0 while the command is held
     absl::Duration sent_at = {};
+    uint64_t place = 0;  // in the order of sending
   };
   struct Queued {
     uint64_t request_id;
@@ -179,6 +182,8 @@ class Proposals {
   size_t waiting_ = 0;
   uint64_t failed_ = 0;
   raft::Term resigned_in_;
+  uint64_t sent_ = 0;
+  uint64_t newest_applied_ = 0;  // the highest Waiter::place that has been applied
 
   RecentMinimum commit_time_{absl::Seconds(5)};
   bool is_late_ = false;  // A command has used up half of its time limit.

@@ -151,11 +151,25 @@ TEST_F(ProposalsTest, ForwardsThatMissedTheirTermAreSentAgainBeforeLaterCommands
   proposals_.Refused(101, ClientError::kLeaderChanged);
   Add("later");
   EXPECT_EQ(proposals_.TakeBatch(raft::Term(4), true), nullptr);
+  proposals_.OnApplied(100);
   proposals_.Complete(100, {});
   proposals_.SettleSentBefore(raft::Term(4));
   EXPECT_THAT(Keys(proposals_.TakeBatch(raft::Term(4), true)), ElementsAre("refused", "unanswered", "later"));
   EXPECT_THAT(answers_, ElementsAre(Answer{"applied", ClientError::kOk}));
   EXPECT_EQ(proposals_.queued_bytes(), 0u);
+}
+
+TEST_F(ProposalsTest, ALostForwardIsNotRepeatedAfterALaterOneWasApplied) {
+  for (const char* key : {"lost", "applied", "unanswered"}) {
+    Add(key);
+    proposals_.TakeBatch(raft::Term(3), true);
+  }
+  proposals_.OnApplied(101);
+  proposals_.Complete(101, {});
+  proposals_.SettleSentBefore(raft::Term(4));
+  EXPECT_THAT(Keys(proposals_.TakeBatch(raft::Term(4), true)), ElementsAre("unanswered"));
+  EXPECT_THAT(answers_,
+              ElementsAre(Answer{"applied", ClientError::kOk}, Answer{"lost", ClientError::kLeaderChanged}));
 }
 
 TEST_F(ProposalsTest, ARepeatedCommandIgnoresLateRefusalsAndIsNotRepeatedAgain) {
