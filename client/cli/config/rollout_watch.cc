@@ -74,7 +74,7 @@ bool IsAway(const absl::Status& status) {
          status.code() == absl::StatusCode::kDeadlineExceeded;
 }
 
-// In a rollout with a clock, the leader also knows whether every member has counted its clients.
+// With --bake, `wait` also shows that a member's counts are out of date.
 bool HaveAllApplied(const v1::Rollout& rollout) {
   const bool lacks_counts = rollout.wait() == v1::ROLLOUT_WAIT_MEMBER ||
                             rollout.wait() == v1::ROLLOUT_WAIT_NO_CLIENT ||
