@@ -78,7 +78,7 @@ class Proposals {
   // earlier term may still have to go first.
   raft::Payload TakeBatch(raft::Term term, bool forwarded, absl::Duration now = {});
 
-  // The command has been applied. Both calls come before Complete() or Take().
+  // Call these two for an applied command, before Complete() or Take().
   void OnApplied(uint64_t request_id);
   void TimeCommit(uint64_t request_id, absl::Duration now);
 

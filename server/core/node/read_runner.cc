@@ -163,7 +163,7 @@ void ReadRunner::ResumeStalled(LongReads& reads) {
     Job* const job = reads.stalled.next();
     if (job->run == nullptr || job->caller.ReserveLargeAnswer()) {
       job->stalled_at = absl::InfiniteDuration();
-      reads.last_resumption = ++resumptions_;
+      reads.place = ++last_place_;
       Activate(reads, reads.stalled.TakeNext());
     } else {
       reads.stalled.PassTurn();
@@ -182,6 +182,7 @@ void ReadRunner::ResumeParked(const Usage* caller) {
       Activate(reads, job);
     } else {
       job->stalled_at = loop_.Now();
+      if (reads.place == 0) reads.place = ++last_place_;
       reads.stalled.Add(job->caller.link_id(), /*weight=*/1, job);
     }
   }
@@ -205,13 +206,13 @@ void ReadRunner::LookAtStalledWithin(absl::Duration time) {
 void ReadRunner::LookAtStalled() {
   stall_timer_.reset();
   if (loop_.Now() >= next_giving_way_) GiveWayToCompaction();
-  // Callers can share a connection, as behind a proxy. The caller that was served longest ago goes first.
+  // Callers can share a connection, as behind a proxy. The caller that has waited longest goes first.
   std::vector<std::pair<uint64_t, const Usage*>> callers;
   for (const auto& [caller, reads] : long_reads_) {
-    if (!reads.stalled.empty()) callers.emplace_back(reads.last_resumption, caller);
+    if (!reads.stalled.empty()) callers.emplace_back(reads.place, caller);
   }
   std::ranges::sort(callers);
-  for (const auto& [last_resumption, caller] : callers) {
+  for (const auto& [place, caller] : callers) {
     ResumeStalled(long_reads_.at(caller));
     ResumeParked(caller);
   }

@@ -81,7 +81,7 @@ class ReadRunner {
     size_t active = 0;
     std::deque<Job*> parked;
     Turns<Job*, const void*> stalled;  // by Caller::link_id()
-    uint64_t last_resumption = 0;      // a value of resumptions_
+    uint64_t place = 0;                // in the line of callers with stalled reads
   };
 
   Job* NewJob(Kernel::Done done);
@@ -94,7 +94,8 @@ class ReadRunner {
   // Returns false if the read has been parked instead.
   bool MakeLong(Job* job);
   void EndLongRead(const Usage* caller);
-  // These two give a caller's free places away. ResumeParked() comes last, and may erase the caller's entry.
+  // These two start waiting reads while the caller has room for more. ResumeParked() comes last, and may
+  // erase the caller's entry.
   void ResumeStalled(LongReads& reads);
   void ResumeParked(const Usage* caller);
   void Activate(LongReads& reads, Job* job);
@@ -120,7 +121,7 @@ class ReadRunner {
   std::unique_ptr<Timer> stall_timer_;
   absl::Duration next_look_;  // while stall_timer_ is set
   absl::Duration next_giving_way_;
-  uint64_t resumptions_ = 0;  // of stalled reads
+  uint64_t last_place_ = 0;  // the highest LongReads::place
   bool turn_is_posted_ = false;
   absl::Duration spent_;     // on slices since the last turn began
   size_t answer_bytes_ = 0;  // of all that were left

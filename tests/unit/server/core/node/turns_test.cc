@@ -364,6 +364,19 @@ TEST_F(StalledReadsTest, CallersOnOneConnectionTakeTurns) {
   EXPECT_TRUE(answered_ == "ababab" || answered_ == "bababa") << answered_;
 }
 
+TEST_F(StalledReadsTest, ACallerWithOneReadAtATimeDoesNotStarveABacklog) {
+  const AnswerLink proxy{this, [this] { return std::exchange(reads_answers_, false); }};
+  const Caller backlog = flood_.WithHangUpCheck([] { return false; }, proxy);
+  const Caller single = quiet_.WithHangUpCheck([] { return false; }, proxy);
+  for (int i = 0; i < 100; ++i) Read(backlog, 'a', 3);
+  for (int i = 0; i < 6; ++i) {
+    if (!answered_.ends_with('a')) Read(single, 'b', 3);
+    reads_answers_ = true;
+    Pass(absl::Milliseconds(10));
+  }
+  EXPECT_EQ(answered_, "ababab");
+}
+
 TEST_F(StalledReadsTest, TheyGiveWayOnlyToACompactionOfTheirRevision) {
   store_.Propose({storage::PutCommand("k", "2"), storage::PutCommand("k", "3")});
   ClientError error = ClientError::kOk;
