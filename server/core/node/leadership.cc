@@ -32,6 +32,15 @@ void Leadership::OnPeerDown(raft::NodeId peer) {
   if (hand_over_done_ && !peers_.BestSuccessor()) EndHandOver();
 }
 
+void Leadership::DropRivals(std::vector<raft::Message>& messages) const {
+  if (raft_.role() != raft::Role::kCandidate || campaign_timer_ == nullptr) return;
+  const std::vector<raft::NodeId> awaited = raft_.awaited_votes();
+  // Until its own vote is synced, Raft refuses pre-votes by itself.
+  if (std::ranges::count(awaited, self()) != 0) return;
+  if (std::ranges::none_of(awaited, [this](raft::NodeId id) { return peers_.IsUp(id); })) return;
+  std::erase_if(messages, [](const raft::Message& one) { return one.type == raft::MessageType::kPreVote; });
+}
+
 void Leadership::CampaignAfter(absl::Duration low, absl::Duration high, raft::NodeId lost) {
   const auto range_us = static_cast<uint64_t>(absl::ToInt64Microseconds(high - low));
   const auto random_us = static_cast<int64_t>(context_.random.Next() % (range_us + 1));

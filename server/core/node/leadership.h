@@ -21,6 +21,9 @@ class Leadership : NodePart {
   // Campaigns unless a leader shows up within a few heartbeats.
   void CampaignSoon();
   void OnPeerDown(raft::NodeId peer);
+  // Drops the pre-votes of rivals while this member's early campaign waits for a live member's vote. Its
+  // answer could help a rival to a higher term, just before the last vote arrives.
+  void DropRivals(std::vector<raft::Message>& messages) const;
   // True if Raft's leader or term differs from what NoteLeader() saw last.
   bool LeaderIsNew() const { return raft_.leader() != known_ || raft_.term() != known_term_; }
   void NoteLeader();

@@ -368,6 +368,7 @@ void Node::OnPeerBatch(raft::NodeId from, PeerBatch batch) {
   if (!batch.founding.empty()) membership_.OnFoundingHeard(from, batch.founding, batch.founded);
   if (!peers_.MayExchange(from)) return context_.ScheduleDrive();
   links_.OnHeard(from);
+  leadership_.DropRivals(batch.raft);
   peers_.Receive(from, std::move(batch.raft));
   commands_.OnForwarded(from, batch.forward_term, std::move(batch.forward));
   for (const ForwardRefused& one : batch.refused) commands_.proposals().Refused(one.request_id, one.error);

@@ -22,6 +22,28 @@ TEST_F(LeadershipTest, AFollowerDoesNotCampaignIfTheConnectionReturns) {
   EXPECT_EQ(raft_.role(), raft::Role::kFollower);
 }
 
+TEST_F(LeadershipTest, ACandidateIgnoresRivalsUntilAllLiveMembersHaveVoted) {
+  using enum raft::MessageType;
+  const auto hears_rival = [this] {
+    std::vector<raft::Message> messages = {From(kTwo, kPreVote, raft::Term(7))};
+    leadership_.DropRivals(messages);
+    return !messages.empty();
+  };
+  Follow(kThree, /*term=*/5);
+  peers_.OnDown(kThree);
+  leadership_.OnPeerDown(kThree);
+  loop_.Advance(context_.options.failover_delay);
+  EXPECT_TRUE(hears_rival());
+  raft_.Step(From(kTwo, kPreVoteReply, raft::Term(6)));
+  Settle();
+  EXPECT_FALSE(hears_rival());
+  raft::Message refusal = From(kTwo, kVoteReply, raft::Term(6));
+  refusal.reject = true;
+  raft_.Step(std::move(refusal));
+  ASSERT_EQ(raft_.role(), raft::Role::kCandidate);
+  EXPECT_TRUE(hears_rival());
+}
+
 TEST_F(LeadershipTest, AMoveSucceedsOnlyIfItsTargetLeads) {
   Lead();
   auto [to_two, two_done] = AwaitError();
