@@ -38,14 +38,18 @@ void Leadership::DropRivals(std::vector<raft::Message>& messages) const {
   // Until its own vote is synced, Raft refuses pre-votes by itself.
   if (std::ranges::count(awaited, self()) != 0) return;
   if (std::ranges::none_of(awaited, [this](raft::NodeId id) { return peers_.IsUp(id); })) return;
-  std::erase_if(messages, [](const raft::Message& one) { return one.type == raft::MessageType::kPreVote; });
+  // A member that has not answered may have missed the request, so it is no rival.
+  std::erase_if(messages, [this, &awaited](const raft::Message& one) {
+    return one.type == raft::MessageType::kPreVote && one.term > raft_.term() &&
+           std::ranges::count(awaited, one.from) == 0;
+  });
 }
 
 void Leadership::CampaignAfter(absl::Duration low, absl::Duration high, raft::NodeId lost) {
   const auto range_us = static_cast<uint64_t>(absl::ToInt64Microseconds(high - low));
   const auto random_us = static_cast<int64_t>(context_.random.Next() % (range_us + 1));
   campaign_timer_ = loop_.After(low + absl::Microseconds(random_us), [this, lost] {
-    if ((raft_.leader() && raft_.leader() != lost) || peers_.IsUp(lost)) return;
+    if ((raft_.leader() && raft_.leader() != lost) || peers_.IsUp(lost)) return campaign_timer_.reset();
     // Never interrupt an election in which a live member has yet to vote. On slow disks, none would end.
     const bool undecided =
         std::ranges::any_of(raft_.awaited_votes(), [this](raft::NodeId id) { return peers_.IsSelfOrUp(id); });

@@ -21,8 +21,8 @@ class Leadership : NodePart {
   // Campaigns unless a leader shows up within a few heartbeats.
   void CampaignSoon();
   void OnPeerDown(raft::NodeId peer);
-  // Drops the pre-votes of rivals while this member's early campaign waits for a live member's vote. Its
-  // answer could help a rival to a higher term, just before the last vote arrives.
+  // Drops rivals' pre-votes while a campaign of CampaignAfter() waits for a connected voter. Granting one
+  // could let the rival depose this member just as it wins.
   void DropRivals(std::vector<raft::Message>& messages) const;
   // True if Raft's leader or term differs from what NoteLeader() saw last.
   bool LeaderIsNew() const { return raft_.leader() != known_ || raft_.term() != known_term_; }

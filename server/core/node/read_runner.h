@@ -81,7 +81,7 @@ class ReadRunner {
     size_t active = 0;
     std::deque<Job*> parked;
     Turns<Job*, const void*> stalled;  // by Caller::link_id()
-    uint64_t place = 0;                // in the line of callers with stalled reads
+    uint64_t place = 0;                // Among callers with stalled reads, the lowest goes first.
   };
 
   Job* NewJob(Kernel::Done done);

@@ -22,26 +22,25 @@ TEST_F(LeadershipTest, AFollowerDoesNotCampaignIfTheConnectionReturns) {
   EXPECT_EQ(raft_.role(), raft::Role::kFollower);
 }
 
-TEST_F(LeadershipTest, ACandidateIgnoresRivalsUntilAllLiveMembersHaveVoted) {
+TEST_F(LeadershipTest, ACandidateIgnoresRivalsUntilAllConnectedVotersHaveAnswered) {
   using enum raft::MessageType;
-  const auto hears_rival = [this] {
-    std::vector<raft::Message> messages = {From(kTwo, kPreVote, raft::Term(7))};
+  const auto hears = [this](raft::NodeId member) {
+    std::vector<raft::Message> messages = {From(member, kPreVote, raft_.term() + 1)};
     leadership_.DropRivals(messages);
     return !messages.empty();
   };
-  Follow(kThree, /*term=*/5);
-  peers_.OnDown(kThree);
-  leadership_.OnPeerDown(kThree);
-  loop_.Advance(context_.options.failover_delay);
-  EXPECT_TRUE(hears_rival());
-  raft_.Step(From(kTwo, kPreVoteReply, raft::Term(6)));
+  leadership_.CampaignSoon();
+  loop_.Advance(2 * context_.options.heartbeat_interval);
+  raft_.Step(From(kThree, kPreVoteReply, raft_.term() + 1));
   Settle();
-  EXPECT_FALSE(hears_rival());
-  raft::Message refusal = From(kTwo, kVoteReply, raft::Term(6));
+  raft::Message refusal = From(kTwo, kVoteReply, raft_.term());
   refusal.reject = true;
   raft_.Step(std::move(refusal));
   ASSERT_EQ(raft_.role(), raft::Role::kCandidate);
-  EXPECT_TRUE(hears_rival());
+  EXPECT_FALSE(hears(kTwo));
+  EXPECT_TRUE(hears(kThree));
+  peers_.OnDown(kThree);
+  EXPECT_TRUE(hears(kTwo));
 }
 
 TEST_F(LeadershipTest, AMoveSucceedsOnlyIfItsTargetLeads) {
