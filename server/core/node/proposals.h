@@ -78,7 +78,7 @@ class Proposals {
   // earlier term may still have to go first.
   raft::Payload TakeBatch(raft::Term term, bool forwarded, absl::Duration now = {});
 
-  // Call these two for an applied command, before Complete() or Take().
+  // For an applied command, call OnApplied() and TimeCommit() before Complete() or Take().
   void OnApplied(uint64_t request_id);
   void TimeCommit(uint64_t request_id, absl::Duration now);
 
@@ -102,7 +102,7 @@ class Proposals {
 
   // Commands sent in an earlier term than `term`, of which an entry has been applied: they can no longer
   // commit, because no entry of a term follows one of a later term. Forwarded ones are queued again, once.
-  // One that was lost while a later one was applied fails instead, because a repeat would swap their order.
+  // A lost command fails instead if a later command was applied, because a repeat would swap their order.
   // The results of all applied entries must have been passed to Complete() or Take().
   void SettleSentBefore(raft::Term term);
 

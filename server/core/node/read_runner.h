@@ -72,7 +72,7 @@ class ReadRunner {
     std::list<Job>::iterator self;
     bool is_small = false;
     bool is_long = false;                 // It counts among its caller's active long reads.
-    Caller caller = Caller::Anonymous();  // These two are unset for a small read.
+    Caller caller = Caller::Anonymous();  // A small read sets neither `caller` nor `holding`.
     Holding holding;
     storage::Revision pinned;  // the oldest revision that the run may read
     absl::Duration stalled_at = absl::InfiniteDuration();
@@ -94,8 +94,8 @@ class ReadRunner {
   // Returns false if the read has been parked instead.
   bool MakeLong(Job* job);
   void EndLongRead(const Usage* caller);
-  // These two start waiting reads while the caller has room for more. ResumeParked() comes last, and may
-  // erase the caller's entry.
+  // ResumeStalled() and ResumeParked() start waiting reads while the caller has room for more. Call
+  // ResumeParked() last, because it may erase the caller's entry.
   void ResumeStalled(LongReads& reads);
   void ResumeParked(const Usage* caller);
   void Activate(LongReads& reads, Job* job);
