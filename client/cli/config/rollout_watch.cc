@@ -1,15 +1,19 @@
 #include "client/cli/config/rollout_watch.h"
 
 #include <chrono>
+#include <map>
 #include <optional>
+#include <string>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/config/config_text.h"
 #include "client/config_client.h"
 #include "client/terminal/progress.h"
 #include "client/terminal/text.h"
+#include "common/format_id.h"
 
 namespace cairn::client {
 namespace {
@@ -19,6 +23,8 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 // They may be two seconds old (proto/cairn/v1/config.proto): of a new step, the third look's are the first
 // that are surely its own.
 constexpr int kLooksUntilOwnTotals = 3;
+// With their default settings, the libraries leave a frozen member within about 15 seconds.
+constexpr std::chrono::seconds kTimeForClientsToMove{30};
 
 absl::Status NoRollout(const std::string& name_space) {
   return absl::NotFoundError(
@@ -38,8 +44,8 @@ class RolloutScreen {
     if (state == last_) return;
     last_ = std::move(state);
     for (; !session_.json() && skips_shown_ < rollout.skipped_steps_size(); ++skips_shown_) {
-      session_.Note(absl::StrCat("step ", rollout.skipped_steps(skips_shown_) + 1,
-                                 " was skipped, because it selected no client"));
+      Note(absl::StrCat("step ", rollout.skipped_steps(skips_shown_) + 1,
+                        " was skipped, because it selected no client"));
     }
     const std::string text = ProgressText(rollout);
     if (session_.json()) {
@@ -50,6 +56,14 @@ class RolloutScreen {
       session_.out() << text << '\n';
     }
     session_.out().flush();
+  }
+  // On a terminal, the note replaces the line of progress, and the next Show() draws that line again.
+  void Note(const std::string& text) {
+    if (!session_.json() && session_.progress() != nullptr && progress_.has_value() && !last_.empty()) {
+      progress_->Text("");
+      last_.clear();
+    }
+    session_.Note(text);
   }
   // What stays on the screen.
   void Finish(const v1::Rollout& rollout) {
@@ -83,6 +97,60 @@ bool HaveAllApplied(const v1::Rollout& rollout) {
          rollout.undecided() == 0;
 }
 
+// A rollout's totals lack the clients of a member that does not answer, until these have moved to another
+// member. The wait for that is bounded, so that a member that is down does not stop a pipeline.
+class SilentMembers {
+ public:
+  explicit SilentMembers(RolloutScreen& screen) : screen_(screen) {}
+
+  // Asks all members. Returns true if a silent one may still have clients that will move.
+  bool MayHideClients(ConfigClient& config, const std::string& name_space) {
+    v1::ListConfigClientsRequest request;
+    request.set_namespace_(name_space);
+    request.set_limit(1);
+    const auto response = config.Clients(request);
+    silent_.clear();
+    if (response.ok()) {
+      for (const auto& member : response->unanswered())
+        silent_.push_back(absl::StrCat("member ", FormatId(member.member_id())));
+    } else {
+      silent_.emplace_back("a member");
+    }
+    const auto now = std::chrono::steady_clock::now();
+    bool may_hide = false;
+    for (const std::string& member : silent_) {
+      const auto [silence, is_new] = silences_.try_emplace(member, Silence{now, now});
+      silence->second.last = now;
+      if (is_new) {
+        screen_.Note(absl::StrCat(member, " does not answer: waiting up to ", kTimeForClientsToMove.count(),
+                                  " seconds for its clients to move"));
+      }
+      may_hide = may_hide || now - silence->second.first < kTimeForClientsToMove;
+    }
+    // A member that has answered for a while may have clients again, so its next silence gets a new wait.
+    std::erase_if(silences_,
+                  [now](const auto& one) { return now - one.second.last > kTimeForClientsToMove; });
+    return may_hide;
+  }
+
+  void NoteUncounted() const {
+    for (const std::string& member : silent_) {
+      screen_.Note(absl::StrCat(member, " still does not answer, and clients that have stayed with it are ",
+                                "not counted: run cairn doctor"));
+    }
+  }
+
+ private:
+  struct Silence {
+    std::chrono::steady_clock::time_point first;
+    std::chrono::steady_clock::time_point last;
+  };
+
+  RolloutScreen& screen_;
+  std::vector<std::string> silent_;
+  std::map<std::string, Silence> silences_;
+};
+
 }  // namespace
 
 absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchArguments& arguments) {
@@ -91,16 +159,17 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
   request.set_namespace_(arguments.name_space);
   request.set_reveal_reasons(arguments.reveal);
   RolloutScreen screen(session);
+  SilentMembers silent_members(screen);
   int64_t id = arguments.id;
   std::optional<uint32_t> step;
-  int looks_at_step = 0;
+  int complete_looks = 0;
   bool away = false;
   for (;; std::this_thread::sleep_for(kBetweenLooks)) {
     const auto response = config.GetRollout(request);
     if (!response.ok()) {
       if (!IsAway(response.status())) return response.status();
       if (!std::exchange(away, true)) {
-        session.Note(absl::StrCat("no answer for now, going on: ", std::string(response.status().message())));
+        screen.Note(absl::StrCat("no answer for now, going on: ", std::string(response.status().message())));
       }
       continue;
     }
@@ -113,10 +182,15 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
                                              " has begun since: watch again to follow that"));
     }
     if (!arguments.is_silent) screen.Show(rollout);
-    looks_at_step = step == rollout.step() ? looks_at_step + 1 : 1;
+    complete_looks = step == rollout.step() ? complete_looks + 1 : 1;
     step = rollout.step();
-    const bool all_applied = looks_at_step >= kLooksUntilOwnTotals && HaveAllApplied(rollout);
-    if (rollout.state() == v1::ROLLOUT_STATE_RUNNING && !(arguments.until_applied && all_applied)) continue;
+    if (rollout.state() == v1::ROLLOUT_STATE_RUNNING) {
+      if (!arguments.until_applied) continue;
+      // A member that returns needs as long to send its totals as after a new step.
+      if (silent_members.MayHideClients(config, arguments.name_space)) complete_looks = 0;
+      if (complete_looks < kLooksUntilOwnTotals || !HaveAllApplied(rollout)) continue;
+      silent_members.NoteUncounted();
+    }
     if (!arguments.is_silent) screen.Finish(rollout);
     return rollout;
   }
