@@ -3,10 +3,10 @@
 #include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/cli/config/config_text.h"
@@ -25,6 +25,10 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 constexpr int kLooksUntilOwnTotals = 3;
 // With their default settings, the libraries leave a frozen member within about 15 seconds.
 constexpr std::chrono::seconds kTimeForClientsToMove{30};
+// The clients that have stayed with a member connect again within this time after its return.
+constexpr std::chrono::seconds kTimeForClientsToReturn{5};
+// Without this limit, a member that comes and goes would hold the watch for ever.
+constexpr int kSilencesAwaited = 3;
 
 absl::Status NoRollout(const std::string& name_space) {
   return absl::NotFoundError(
@@ -103,52 +107,66 @@ class SilentMembers {
  public:
   explicit SilentMembers(RolloutScreen& screen) : screen_(screen) {}
 
-  // Asks all members. Returns true if a silent one may still have clients that will move.
+  // Asks all members. Returns true while clients may still be on their way from or to a member.
   bool MayHideClients(ConfigClient& config, const std::string& name_space) {
-    v1::ListConfigClientsRequest request;
-    request.set_namespace_(name_space);
-    request.set_limit(1);
-    const auto response = config.Clients(request);
-    silent_.clear();
-    if (response.ok()) {
-      for (const auto& member : response->unanswered())
-        silent_.push_back(absl::StrCat("member ", FormatId(member.member_id())));
-    } else {
-      silent_.emplace_back("a member");
-    }
+    const std::set<std::string> silent = Ask(config, name_space);
     const auto now = std::chrono::steady_clock::now();
+    for (const std::string& name : silent) members_.try_emplace(name);
     bool may_hide = false;
-    for (const std::string& member : silent_) {
-      const auto [silence, is_new] = silences_.try_emplace(member, Silence{now, now});
-      silence->second.last = now;
-      if (is_new) {
-        screen_.Note(absl::StrCat(member, " does not answer: waiting up to ", kTimeForClientsToMove.count(),
-                                  " seconds for its clients to move"));
-      }
-      may_hide = may_hide || now - silence->second.first < kTimeForClientsToMove;
+    for (auto& [name, member] : members_) {
+      if (member.is_silent != silent.contains(name)) Toggle(name, now, &member);
+      may_hide = may_hide || now < member.awaited_until;
     }
-    // A member that has answered for a while may have clients again, so its next silence gets a new wait.
-    std::erase_if(silences_,
-                  [now](const auto& one) { return now - one.second.last > kTimeForClientsToMove; });
     return may_hide;
   }
 
   void NoteUncounted() const {
-    for (const std::string& member : silent_) {
-      screen_.Note(absl::StrCat(member, " still does not answer, and clients that have stayed with it are ",
-                                "not counted: run cairn doctor"));
+    for (const auto& [name, member] : members_) {
+      if (!member.is_silent && member.silences <= kSilencesAwaited) continue;
+      screen_.Note(absl::StrCat(name, member.is_silent ? " still does not answer" : " answers only at times",
+                                ", so some of its clients may not be counted: run cairn doctor"));
     }
   }
 
  private:
-  struct Silence {
-    std::chrono::steady_clock::time_point first;
-    std::chrono::steady_clock::time_point last;
+  struct Member {
+    bool is_silent = false;
+    int silences = 0;
+    std::chrono::steady_clock::time_point awaited_until;
   };
 
+  std::set<std::string> Ask(ConfigClient& config, const std::string& name_space) {
+    v1::ListConfigClientsRequest request;
+    request.set_namespace_(name_space);
+    request.set_limit(1);
+    const auto response = config.Clients(request);
+    std::set<std::string> silent;
+    if (response.ok()) {
+      for (const auto& member : response->unanswered())
+        silent.insert(absl::StrCat("member ", FormatId(member.member_id())));
+      return silent;
+    }
+    // With a short --timeout, a silent member makes the whole call fail.
+    for (const auto& [name, member] : members_) {
+      if (member.is_silent) silent.insert(name);
+    }
+    if (!silent.empty()) return silent;
+    screen_.Note(absl::StrCat("cannot ask all members: ", std::string(response.status().message())));
+    return {"a member"};
+  }
+
+  void Toggle(const std::string& name, std::chrono::steady_clock::time_point now, Member* member) {
+    member->is_silent = !member->is_silent;
+    if (member->is_silent) ++member->silences;
+    if (member->silences > kSilencesAwaited) return;
+    member->awaited_until = now + (member->is_silent ? kTimeForClientsToMove : kTimeForClientsToReturn);
+    if (!member->is_silent) return;
+    screen_.Note(absl::StrCat(name, " does not answer: waiting about ", kTimeForClientsToMove.count(),
+                              " seconds for its clients to move"));
+  }
+
   RolloutScreen& screen_;
-  std::vector<std::string> silent_;
-  std::map<std::string, Silence> silences_;
+  std::map<std::string, Member> members_;  // Those that have been silent, by their name in notes.
 };
 
 }  // namespace
@@ -186,7 +204,7 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
     step = rollout.step();
     if (rollout.state() == v1::ROLLOUT_STATE_RUNNING) {
       if (!arguments.until_applied) continue;
-      // A member that returns needs as long to send its totals as after a new step.
+      // Clients that have moved need as long to appear in the totals as those of a new step.
       if (silent_members.MayHideClients(config, arguments.name_space)) complete_looks = 0;
       if (complete_looks < kLooksUntilOwnTotals || !HaveAllApplied(rollout)) continue;
       silent_members.NoteUncounted();

@@ -99,4 +99,4 @@ def test_until_applied_ends_with_a_warning_while_a_member_is_down(server, cli):
             cluster.members[2].kill()
             command = [cli, "--endpoints", cluster.endpoints[0], "config", "rollout", "watch", SHOP, "--until-applied"]
             watch = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=True)
-            assert "1 of 1 applied" in watch.stdout and "are not counted" in watch.stderr
+            assert "1 of 1 applied" in watch.stdout and "may not be counted" in watch.stderr
