@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@ namespace {
 constexpr unsigned kSecondsToTell = 10;
 // No run of the usual length takes so long; a bug may keep one busy for ever.
 constexpr int64_t kSecondsPerRun = 20;
+constexpr int64_t kWallSecondsPerProcessorSecond = 30;
 constexpr int kExitFailed = 1;
 
 // What the child tells; it outlives the child.
@@ -49,9 +51,9 @@ void OnSignal(int signal) {
   // (Under --no-system-calls this one is none too many: it has been made already.)
   if (signal != SIGSYS) alarm(kSecondsToTell);
   RunReport report = cluster->SoFar();
-  report.checker = signal == SIGALRM ? Checker::kLiveness : Checker::kCrash;
-  report.violation =
-      signal == SIGALRM ? "busy without end" : absl::StrCat("ended by signal: ", strsignal(signal));
+  const bool is_late = signal == SIGPROF || signal == SIGALRM;
+  report.checker = is_late ? Checker::kLiveness : Checker::kCrash;
+  report.violation = is_late ? "busy without end" : absl::StrCat("ended by signal: ", strsignal(signal));
   tell_of_death(cluster->options(), report);
   _exit(kExitFailed);
 }
@@ -76,13 +78,21 @@ void TellParent(const RunOptions& options, const RunReport& report) {
   Copy(absl::StrJoin(report.last_events, "\n"), &told.last_events);
 }
 
+// On a busy machine, a limit by the wall clock would blame a sound seed. The wall clock only ends a deadlock.
+void LimitProcessorTime(int64_t seconds) {
+  itimerval limit{};
+  limit.it_value.tv_sec = seconds;
+  CAIRN_CHECK(setitimer(ITIMER_PROF, &limit, nullptr) == 0) << "no timer for the processor time";
+  alarm(static_cast<unsigned>(seconds * kWallSecondsPerProcessorSecond));
+}
+
 [[noreturn]] void RunChild(RunOptions options, uint64_t seeds, const std::function<void()>& prepare) {
   TellOfDeaths(TellParent);
   if (prepare) prepare();
   const uint64_t end = options.seed + seeds;
   for (; options.seed < end; ++options.seed) {
     told_to_parent->seed = options.seed;
-    alarm(static_cast<unsigned>(kSecondsPerRun + absl::ToInt64Seconds(options.faulty_time) / kSecondsPerRun));
+    LimitProcessorTime(kSecondsPerRun + absl::ToInt64Seconds(options.faulty_time) / kSecondsPerRun);
     const RunReport report = Simulate(options);
     if (report.violation.empty()) continue;
     TellParent(options, report);
@@ -112,7 +122,7 @@ void TellOfDeaths(void (*tell)(const RunOptions& options, const RunReport& repor
   struct sigaction action{};
   action.sa_handler = OnSignal;
   action.sa_flags = static_cast<int>(SA_RESETHAND) | SA_ONSTACK;
-  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGSYS, SIGALRM}) {
+  for (const int signal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGSYS, SIGALRM, SIGPROF}) {
     CAIRN_CHECK(sigaction(signal, &action, nullptr) == 0) << "signal " << signal << " cannot be handled";
   }
 }
