@@ -54,6 +54,8 @@ void Raft::StartElection(bool force) {
   BecomeFollower(term_ + 1, NodeId(0));
   role_ = Role::kCandidate;
   vote_ = options_.self;
+  // In a transfer, a slow voter must sync the old leader's last entries before it can sync its vote.
+  if (force) election_timeout_ += options_.election_ticks;
   // The requests wait for the disk too. They promise a log up to the last index in this term; after a crash
   // that loses the term or that tail, the member could campaign in the same term again with a shorter log,
   // and late answers to the first requests would elect it.

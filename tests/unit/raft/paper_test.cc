@@ -256,6 +256,15 @@ TEST_F(PaperTest, Thesis310_ATransferTargetCampaignsAtOnceIfItsLeaderSaysSo) {
   for (const Message& request : Sent(MessageType::kVote)) EXPECT_TRUE(request.force);
 }
 
+TEST_F(PaperTest, ATransferTargetWaitsForAVoterThatNeedsTwoSyncs) {
+  Step(From(2, MessageType::kHeartbeat, 1));
+  Step(From(2, MessageType::kTimeoutNow, 1));
+  cluster_.Tick(1, 19);
+  Step(From(3, MessageType::kVoteReply, 2));
+  EXPECT_EQ(raft().role(), Role::kLeader);
+  EXPECT_EQ(raft().term(), Term(2));
+}
+
 TEST_F(PaperTest, Thesis62_ALeaderStepsDownWithoutAQuorum) {
   Lead();
   cluster_.Tick(1, 5);
