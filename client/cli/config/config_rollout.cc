@@ -45,7 +45,7 @@ void AddRolloutWatch(CLI::App& rollout, Action* action) {
       "Ends with 0 when the rollout completes, and with 3 when it is aborted or there is none.\n"
       "--until-applied takes two seconds at least: until then the numbers may be those of the step "
       "before.\n"
-      "If a member does not answer, it waits about 30 seconds for that member's clients to move.\n\n"
+      "If a member does not answer, the watch waits about 30 seconds for its clients to move.\n\n"
       "Examples:\n"
       "  cairn config rollout watch acme/prod/shop\n"
       "  cairn config rollout watch acme/prod/shop --until-applied && cairn config rollout promote "
