@@ -68,7 +68,7 @@ class RefusalWaits : NodePart {
   uint64_t barriers_ = 0;
   uint64_t progress_ = 0;
   absl::Duration progress_at_;
-  absl::Duration ticked_at_;
+  absl::Duration ticked_at_ = loop_.Now();
   absl::Duration clock_;  // It stands still while the process does.
 };
 
