@@ -25,7 +25,7 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 constexpr int kLooksUntilOwnTotals = 3;
 // With their default settings, the libraries leave a frozen member within about 15 seconds.
 constexpr std::chrono::seconds kTimeForClientsToMove{30};
-// The clients that have stayed with a member connect again within this time after its return.
+// When a member returns, the watch gives its clients this long to connect to it again.
 constexpr std::chrono::seconds kTimeForClientsToReturn{5};
 // Without this limit, a member that comes and goes would hold the watch for ever.
 constexpr int kSilencesAwaited = 3;
@@ -101,8 +101,8 @@ bool HaveAllApplied(const v1::Rollout& rollout) {
          rollout.undecided() == 0;
 }
 
-// A rollout's totals lack the clients of a member that does not answer, until these have moved to another
-// member. The wait for that is bounded, so that a member that is down does not stop a pipeline.
+// The clients of a silent member are missing from a rollout's totals until they move to another member. This
+// class waits for them, but only for a limited time, so that a member that is down does not stop a pipeline.
 class SilentMembers {
  public:
   explicit SilentMembers(RolloutScreen& screen) : screen_(screen) {}
@@ -204,7 +204,7 @@ absl::StatusOr<v1::Rollout> FollowRollout(Session& session, const RolloutWatchAr
     step = rollout.step();
     if (rollout.state() == v1::ROLLOUT_STATE_RUNNING) {
       if (!arguments.until_applied) continue;
-      // Clients that have moved need as long to appear in the totals as those of a new step.
+      // The totals lag behind the clients, so the count of looks begins again after the wait.
       if (silent_members.MayHideClients(config, arguments.name_space)) complete_looks = 0;
       if (complete_looks < kLooksUntilOwnTotals || !HaveAllApplied(rollout)) continue;
       silent_members.NoteUncounted();
