@@ -27,8 +27,8 @@ void RefusalWaits::Add(const Caller& caller, Kind kind, size_t bytes, Kernel::Er
     writer = {barrier, writer.writes + 1};
   }
   bytes_ += bytes;
-  waits_.emplace(barrier, Wait{caller.usage(), kind, bytes, clock_, caller.Hold(&Usage::waiting_reads),
-                               std::move(then)});
+  waits_.emplace(barrier, Wait{caller.usage(), kind, bytes, ClockAt(loop_.Now()),
+                               caller.Hold(&Usage::waiting_reads), std::move(then)});
   if (kind == Kind::kLaterWrite) return;
   // A barrier also covers the calls that came before it.
   reads_.Barrier([this, barrier](ClientError error) {
@@ -44,8 +44,13 @@ bool RefusalWaits::LacksLeader(absl::Duration waited) const {
   return without_leader >= 3 * options_.election_timeout || !raft::Quorum(raft_.configuration()).Has(is_up);
 }
 
+absl::Duration RefusalWaits::ClockAt(absl::Duration now) const {
+  return clock_ + std::min(now - ticked_at_, 2 * options_.heartbeat_interval);
+}
+
 void RefusalWaits::Tick(absl::Duration now, uint64_t progress) {
-  clock_ += std::min(now - std::exchange(ticked_at_, now), 2 * options_.heartbeat_interval);
+  clock_ = ClockAt(now);
+  ticked_at_ = now;
   const bool is_applying = raft_.leader() && reads_.barriers().confirmed_rounds() > 0;
   if (std::exchange(progress_, progress) != progress || !is_applying) progress_at_ = clock_;
   while (!waits_.empty()) {

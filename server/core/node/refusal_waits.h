@@ -57,6 +57,8 @@ class RefusalWaits : NodePart {
 
   // True if no leader will confirm a barrier that has `waited` so long.
   bool LacksLeader(absl::Duration waited) const;
+  // The clock of the waits. It leaves out most of a pause of the process.
+  absl::Duration ClockAt(absl::Duration now) const;
   void End(Waits::iterator wait, ClientError error);
 
   const Peers& peers_;
@@ -69,7 +71,7 @@ class RefusalWaits : NodePart {
   uint64_t progress_ = 0;
   absl::Duration progress_at_;
   absl::Duration ticked_at_ = loop_.Now();
-  absl::Duration clock_;  // It stands still while the process does.
+  absl::Duration clock_;  // at the last tick
 };
 
 }  // namespace cairn::server

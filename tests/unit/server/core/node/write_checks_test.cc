@@ -58,6 +58,11 @@ class WriteChecksTest : public ScenesTest {
     AsRoot(absl::StrCat("alarm_change {type: NOSPACE member_id: ", Leader()->id().value(), "}"));
     RunFor(absl::Seconds(1));
   }
+  void CrashAllBut(const sim::Member& survivor) {
+    for (auto& member : members_) {
+      if (member.get() != &survivor) member->Crash(/*silent=*/false);
+    }
+  }
   // Returns a follower that applies ann's right on "b" only after a while.
   sim::Member& MemberBehindAGrant() {
     sim::Member& behind = Follower();
@@ -88,9 +93,7 @@ TEST_F(WriteChecksTest, ATextThatNoMemberCouldParseIsRefusedAtOnce) {
 TEST_F(WriteChecksTest, WithoutAQuorumEachCheckGivesItsOwnRefusal) {
   RaiseNoSpace();
   sim::Member& alone = *Leader();
-  for (auto& other : members_) {
-    if (other.get() != &alone) other->Crash(/*silent=*/false);
-  }
+  CrashAllBut(alone);
   for (const bool knows_of_the_loss : {false, true}) {
     const std::vector<Answer> answers = {Send(alone, ann_, "put {key: 'b'}"),
                                          Send(alone, ann_, "put {key: 'q'}"),
@@ -102,6 +105,36 @@ TEST_F(WriteChecksTest, WithoutAQuorumEachCheckGivesItsOwnRefusal) {
     EXPECT_EQ(Await(answers[2]).error, ClientError::kNoSpace);
     RunFor(absl::Seconds(5));
   }
+}
+
+TEST_F(WriteChecksTest, ACallBetweenTwoTicksWaitsAWholeElectionTimeout) {
+  sim::Member& alone = *Leader();
+  CrashAllBut(alone);
+  std::vector<absl::Duration> waits;
+  for (int i = 0; i < 10; ++i) {
+    alone.node().Propose(ann_, storage::CommandFromText("put {key: 'b'}"),
+                         [this, &waits, began = scheduler_.now()](storage::Result&&) {
+                           waits.push_back(scheduler_.now() - began);
+                         });
+    RunFor(NodeOptions().heartbeat_interval / 10);
+  }
+  ASSERT_TRUE(RunUntil([&waits] { return waits.size() == 10; }));
+  const NodeOptions options;
+  for (const absl::Duration waited : waits) {
+    EXPECT_GE(waited, options.election_timeout);
+    EXPECT_LE(waited, options.election_timeout + options.heartbeat_interval);
+  }
+}
+
+TEST_F(WriteChecksTest, ACallBeforeTheFirstTickWaitsAWholeElectionTimeout) {
+  sim::Member& alone = Follower();
+  alone.store().Flush();
+  RunFor(absl::Seconds(1));
+  for (auto& member : members_) member->Crash(/*silent=*/false);
+  alone.Start();
+  const absl::Duration began = scheduler_.now();
+  EXPECT_EQ(AsAnn(alone, "put {key: 'b'}"), ClientError::kPermissionDenied);
+  EXPECT_GE(scheduler_.now() - began, NodeOptions().election_timeout);
 }
 
 TEST_F(WriteChecksTest, AMemberThatHasJustStartedWaitsForItsLeader) {
