@@ -55,7 +55,7 @@ void MemberTls::AddMetrics(MetricFamilies* out) const {
                  status.failed_handshakes, port);
     out->Gauge("cairn_tls_handshakes_open", "Connections whose TLS handshake has not finished.",
                status.open_handshakes, port);
-    out->Gauge("cairn_tls_handshakes_running", "Open TLS handshakes that have left the queue.",
+    out->Gauge("cairn_tls_handshakes_running", "Open TLS handshakes that hold a place.",
                status.running_handshakes, port);
     out->Counter("cairn_tls_plain_connections_total", "Plain connections to ports that serve http and https.",
                  status.plain_connections, port);

@@ -48,8 +48,6 @@ set_tests_properties(integration_access_neighbours integration_cluster_upgrade i
                      integration_storage_continuous_backup PROPERTIES COST 100)
 # Only one cluster at a time is under a steady load. tests/differential takes this lock too.
 set_tests_properties(integration_access_neighbours PROPERTIES RESOURCE_LOCK load)
-# One process plays 150 clients. With a tenth of a core, it answers so late that the member closes some as stalled.
-set_tests_properties(integration_tls_tls_limits PROPERTIES PROCESSORS 4)
 
 # --- Cases that run only in ./test --all ---
 

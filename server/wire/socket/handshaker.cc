@@ -108,6 +108,7 @@ struct Handshaker::Handshake {
   Place in_open;
   Place in_source;
   Place in_running;
+  Place in_set_aside;
   Place in_queue;  // undecided, queued or ready
   bool has_answered = false;
   bool working = false;
@@ -155,7 +156,8 @@ Handshaker::HandshakePtr Handshaker::Open(Tcp::socket socket, Done done) {
 void Handshaker::MakeRoom() {
   if (sources_by_open_.empty()) return;
   const List& open = sources_.at(sources_by_open_.rbegin()->second).open;
-  auto oldest = std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->in_running; });
+  auto oldest =
+      std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->in_running && !one->working; });
   if (oldest == open.end())
     oldest = std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->working; });
   if (oldest == open.end()) return;
@@ -332,8 +334,8 @@ void Handshaker::End(HandshakePtr handshake, const std::string& problem) {
     sources_by_open_.erase({source->open.size(), source->network});
     if (handshake->in_running) --source->running;
   }
-  for (Handshake::Place* place :
-       {&handshake->in_open, &handshake->in_source, &handshake->in_running, &handshake->in_queue})
+  for (Handshake::Place* place : {&handshake->in_open, &handshake->in_source, &handshake->in_running,
+                                  &handshake->in_set_aside, &handshake->in_queue})
     place->Leave();
   if (source != nullptr) {
     UpdateTurns(*source);
@@ -347,6 +349,13 @@ void Handshaker::End(HandshakePtr handshake, const std::string& problem) {
   std::exchange(handshake->done, nullptr)({std::move(handshake->socket), std::move(handshake->address),
                                            std::move(handshake->ssl), handshake->is_plain,
                                            handshake->awaits_close ? handshake->problem : problem});
+}
+
+void Handshaker::SetAside(const HandshakePtr& handshake) {
+  handshake->in_running.Leave();
+  handshake->in_set_aside.Join(set_aside_, handshake);
+  --handshake->source->running;
+  UpdateTurns(*handshake->source);
 }
 
 void Handshaker::Sweep() {
@@ -369,7 +378,11 @@ void Handshaker::Sweep() {
     const Source& source = *handshake->source;
     const bool blocks_source = !source.queued.empty() && source.running >= limits_.max_running_of_source;
     if (!blocks_source && (wants_place_.empty() || running_.size() < limits_.max_running)) continue;
-    End(handshake, "the handshake stalled while others were waiting");
+    if (handshake->has_answered && set_aside_.size() < limits_.max_set_aside) {
+      SetAside(handshake);
+    } else {
+      End(handshake, "the handshake stalled while others were waiting");
+    }
     Dispatch();
   }
 

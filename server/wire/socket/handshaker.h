@@ -6,8 +6,10 @@
 //     ▼                   └────────────────────┘
 //   plain
 //
-// A handshake is running once it has left the queue. Only running handshakes hold OpenSSL's state, so their
-// number is limited. A running handshake whose other side stalls loses its place if a queued one can take it.
+// A handshake is running once it has left the queue. It then holds OpenSSL's state, so the places are
+// limited. A running handshake whose other side stalls loses its place if a queued one can take it. If its
+// first message was complete, the client may just be slow. So a limited number of those are set aside, and
+// can still finish.
 //
 // Each source address has its own queues. Sources take turns at the places and at the threads, so one source
 // cannot delay another.
@@ -46,6 +48,8 @@ namespace cairn::wire {
 struct HandshakeLimits {
   size_t max_running = 1000;
   size_t max_running_of_source = 64;
+  // Enough for one source: its places change hands four times within the time limit.
+  size_t max_set_aside = 256;
   size_t max_open = 20'000;  // One more closes a connection of the source that has the most.
   std::chrono::milliseconds time_limit{10'000};
   size_t threads = 1;
@@ -106,6 +110,7 @@ class Handshaker {
   void OnStep(const HandshakePtr& handshake);
   void Resume(const HandshakePtr& handshake);
   void End(HandshakePtr handshake, const std::string& problem);
+  void SetAside(const HandshakePtr& handshake);
   void Sweep();
   void SweepLater();
 
@@ -114,6 +119,7 @@ class Handshaker {
   const CurrentContext context_;
   List open_;
   List running_;
+  List set_aside_;
   List undecided_;  // They have sent too few bytes to tell TLS from plain.
   std::map<std::string, Source> sources_;
   std::set<std::pair<size_t, std::string>> sources_by_open_;

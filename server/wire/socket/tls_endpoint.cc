@@ -71,7 +71,8 @@ TlsFiles ReadTlsFiles(const TlsSettings& settings) {
 
 HandshakeLimits LimitsOf(const TlsSettings& settings) {
   // Members are few, and their handshakes must not wait for a thread of low priority.
-  if (settings.connects) return {.max_running = 64, .max_running_of_source = 16, .max_open = 256};
+  if (settings.connects)
+    return {.max_running = 64, .max_running_of_source = 16, .max_set_aside = 0, .max_open = 256};
   HandshakeLimits limits{.threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U),
                          .niceness = 5};
   if (settings.max_handshakes != 0) limits.max_open = settings.max_handshakes;

@@ -14,6 +14,7 @@ from harness.tls import PATIENCE, TlsCluster, client_context, client_hello, whol
 MEMBER_FILES = 4096
 # By port: running handshakes of one address, all running handshakes, all unfinished handshakes.
 LIMITS = {"client": (64, 1000, MEMBER_FILES // 2), "peer": (16, 64, 256)}
+SET_ASIDE = 256
 SPARE_MEMORY = 160 << 20
 PORTS = pytest.mark.parametrize("port", LIMITS)
 
@@ -65,6 +66,39 @@ def shake_hands(cluster, port, connection):
     context.wrap_socket(connection, server_hostname="127.0.0.1").close()
 
 
+class SlowClient:
+    """Sends its first message at once, and the rest only in finish()."""
+
+    def __init__(self, context, connection):
+        self.connection, self.incoming, self.outgoing = connection, ssl.MemoryBIO(), ssl.MemoryBIO()
+        self.tls = context.wrap_bio(self.incoming, self.outgoing, server_hostname="127.0.0.1")
+        assert not self.step()
+
+    def step(self):
+        try:
+            self.tls.do_handshake()
+        except ssl.SSLWantReadError:
+            return False
+        finally:
+            self.connection.sendall(self.outgoing.read())
+        return True
+
+    def finish(self):
+        while not self.step():
+            received = self.connection.recv(1 << 16)
+            assert received, "the member closed the connection"
+            self.incoming.write(received)
+
+
+def slow_clients(cluster, connect, source, count):
+    context = client_context(cluster.ca.cert, cluster.root, ssl.TLSVersion.TLSv1_2)
+    return [SlowClient(context, connect("client", source)) for _ in range(count)]
+
+
+def failures(cluster, port):
+    return cluster.metric(0, "cairn_tls_handshake_failures_total", port=port)
+
+
 def was_answered(connection):
     connection.setblocking(False)
     with contextlib.suppress(BlockingIOError, ConnectionError):
@@ -93,6 +127,27 @@ def test_a_long_queue_serves_the_newest_client_of_an_address_first(cluster, conn
     assert sum(map(was_answered, crowd)) < len(crowd) / 2
 
 
+def test_slow_clients_give_up_their_places_and_can_still_finish(cluster, connect):
+    of_one_address = LIMITS["client"][0]
+    slow = slow_clients(cluster, connect, 2, of_one_address)
+    wait_for_limit(cluster, "running", "client", of_one_address)
+    shake_hands(cluster, "client", connect("client", 2))
+    for client in slow:
+        client.finish()
+
+
+def test_stalled_handshakes_close_when_too_many_are_set_aside(cluster, connect):
+    of_one_address, hello = LIMITS["client"][0], client_hello(cluster.context())
+    before = failures(cluster, "client")
+    (oldest,) = slow_clients(cluster, connect, 10, 1)
+    wait_for_limit(cluster, "running", "client", 1)
+    for source in range(10, 11 + SET_ASIDE // of_one_address):
+        for _ in range(2 * of_one_address):
+            connect("client", source, hello)
+    wait_until(lambda: failures(cluster, "client") > before, PATIENCE, "a closed connection")
+    oldest.finish()  # The time limit would have closed this one first.
+
+
 @PORTS
 def test_many_addresses_fill_all_places_and_a_new_address_gets_one(cluster, connect, port):
     of_one_address, running, _ = LIMITS[port]
@@ -106,14 +161,11 @@ def test_many_addresses_fill_all_places_and_a_new_address_gets_one(cluster, conn
 
 @PORTS
 def test_the_address_with_the_most_connections_loses_the_excess(cluster, connect, port):
-    def failures():
-        return cluster.metric(0, "cairn_tls_handshake_failures_total", port=port)
-
-    unfinished, before = LIMITS[port][2], failures()
+    unfinished, before = LIMITS[port][2], failures(cluster, port)
     oldest = connect(port, 3)
     for _ in range(unfinished + 99):
         connect(port, 2)
-    wait_until(lambda: failures() >= before + 100, PATIENCE, "100 closed connections")
+    wait_until(lambda: failures(cluster, port) >= before + 100, PATIENCE, "100 closed connections")
     wait_for_limit(cluster, "open", port, unfinished)
     shake_hands(cluster, port, oldest)
     lines = [line for line in whole_log(cluster.members[0]).splitlines() if "this address has the most" in line]
