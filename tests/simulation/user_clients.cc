@@ -189,8 +189,9 @@ void UserClients::Propose(Member& member, const User& user, internal::Command co
         const bool cannot_catch_up =
             waited >= election_timeout_ * 0.9 || member.node().role() == server::MemberRole::kLearner;
         if (member.store().applied_index() < needed && !cannot_catch_up) {
-          Violate(absl::StrCat("member ", member.id().value(), " refuses a write before it has caught up: ",
-                               std::string(InfoOf(result.error).text)));
+          Violate(absl::StrCat("member ", member.id().value(), " refuses a write after ",
+                               absl::FormatDuration(waited),
+                               ", before it has caught up: ", std::string(InfoOf(result.error).text)));
         }
       });
 }
