@@ -156,8 +156,8 @@ Handshaker::HandshakePtr Handshaker::Open(Tcp::socket socket, Done done) {
 void Handshaker::MakeRoom() {
   if (sources_by_open_.empty()) return;
   const List& open = sources_.at(sources_by_open_.rbegin()->second).open;
-  auto oldest =
-      std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->in_running && !one->working; });
+  auto oldest = std::ranges::find_if(
+      open, [](const HandshakePtr& one) { return !one->in_running && !one->in_set_aside; });
   if (oldest == open.end())
     oldest = std::ranges::find_if(open, [](const HandshakePtr& one) { return !one->working; });
   if (oldest == open.end()) return;

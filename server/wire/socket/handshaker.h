@@ -6,10 +6,10 @@
 //     ▼                   └────────────────────┘
 //   plain
 //
-// A handshake is running once it has left the queue. It then holds OpenSSL's state, so the places are
-// limited. A running handshake whose other side stalls loses its place if a queued one can take it. If its
-// first message was complete, the client may just be slow. So a limited number of those are set aside, and
-// can still finish.
+// A handshake leaves the queue when it gets a place, and is then running. The places are limited, because
+// OpenSSL's state takes memory. A running handshake whose other side stalls loses its place if a queued one
+// can take it. If its first message was complete, the client may just be slow. A limited number of those are
+// set aside: they go on without a place until the time limit.
 //
 // Each source address has its own queues. Sources take turns at the places and at the threads, so one source
 // cannot delay another.
@@ -48,7 +48,7 @@ namespace cairn::wire {
 struct HandshakeLimits {
   size_t max_running = 1000;
   size_t max_running_of_source = 64;
-  // Enough for one source: its places change hands four times within the time limit.
+  // Enough for one source: a stall takes 2 s, so its places change hands four times within the time limit.
   size_t max_set_aside = 256;
   size_t max_open = 20'000;  // One more closes a connection of the source that has the most.
   std::chrono::milliseconds time_limit{10'000};

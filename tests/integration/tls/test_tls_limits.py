@@ -131,8 +131,10 @@ def test_slow_clients_give_up_their_places_and_can_still_finish(cluster, connect
     of_one_address = LIMITS["client"][0]
     slow = slow_clients(cluster, connect, 2, of_one_address)
     wait_for_limit(cluster, "running", "client", of_one_address)
-    shake_hands(cluster, "client", connect("client", 2))
-    for client in slow:
+    queued = slow_clients(cluster, connect, 2, of_one_address)
+    for client in queued:
+        client.connection.recv(1, socket.MSG_PEEK)  # It has taken the place of a slow one.
+    for client in slow + queued:
         client.finish()
 
 
