@@ -150,6 +150,18 @@ def test_stalled_handshakes_close_when_too_many_are_set_aside(cluster, connect):
     oldest.finish()  # The time limit would have closed this one first.
 
 
+def test_silent_connections_close_before_a_handshake_that_is_set_aside(cluster, connect):
+    of_one_address, _, unfinished = LIMITS["client"]
+    before = failures(cluster, "client")
+    oldest, *_ = slow_clients(cluster, connect, 2, of_one_address)
+    wait_for_limit(cluster, "running", "client", of_one_address)
+    shake_hands(cluster, "client", connect("client", 2))  # It takes the place of the oldest.
+    for _ in range(unfinished - of_one_address + 10):
+        connect("client", 2)
+    wait_until(lambda: failures(cluster, "client") > before, PATIENCE, "a closed connection")
+    oldest.finish()
+
+
 @PORTS
 def test_many_addresses_fill_all_places_and_a_new_address_gets_one(cluster, connect, port):
     of_one_address, running, _ = LIMITS[port]
