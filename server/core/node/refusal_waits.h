@@ -57,7 +57,7 @@ class RefusalWaits : NodePart {
 
   // True if no leader will confirm a barrier that has `waited` so long.
   bool LacksLeader(absl::Duration waited) const;
-  // The clock of the waits. It leaves out most of a pause of the process.
+  // Returns the time by which waits are measured. A pause of the process counts as two heartbeats at most.
   absl::Duration ClockAt(absl::Duration now) const;
   void End(Waits::iterator wait, ClientError error);
 

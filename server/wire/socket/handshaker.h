@@ -48,7 +48,7 @@ namespace cairn::wire {
 struct HandshakeLimits {
   size_t max_running = 1000;
   size_t max_running_of_source = 64;
-  // Enough for one source: a stall takes 2 s, so its places change hands four times within the time limit.
+  // One source can set aside 64 handshakes every 2 s. That makes 256 before the first reach the time limit.
   size_t max_set_aside = 256;
   size_t max_open = 20'000;  // One more closes a connection of the source that has the most.
   std::chrono::milliseconds time_limit{10'000};
