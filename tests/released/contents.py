@@ -14,6 +14,7 @@ import jwt
 import members
 from harness import issuer
 from harness import zookeeper as zk
+from harness.auth import Caller
 from members import Failure, cli, request
 
 CHECKED = 34167  # The port of the instance that has a TCP check.
@@ -21,6 +22,8 @@ TTL = 86_400  # The longest TTL. It runs down only while a cluster has a leader.
 YEARS = 300_000_000
 SHOP = "acme/prod/shop"
 VAULT, HEIR = "acme/secret/vault", "acme/secret/heir"
+TIMED, PAUSED = "acme/rollout/timed", "acme/rollout/paused"
+OWNED = {"service": "web-owned", "id": "a", "address": "10.0.5.1"}
 PASSWORD = "recorded"
 ISSUER_URL = "https://issuer.test"
 ISSUER_KEY = issuer.Key("recorded")  # Only its public part is stored.
@@ -50,6 +53,10 @@ class Writer:
         if code not in codes:
             raise Failure(f"cairn {' '.join(arguments)}: exited with {code}: {output[:300]!r}")
         return json.loads(output) if output.startswith(b"{") else {}
+
+
+def login_by_password(user):
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{PASSWORD}".encode()).decode()}
 
 
 def fill_keys(w):
@@ -345,7 +352,7 @@ def fill_levels_6_and_7(w):
     """Adds a service whose instances all fail, and a session that records its creator."""
     held = [{"service": "held", "id": name, "address": "10.0.4.1", "ttlS": 2, "removeAfterS": TTL} for name in "abc"]
     w.post("/v1/registry/register", instances=held)
-    login = {"Authorization": "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()}
+    login = login_by_password("ann")
     session = json.loads(w.http("PUT", "/v1/session/create", {"Name": "of ann"}, **login))["ID"]
     w.http("PUT", f"/v1/kv/app/lock?acquire={session}", "held by ann", **login)
 
@@ -422,6 +429,43 @@ def fill_level_11(w):
     as_root("zookeeper set-acl --recursive --yes /repaired world:anyone:r ip:10.0.0.0/8:cdrwa")
 
 
+def fill_level_12(w):
+    """Stores a check that warns, owned records, timed rollouts, an issuer's client secret and a backup's copy."""
+
+    def as_root(line):
+        w.cli("--user", f"root:{PASSWORD}", *line.split())
+
+    def as_ann(method, path, body):
+        return json.loads(w.http(method, path, body, **login_by_password("ann")))
+
+    as_root("user limit ann --sessions 20 --instances 1 --space 3MiB")
+    check = {"tcp": {}, "id": "slow", "port": CHECKED, "intervalMs": 2 * TTL * 1000, "failingAfter": 5}
+    check |= {"warningAfter": 2, "beginState": "INSTANCE_STATE_PASSING"}
+    checked = {"service": "warning", "id": "a", "address": "127.0.0.1", "checks": [check]}
+    results = w.post("/v1/registry/register", instances=[checked])["results"]
+    results += as_ann("POST", "/v1/registry/register", {"instances": [OWNED]})["results"]
+    if any(result.get("code") for result in results):
+        raise Failure(f"not registered: {results}")
+    as_ann("PUT", "/v1/session/create", {"Name": "owned", "TTL": f"{TTL}s"})
+    w.cli("--user", f"ann:{PASSWORD}", "config", "set", "acme/signed/shop", "port", "81", "--draft", "owned")
+
+    for namespace in (TIMED, PAUSED):
+        as_root(f"config set {namespace} pool 5")
+        as_root(f"config set {namespace} pool 10 --draft next")
+        as_root(f"config rollout start {namespace} next --step label:canary=yes --bake 6d --max-lost 3 --yes")
+    as_root(f"config rollout pause {PAUSED}")
+
+    with tempfile.NamedTemporaryFile("w") as secret:
+        secret.write("console-horse")
+        secret.flush()
+        settings = f"--console --client-secret-file {secret.name} --name-claim nickname --end-streams-after 5m"
+        as_root(f"issuer add portal --url https://127.0.0.1:1 --audience console {settings}")
+    as_root("issuer bind portal ann --claim email=ann@issuer.test")
+
+    with Caller(w.member.endpoint) as caller:
+        caller.Admin.ReportBackup(id=12, place="s3:recorded", warn_after_s=TTL, is_copy=True)
+
+
 def fill(w):
     fill_keys(w)
     use_rpc(w)
@@ -436,6 +480,7 @@ def fill(w):
     fill_level_9(w)
     fill_level_10(w)
     fill_level_11(w)
+    fill_level_12(w)
 
 
 # --- The questions ---
@@ -476,7 +521,11 @@ def questions(compacted):
             ("ann", "auth can ann register web-2"),
             ("root", "user limit"),
             ("root", "issuer get staff"),
+            ("root", "issuer get portal"),
             ("root", "issuer list"),
+            ("root", "user limit ann"),
+            # The member refuses this, because ann's stored instance has used up her limit.
+            ("ann", "service register web-owned 10.0.5.2"),
             ("root", "quota list"),
         )
     ]
@@ -496,6 +545,8 @@ def questions(compacted):
         for name in ("web", "checked", "plain", "api", "held", "nobody", "Gr%C3%B6%C3%9Fe%20web")
     ]
     asked += [
+        {"http": "/v1/registry/discover?service=warning"},
+        {"http": "/v1/registry/discover?service=web-owned"},
         {"http": "/v1/registry/discover?namespace=prod&service=billing"},
         {"http": "/v1/registry/services", "stopped": True},
         {"http": "/v1/registry/discover?service=web&only_healthy=true&tags=blue&metadata=rack:12"},
@@ -546,6 +597,8 @@ def questions(compacted):
         "acme/old/deleted",
         VAULT,
         HEIR,
+        TIMED,
+        PAUSED,
     ]
     for space in spaces:
         asked += [
@@ -555,6 +608,8 @@ def questions(compacted):
     asked += [{"http": f"/v1/config/draft?namespace={SHOP}&draft={name}"} for name in ("next", "empty-handed")]
     asked += [
         {"http": "/v1/config/list"},
+        {"http": "/v1/config/draft?namespace=acme/signed/shop&draft=owned"},
+        {"http": f"/v1/config/get?namespace={TIMED}&id=web-1&labels=canary:yes"},
         {"http": f"/v1/config/diff?namespace={SHOP}&from=1&to=2"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1&labels=canary:yes&labels=zoo:1&labels=a:b"},
         {"http": "/v1/config/get?namespace=acme/rollout/running&id=web-1"},

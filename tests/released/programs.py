@@ -34,10 +34,15 @@ def releases() -> list[str]:
     return sorted(path.parent.name for path in HERE.glob("*/expected.json"))
 
 
+def level_of(commit: str) -> int:
+    """Returns the newest feature level that a release knows. The first release has no list of levels."""
+    levels = HERE / commit / "interface" / "levels.txt"
+    return len(levels.read_text().splitlines()) if levels.exists() else 1
+
+
 def newest_release() -> str:
     """Returns the release that knows the most feature levels."""
-    lists = {commit: HERE / commit / "interface" / "levels.txt" for commit in releases()}
-    return max((path.read_text().splitlines()[-1], commit) for commit, path in lists.items() if path.exists())[1]
+    return max(releases(), key=level_of)
 
 
 def released_programs(commit: str = FIRST_RELEASE) -> pathlib.Path | None:

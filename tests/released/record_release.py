@@ -42,6 +42,8 @@ def pause(seconds):
 
 # The client ports and the remaining time of a lease differ in every run.
 VOLATILE = {"client_urls", "ttl_s", "ttl"}
+# These fields say how far a member has come since its start, and may be missing. They are not recorded.
+TRANSIENT = {"last_fetch_unix_s", "last_error", "wait"}
 
 
 def is_volatile(name, of):
@@ -55,7 +57,7 @@ def keep_stable(value, other):
         return {
             name: ANY if is_volatile(name, value) else keep_stable(item, other[name])
             for name, item in value.items()
-            if name in other
+            if name in other and name not in TRANSIENT
         }
     if isinstance(value, list) and isinstance(other, list) and len(value) == len(other):
         return [keep_stable(item, other[i]) for i, item in enumerate(value)]
@@ -250,7 +252,7 @@ def record_logs(release, released_replay=None):
         directories = replay_logs.unpack_directories(release, data)
         for seed in LOG_SEEDS:
             directories.append(data / "simulated" / f"seed-{seed}")
-            replay_logs.write_random_log(directories[-1], seed, replay_logs.newest_level(release), LOG_SECONDS)
+            replay_logs.write_random_log(directories[-1], seed, programs.level_of(release.name), LOG_SECONDS)
             if released_replay:
                 subprocess.run([released_replay, directories[-1]], check=True)
         for directory in directories:

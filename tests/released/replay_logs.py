@@ -16,7 +16,6 @@ import tempfile
 
 import archives
 import programs
-import recorded
 
 BUILD = pathlib.Path(os.environ.get("CAIRN_BUILD_DIR", programs.ROOT / "build")).resolve()
 REPLAY, RANDOM_LOG = BUILD / "replay", BUILD / "tests" / "random_log"
@@ -37,10 +36,6 @@ def unpack_directories(release, folder):
     for name in CLUSTERS:
         archives.unpack(release / "data" / f"{name}.tar.xz", folder / name)
     return sorted(path.parent for path in folder.glob("*/*/identity"))
-
-
-def newest_level(release):
-    return max(1, len(recorded.read(release / "interface", "levels")))
 
 
 def write_random_log(directory, seed, level, seconds, *limit):
@@ -95,7 +90,7 @@ def check_random(seeds):
         if not (released / "replay").exists():
             print(f"Skipped: The programs of release {commit} in {released} do not include replay.")
             continue
-        level = newest_level(programs.HERE / commit)
+        level = programs.level_of(commit)
         with temporary_folder() as folder:
             entries = sum(check_seed(released, level, seed, pathlib.Path(folder) / "data") for seed in seeds)
         print(f"{commit}: {entries} entries of {len(seeds)} seeds have the same effect in both builds.")
