@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,27 +17,12 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
 #include "client/agent/commands.h"
+#include "client/cairn/command_groups.h"
 #include "client/cairn/command_names.h"
 #include "client/cairn/connection_settings.h"
 #include "client/cairn/empty_values.h"
-#include "client/cli/apply/commands.h"
-#include "client/cli/backup/commands.h"
-#include "client/cli/cluster/commands.h"
 #include "client/cli/completion.h"
-#include "client/cli/config/commands.h"
-#include "client/cli/doctor/commands.h"
-#include "client/cli/gossip/commands.h"
-#include "client/cli/keys/commands.h"
-#include "client/cli/migrate/commands.h"
-#include "client/cli/plan/plan_command.h"
-#include "client/cli/proto/commands.h"
-#include "client/cli/security/commands.h"
-#include "client/cli/service/commands.h"
-#include "client/cli/upgrade/commands.h"
-#include "client/cli/xds/commands.h"
-#include "client/cli/zookeeper/commands.h"
 #include "client/endpoint.h"
-#include "client/offline/commands.h"
 #include "client/offline/etcdutl_options.h"
 #include "client/terminal/session.h"
 #include "common/version.h"
@@ -181,7 +167,9 @@ bool NeedsNoCluster(const CLI::App& app) {
 absl::StatusOr<std::unique_ptr<Session>> OpenSession(const CLI::App& app, GlobalOptions options,
                                                      const ConnectionSettings& flags, Streams streams) {
   if (absl::Status status = ApplyWriteOut(app, &options); !status.ok()) return status;
-  const auto agent_dir = [&app] { return agent::SnapshotDirOfCommand(app); };
+  const auto agent_dir = [&app] {
+    return FindCommand(app, "agent") != nullptr ? agent::SnapshotDirOfCommand(app) : "";
+  };
   if (NeedsNoCluster(app)) {
     options.endpoints = flags.endpoints.value_or(std::string(kDefaultEndpoint));
   } else if (absl::Status status = ResolveConnection(flags, agent_dir, streams, &options); !status.ok()) {
@@ -224,9 +212,12 @@ int PrintHelp(const CLI::App& app, const std::vector<std::string>& words, Format
   return RunCli(static_cast<int>(line.size()), line.data(), streams);
 }
 
-}  // namespace
+enum class Declared { kNamedCommands, kAllCommands };
 
-int RunCli(int argc, const char* const* argv, Streams streams) {
+int ParseAndRun(int argc, const char* const* argv, Streams streams, Declared declared) {
+  const std::set<std::string_view> words(argv, argv + argc);
+  const bool has_all =
+      declared == Declared::kAllCommands || words.contains("help") || words.contains("completion");
   CLI::App app("Talks to a cairn cluster: keys, watches, leases, services, configurations, members.",
                "cairn");
   app.formatter(std::make_shared<HelpFormatter>());
@@ -238,27 +229,7 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   ConnectionSettings flags;
   Action action;
   AddGlobalOptions(app, &options, &flags);
-  AddKeyCommands(app, &action);
-  AddServiceCommands(app, &action);
-  AddConfigCommands(app, &action);
-  apply::AddApplyCommand(app, &action);
-  apply::AddExportCommand(app, &action);
-  AddXdsCommands(app, &action);
-  AddZooKeeperCommands(app, &action);
-  agent::AddAgentCommand(app, &action);
-  AddGossipCommands(app, &action);
-  AddClusterCommands(app, &action);
-  AddSecurityCommands(app, &action);
-  AddSnapshotAndBackupCommands(app, &action);
-  AddMigrateCommands(app, &action);
-  AddUpgradeCommands(app, &action);
-  AddDoctorCommand(app, &action);
-  AddTopCommand(app, &action);
-  AddUsageCommand(app, &action);
-  AddVerifyCommand(app, &action);
-  AddRecoverCommand(app, &action);
-  AddPlanCommand(app, &action);
-  AddProtoCommand(app, &action);
+  AddCommandGroups(app, &action, [&](std::string_view name) { return has_all || words.contains(name); });
   AddCompletionCommand(app, streams.out);
   AddVersionCommand(app, &action);
   std::vector<std::string> help_words;
@@ -266,11 +237,13 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
   AddLsAliases(app);
   try {
     ParseWithoutEmptyValues(app, argc, argv);
-  } catch (const CLI::Success& print) {  // --help, --version
-    app.exit(print, streams.out, streams.err);
-    return kExitOk;
+  } catch (const CLI::CallForVersion& print) {
+    return app.exit(print, streams.out, streams.err);
   } catch (const CLI::ParseError& error) {
-    return FailParse(app, error, streams.err);
+    // Parse the line again with all commands, because the help lists them and an error may suggest one.
+    if (!has_all) return ParseAndRun(argc, argv, streams, Declared::kAllCommands);
+    const bool asks_for_help = error.get_exit_code() == kExitOk;
+    return asks_for_help ? app.exit(error, streams.out, streams.err) : FailParse(app, error, streams.err);
   }
   if (help->parsed()) return PrintHelp(app, help_words, FormatOf(options), streams);
   if (!action) return kExitOk;  // the completion script is out
@@ -289,6 +262,12 @@ int RunCli(int argc, const char* const* argv, Streams streams) {
              absl::DataLossError("it was carried out, but its answer could not be written whole"),
              "see whether the disk is full; what was written is not the answer");
   return kExitOutcomeUnknown;
+}
+
+}  // namespace
+
+int RunCli(int argc, const char* const* argv, Streams streams) {
+  return ParseAndRun(argc, argv, streams, Declared::kNamedCommands);
 }
 
 }  // namespace cairn::client

@@ -1,7 +1,7 @@
 # What several groups of commands use.
 cairn_library(cairn_cli UNOPTIMISED SOURCES arguments.cc completion.cc LINK cairn_replace_file cairn_terminal)
 
-# Each group of commands is one folder. client/cairn/cli.cc lists the groups.
+# Each group of commands is one folder. client/cairn/command_groups.cc lists the groups.
 add_subdirectory(backup)
 add_subdirectory(cluster)
 add_subdirectory(config)

@@ -2,6 +2,7 @@ cairn_test(client_test
   SOURCES
     cli/plan/capacity_test.cc
     cairn/cli_test.cc
+    cairn/command_groups_test.cc
     cli/completion_test.cc
     cli/doctor/doctor_test.cc
     endpoint_test.cc
