@@ -78,9 +78,9 @@ std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
 
 // gRPC 1.51 reads the errno of connect() late. Now and then, another call has set it to ENOENT by then, and a
 // good connection counts as failed. A channel that has failed ends this call at once.
-bool HasMisreadConnect(etcdserverpb::Maintenance::Stub& stub) {
+bool HasMisreadConnect(etcdserverpb::Maintenance::Stub& stub, Deadline deadline) {
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(100));
+  context.set_deadline(deadline);
   etcdserverpb::StatusResponse response;
   const grpc::Status status = stub.Status(&context, etcdserverpb::StatusRequest(), &response);
   return absl::StrContains(status.error_message(), std::strerror(ENOENT));
@@ -122,9 +122,10 @@ bool Endpoint::Connect(Deadline deadline) const {
   }
   for (;; state = channel_->GetState(/*try_to_connect=*/true)) {
     if (state == GRPC_CHANNEL_READY) return true;
-    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE && !std::exchange(has_retried, true) &&
-        HasMisreadConnect(*maintenance_) && channel_->WaitForStateChange(state, deadline))
-      continue;
+    if (state == GRPC_CHANNEL_TRANSIENT_FAILURE && !std::exchange(has_retried, true)) {
+      if (HasMisreadConnect(*maintenance_, deadline)) channel_->WaitForStateChange(state, deadline);
+      continue;  // Read the state again, because the channel may have connected during that call.
+    }
     // Who has other members to ask does not wait for the next try.
     if (state == GRPC_CHANNEL_TRANSIENT_FAILURE || state == GRPC_CHANNEL_SHUTDOWN) return false;
     if (!channel_->WaitForStateChange(state, deadline)) return false;
