@@ -1,4 +1,4 @@
-"""Rolling upgrades between the released build and this build, with real processes."""
+"""Rolling upgrades between released builds and this build, with real processes."""
 
 import json
 import pathlib
@@ -9,22 +9,34 @@ import urllib.request
 import pytest
 from harness import despite_elections, wait_until
 from mixed_cluster import PATIENCE_SECONDS, MixedCluster, metric, whole_log
-from released.programs import released_programs, why_unavailable
+from released.programs import FIRST_RELEASE, level_of, newest_release, released_programs, releases, why_unavailable
 from retrying_load import RetryingLoad
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-RELEASED_LEVEL = 1
 NEWEST_LEVEL = len(re.findall(r"^CAIRN_LEVEL", (ROOT / "storage" / "levels.def").read_text(), re.MULTILINE))
 DEAD_INSTANCES = 4
+# The newest release has this build's level until somebody adds one. Tests of a rising level then take an older one.
+NEWEST_WITH_LOWER_LEVEL = max((commit for commit in releases() if level_of(commit) < NEWEST_LEVEL), key=level_of)
+with_first_and_newest = pytest.mark.parametrize("commit", [FIRST_RELEASE, newest_release()])
+with_lower_levels = pytest.mark.parametrize("commit", [FIRST_RELEASE, NEWEST_WITH_LOWER_LEVEL])
 
 
-@pytest.fixture(scope="module")
-def release():
+def programs_of(commit):
+    return released_programs(commit) or pytest.skip(why_unavailable(commit))
+
+
+@pytest.fixture
+def release(commit):
     """The folder with the released programs."""
-    return released_programs() or pytest.skip(why_unavailable())
+    return programs_of(commit)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
+def old_level(commit):
+    return level_of(commit)
+
+
+@pytest.fixture
 def old(release):
     return release / "cairnd"
 
@@ -55,8 +67,9 @@ def call_registry(cluster, call, request):
 
 
 @pytest.fixture(scope="module")
-def degraded(old, server, cli):
+def degraded(server, cli):
     """A mixed cluster with a service whose instances all die, and the revision of their registration."""
+    old = programs_of(FIRST_RELEASE) / "cairnd"
     with MixedCluster([old, old, server], cli) as cluster:
 
         def register(ttl):
@@ -107,32 +120,27 @@ def restore(cli, backup, cluster):
     return done
 
 
-# The degraded service needs over a minute. It starts here and runs beside all tests up to the last one.
-@pytest.mark.usefixtures("degraded")
-def test_members_go_forwards_back_and_forwards_under_load(start, release, old, server, tmp_path):
-    cluster = start([old] * 3)
-    before = cluster.ask("upgrade")
-    assert (before["level"], [member["version"] for member in before["members"]]) == (RELEASED_LEVEL, ["0.1.0"] * 3)
-    put(cluster, b"marker", b"before the upgrade")
+def go_forwards_back_and_forwards(cluster, load, old, new, level):
+    for program in (new, old, new):
+        for member in cluster.members:
+            cluster.exchange(member, program)
+            # As the leader, the restarted member also proposes the commands that only leaders propose.
+            cluster.lead_from(cluster.members.index(member))
+            load.wait_for_every_kind_of_write()
+            # The first endpoint runs the released build in four of these nine steps.
+            assert cluster.ask("upgrade", endpoints=cluster.endpoints[:1])["level"] == level
 
-    with RetryingLoad(cluster) as load:
-        for program in (server, old, server):
-            for member in cluster.members:
-                cluster.exchange(member, program)
-                # As the leader, the restarted member also proposes the commands that only leaders propose.
-                cluster.lead_from(cluster.members.index(member))
-                load.wait_for_every_kind_of_write()
-                # The first endpoint runs the released build in four of these nine steps.
-                assert cluster.ask("upgrade", endpoints=cluster.endpoints[:1])["level"] == RELEASED_LEVEL
-        waiting = cluster.wait_for_upgrade_state("waiting")
-        assert (waiting["can_go_back"], waiting["next_level"]) == (True, NEWEST_LEVEL)
-        assert "an upgrade is not finished" in cluster.run("doctor").stdout
-        finished = cluster.ask("upgrade", "finish", "--backup", tmp_path / "before.db")
-        assert (finished["previous_level"], finished["level"]) == (RELEASED_LEVEL, NEWEST_LEVEL)
-        load.wait_for_every_kind_of_write()
-    wait_for_level(cluster, NEWEST_LEVEL)
-    cluster.assert_states_never_differed()
 
+def finish_upgrade(cluster, old_level, backup):
+    waiting = cluster.wait_for_upgrade_state("waiting")
+    assert (waiting["can_go_back"], waiting["next_level"]) == (True, NEWEST_LEVEL)
+    assert "an upgrade is not finished" in cluster.run("doctor").stdout
+    finished = cluster.ask("upgrade", "finish", "--backup", backup)
+    assert (finished["previous_level"], finished["level"]) == (old_level, NEWEST_LEVEL)
+
+
+def assert_only_the_earlier_backup_leads_back(start, cluster, release, refusal, tmp_path):
+    old = release / "cairnd"
     # A repeat must keep the backup that leads back.
     assert "backup" not in cluster.ask("upgrade", "finish", "--yes", "--backup", tmp_path / "before.db")
     put(cluster, b"marker", b"after the upgrade")
@@ -143,7 +151,7 @@ def test_members_go_forwards_back_and_forwards_under_load(start, release, old, s
     refused = subprocess.run(
         [old, *member.command[1:]], capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False
     )
-    assert refused.returncode == 1 and "format 2" in refused.stderr, refused
+    assert refused.returncode == 1 and refusal in refused.stderr, refused
     member.start()
     cluster.wait_for_agreement(member)
     assert value_of(cluster, b"marker") == b"after the upgrade"
@@ -151,10 +159,37 @@ def test_members_go_forwards_back_and_forwards_under_load(start, release, old, s
 
     returned = start([old])
     too_new = restore(release / "cairn", tmp_path / "after.db", returned)
-    assert too_new.returncode != 0 and "format 2" in too_new.stderr, too_new
+    assert too_new.returncode != 0 and refusal in too_new.stderr, too_new
     restored = restore(release / "cairn", tmp_path / "before.db", returned)
     assert restored.returncode == 0, restored
     assert value_of(returned, b"marker") == b"before the upgrade"
+
+
+@with_first_and_newest
+def test_members_go_forwards_back_and_forwards_under_load(
+    start, commit, release, old, old_level, server, tmp_path, request
+):
+    is_first = commit == FIRST_RELEASE
+    if is_first:
+        # The degraded service needs over a minute. It starts here and runs beside all tests up to the last one.
+        request.getfixturevalue("degraded")
+    cluster = start([old] * 3)
+    before = cluster.ask("upgrade")
+    version = subprocess.check_output([old, "--version"], text=True).split()[1]
+    assert (before["level"], [member["version"] for member in before["members"]]) == (old_level, [version] * 3)
+    put(cluster, b"marker", b"before the upgrade")
+
+    with RetryingLoad(cluster) as load:
+        go_forwards_back_and_forwards(cluster, load, old, server, old_level)
+        if old_level < NEWEST_LEVEL:
+            finish_upgrade(cluster, old_level, tmp_path / "before.db")
+            load.wait_for_every_kind_of_write()
+    wait_for_level(cluster, NEWEST_LEVEL)
+    cluster.assert_states_never_differed()
+    assert value_of(cluster, b"marker") == b"before the upgrade"
+    if old_level < NEWEST_LEVEL:
+        refusal = "format 2" if is_first else f"level {NEWEST_LEVEL}"
+        assert_only_the_earlier_backup_leads_back(start, cluster, release, refusal, tmp_path)
 
 
 def catch_up_by_snapshot(cluster, index):
@@ -181,28 +216,32 @@ def catch_up_by_snapshot(cluster, index):
 
 
 @pytest.mark.default_times
-def test_snapshots_travel_between_the_builds_in_both_directions(start, old, server):
+@with_first_and_newest
+def test_snapshots_travel_between_the_builds_in_both_directions(start, old, old_level, server):
     cluster = start([old, old, server], flags=["--snapshot-count=100"])
     catch_up_by_snapshot(cluster, 2)
     cluster.exchange(cluster.members[1], server)
     catch_up_by_snapshot(cluster, 0)
-    assert cluster.ask("upgrade")["level"] == RELEASED_LEVEL
+    assert cluster.ask("upgrade")["level"] == old_level
     cluster.assert_states_never_differed()
 
 
-def explains_refusal(text):
+def explains_refusal(text, old_level):
     """True if the text names both levels and the next step."""
-    return re.search(rf"levels up to {RELEASED_LEVEL}\b.* level {NEWEST_LEVEL}\b.*\s.*(start|install).* build ", text)
+    return re.search(rf"levels up to {old_level}\b.* level {NEWEST_LEVEL}\b.*\s.*(start|install).* build ", text)
 
 
-def test_a_released_member_is_refused_at_the_new_level_and_joins_with_the_new_build(start, old, server):
+@with_lower_levels
+def test_a_released_member_is_refused_at_the_new_level_and_joins_with_the_new_build(start, old, old_level, server):
     cluster = start([server] * 3)
     wait_for_level(cluster, NEWEST_LEVEL)
     founders = list(cluster.members)
     late = cluster.add(old)
-    wait_until(lambda: explains_refusal(whole_log(late)), PATIENCE_SECONDS, "the reason in the refused member's log")
     wait_until(
-        lambda: any(explains_refusal(whole_log(member)) for member in founders),
+        lambda: explains_refusal(whole_log(late), old_level), PATIENCE_SECONDS, "the reason in the refused member's log"
+    )
+    wait_until(
+        lambda: any(explains_refusal(whole_log(member), old_level) for member in founders),
         PATIENCE_SECONDS,
         "the reason in a founder's log",
     )
@@ -210,7 +249,7 @@ def test_a_released_member_is_refused_at_the_new_level_and_joins_with_the_new_bu
 
         def shows_refusal(command=command):
             done = cluster.run(*command)
-            assert explains_refusal(done.stdout + done.stderr), done
+            assert explains_refusal(done.stdout + done.stderr, old_level), done
             return True
 
         wait_until(shows_refusal, PATIENCE_SECONDS, f"{command} to show the refusal", every=0.5)
@@ -234,7 +273,8 @@ def wait_until_named_as_dead(cluster, dead):
     wait_until(named, PATIENCE_SECONDS, "the dead member to be named", every=0.2)
 
 
-def test_a_dead_member_keeps_the_level_down_until_it_is_removed(start, old, server, tmp_path):
+@with_lower_levels
+def test_a_dead_member_keeps_the_level_down_until_it_is_removed(start, old, old_level, server, tmp_path):
     cluster = start([old] * 3)
     for member in cluster.members[:2]:
         cluster.exchange(member, server, finish_after="0")
@@ -244,7 +284,7 @@ def test_a_dead_member_keeps_the_level_down_until_it_is_removed(start, old, serv
     refused = cluster.run("upgrade", "finish", "--backup", tmp_path / "backup.db")
     assert refused.returncode == 1 and dead.name in refused.stderr and "next: " in refused.stderr, refused
     assert not (tmp_path / "backup.db").exists()
-    assert cluster.ask("upgrade")["level"] == RELEASED_LEVEL
+    assert cluster.ask("upgrade")["level"] == old_level
 
     def removed():
         cluster.run("member", "remove", dead.name, "--yes")  # Refused while the others elect a leader.
@@ -254,7 +294,8 @@ def test_a_dead_member_keeps_the_level_down_until_it_is_removed(start, old, serv
     wait_for_level(cluster, NEWEST_LEVEL)
 
 
-def test_the_level_rises_by_itself_after_the_delay_but_not_with_never(start, old, server):
+@with_lower_levels
+def test_the_level_rises_by_itself_after_the_delay_but_not_with_never(start, old, old_level, server):
     cluster = start([old] * 3)
     for member in cluster.members:
         cluster.exchange(member, server, finish_after="never")
@@ -263,7 +304,7 @@ def test_the_level_rises_by_itself_after_the_delay_but_not_with_never(start, old
         return all(member.get("running_s", 0) > 2 for member in cluster.ask("upgrade")["members"])
 
     wait_until(ran_longer_than_the_delay, PATIENCE_SECONDS, "all members to run for a while", every=0.5)
-    assert cluster.wait_for_upgrade_state("manual")["level"] == RELEASED_LEVEL
+    assert cluster.wait_for_upgrade_state("manual")["level"] == old_level
 
     # A dead member keeps the level down even if its last build knew the new level.
     dead = cluster.members[2]
@@ -272,7 +313,7 @@ def test_the_level_rises_by_itself_after_the_delay_but_not_with_never(start, old
     assert cluster.run("upgrade", "finish").returncode == 1
     dead.start()
     cluster.wait_for_agreement(dead)
-    assert cluster.wait_for_upgrade_state("manual")["level"] == RELEASED_LEVEL
+    assert cluster.wait_for_upgrade_state("manual")["level"] == old_level
 
     # Only the leader's value counts.
     cluster.exchange(cluster.members[0], server, finish_after="2s")
@@ -320,6 +361,7 @@ def test_a_restored_member_is_at_the_newest_level_and_wait_works_alone(start, se
     assert value_of(cluster, b"key") == b"value"
 
 
+@with_first_and_newest
 def test_a_released_backup_that_the_new_build_restores_is_at_the_newest_level(start, old, server, cli, tmp_path):
     cluster = start([old])
     put(cluster, b"key", b"value")
@@ -341,4 +383,4 @@ def test_both_builds_postpone_the_removal_of_dead_instances_alike(degraded):
     assert service["degraded"] and len(service["instances"]) == DEAD_INSTANCES
     cluster.wait_for_agreement(cluster.members[2])
     cluster.assert_states_never_differed()
-    assert cluster.ask("upgrade")["level"] == RELEASED_LEVEL
+    assert cluster.ask("upgrade")["level"] == level_of(FIRST_RELEASE)
