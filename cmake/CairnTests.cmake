@@ -14,9 +14,14 @@ set(CAIRN_SANITIZED_TESTS "." CACHE STRING "A sanitizer build has only the tests
 # A test that may download or build something has no TIMEOUT. Its command starts with `${time_limit} SECONDS` instead.
 set(time_limit ${PROJECT_SOURCE_DIR}/tests/harness/time_limit.py)
 
-# The programs of the tests that have the label `unit`, and of the tests of a sanitizer build.
+# The programs of the tests that have the label `first` or `unit`, and of the tests of a sanitizer build.
+add_custom_target(first_tests)
+add_dependencies(first_tests cairnd cairn)
 add_custom_target(unit_tests)
 add_custom_target(sanitized_tests)
+
+# All tests of these units have the label `first`. They cover Raft and the store.
+set(cairn_first_units base store)
 
 # cairn_has_test(VARIABLE NAME label...): sets VARIABLE to whether this build has such a test.
 function(cairn_has_test variable name)
@@ -32,6 +37,11 @@ function(cairn_add_test name)
   cairn_has_test(wanted ${name} ${ARG_LABELS})
   if(NOT wanted)
     return()
+  endif()
+  if(CAIRN_SANITIZE)
+    list(REMOVE_ITEM ARG_LABELS first) # ./test --rest runs the sanitizers, and would leave out a test with this label.
+  elseif("first" IN_LIST ARG_LABELS)
+    add_dependencies(first_tests ${ARG_PROGRAM})
   endif()
   if("unit" IN_LIST ARG_LABELS)
     add_dependencies(unit_tests ${ARG_PROGRAM})
@@ -75,6 +85,9 @@ endfunction()
 # the tests of one `cairn_test_unit` share the program UNIT_tests, and tests/NAME is a script that runs only its own cases.
 function(cairn_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "SOURCES;LINK;LABELS" ${ARGN})
+  if(cairn_test_unit IN_LIST cairn_first_units)
+    list(APPEND ARG_LABELS first)
+  endif()
   if(CAIRN_UNITY_BUILD AND cairn_test_unit)
     cairn_has_test(wanted ${name} ${ARG_LABELS})
     if(NOT wanted)

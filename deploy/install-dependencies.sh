@@ -4,15 +4,19 @@
 #   release   what the programs and their Debian packages need
 #   archive   also what deploy/release needs; archive-arm64 adds the cross compiler and the emulator
 #   build     `release`, and clang if the system offers it; ./run builds faster with it
-#   quick     also what ./test --quick needs
+#   first     `build`, and what ./test needs
+#   quick     `build`, and what ./test --quick needs
 #   fuzz      `quick`, and what tests/fuzz/run needs
-#   test      `quick`, and what ./test needs
+#   test      `first`, `quick`, and what ./test --rest needs
 #   all       also debootstrap, systemd, Avahi, podman, promtool and ZooKeeper, for ./test --all
 #
 # `print-libraries` only lists the libraries of the static programs.
 #
 # Everything up to the check of the system must work in the bash 3.2 of macOS.
 set -euo pipefail
+
+# system_field NAME: prints a field of os-release.
+system_field() { { sed -n "s/^$1=//p" /etc/os-release || true; } 2>/dev/null | tr -d "\"'"; }
 
 # Each entry is a dependency in apt's syntax, so apt chooses among the versions that the system offers.
 libraries=(
@@ -28,21 +32,23 @@ build_packages=(
   protobuf-compiler-grpc protobuf-compiler "${libraries[@]}"
   'libvalijson-dev | cairn-valijson-headers' # install-packages.sh makes the second one.
 )
-quick_packages=(
+harness_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
-  clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv
-  python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux
-  bind9-dnsutils
+  python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux bind9-dnsutils
 )
+client_packages=(etcd-client python3-consul python3-kazoo python3-requests)
+quick_packages=("${harness_packages[@]}" clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv)
 test_packages=(
-  libclang-rt-19-dev etcd-server etcd-client nghttp2-client haproxy python3-h2
-  python3-grpc-tools python3-etcd3 python3-requests python3-consul python3-etcd python3-flask patroni
-  python3-kazoo python3-zeroconf python3-jwt python3-cryptography
+  "${client_packages[@]}" libclang-rt-19-dev etcd-server nghttp2-client haproxy python3-h2
+  python3-grpc-tools python3-etcd3 python3-etcd python3-flask patroni
+  python3-zeroconf python3-jwt python3-cryptography
   chromium chromium-driver python3-selenium fonts-dejavu-core
   strace faketime iproute2 nftables mount restic
 )
 toolchain_packages=(debootstrap systemd zookeeper zookeeper-bin avahi-daemon avahi-utils dbus-daemon
   podman podman-compose runc netavark aardvark-dns iptables 'promtool | prometheus' busybox-static)
+# The upgrade tests run the first release's programs, which need this library and load only on Debian 12.
+[ "$(system_field VERSION_CODENAME)" != bookworm ] || test_packages+=(libyaml-cpp0.7)
 # Go and Node from another source work too.
 command -v go >/dev/null || test_packages+=(golang-go)
 command -v node >/dev/null || build_packages+=(nodejs)
@@ -56,18 +62,16 @@ case "${1:-}" in
   archive-arm64) wanted+=(python3 g++-aarch64-linux-gnu qemu-user) optional=() ;;
   print-libraries) printf '%s\n' "${libraries[@]}" "${static_libraries[@]}" && exit 0 ;;
   build) ;;
+  first) wanted+=("${harness_packages[@]}" "${client_packages[@]}") ;;
   quick) wanted+=("${quick_packages[@]}") ;;
   fuzz) wanted+=("${quick_packages[@]}" clang-19 libclang-rt-19-dev llvm-19) ;;
   test) wanted+=("${quick_packages[@]}" "${test_packages[@]}") ;;
   all) wanted+=("${quick_packages[@]}" "${test_packages[@]}" "${toolchain_packages[@]}") ;;
   *)
-    echo "usage: $0 release|archive|archive-arm64|build|quick|fuzz|test|all" >&2
+    echo "usage: $0 release|archive|archive-arm64|build|first|quick|fuzz|test|all" >&2
     exit 2
     ;;
 esac
-
-# system_field NAME: prints a field of os-release.
-system_field() { { sed -n "s/^$1=//p" /etc/os-release || true; } 2>/dev/null | tr -d "\"'"; }
 
 # refuse REASON
 refuse() {

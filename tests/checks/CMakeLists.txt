@@ -18,7 +18,7 @@ set_tests_properties(lint_gofmt PROPERTIES SKIP_RETURN_CODE 77)
 # With a cold cache, this test is the longest, so it starts first.
 set_tests_properties(lint_clang-tidy PROPERTIES COST 5000)
 
-foreach(name compiler_cache lint_cache longest_steps time_limit)
+foreach(name compiler_cache lint_cache run_ctest time_limit)
   add_test(NAME checks_${name}
     COMMAND /usr/bin/python3 -B -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   set_tests_properties(checks_${name} PROPERTIES LABELS unit TIMEOUT 300)

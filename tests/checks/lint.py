@@ -112,7 +112,7 @@ def shellcheck(files: list[str], _build: pathlib.Path) -> int:
 
 def gofmt(files: list[str], _build: pathlib.Path) -> int:
     if shutil.which("gofmt") is None:
-        print("gofmt is not installed. ./test installs it.")
+        print("gofmt is not installed. ./test --rest installs it.")
         return SKIPPED
     # gofmt also exits with 0 if it prints differences.
     done = subprocess.run(["gofmt", "-d", *files], cwd=ROOT, check=False, stdout=subprocess.PIPE, text=True)

@@ -43,16 +43,20 @@ def free_port(used=frozenset()):
     """
     while True:
         port = random.SystemRandom().randrange(12000, 32000)
-        if port in used:
-            continue
-        claim = socket.socket(socket.AF_UNIX)
-        with socket.socket() as probe:
-            with contextlib.suppress(OSError):
-                claim.bind(f"\0cairn-test-port-{port}")  # a name without a file
-                probe.bind(("127.0.0.1", port))
-                _claims.append(claim)
-                return port
-        claim.close()
+        if port not in used and claim_port(port):
+            return port
+
+
+def claim_port(port):
+    """Keeps other tests from getting this port from free_port. Returns false if it is in use, or already claimed."""
+    claim = socket.socket(socket.AF_UNIX)
+    with socket.socket() as probe, contextlib.suppress(OSError):
+        claim.bind(f"\0cairn-test-port-{port}")  # a name without a file
+        probe.bind(("127.0.0.1", port))
+        _claims.append(claim)
+        return True
+    claim.close()
+    return False
 
 
 class Member:

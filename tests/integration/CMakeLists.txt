@@ -24,6 +24,15 @@ function(select_cases name expression)
   set_property(TEST integration_${name} APPEND PROPERTY ENVIRONMENT "PYTEST_ADDOPTS=-k '${expression}'")
 endfunction()
 
+# split_off(FOLDER FILE argument...): makes one file of a whole folder a test of its own. It takes the arguments of
+# integration_test.
+function(split_off folder file)
+  name_of(${folder}/${file} name)
+  integration_test(${name} ${folder}/${file} ${ARGN})
+  set_property(TEST integration_${folder} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+               "PYTEST_ADDOPTS=string_append: --ignore-glob=*/${folder}/${file}")
+endfunction()
+
 function(name_of path result)
   string(REGEX REPLACE "/test_(.*)\\.py$" "_\\1" name ${path})
   set(${result} ${name} PARENT_SCOPE)
@@ -49,14 +58,22 @@ set_tests_properties(integration_access_neighbours integration_cluster_upgrade i
 # Only one cluster at a time is under a steady load. tests/differential takes this lock too.
 set_tests_properties(integration_access_neighbours PROPERTIES RESOURCE_LOCK load)
 
+# --- The first tier. Its tests need no root, no fixed port, and only `deploy/install-dependencies.sh first`. ---
+
+set_property(TEST integration_access_auth integration_apis_kv_http integration_manual_readme
+                  integration_manual_rollout_pages integration_manual_tutorial integration_registry_dns
+                  integration_registry_registry APPEND PROPERTY LABELS first)
+split_off(eureka test_eureka_lists.py LABELS first)
+split_off(spring_config test_spring_sources.py LABELS first)
+split_off(xds test_debian_grpcio.py LABELS first)
+split_off(zookeeper test_kazoo.py LABELS first)
+
 # --- Cases that run only in ./test --all ---
 
 select_cases(agent_mdns "not avahi")
 integration_test(agent_mdns_avahi agent/test_mdns.py ONLY avahi LABELS packages)
-select_cases(xds "not test_envoy.py")
-integration_test(xds_envoy xds/test_envoy.py LABELS packages)
-select_cases(zookeeper "not test_import_of_debian.py")
-integration_test(zookeeper_import_of_debian zookeeper/test_import_of_debian.py LABELS packages)
+split_off(xds test_envoy.py LABELS packages)
+split_off(zookeeper test_import_of_debian.py LABELS packages)
 integration_test(storage_churn storage/test_churn.py TIMEOUT 2400 LABELS long)
 integration_test(storage_damage_long storage/test_damage.py TIMEOUT 1800 LABELS long
                  ENVIRONMENT CAIRN_DAMAGES=1000 CAIRN_FIRST_DAMAGE=100)
@@ -115,6 +132,7 @@ faults_test(network 50 --members 3 --faults network)
 faults_test(network_of_five 60 --members 5 --faults network)
 faults_test(disk 45 --members 3 --faults disk)
 faults_test(replace 60 --members 3 --faults replace)
+set_property(TEST integration_faults_three_members APPEND PROPERTY LABELS first)
 set_property(TEST integration_faults_five_members integration_faults_one_member integration_faults_paused_leader
                   integration_faults_network_of_five APPEND PROPERTY LABELS long)
 
@@ -128,7 +146,8 @@ cairn_program(differ COLD SOURCES storage/differ.cc LINK cairn_memory_engines)
 set_target_properties(cairnd_with_toy differ PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 add_library(failing_syncs MODULE storage/failing_syncs.cc) # preloaded by test_failed_sync.py and harness/slow.py
 add_library(real_timers MODULE cluster/real_timers.cc) # preloaded by test_clocks.py
-set_target_properties(failing_syncs real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_library(misread_connect MODULE cluster/misread_connect.cc) # preloaded by test_misread_connect.py
+set_target_properties(failing_syncs misread_connect real_timers PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 set(cairn_test_unit client)
 cairn_test(integration_balancer SOURCES registry/balancer_test.cc LINK cairn_client cairn_test_cluster
   LABELS integration)

@@ -10,7 +10,7 @@ endfunction()
 set(pytest -m pytest -q -rs -p no:cacheprovider)
 
 released_test(released_checksums LABELS released tree COMMAND checksums.py)
-released_test(released_data LABELS released COMMAND open_data.py)
+released_test(released_data LABELS released first COMMAND open_data.py)
 # The stored members have fixed ports. The script uses its own network namespace where the system allows it.
 set_tests_properties(released_data PROPERTIES RESOURCE_LOCK released_ports COST 300)
 released_test(released_interface LABELS released COMMAND interface.py)
@@ -35,7 +35,8 @@ cairn_program(replay COLD SOURCES replay.cc LINK cairn_released_logs)
 cairn_program(random_log COLD SOURCES random_log.cc LINK cairn_released_logs cairn_simulation)
 set_target_properties(random_log PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
-released_test(levels_replay LABELS levels released COMMAND replay_logs.py stored)
+released_test(levels_replay LABELS levels released first COMMAND replay_logs.py stored)
+add_dependencies(first_tests replay)
 released_test(levels_random LABELS levels COMMAND replay_logs.py random --seed 101 --seeds 100)
 released_test(levels_random_500 LABELS levels long COMMAND replay_logs.py random --seed 201 --seeds 500)
 released_test(levels_fields LABELS levels unit COMMAND level_fields.py)

@@ -49,7 +49,8 @@ function(cairn_simulation_test name timeout)
   cairn_add_test(simulation_${name} PROGRAM simulate TIMEOUT ${timeout} LABELS simulation ARGUMENTS ${ARGN})
 endfunction()
 
-cairn_simulation_test(seeds_1 600 --seed 1 --seeds 300)
+cairn_simulation_test(seeds_0 600 --seed 1 --seeds 100 LABELS first)
+cairn_simulation_test(seeds_1 600 --seed 101 --seeds 200)
 cairn_simulation_test(seeds_2 900 --seed 301 --seeds 1600 LABELS long)
 cairn_simulation_test(seven_members 600 --seed 20001 --seeds 40 --members 7)
 # Long enough for many compactions and checkpoints in one run.

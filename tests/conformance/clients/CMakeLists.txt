@@ -10,6 +10,7 @@ function(client_test name)
 endfunction()
 
 client_test(etcdctl)
+set_property(TEST client_etcdctl APPEND PROPERTY LABELS first)
 client_test(python_etcd3)
 client_test(cloud_config_client)
 client_test(eureka_clients)

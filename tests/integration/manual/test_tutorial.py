@@ -5,18 +5,19 @@ The page's ports move by an offset, so that the test leaves a developer's own cl
 
 import os
 import pathlib
-import random
 import re
 import shutil
 import subprocess
 
 import pytest
 from harness.api import SOURCE_ROOT
+from harness.cluster import claim_port
 from harness.pages import contains, read_steps
 from harness.waiting import wait_until
 
 PATIENCE = 120
-OFFSET = random.randrange(110, 190, 2)
+USUAL_PORTS = (2379, 2380, 22379, 22380, 32379, 32380, 2181, 8080, 8500, 8600, 8761, 8888)
+OFFSET = next(offset for offset in range(110, 400, 2) if all(claim_port(port + offset) for port in USUAL_PORTS))
 
 
 def moved(page):

@@ -1,51 +1,12 @@
 """PyPI's grpcio dials xds:///SERVICE."""
 
 import contextlib
-import json
-import os
-import pathlib
-import subprocess
 
 import pytest
-from harness import wait_until
+from grpc_program import Program
 from harness.auth import AuthCluster, Caller, add_user, change, grant, metric_total
 from harness.tls import TlsCluster
-from harness.xds import PATIENCE_SECONDS, Backend, configure, grpc_python, register
-
-
-class Program:
-    """A process of grpc_client.py."""
-
-    def __init__(self, uri, credentials=None, zone=""):
-        server = {"server_uri": uri, "channel_creds": [credentials or {"type": "insecure"}]}
-        bootstrap = {"xds_servers": [server], "node": {"id": "python", "locality": {"zone": zone}}}
-        self._process = subprocess.Popen(
-            [grpc_python(), pathlib.Path(__file__).with_name("grpc_client.py")],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-            env={**os.environ, "GRPC_XDS_BOOTSTRAP_CONFIG": json.dumps(bootstrap)},
-        )
-
-    def do(self, command, **arguments):
-        print(json.dumps({"command": command, **arguments}), file=self._process.stdin, flush=True)
-        return json.loads(self._process.stdout.readline())
-
-    def calls(self, service, count=50, **arguments):
-        return self.do("calls", service=service, count=count, **arguments)
-
-    def wait_for(self, service, *outcomes):
-        """Waits until 50 calls in a row have exactly these outcomes."""
-
-        def check():
-            assert set(self.calls(service)) == set(outcomes)
-            return True
-
-        wait_until(check, PATIENCE_SECONDS, f"calls to end with {outcomes}")
-
-    def close(self):
-        self._process.kill()
-        self._process.communicate()
+from harness.xds import PATIENCE_SECONDS, Backend, configure, register
 
 
 @pytest.fixture(scope="module")
