@@ -14,7 +14,8 @@
 
 namespace cairn::client {
 
-// Adds each group that has a top-level command whose name `is_wanted` accepts.
+// Adds each group that has a top-level command whose name `is_wanted` accepts. A command must
+// therefore not look up another group by name: CLI11 throws if that group is missing.
 void AddCommandGroups(CLI::App& app, Action* action, absl::FunctionRef<bool(std::string_view)> is_wanted);
 
 }  // namespace cairn::client

@@ -52,7 +52,7 @@ std::string WriteOutOf(const CLI::App& command) {
 absl::Status ApplyWriteOut(const CLI::App& app, GlobalOptions* options) {
   const std::string write_out = WriteOutOf(app);
   if (write_out.empty()) return absl::OkStatus();
-  if (!app.got_subcommand("snapshot")) {
+  if (app.get_subcommands().front()->get_name() != "snapshot") {
     return absl::InvalidArgumentError("--write-out: only cairn snapshot takes this option. Use --output");
   }
   if (write_out == "json") options->output = write_out;
