@@ -142,6 +142,11 @@ if(CAIRN_SANITIZE)
     target_compile_options(cairn_flags INTERFACE -U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
   endif()
   target_link_options(cairn_flags INTERFACE -fsanitize=${CAIRN_SANITIZE})
+  # Link with lld, because GNU ld is slow on instrumented code. Other builds keep GNU ld, which checks the order of libraries.
+  find_program(CAIRN_LLD ld.lld-19)
+  if(CAIRN_CHOSE_CLANG AND CAIRN_LLD)
+    target_link_options(cairn_flags INTERFACE --ld-path=${CAIRN_LLD})
+  endif()
 endif()
 
 if(CAIRN_FUZZ)

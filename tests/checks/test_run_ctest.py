@@ -80,7 +80,7 @@ NO_REPLAY = "Skipped: The programs of release da54308 in a folder do not include
 SKIPS = {
     "a case of pytest": (
         f"add_test(some {sys.executable} -B -m pytest -q -p no:cacheprovider --color=yes test_some.py)",
-        "some: [1] test_some.py:3: no kettle",
+        "some: 1 in test_some.py: no kettle",
     ),
     "a case of GoogleTest": ('add_test(some echo "[  SKIPPED ] Tea.Boils (0 ms)")', "some: Tea.Boils"),
     "a whole test": (
