@@ -76,14 +76,16 @@ std::shared_ptr<grpc::Channel> ChannelTo(std::string target,
                                    arguments);
 }
 
-// gRPC 1.51 reads the errno of connect() late. Now and then, another call has set it to ENOENT by then, and a
-// good connection counts as failed. A channel that has failed ends this call at once.
+// gRPC 1.51 reads the errno of connect() late. Now and then, another call has set it to ENOENT by then, or to
+// EINVAL on Debian 13, and a good connection counts as failed. A channel that has failed ends this call at
+// once.
 bool HasMisreadConnect(etcdserverpb::Maintenance::Stub& stub, Deadline deadline) {
   grpc::ClientContext context;
   context.set_deadline(deadline);
   etcdserverpb::StatusResponse response;
   const grpc::Status status = stub.Status(&context, etcdserverpb::StatusRequest(), &response);
-  return absl::StrContains(status.error_message(), std::strerror(ENOENT));
+  return absl::StrContains(status.error_message(), std::strerror(ENOENT)) ||
+         absl::StrContains(status.error_message(), std::strerror(EINVAL));
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 // A preloaded library that imitates a fault of gRPC 1.51 on a busy machine.
 //
-// The pending connect() with the number MISREAD_CONNECT reports ENOENT, as if another call had overwritten
-// errno. Its thread then stalls after each of its next readings of the time of day.
+// The pending connect() with the number MISREAD_CONNECT reports MISREAD_ERRNO, as if another call had
+// overwritten errno. The next MISREAD_STALLS readings of the time of day then stall their threads.
 #include <dlfcn.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -17,22 +17,25 @@
 
 namespace {
 
-constexpr int kStalls = 20;
 constexpr int kStallMs = 300;  // gRPC tries to connect again after about 100 ms.
 
 std::atomic<int> pending_connects = 0;
 std::atomic<int> stalls_left = 0;
+
+int NumberInVariable(const char* name) {
+  const char* text = std::getenv(name);
+  return text == nullptr ? 0 : std::stoi(text);
+}
 
 }  // namespace
 
 extern "C" int connect(int fd, const sockaddr* addr, socklen_t len) {
   const int result = std::bit_cast<decltype(&connect)>(dlsym(RTLD_NEXT, "connect"))(fd, addr, len);
   if (result == 0 || errno != EINPROGRESS) return result;
-  const char* chosen = std::getenv("MISREAD_CONNECT");
-  if (chosen == nullptr || std::to_string(++pending_connects) != chosen) return result;
+  if (++pending_connects != NumberInVariable("MISREAD_CONNECT")) return result;
   (void)std::fputs("connect() is misread\n", stderr);
-  stalls_left = kStalls;
-  errno = ENOENT;
+  stalls_left = NumberInVariable("MISREAD_STALLS");
+  errno = NumberInVariable("MISREAD_ERRNO");
   return result;
 }
 
