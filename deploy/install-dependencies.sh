@@ -36,11 +36,11 @@ harness_packages=(
   libgtest-dev libgmock-dev libbenchmark-dev
   python3 python3-grpcio python3-protobuf python3-pytest python3-yaml curl openssl procps util-linux bind9-dnsutils
 )
-client_packages=(etcd-client python3-consul python3-kazoo python3-requests)
+client_packages=(etcd-client python3-consul python3-flask python3-kazoo python3-requests)
 quick_packages=("${harness_packages[@]}" clang-format-19 clang-tidy-19 clang-tools-19 shellcheck mypy python3-venv)
 test_packages=(
   "${client_packages[@]}" libclang-rt-19-dev lld-19 etcd-server nghttp2-client haproxy python3-h2
-  python3-grpc-tools python3-etcd3 python3-etcd python3-flask patroni
+  python3-grpc-tools python3-etcd3 python3-etcd patroni
   python3-zeroconf python3-jwt python3-cryptography
   chromium chromium-driver python3-selenium fonts-dejavu-core
   strace faketime iproute2 nftables mount restic

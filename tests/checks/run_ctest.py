@@ -3,7 +3,7 @@
 
 usage: run_ctest.py STEPS_FILE CTEST_COMMAND...
 
-It exits with ctest's code. With the variable CI, it also fails if expected_skips.toml does not list a skip.
+It exits with ctest's code. With CAIRN_CHECK_SKIPS, it also fails if expected_skips.toml does not list a skip.
 """
 
 import os
@@ -71,7 +71,7 @@ def main(steps: pathlib.Path, command: list[str]) -> int:
     skipped = list(skips.read(results)) if results.exists() else []
     print_skips("Skipped:", skipped)
     write(summary)
-    unexpected = [skip for skip in skipped if os.environ.get("CI") and not skips.is_expected(skip)]
+    unexpected = [skip for skip in skipped if os.environ.get("CAIRN_CHECK_SKIPS") and not skips.is_expected(skip)]
     advice = f"Provide what they need, or give their reason in tests/checks/{skips.EXPECTED.name}."
     print_skips(f"\nFAILED: CI does not accept these skips. {advice}", unexpected)
     return (ctest.returncode if ctest.returncode >= 0 else 128 - ctest.returncode) or int(bool(unexpected))

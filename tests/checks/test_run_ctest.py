@@ -21,7 +21,7 @@ def folder(tmp_path):
 
 
 def run(folder, *command, ci=""):
-    environment = {**os.environ, "CAIRN_STEP_TIMES": str(folder / "steps"), "CI": ci}
+    environment = {**os.environ, "CAIRN_STEP_TIMES": str(folder / "steps"), "CAIRN_CHECK_SKIPS": ci}
     return subprocess.run([*SCRIPT, *command], cwd=folder, env=environment, capture_output=True, text=True, check=False)
 
 

@@ -58,7 +58,7 @@ set_tests_properties(integration_access_neighbours integration_cluster_upgrade i
 # Only one cluster at a time is under a steady load. tests/differential takes this lock too.
 set_tests_properties(integration_access_neighbours PROPERTIES RESOURCE_LOCK load)
 
-# --- The first tier. Its tests need no root, no fixed port, and only `deploy/install-dependencies.sh first`. ---
+# --- The first tier. Its tests need no root, no port of ./run, and only `deploy/install-dependencies.sh first`. ---
 
 set_property(TEST integration_access_auth integration_apis_kv_http integration_manual_readme
                   integration_manual_rollout_pages integration_manual_tutorial integration_registry_dns

@@ -345,7 +345,7 @@ def report(faults, history, workers, holders, watchers, compactor):
     for name, gaps in sorted(faults.gaps.items()):
         print(f"  {name:28} {len(gaps):4} {max(gaps):8.2f} {sorted(gaps)[len(gaps) // 2]:8.2f}")
     for name, why in sorted(faults.skipped.items()):
-        print(f"  {name:28} skipped: {why}")
+        print(f"Skipped: the fault {name}: {why}")
     for name, count in history.counts().items():
         print(f"  {name:28} {count}")
     print(f"  {'keep-alives acknowledged':28} {sum(holder.kept_alive for holder in holders)}")
