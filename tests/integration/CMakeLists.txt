@@ -30,7 +30,7 @@ function(split_off folder file)
   name_of(${folder}/${file} name)
   integration_test(${name} ${folder}/${file} ${ARGN})
   set_property(TEST integration_${folder} APPEND PROPERTY ENVIRONMENT_MODIFICATION
-               "PYTEST_ADDOPTS=string_append: --ignore-glob=*/${folder}/${file}")
+               "PYTEST_ADDOPTS=string_append: '--ignore=${CMAKE_CURRENT_SOURCE_DIR}/${folder}/${file}'")
 endfunction()
 
 function(name_of path result)

@@ -17,7 +17,8 @@ PATIENCE_SECONDS = 60
 
 @functools.cache
 def channel_to(service):
-    return grpc.insecure_channel(f"xds:///{service}")
+    # Turn proxies off, because gRPC would take the service's name for a host behind one.
+    return grpc.insecure_channel(f"xds:///{service}", options=[("grpc.enable_http_proxy", 0)])
 
 
 def call(service, method="Name", metadata=None):
