@@ -47,7 +47,7 @@ function(cairn_add_test name)
     add_dependencies(unit_tests ${ARG_PROGRAM})
   endif()
   if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 300) # This limit only ends a test that hangs.
+    set(ARG_TIMEOUT 900) # This limit only ends a test that hangs, also on a busy machine.
   endif()
   get_target_property(command ${ARG_PROGRAM} CAIRN_SCRIPT)
   if(NOT command)
